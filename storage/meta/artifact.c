@@ -44,11 +44,7 @@ enum err artifact_get(struct meta_reader *r, struct arena *a, int64_t repo_id, c
 /* Without this index (older schema), SQLite would have to read all blobs. */
 static bool has_sha512_index(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, "SELECT 1 FROM sqlite_master WHERE name = 'blob_by_sha512'");
-    bool yes = sql_row(q);
-
-    sql_end(q);
-    return yes;
+    return reader_has(r, "blob_by_sha512");
 }
 
 unsigned artifact_places(struct meta_reader *r, struct arena *a, const char *store,

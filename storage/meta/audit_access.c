@@ -9,17 +9,6 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-/* During an upgrade the schema may be older than the binary; without its table, a resource has no
- * state. */
-static bool table_there(struct txn *t, const char *name)
-{
-    struct sql *q = sql_txn(t, "SELECT 1 FROM sqlite_master WHERE name = ?");
-    sql_bind(q, "s", name);
-    bool there = sql_row(q);
-    sql_end(q);
-    return there;
-}
-
 static const char *text_of(struct txn *t, const json_t *args, const char *key)
 {
     const char *text = arg_text(args, key);
@@ -186,7 +175,7 @@ static json_t *exemption_read(struct txn *t, const json_t *args, bool after)
                                arg_text(args, "package"), "version", arg_text(args, "version"), "reason",
                                arg_text(args, "reason"), "until_ms", (json_int_t)arg_int(args, "until_ms", 0))
                    : NULL;
-    if (!table_there(t, "cooldown_exemption"))
+    if (!txn_has(t, "cooldown_exemption"))
         return NULL;
     struct sql *q = sql_txn(t, "SELECT r.name, e.package, e.version, e.reason, e.until_ms FROM "
                                "cooldown_exemption e LEFT JOIN repository r ON r.id = e.repo_id "
@@ -210,7 +199,7 @@ static const char *policy_block_name(struct txn *t, const json_t *args)
     for (size_t i = 0; i < sizeof subjects / sizeof *subjects; i++)
         if (arg_text(args, subjects[i]))
             return arena_strdup(txn_arena(t), arg_text(args, subjects[i]));
-    if (!table_there(t, "block"))
+    if (!txn_has(t, "block"))
         return "";
     struct sql *q = sql_txn(t, "SELECT package FROM block WHERE id = ?");
     sql_bind(q, "i", arg_int(args, "id", 0));
@@ -223,7 +212,7 @@ static const char *policy_block_name(struct txn *t, const json_t *args)
 static json_t *policy_block_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *row = NULL;
-    if (!table_there(t, "block"))
+    if (!txn_has(t, "block"))
         return NULL;
     struct sql *q =
         sql_txn(t, "SELECT id, kind, versions, reason, exempt, until_ms FROM block WHERE id = ?1 OR "
@@ -243,7 +232,7 @@ const struct audit_family audit_family_policy_block = { policy_block_name, polic
 static const char *provider_name(struct txn *t, const json_t *args)
 {
     const char *type = arg_text(args, "type"), *found = NULL;
-    if (type || !table_there(t, "auth_provider"))
+    if (type || !txn_has(t, "auth_provider"))
         return text_of(t, args, "type");
     struct sql *q = sql_txn(t, "SELECT type FROM auth_provider WHERE id = ?");
     sql_bind(q, "i", arg_int(args, "id", 0));
@@ -257,7 +246,7 @@ static json_t *provider_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *provider = NULL;
     const char *type = provider_name(t, args);
-    if (!*type || !table_there(t, "auth_provider"))
+    if (!*type || !txn_has(t, "auth_provider"))
         return NULL;
     struct sql *q = sql_txn(t, "SELECT priority, enabled, config FROM auth_provider WHERE type = ?");
     sql_bind(q, "s", type);
@@ -274,7 +263,7 @@ const struct audit_family audit_family_provider = { provider_name, provider_read
 static const char *identity_user(struct txn *t, const json_t *args)
 {
     const char *issuer = arg_text(args, "issuer"), *subject = arg_text(args, "subject"), *user = NULL;
-    if (issuer && subject && table_there(t, "user_link")) {
+    if (issuer && subject && txn_has(t, "user_link")) {
         struct sql *q = sql_txn(t, "SELECT user FROM user_link WHERE issuer = ? AND subject = ?");
         sql_bind(q, "ss", issuer, subject);
         if (sql_row(q))
@@ -309,7 +298,7 @@ static const char *link_name(struct txn *t, const json_t *args)
 static json_t *link_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *links = json_array();
-    if (!table_there(t, "user_link"))
+    if (!txn_has(t, "user_link"))
         return links;
     struct sql *q = sql_txn(t, "SELECT provider, issuer, subject FROM user_link"
                                " WHERE user = ? AND provider = ?");
@@ -332,7 +321,7 @@ static const char *factor_name(struct txn *t, const json_t *args)
 static json_t *factor_read(struct txn *t, const json_t *args, bool after)
 {
     json_t *factor = NULL;
-    if (!table_there(t, "user_mfa"))
+    if (!txn_has(t, "user_mfa"))
         return NULL;
     struct sql *q = sql_txn(t, "SELECT confirmed, (SELECT count(*) FROM user_mfa_code c"
                                " WHERE c.user = m.user) FROM user_mfa m WHERE user = ?");

@@ -217,15 +217,6 @@ void audit_append(struct txn *t, const struct audit_entry *e)
 
 /* --- operations --- */
 
-/* Clients can already sign in while the first migrations or an upgrade are still running. */
-static enum err ready(struct txn *t, struct why *why)
-{
-    struct sql *q = sql_txn(t, "SELECT 1 FROM sqlite_master WHERE name = 'audit'");
-    bool there = sql_row(q);
-    sql_end(q);
-    return there ? OK : fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
-
 /* Records an event that no other operation records, such as a failed sign-in. */
 enum err op_audit_note(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
@@ -238,7 +229,7 @@ enum err op_audit_note(struct txn *t, const json_t *args, json_t **ret_result, s
         .resource = arg_text(args, "resource"),
         .after = json_object_get(args, "detail"),
     };
-    enum err ready_err = ready(t, why);
+    enum err ready_err = schema_require(t, "audit", why);
     (void)ret_result;
     if (ready_err)
         return ready_err;
@@ -265,7 +256,7 @@ enum err op_audit_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
     int64_t before = arg_int(args, "before_ms", 0), limit = arg_int(args, "limit", 500);
     struct audit_row head, last = { 0 };
     int64_t first = 0;
-    enum err ready_err = ready(t, why);
+    enum err ready_err = schema_require(t, "audit", why);
     if (ready_err)
         return ready_err;
     if (limit < 1 || limit > 500)

@@ -28,11 +28,7 @@ bool block_exempts(const struct block *b, int64_t repo_id)
 
 bool blocks_ready(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, "SELECT 1 FROM sqlite_master WHERE name = 'block'");
-    bool there = sql_row(q);
-
-    sql_end(q);
-    return there;
+    return reader_has(r, "block");
 }
 
 #define COLUMNS "id, kind, key, package, versions, reason, exempt, until_ms, created_ms, created_by"
@@ -104,13 +100,6 @@ void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *
 }
 
 /* --- operations --- */
-
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "block", NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
 
 /* What a block is about, from the arguments of block.add. */
 struct subject {
@@ -225,7 +214,7 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
     const char *reason = arg_text(args, "reason"), *exempt;
     int64_t until = arg_int(args, "until_ms", 0), id;
     struct subject s;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "block", why);
 
     if (e || (e = subject_read(t, args, &s, why)) || (e = reason_check(reason, why)) ||
         (e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why)) ||
@@ -249,7 +238,7 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
 {
     const char *reason = arg_text(args, "reason"), *exempt = NULL;
     int64_t until = arg_int(args, "until_ms", 0), id = arg_int(args, "id", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "block", why);
 
     if (!e && reason)
         e = reason_check(reason, why);
@@ -269,7 +258,7 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
 enum err op_block_remove(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "block", why);
 
     if (e)
         return e;

@@ -152,13 +152,6 @@ void cooldown_list(struct meta_reader *r, struct arena *a, const struct cooldown
 
 /* --- operations --- */
 
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "cooldown_decision", NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
-
 static enum err names_check(const char *package, const char *version, struct why *why)
 {
     if (!package || !*package || strlen(package) > LIMIT_PATH || !version || !*version ||
@@ -263,7 +256,7 @@ enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_resu
     int64_t limit = limit_of(args), left = limit;
     struct reviewed *repos;
     size_t count;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_decision", why);
 
     if (e || (e = cooldown_config_check(patch, why)))
         return e;
@@ -295,7 +288,7 @@ bool cooldown_review(struct txn *t, int64_t repo_id, const char *type, const jso
     int64_t changed;
     json_t *all;
 
-    if (ready(t, &why))
+    if (schema_require(t, "cooldown_decision", &why))
         return false;
     all = setting_of(t, COOLDOWN_SETTING);
     changed = blocks_review(t, repo_id, cooldown_rule(all, type, config), limit);
@@ -310,7 +303,7 @@ enum err op_cooldown_review(struct txn *t, const json_t *args, json_t **ret_resu
     json_t *config = NULL;
     bool more = false;
     struct sql *q;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_decision", why);
 
     if (e)
         return e;
@@ -336,7 +329,7 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     int64_t released = arg_int(args, "released_ms", 0);
     struct sql *q;
     bool allowed;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_decision", why);
 
     if (e || (e = names_check(package, version, why)))
         return e;
@@ -389,7 +382,7 @@ enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_res
     const char *repo = arg_text(args, "repo"), *package = arg_text(args, "package");
     const char *version = arg_text(args, "version"), *type;
     int64_t id;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_decision", why);
 
     (void)ret_result;
     if (e || (e = names_check(package, version, why)))
@@ -408,7 +401,7 @@ enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret
         const char *key, *version;
     } * rows;
     struct sql *q;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_decision", why);
 
     if (e)
         return e;
@@ -435,7 +428,7 @@ bool cooldown_forget(struct txn *t, int64_t repo_id, int64_t limit)
     int64_t gone;
     struct why why;
 
-    if (ready(t, &why))
+    if (schema_require(t, "cooldown_decision", &why))
         return true;
     check(!sql_do(t,
                   "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "

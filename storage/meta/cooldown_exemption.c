@@ -36,16 +36,6 @@ bool cooldown_pattern_fits(const char *pattern, const char *text)
     return !*pattern;
 }
 
-/* False while the replica has an older schema. */
-static bool there(struct meta_reader *r)
-{
-    struct sql *q = sql_read(r, "SELECT 1 FROM sqlite_master WHERE name = 'cooldown_exemption'");
-    bool yes = sql_row(q);
-
-    sql_end(q);
-    return yes;
-}
-
 #define COLUMNS                                                                                              \
     "SELECT e.id, e.repo_id, r.name, e.package, e.version, e.reason, e.created_by, "                         \
     "e.created_ms, e.until_ms FROM cooldown_exemption e LEFT JOIN repository r ON r.id = e.repo_id "
@@ -58,7 +48,7 @@ void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id
 
     *ret_count = 0;
     *ret = NULL;
-    if (!there(r))
+    if (!reader_has(r, "cooldown_exemption"))
         return;
     *ret = arena_alloc(a, COOLDOWN_EXEMPTIONS * sizeof **ret);
     q = sql_read(r, repo_id ? COLUMNS "WHERE e.repo_id IN (0, ?) ORDER BY e.id" : COLUMNS "ORDER BY e.id");
@@ -85,7 +75,7 @@ void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,
 {
     struct sql *q;
 
-    if (!there(r))
+    if (!reader_has(r, "cooldown_exemption"))
         return;
     q = sql_read(r, "SELECT version, seen_ms FROM cooldown_seen WHERE repo_id = ? AND key = ?");
     sql_bind(q, "is", repo_id, key);
@@ -95,13 +85,6 @@ void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,
 }
 
 /* --- operations --- */
-
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "cooldown_exemption", NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
 
 static bool pattern_good(const char *pattern, size_t most)
 {
@@ -144,7 +127,7 @@ enum err op_cooldown_exempt(struct txn *t, const json_t *args, json_t **ret_resu
     const char *repo = arg_text(args, "repo");
     int64_t repo_id = 0, until = arg_int(args, "until_ms", 0), id;
     struct sql *q;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_exemption", why);
 
     if (e || (e = exemption_check(args, why)))
         return e;
@@ -176,7 +159,7 @@ enum err op_cooldown_exempt(struct txn *t, const json_t *args, json_t **ret_resu
 enum err op_cooldown_unexempt(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_exemption", why);
 
     (void)ret_result;
     if (e)
@@ -192,7 +175,7 @@ enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result
     int64_t repo_id = arg_int(args, "repo_id", 0);
     struct sql *q;
     size_t i;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "cooldown_exemption", why);
 
     (void)ret_result;
     if (e)
@@ -223,7 +206,7 @@ int64_t cooldown_exemptions_forget(struct txn *t, int64_t repo_id, int64_t limit
     int64_t gone;
     struct why why;
 
-    if (ready(t, &why))
+    if (schema_require(t, "cooldown_exemption", &why))
         return 0;
     check(!sql_do(t,
                   "DELETE FROM cooldown_exemption WHERE id IN (SELECT id FROM cooldown_exemption WHERE "

@@ -12,15 +12,9 @@
 #define SWEEP_ROWS 500 /* per operation; a node adds two rows a minute */
 #define MOST_MINUTES 256
 
-/* False until a migration has created the table. That migration counts what exists. */
-static bool has_table(struct txn *t, const char *name)
-{
-    return sql_exists(t, "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name = ?", "s", name, NULL);
-}
-
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes)
 {
-    if ((!artifacts && !bytes) || !has_table(t, "repository_stats"))
+    if ((!artifacts && !bytes) || !txn_has(t, "repository_stats"))
         return;
     check(!sql_do(t,
                   "INSERT INTO repository_stats (repo_id, artifact_count, bytes) VALUES (?, ?, ?) "
@@ -32,7 +26,7 @@ void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes)
 
 void stats_drop(struct txn *t, int64_t repo_id)
 {
-    if (has_table(t, "repository_stats"))
+    if (txn_has(t, "repository_stats"))
         check(!sql_do(t, "DELETE FROM repository_stats WHERE repo_id = ?", "i", repo_id));
 }
 
@@ -103,8 +97,8 @@ enum err op_dashboard_flush(struct txn *t, const json_t *args, json_t **ret_resu
     size_t i;
 
     (void)ret_result;
-    if (!has_table(t, "request_minute"))
-        return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+    if (!txn_has(t, "request_minute"))
+        return schema_too_old(why);
     if (node < 1 || !start || strlen(start) > 64 || !json_is_array(minutes) ||
         json_array_size(minutes) > MOST_MINUTES)
         return fail(why, ERR_BAD_REQUEST, "dashboard.flush: bad arguments");

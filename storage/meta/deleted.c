@@ -33,15 +33,6 @@ enum err deleted_check(const json_t *period, struct why *why)
 
 /* --- reading --- */
 
-static bool has_table(struct meta_reader *r)
-{
-    struct sql *q = sql_read(r, "SELECT 1 FROM sqlite_master WHERE name = 'deleted_artifact'");
-    bool found = sql_row(q);
-
-    sql_end(q);
-    return found;
-}
-
 static void row_read(struct sql *q, struct arena *a, struct deleted_row *ret)
 {
     struct digest_values *d = &ret->digests;
@@ -91,7 +82,7 @@ unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     unsigned n = 0;
     struct sql *q;
 
-    if (!has_table(r))
+    if (!reader_has(r, "deleted_artifact"))
         return 0;
     q = sql_read(r, COLUMNS
                  "FROM (SELECT max(id) AS last FROM deleted_artifact WHERE repo_id = ?1 AND path > ?2 "
@@ -111,7 +102,7 @@ bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
     struct sql *q;
     bool due;
 
-    if (!has_table(r))
+    if (!reader_has(r, "deleted_artifact"))
         return false;
     q = sql_read(r, "SELECT 1 FROM deleted_artifact WHERE until_ms < ? LIMIT 1");
     sql_bind(q, "i", now_ms);
@@ -121,11 +112,6 @@ bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
 }
 
 /* --- operations --- */
-
-static bool ready(struct txn *t)
-{
-    return sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "deleted_artifact", NULL);
-}
 
 int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden)
 {
@@ -137,7 +123,7 @@ int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden)
     if (sql_row(q) && period_read(sql_str(q, 0, NULL), &ms))
         *ret_hidden = type_is_its_files(sql_str(q, 1, NULL));
     sql_end(q);
-    return ms && ready(t) ? ms : 0;
+    return ms && txn_has(t, "deleted_artifact") ? ms : 0;
 }
 
 bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden)
@@ -196,10 +182,11 @@ void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items)
 
 bool deleted_holds(struct txn *t, const char *key, const char *store)
 {
-    return ready(t) && sql_exists(t,
-                                  "SELECT 1 FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
-                                  "WHERE b.key = ? AND b.store = ? LIMIT 1",
-                                  "ss", key, store);
+    return txn_has(t, "deleted_artifact") &&
+           sql_exists(t,
+                      "SELECT 1 FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
+                      "WHERE b.key = ? AND b.store = ? LIMIT 1",
+                      "ss", key, store);
 }
 
 struct victim {
@@ -225,7 +212,7 @@ bool deleted_forget(struct txn *t, int64_t repo_id, int64_t limit)
 {
     struct sql *q;
 
-    if (!ready(t))
+    if (!txn_has(t, "deleted_artifact"))
         return true;
     q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE repo_id = ? LIMIT ?");
     sql_bind(q, "ii", repo_id, limit);
@@ -237,8 +224,8 @@ enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result
     int64_t limit = arg_int(args, "limit", SWEEP_MOST);
     struct sql *q;
 
-    if (!ready(t))
-        return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+    if (!txn_has(t, "deleted_artifact"))
+        return schema_too_old(why);
     if (limit < 1 || limit > SWEEP_MOST)
         return fail(why, ERR_BAD_REQUEST, "deleted.sweep: limit is 1 to %d", SWEEP_MOST);
     q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE until_ms < ? ORDER BY until_ms LIMIT ?");

@@ -58,14 +58,6 @@ bool import_sweep_due(struct meta_reader *r, int64_t before_ms)
 
 /* --- operations --- */
 
-/* The table is missing until the cluster has been upgraded. */
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "import_session", NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
-
 struct digest_column {
     unsigned char bytes[32];
     size_t size;
@@ -181,7 +173,7 @@ enum err import_begin(struct txn *t, const json_t *args, bool *ret_done, struct 
     const json_t *session = json_object_get(args, "session");
     const char *key = arg_text(session, "key");
     struct import_session s;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "import_session", why);
     *ret_done = false;
     if (e)
         return e;
@@ -232,7 +224,7 @@ enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, s
 enum err op_import_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t limit = arg_int(args, "limit", 500);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "import_session", why);
     if (e)
         return e;
     if (limit < 1 || limit > 500)

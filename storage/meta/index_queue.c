@@ -65,7 +65,7 @@ enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, st
                         "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
                         "isii", repo_id, package, serial, serial - 1);
 
-    return e ? fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again") : OK;
+    return e ? schema_too_old(why) : OK;
 }
 
 void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial)

@@ -12,13 +12,14 @@
 #include "pantera/meta.h"
 #include "storage/meta/sql.h"
 
-enum { STATEMENT_BUCKETS = 256 };
+enum { STATEMENT_BUCKETS = 256, SCHEMA_NAMES = 61 };
 
 /* One connection and its prepared statements. */
 struct connection {
     sqlite3 *db;
     struct sql *statements[STATEMENT_BUCKETS];
-    struct table_plan *plans; /* apply.c */
+    const char *has[SCHEMA_NAMES]; /* names that were found in the schema, by their address */
+    struct table_plan *plans;      /* apply.c */
 };
 
 struct txn {

@@ -80,13 +80,6 @@ enum err job_active(struct meta_reader *r, struct arena *a, const char *kind, st
 
 /* --- operations --- */
 
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "job", NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
-
 static const char *text_of(struct txn *t, const json_t *value)
 {
     char *text = json_dumps(value, JSON_COMPACT);
@@ -102,7 +95,7 @@ enum err op_job_start(struct txn *t, const json_t *args, json_t **ret_result, st
     json_t *sealed;
     struct sql *q;
     int64_t id;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "job", why);
 
     if (e)
         return e;
@@ -135,7 +128,7 @@ enum err op_job_run(struct txn *t, const json_t *args, json_t **ret_result, stru
 {
     const char *run = arg_text(args, "run");
     int64_t id = arg_int(args, "id", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "job", why);
 
     if (e)
         return e;
@@ -154,7 +147,7 @@ static enum err report(struct txn *t, const json_t *args, const char *state, str
     const char *run = arg_text(args, "run");
     const json_t *progress = json_object_get(args, "progress");
     int64_t id = arg_int(args, "id", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "job", why);
 
     if (e)
         return e;
@@ -186,7 +179,7 @@ enum err op_job_end(struct txn *t, const json_t *args, json_t **ret_result, stru
 enum err op_job_cancel(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "job", why);
     bool found, active;
     struct sql *q;
 

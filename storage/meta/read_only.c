@@ -72,8 +72,8 @@ static enum err target(struct txn *t, const json_t *args, int64_t *ret, struct w
     bool found;
 
     *ret = 0;
-    if (!sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "read_only", NULL))
-        return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+    if (!txn_has(t, "read_only"))
+        return schema_too_old(why);
     if (!name)
         return OK;
     q = sql_txn(t, "SELECT id FROM repository WHERE name = ?");

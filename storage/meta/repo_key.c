@@ -35,13 +35,6 @@ void repo_keys_drop(struct txn *t, int64_t repo_id)
 
 /* --- operations --- */
 
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = 'repo_key'", "", NULL, NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
-
 /* Counts the keys. `newest` is the arena's, or NULL. */
 static int64_t keys_count(struct txn *t, int64_t repo_id, const char **newest, int64_t *newest_ms)
 {
@@ -66,7 +59,7 @@ enum err op_repo_key_add(struct txn *t, const json_t *args, json_t **ret_result,
     const char *id = arg_text(args, "id"), *issuer = arg_text(args, "issuer"), *newest;
     const char *private = arg_text(args, "private"), *certificate = arg_text(args, "certificate");
     int64_t repo_id = arg_int(args, "repo_id", 0), newest_ms, now = txn_now(t);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "repo_key", why);
 
     if (e)
         return e;
@@ -100,7 +93,7 @@ enum err op_repo_key_delete(struct txn *t, const json_t *args, json_t **ret_resu
 {
     const char *id = arg_text(args, "id"), *newest;
     int64_t repo_id = arg_int(args, "repo_id", 0), newest_ms;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "repo_key", why);
 
     (void)ret_result;
     if (e)

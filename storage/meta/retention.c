@@ -81,15 +81,6 @@ enum err retention_check(const json_t *rules, struct why *why)
     return rules ? rules_read(rules, &ignored, why) : OK;
 }
 
-static bool has_tables(struct meta_reader *r)
-{
-    struct sql *q = sql_read(r, "SELECT 1 FROM sqlite_master WHERE name = 'retention'");
-    bool found = sql_row(q);
-
-    sql_end(q);
-    return found;
-}
-
 /* 0: downloads were never noted, so nothing counts as unused. */
 static int64_t noted_since(struct meta_reader *r)
 {
@@ -112,7 +103,8 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
     json_t *config, *rules;
     char *text;
 
-    if (!has_tables(r) || repository_get(r, a, repo, &row) || !(config = json_loads(row.config, 0, NULL)))
+    if (!reader_has(r, "retention") || repository_get(r, a, repo, &row) ||
+        !(config = json_loads(row.config, 0, NULL)))
         return NULL;
     arena_on_release(a, config_free, config); /* the rules borrow its strings */
     rules = json_object_get(json_object_get(config, "repo"), "retention");
@@ -373,17 +365,10 @@ bool retention_wanted(struct meta_reader *r)
 
 /* --- operations --- */
 
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "retention", NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
-
 enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *rules = arg_text(args, "rules");
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "retention", why);
 
     if (e)
         return e;
@@ -397,7 +382,7 @@ enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_resul
 
 void retention_drop(struct txn *t, int64_t repo_id)
 {
-    if (!ready(t, NULL))
+    if (!schema_require(t, "retention", NULL))
         check(!sql_do(t, "DELETE FROM retention WHERE repo_id = ?", "i", repo_id));
 }
 
@@ -405,7 +390,7 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
 {
     const json_t *files = json_object_get(args, "files"), *file;
     int64_t day = arg_int(args, "day", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "retention", why);
     size_t i;
 
     if (e)

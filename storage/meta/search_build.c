@@ -151,7 +151,7 @@ enum err op_search_reindex(struct txn *t, const json_t *args, json_t **ret_resul
     char value[64];
 
     if (!state_read(t, &s))
-        return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+        return schema_too_old(why);
     snprintf(value, sizeof value, "{\"generation\":%lld}", (long long)s.wanted + 1);
     check(!sql_do(t,
                   "INSERT INTO setting (name, value, updated_ms, updated_by) VALUES "

@@ -195,7 +195,7 @@ static enum err run(struct run *r, struct why *why)
     struct search_result *ret = r->result;
 
     if ((r->active = active_index(r->reader)) < 0)
-        return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+        return schema_too_old(why);
     find(r);
     ret->total = r->count;
     ret->exact = ret->total <= SEARCH_COUNTED;

@@ -11,23 +11,13 @@
 
 /* --- reading --- */
 
-/* False until a migration has created the table. */
-static bool there(struct meta_reader *r)
-{
-    struct sql *q = sql_read(r, "SELECT 1 FROM sqlite_master WHERE name = 'upload_session'");
-    bool found = sql_row(q);
-
-    sql_end(q);
-    return found;
-}
-
 enum err session_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *id,
                      struct session_row *ret)
 {
     struct sql *q;
     bool found;
 
-    if (!there(r))
+    if (!reader_has(r, "upload_session"))
         return ERR_NOT_FOUND;
     q = sql_read(r, "SELECT scope, owner, size, chunks, created_ms FROM upload_session "
                     "WHERE id = ? AND repo_id = ?");
@@ -71,7 +61,7 @@ bool session_sweep_due(struct meta_reader *r, int64_t before_ms)
     struct sql *q;
     bool due;
 
-    if (!there(r))
+    if (!reader_has(r, "upload_session"))
         return false;
     q = sql_read(r, "SELECT 1 FROM upload_session WHERE touched_ms < ? LIMIT 1");
     sql_bind(q, "i", before_ms);
@@ -81,13 +71,6 @@ bool session_sweep_due(struct meta_reader *r, int64_t before_ms)
 }
 
 /* --- operations --- */
-
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, "SELECT 1 FROM sqlite_master WHERE name = ?", "s", "upload_session", NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
 
 static bool repository_has(struct txn *t, const char *text, int64_t repo_id)
 {
@@ -131,7 +114,7 @@ enum err op_session_open(struct txn *t, const json_t *args, json_t **ret_result,
 {
     const char *id = arg_text(args, "id"), *scope = arg_text(args, "scope");
     int64_t repo_id = arg_int(args, "repo_id", 0);
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upload_session", why);
 
     (void)ret_result;
     if (e)
@@ -211,7 +194,7 @@ enum err op_session_append(struct txn *t, const json_t *args, json_t **ret_resul
 {
     struct append p;
     bool done;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upload_session", why);
 
     if (e || (e = append_parse(args, &p, why)) || (e = append_check(t, &p, &done, why)))
         return e;
@@ -266,7 +249,7 @@ static void rows_delete(struct txn *t, const char *id)
 /* Moves the session's keys back to `upload`, where the rest of the operation can use them. */
 enum err session_begin_end(struct txn *t, const char *id, struct why *why)
 {
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upload_session", why);
 
     if (e)
         return e;
@@ -292,7 +275,7 @@ void session_finish_end(struct txn *t, const char *id)
 
 bool session_in_store(struct txn *t, const char *store)
 {
-    return !ready(t, NULL) &&
+    return !schema_require(t, "upload_session", NULL) &&
            sql_exists(t, "SELECT 1 FROM upload_chunk WHERE store = ? LIMIT 1", "s", store, NULL);
 }
 
@@ -308,7 +291,7 @@ enum err op_session_cancel(struct txn *t, const json_t *args, json_t **ret_resul
     const char *id = arg_text(args, "id");
     struct sql *q;
     bool found;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upload_session", why);
 
     (void)ret_result;
     if (e)
@@ -333,7 +316,7 @@ enum err op_session_sweep(struct txn *t, const json_t *args, json_t **ret_result
     int64_t chunks = 0;
     unsigned n = 0;
     struct sql *q;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upload_session", why);
 
     if (e)
         return e;

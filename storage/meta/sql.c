@@ -264,3 +264,40 @@ const char *sql_like(struct arena *a, const char *q)
     *at = '%';
     return out;
 }
+
+/* --- the schema --- */
+
+/* sqlite_master has no index, and an upload asks several times. Migrations never remove what code still asks
+ * for, so the connection remembers each name that it has found. */
+static bool schema_has(struct connection *c, const char *name)
+{
+    const char **known = &c->has[(uintptr_t)name % SCHEMA_NAMES];
+    if (*known != name) {
+        struct sql *q = find(c, "SELECT 1 FROM sqlite_master WHERE name = ?");
+        sql_bind(q, "s", name);
+        if (sql_row(q))
+            *known = name;
+        sql_end(q);
+    }
+    return *known == name;
+}
+
+bool reader_has(struct meta_reader *r, const char *name)
+{
+    return schema_has(&r->connection, name);
+}
+
+bool txn_has(struct txn *t, const char *name)
+{
+    return schema_has(t->connection, name);
+}
+
+enum err schema_too_old(struct why *why)
+{
+    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+}
+
+enum err schema_require(struct txn *t, const char *name, struct why *why)
+{
+    return txn_has(t, name) ? OK : schema_too_old(why);
+}

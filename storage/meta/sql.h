@@ -43,6 +43,13 @@ void sql_digests(struct sql *q, int column, struct digest_values *ret);
 /* The pattern that finds `text` with LIKE ? ESCAPE '\\'; "" finds everything. NULL: NULL. */
 const char *sql_like(struct arena *a, const char *text);
 
+/* During an upgrade the schema is older than the binary. These tell whether it has the table or index
+ * `name`, which must be a literal. */
+bool reader_has(struct meta_reader *r, const char *name);
+bool txn_has(struct txn *t, const char *name);
+enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps */
+enum err schema_require(struct txn *t, const char *name, struct why *why); /* OK, or schema_too_old */
+
 int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per batch */
 int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta_time.h */
 const struct seal_key *txn_seal_key(const struct txn *t);

@@ -224,8 +224,7 @@ enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, st
     if (e || !secret)
         return e;
     e = sql_do(t, "UPDATE token SET secret = ? WHERE user = ? AND id = ?", "sss", secret, user, id);
-    return e == ERR_NOT_IMPLEMENTED ? fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again")
-                                    : e;
+    return e == ERR_NOT_IMPLEMENTED ? schema_too_old(why) : e;
 }
 
 static enum err family_end(struct txn *t, const char *user, const char *id, const char *family)

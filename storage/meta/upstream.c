@@ -31,25 +31,12 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
     return found ? OK : ERR_NOT_FOUND;
 }
 
-#define TABLE_THERE "SELECT 1 FROM sqlite_master WHERE name = 'upstream_purge'"
-
 bool upstream_rows_ready(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, TABLE_THERE);
-    bool found = sql_row(q);
-
-    sql_end(q);
-    return found;
+    return reader_has(r, "upstream_purge");
 }
 
 /* --- operations --- */
-
-static enum err ready(struct txn *t, struct why *why)
-{
-    if (sql_exists(t, TABLE_THERE, "", NULL, NULL))
-        return OK;
-    return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
-}
 
 static void claim_end(struct txn *t, const json_t *args)
 {
@@ -81,7 +68,7 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
 
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upstream_purge", why);
 
     if (e || (e = op_artifact_put(t, args, ret_result, why)))
         return e;
@@ -91,7 +78,7 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
 
 enum err op_upstream_seen(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upstream_purge", why);
 
     (void)ret_result;
     if (e)
@@ -110,7 +97,7 @@ enum err op_fetch_claim(struct txn *t, const json_t *args, json_t **ret_result, 
     int64_t repo_id = arg_int(args, "repo_id", 0), ttl = arg_int(args, "ttl_ms", 0);
     bool taken = false;
     struct sql *q;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upstream_purge", why);
 
     if (e)
         return e;
@@ -134,7 +121,7 @@ enum err op_fetch_claim(struct txn *t, const json_t *args, json_t **ret_result, 
 
 enum err op_fetch_release(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upstream_purge", why);
 
     (void)ret_result;
     if (!e)
@@ -144,14 +131,14 @@ enum err op_fetch_release(struct txn *t, const json_t *args, json_t **ret_result
 
 void claims_drop(struct txn *t, int64_t node, const char *incarnation)
 {
-    if (!ready(t, NULL))
+    if (!schema_require(t, "upstream_purge", NULL))
         check(!sql_do(t, "DELETE FROM fetch_claim WHERE node = ? AND incarnation <> ?", "is", node,
                       incarnation));
 }
 
 bool upstream_forget(struct txn *t, int64_t repo_id, int64_t limit)
 {
-    if (ready(t, NULL))
+    if (schema_require(t, "upstream_purge", NULL))
         return true;
     check(!sql_do(t, "DELETE FROM fetch_claim WHERE repo_id = ?", "i", repo_id));
     check(!sql_do(t, "DELETE FROM upstream_purge WHERE repo_id = ?", "i", repo_id));
@@ -197,7 +184,7 @@ enum err op_upstream_purge(struct txn *t, const json_t *args, json_t **ret_resul
     const char *path = arg_text(args, "path"), *first, *end;
     int64_t repo_id = arg_int(args, "repo_id", 0), limit = arg_int(args, "limit", PURGE_STEP);
     unsigned n = 0;
-    enum err e = ready(t, why);
+    enum err e = schema_require(t, "upstream_purge", why);
 
     if (e)
         return e;

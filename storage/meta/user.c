@@ -278,7 +278,7 @@ enum err op_user_erase(struct txn *t, const json_t *args, json_t **ret_result, s
     if (!e)
         e = sql_do(t, "UPDATE user SET erase_ms = ? WHERE name = ?", "is", due, arg_text(args, "name"));
     if (e == ERR_NOT_IMPLEMENTED)
-        return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
+        return schema_too_old(why);
     if (!e)
         *ret_result = json_pack("{s:I}", "due_ms", (json_int_t)due);
     return e;
