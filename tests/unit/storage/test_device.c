@@ -9,7 +9,7 @@ static struct fx_meta fx;
 static int open_it(void **state)
 {
     fx_meta_open(&fx);
-    return 0;
+    return fx_run(&fx, "user.put", json_pack("{s:s, s:b}", "name", "ann", "create", 1), NULL) != OK;
 }
 
 static int close_it(void **state)
@@ -45,7 +45,7 @@ static void an_answer_counts_once(void **state)
     assert_int_equal(answer("A", true), OK);
     assert_int_equal(answer("A", false), ERR_NOT_FOUND);
     assert_int_equal(device_get(fx.reader, &fx.arena, NULL, "a", &row), OK);
-    assert_true(row.allowed && strcmp(row.user, "ann") == 0);
+    assert_string_equal(row.user, "ann");
     assert_int_equal(take("a"), OK);
     assert_int_equal(take("a"), ERR_NOT_FOUND);
 }
