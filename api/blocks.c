@@ -6,6 +6,7 @@
 
 #include "api/internal.h"
 #include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/meta_block.h"
 #include "pantera/meta_cooldown.h"
 #include "pantera/text.h"
@@ -168,4 +169,42 @@ void blocks_delete(struct http_request *req)
 {
     if (may_everywhere(req))
         api_propose(req, "block.remove", json_pack("{s:I}", "id", (json_int_t)id_of(req)), done_204);
+}
+
+/* --- feeds of malicious packages --- */
+
+static void imported(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, json_incref(result));
+}
+
+/* Other records than "MAL-" describe vulnerabilities of legitimate packages. Blocking those would stop most
+ * builds. A withdrawn record has no blocks. */
+static void import_body(struct http_request *req, json_t *body)
+{
+    struct arena *a = &req->arena;
+    const json_t *list = json_object_get(body, "records"), *record;
+    json_t *records = json_in(a, json_array());
+    bool good = json_is_array(list);
+    size_t i;
+
+    json_array_foreach (list, i, record) {
+        const char *id = json_string_value(json_object_get(record, "id"));
+        bool withdrawn = json_is_string(json_object_get(record, "withdrawn"));
+        good = good && id;
+        if (id && strncmp(id, "MAL-", 4) == 0 && name_valid(id))
+            json_array_append_new(
+                records, json_pack("{s:s, s:s+, s:o}", "id", id, "reason", "MALICIOUS: see ", id, "blocks",
+                                   withdrawn ? json_array() : format_osv_subjects(a, record)));
+    }
+    if (good)
+        api_propose(req, "block.feed", json_pack("{s:O}", "records", records), imported);
+    else
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"records\": [OSV records, each with an \"id\"]}");
+}
+
+void blocks_import(struct http_request *req)
+{
+    if (may_everywhere(req))
+        api_body(req, import_body);
 }

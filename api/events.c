@@ -278,8 +278,9 @@ static int64_t place_of(const struct http_request *req)
     return text && *text && !*end && seq >= 0 ? seq : -1;
 }
 
-static void stream(struct http_request *req, int64_t seq)
+void events_stream(struct http_request *req, const char *greeting)
 {
+    int64_t seq = place_of(req);
     struct worker *w = worker_of(req);
     struct events *v = mine;
     struct listener *l = arena_alloc(&req->arena, sizeof *l);
@@ -309,7 +310,7 @@ static void stream(struct http_request *req, int64_t seq)
         http_reply_end(req);
         return;
     }
-    (void)buf_printf(&l->out, "retry: 1000\nid: %lld\n\n", (long long)l->seq);
+    (void)buf_printf(&l->out, "retry: 1000\nid: %lld\n%s\n", (long long)l->seq, greeting);
     l->busy = true;
     http_reply_write(req, l->out.data, l->out.length, on_sent, l);
 }
@@ -342,7 +343,7 @@ void events_get(struct http_request *req)
     const char *accept = http_header(req, "accept");
 
     if (accept && strstr(accept, "text/event-stream"))
-        stream(req, place_of(req));
+        events_stream(req, "");
     else
         list(req, place_of(req));
 }

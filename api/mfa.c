@@ -6,7 +6,8 @@
 
 #include <string.h>
 
-#include "api/internal.h"
+#include "api/mfa.h"
+#include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/totp.h"
 
@@ -59,20 +60,38 @@ static void change_asked(struct http_request *req, enum err e, const struct why 
         c->then(req);
 }
 
-static void change_begin(struct http_request *req, json_t *body, void (*then)(struct http_request *req))
+void account_prove(struct http_request *req, const char *password, const char *code,
+                   void (*then)(struct http_request *req))
 {
-    bool bad = false;
     const struct principal *p = req->principal;
-    const char *password = api_string(body, "password", &bad);
     struct change *c = arena_alloc(&req->arena, sizeof *c);
-    c->code = api_string(body, "mfa_code", &bad);
-    c->then = then;
-    if (bad || !password)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": text, \"mfa_code\": text}");
+    *c = (struct change){ code, then };
+    if (!password)
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": text}");
     else if (p->via == TOKEN_API)
-        reply_fail_text(req, ERR_FORBIDDEN, "an API token can't change a second factor");
+        reply_fail_text(req, ERR_FORBIDDEN,
+                        "an API token can't change the account; sign in with the password");
     else
         auth_login(worker_of(req)->auth, req, arena_strdup(&req->arena, p->name), password, change_asked, c);
+}
+
+/* False: the body is wrong, and the response has been sent. */
+static bool proofs_read(struct http_request *req, const json_t *body, const char **ret_password,
+                        const char **ret_code)
+{
+    bool bad = false;
+    *ret_password = api_string(body, "password", &bad);
+    *ret_code = api_string(body, "mfa_code", &bad);
+    if (bad)
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": text, \"mfa_code\": text}");
+    return !bad;
+}
+
+static void change_begin(struct http_request *req, json_t *body, void (*then)(struct http_request *req))
+{
+    const char *password, *code;
+    if (proofs_read(req, body, &password, &code))
+        account_prove(req, password, code, then);
 }
 
 static void done_empty(struct http_request *req, json_t *result)
@@ -93,28 +112,52 @@ void mfa_status_get(struct http_request *req)
 
 /* --- enrolling --- */
 
+struct enrolment {
+    struct totp_secret secret;
+    json_t *hashes;
+    void (*then)(struct http_request *req, const struct totp_secret *secret);
+    void *context; /* req->context of the caller */
+};
+
 static void enrolled(struct http_request *req, json_t *result)
 {
-    const struct totp_secret *s = req->context;
+    const struct enrolment *n = req->context;
+    req->context = n->context;
     http_set_header(req, "Cache-Control", "no-store");
-    reply_done(req, 200, json_pack("{s:s, s:s}", "secret", s->text, "otpauth_url", s->url));
+    n->then(req, &n->secret);
 }
 
 static void enrol(struct http_request *req)
 {
     const char *name = principal_of(req)->name;
-    struct totp_secret *s = arena_alloc(&req->arena, sizeof *s);
-    totp_secret_new(&req->arena, key_of(req), name, s);
-    req->context = s;
-    api_propose(req, "mfa.enrol", json_pack("{s:s, s:s}", "user", name, "secret", s->sealed), enrolled);
+    struct enrolment *n = req->context;
+    totp_secret_new(&req->arena, key_of(req), name, &n->secret);
+    api_propose(req, "mfa.enrol",
+                json_pack("{s:s, s:s, s:O*}", "user", name, "secret", n->secret.sealed, "codes", n->hashes),
+                enrolled);
+}
+
+void mfa_enrol(struct http_request *req, const char *password, json_t *hashes,
+               void (*then)(struct http_request *req, const struct totp_secret *secret))
+{
+    struct enrolment n = { .hashes = hashes, .then = then, .context = req->context };
+    req->context = arena_memdup(&req->arena, &n, sizeof n);
+    if (mfa_required(worker_of(req)->reader, principal_of(req)->name))
+        reply_refuse(req, ERR_CONFLICT, &(struct why){ "a second factor is on already" });
+    else
+        account_prove(req, password, NULL, enrol);
+}
+
+static void secret_answer(struct http_request *req, const struct totp_secret *s)
+{
+    reply_done(req, 200, json_pack("{s:s, s:s}", "secret", s->text, "otpauth_url", s->url));
 }
 
 static void enrol_body(struct http_request *req, json_t *body)
 {
-    if (mfa_required(worker_of(req)->reader, principal_of(req)->name))
-        reply_refuse(req, ERR_CONFLICT, &(struct why){ "a second factor is on already" });
-    else
-        change_begin(req, body, enrol);
+    const char *password, *code;
+    if (proofs_read(req, body, &password, &code))
+        mfa_enrol(req, password, NULL, secret_answer);
 }
 
 void mfa_enrol_post(struct http_request *req)
@@ -122,24 +165,16 @@ void mfa_enrol_post(struct http_request *req)
     api_body(req, enrol_body);
 }
 
-/* Makes new backup codes. Adds their hashes to `args`; returns the response, which shows the codes
- * this once. */
-static json_t *codes_make(struct http_request *req, json_t *args)
+struct backup_codes mfa_codes_make(struct http_request *req)
 {
-    const char *name = principal_of(req)->name;
-    json_t *shown = json_array(), *kept = json_array();
+    struct arena *a = &req->arena;
+    struct backup_codes codes = { json_in(a, json_array()), json_in(a, json_array()) };
     for (unsigned i = 0; i < MFA_CODES; i++) {
-        const char *code = backup_code_new(&req->arena);
-        json_array_append_new(shown, json_string(code));
-        json_array_append_new(kept, json_string(backup_code_hash(&req->arena, name, code)));
+        const char *code = backup_code_new(a);
+        json_array_append_new(codes.shown, json_string(code));
+        json_array_append_new(codes.hashes, json_string(backup_code_hash(a, principal_of(req)->name, code)));
     }
-    json_object_set_new(args, "codes", kept);
-    return json_pack("{s:o}", "backup_codes", shown);
-}
-
-static void answer_release(void *arg)
-{
-    json_decref(arg);
+    return codes;
 }
 
 static void codes_answer(struct http_request *req, json_t *result)
@@ -148,12 +183,12 @@ static void codes_answer(struct http_request *req, json_t *result)
     reply_done(req, 200, json_incref(req->context));
 }
 
-static json_t *codes_prepare(struct http_request *req, json_t *args)
+/* Returns the hashes of new backup codes. req->context becomes the response, which shows them this once. */
+static json_t *codes_prepare(struct http_request *req)
 {
-    json_t *answer = codes_make(req, args);
-    http_on_end(req, answer_release, answer);
-    req->context = answer;
-    return args;
+    struct backup_codes codes = mfa_codes_make(req);
+    req->context = json_in(&req->arena, json_pack("{s:O}", "backup_codes", codes.shown));
+    return codes.hashes;
 }
 
 static void confirmed(struct http_request *req, enum err e, const struct why *why, json_t *session)
@@ -166,16 +201,15 @@ static void confirmed(struct http_request *req, enum err e, const struct why *wh
         codes_answer(req, NULL);
 }
 
-static void confirm_body(struct http_request *req, json_t *body)
+void mfa_confirm(struct http_request *req, const char *code, json_t *hashes, session_replaced_cb *done)
 {
-    bool bad = false;
-    const char *code = api_string(body, "mfa_code", &bad), *name = principal_of(req)->name;
+    const char *name = principal_of(req)->name;
     struct mfa mfa;
     struct why why = { "" };
     int64_t step = 0;
     enum err e = OK;
-    if (bad || !code)
-        e = fail(&why, ERR_BAD_REQUEST, "expected {\"mfa_code\": text}");
+    if (principal_of(req)->via == TOKEN_API)
+        e = fail(&why, ERR_FORBIDDEN, "an API token can't change a second factor");
     else if (mfa_get(worker_of(req)->reader, &req->arena, name, &mfa))
         e = fail(&why, ERR_NOT_FOUND, "nothing was enrolled: POST /api/v1/auth/mfa/enrol");
     else if (mfa.confirmed)
@@ -191,23 +225,31 @@ static void confirm_body(struct http_request *req, json_t *body)
         reply_refuse(req, e, &why);
         return;
     }
-    json_t *args = json_pack("{s:s, s:I, s:I}", "user", name, "created_ms", (json_int_t)mfa.created_ms,
-                             "step", (json_int_t)step);
-    session_replace(req, "mfa.confirm", codes_prepare(req, args), confirmed);
+    session_replace(req, "mfa.confirm",
+                    json_pack("{s:s, s:I, s:I, s:O*}", "user", name, "created_ms", (json_int_t)mfa.created_ms,
+                              "step", (json_int_t)step, "codes", hashes),
+                    done);
+}
+
+static void confirm_body(struct http_request *req, json_t *body)
+{
+    const char *code = json_string_value(json_object_get(body, "mfa_code"));
+    if (code)
+        mfa_confirm(req, code, codes_prepare(req), confirmed);
+    else
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"mfa_code\": text}");
 }
 
 void mfa_confirm_post(struct http_request *req)
 {
-    if (principal_of(req)->via == TOKEN_API)
-        reply_fail_text(req, ERR_FORBIDDEN, "an API token can't change a second factor");
-    else
-        api_body(req, confirm_body);
+    api_body(req, confirm_body);
 }
 
 static void backup_codes(struct http_request *req)
 {
-    json_t *args = json_pack("{s:s}", "user", principal_of(req)->name);
-    api_propose(req, "mfa.codes", codes_prepare(req, args), codes_answer);
+    api_propose(req, "mfa.codes",
+                json_pack("{s:s, s:O}", "user", principal_of(req)->name, "codes", codes_prepare(req)),
+                codes_answer);
 }
 
 static void backup_codes_body(struct http_request *req, json_t *body)

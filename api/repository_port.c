@@ -167,8 +167,7 @@ static void to_repository(struct http_request *req, const char *whole)
     if (!repo) {
         struct why why;
         enum err e = refusal_repo(req->principal, name, false, REPO_READ, &why);
-        if (err_status(e) == 401)
-            format_challenge(req);
+        format_refused(req, e);
         reply_refuse(req, e, &why);
         return;
     }
@@ -191,8 +190,7 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
 {
     const char *path, *base, *whole = arg;
     if (e) {
-        if (err_status(e) == 401)
-            format_challenge(req);
+        format_refused(req, e);
         reply_fail(req, e, why);
         return;
     }

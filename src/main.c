@@ -74,7 +74,8 @@ static enum err listen_dialects(struct listeners *l)
 {
     enum err e = OK;
     for (unsigned i = 0; i < API_DIALECTS_MOST && !e; i++) {
-        l->dialects[i] = (struct http_listener_options){ .on_request = api_on_request,
+        l->dialects[i] = (struct http_listener_options){ .tls = l->program->tls,
+                                                         .on_request = api_on_request,
                                                          .on_refused = api_on_refused,
                                                          .on_finished = api_on_finished,
                                                          .context = &l->worker };

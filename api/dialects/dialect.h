@@ -3,7 +3,7 @@
  * operations and audit log. A dialect only names things differently: routes, JSON members, errors.
  *
  * Each has a folder with its handlers and a routes.def (columns as in api/routes.def), a line in
- * dialects.def, and three settings in config.def: its prefix on the API port, and optionally a port
+ * dialects.def, and settings in config.def: its prefix on the API port, and optionally a port
  * of its own. */
 #ifndef API_DIALECT_H
 #define API_DIALECT_H
@@ -16,8 +16,9 @@ struct dialect {
     unsigned count;
     http_error_form *error;
     struct rate rate; /* of requests from one address */
-    /* Where struct config has its struct config_dialect. 0: it has no settings; its prefix is "/NAME". */
-    size_t place;
+    /* Counts a request with auth_rate, if routes have different rates. NULL: `rate` applies to all. */
+    enum err (*limit)(struct http_request *req, struct why *why);
+    size_t place; /* where struct config has its struct config_dialect */
 };
 
 #define DIALECT(name) extern const struct dialect dialect_##name;
@@ -39,5 +40,7 @@ void dialect_reply_list(struct http_request *req, const struct page *p, json_t *
 
 /* The handler for functions that no registry has: 501, with the row's summary as the explanation. */
 void dialect_not_here(struct http_request *req);
+/* Such a row of routes.def, for everybody who has signed in. */
+#define NOT_HERE(method, pattern, why) ROUTE(method, pattern, ANYONE, dialect_not_here, 0, why)
 
 #endif

@@ -29,8 +29,7 @@ void dialects_init(void)
 
 static const struct config_dialect *place_of(const struct config *config, const struct dialect *d)
 {
-    static const struct config_dialect none = { 0 };
-    return d->place ? (const struct config_dialect *)((const char *)config + d->place) : &none;
+    return (const struct config_dialect *)((const char *)config + d->place);
 }
 
 bool api_dialect_listener(const struct config *config, unsigned i, struct http_listener_options *ret)
@@ -43,6 +42,8 @@ bool api_dialect_listener(const struct config *config, unsigned i, struct http_l
     ret->port = (int)strtoul(endpoints[i].port, NULL, 10);
     ret->error_form = dialects[i]->error;
     ret->about = dialects[i];
+    if (place_of(config, dialects[i])->user) /* only on loopback, for which no certificate is valid */
+        ret->tls = NULL;
     return true;
 }
 
@@ -51,7 +52,6 @@ enum err dialect_enter(struct http_request *req, const struct http_router **ret,
     *ret = NULL;
     for (unsigned i = 0; i < DIALECTS && !*ret; i++) {
         const char *prefix = place_of(worker_of(req)->config, dialects[i])->path;
-        prefix = prefix ? prefix : arena_printf(&req->arena, "/%s", dialects[i]->name);
         size_t n = strlen(prefix);
         if (!req->listener->about && strncmp(req->target, prefix, n) == 0 && req->target[n] == '/')
             req->target += n;
@@ -59,7 +59,8 @@ enum err dialect_enter(struct http_request *req, const struct http_router **ret,
             continue;
         *ret = routers[i];
         req->error_form = dialects[i]->error;
-        return auth_rate(req, &dialects[i]->rate, NULL, why);
+        return dialects[i]->limit ? dialects[i]->limit(req, why)
+                                  : auth_rate(req, &dialects[i]->rate, NULL, why);
     }
     return OK;
 }

@@ -82,6 +82,16 @@ typedef void password_change_cb(struct http_request *req, enum err e, const stru
 void password_change(struct http_request *req, const char *name, const char *old, const char *next,
                      password_change_cb *done, void *arg);
 
+/* --- a forgotten password --- */
+bool email_valid(const char *text); /* a plain address that is safe in a mail's header */
+/* Mails a token to the user who has this address. The result does not tell whether there is such a user.
+ * FORBIDDEN: no mail server is configured. TOO_MANY. */
+MUST_USE enum err account_recovery_begin(struct http_request *req, const char *email, struct why *why);
+/* Sets a new password, which ends all sessions. A second factor stays. BAD_REQUEST: the token is wrong, used
+ * or older than an hour, or the password is too weak. */
+void account_recovery_finish(struct http_request *req, const char *token, const char *password,
+                             account_done_cb *done);
+
 /* BAD_REQUEST: the policy refuses this new password (password_policy). */
 enum err password_check(struct http_request *req, const char *user, const char *password, struct why *why);
 /* Hashes a password, or compares it with `encoded` unless that is NULL. If hash->err is set, too many

@@ -29,6 +29,7 @@ struct archive_limits {     /* 0: the default */
     unsigned members;       /* default 100,000 */
     int64_t unpacked_bytes; /* default 2 GiB; skipped members of a compressed tar count too */
     unsigned ratio;         /* unpacked to packed bytes, checked after 16 MiB; default 200 */
+    bool any_time;          /* no limit of CPU time: for the command line, where nobody else waits */
 };
 
 struct archive_member {

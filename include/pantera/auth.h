@@ -142,10 +142,14 @@ void auth_attempt_right(struct http_request *req, const char *name);
 struct rate {
     const char *name; /* rates with the same name share their counters */
     unsigned requests, seconds;
+    enum {
+        RATE_STANDARD, /* RateLimit-Limit, -Remaining, and -Reset in seconds from now */
+        RATE_LEGACY,   /* X-RateLimit-Limit, -Remaining, and -Reset in milliseconds since 1970 */
+        RATE_SILENT,   /* none, for a second limit on the same request */
+    } headers;
 };
-/* Counts a request of `who` (a user; NULL: the client's address) on this node. Sets RateLimit-Limit,
- * RateLimit-Remaining and RateLimit-Reset for the response, whatever it will be. TOO_MANY: none is left;
- * Retry-After is set too. */
+/* Counts a request of `who` (a user; NULL: the client's address) on this node. Sets the rate's headers for
+ * the response, whatever it will be. TOO_MANY: none is left; Retry-After is set too. */
 MUST_USE enum err auth_rate(struct http_request *req, const struct rate *rate, const char *who,
                             struct why *why);
 

@@ -98,6 +98,16 @@ const char *client_header(const struct client_request *r, const char *name);
  * first. */
 const char *client_header_next(const struct client_request *r, const char *name, size_t *at);
 
+/* --- mail (RFC 5321) --- */
+struct client_mail {
+    const char *url;             /* smtp:// or smtps://; only a server on this machine may do without TLS */
+    const char *user, *password; /* NULL: the server needs none */
+    const char *from, *to;
+    const char *message; /* RFC 5322: headers, an empty line and the text; lines end in CRLF */
+};
+/* Blocks for at most ten seconds, so call it on a pool thread. UPSTREAM. */
+MUST_USE enum err client_mail_send(const struct client_mail *m, struct why *why);
+
 /* --- URLs: curl's own parser, so that a check and the connection see the same host --- */
 struct client_url {
     const char *text;   /* normalised; no user info, no fragment */

@@ -76,7 +76,10 @@ struct config {
     uint64_t gc_interval_ms;        /* default 30 s */
     uint64_t dashboard_interval_ms; /* default 10 s */
     /* meta.dialects */
-    struct config_dialect packyard;
+    struct config_dialect packyard, denia, panguard;
+    const char *registration_role; /* of users who register themselves; NULL: nobody can */
+    /* meta.mail; NULL: not set */
+    const char *mail_url, *mail_from, *mail_user, *mail_password;
     /* first start only */
     const char *user_name, *user_pass; /* PANTERA_USER_NAME, PANTERA_USER_PASS, or NULL */
     const char *bootstrap_token;       /* PANTERA_BOOTSTRAP_TOKEN, or NULL */

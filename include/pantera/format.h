@@ -57,10 +57,10 @@ struct format {
     /* Removes secrets from req->target before anything else reads or logs it. Called for every request of
      * the repository port. NULL: targets of this format have none. */
     void (*hide_secrets)(struct http_request *req);
-    /* Tells a client of this format in a WWW-Authenticate header where people get a token, if the
-     * request's target has the form of this format. The answer is a 401, and as for `sign_in` it
-     * must not depend on the repository. NULL: the clients know no such header. */
-    void (*challenge)(struct http_request *req);
+    /* A request is about to get the error `e` before its repository is known. If its target has the form of
+     * this format, adds the headers that the clients expect. As for `sign_in`, the answer must not depend on
+     * the repository. NULL: the clients expect nothing. */
+    void (*refused)(struct http_request *req, enum err e);
     /* Deletes the file `path` for the management API and for retention, or with `tree` also
      * everything below it, and updates the format's indexes. NULL: the format has no indexes, so
      * registry_delete and registry_delete_tree do. Call it through format_remove. */
@@ -113,7 +113,7 @@ const struct meta_format *format_rules(const char *type); /* for meta_set_format
 const struct format *format_of_type(const char *type, enum format_caps *ret_cap);
 const struct format *format_by_alias(const char *alias);
 bool format_sign_in(struct http_request *req, const char *path); /* tries each format's sign_in */
-void format_challenge(struct http_request *req);                 /* calls each format's challenge */
+void format_refused(struct http_request *req, enum err e);       /* calls each format's refused */
 void format_hide_secrets(struct http_request *req);              /* the same for hide_secrets */
 const char *format_types(struct arena *a);                       /* "docker, file, ..." */
 void format_each_type(void (*each)(const char *type, void *arg),
@@ -146,6 +146,13 @@ struct setup_file {
 /* The URL path, encoded, of the document that tells this format's clients which versions of a package there
  * are. `package` as people write it: "@scope/lib", "org.example:lib". */
 const char *format_index(struct arena *a, const char *format, const char *repo, const char *package);
+
+/* --- how security tools name packages (ecosystem.c). A subject is {format, package, versions}, as the
+ *     operation block.add takes it. --- */
+/* The subject of a package URL, "pkg:npm/%40scope/lib@1.0.0"; the arena's. BAD_REQUEST. */
+enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, struct why *why);
+/* The subjects that an OSV record lists as affected, without those of unknown ecosystems: a new array. */
+json_t *format_osv_subjects(struct arena *a, const json_t *record);
 
 enum { SETUP_FILES = 8 };
 /* The files of all clients of the format; returns their number. */

@@ -6,6 +6,11 @@
  *            (meta_format.h); without it all. until_ms 0: until somebody removes the block.
  *          block.change {id, reason?, until_ms?, exempt?}: changes what is given. NOT_FOUND.
  *          block.remove {id}. NOT_FOUND.
+ *          block.feed {records: [{id, reason, blocks: [{format, package, versions}]}]}
+ *            → {added, removed, invalid}: afterwards each record has exactly these blocks. It skips and
+ *            counts invalid ones, because one mistake in a public feed must not stop the rest.
+ * Sources: `by` is a user's name, "feed:ID" or "indicator:ID" (meta_threat.h); user names have no colon.
+ *          A source changes only its own blocks.
  * Lookups: by kind and key, which is the order of the table, so they cost the same with any number of
  *          blocks. GEN_BLOCK tells caches about changes.
  * Threads: the reader's. */
@@ -27,6 +32,16 @@ struct block {
     const char *exempt;                                        /* the ids of exempt repositories: ",3,7," */
 };
 bool block_exempts(const struct block *b, int64_t repo_id);
+/* Feeds describe public registries. Attackers publish the names of companies' internal packages there, so a
+ * feed's block must not apply to a hosted package of the same name. */
+bool block_is_from_feed(const struct block *b);
+
+/* What a block is about. */
+struct block_subject {
+    const char *kind, *key, *package, *versions;
+};
+/* Reads it from arguments like those of block.add. The strings belong to `a` or `args`. BAD_REQUEST. */
+enum err block_subject_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why);
 
 /* Calls `each` for the blocks of a key; key NULL: for all blocks of a kind. Also for blocks that have
  * ended. Strings are valid until `each` returns. */

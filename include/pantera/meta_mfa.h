@@ -2,8 +2,8 @@
 /* pantera/meta_mfa.h: rows with the second factors of users.
  * Not:     how a code is computed (totp.h).
  * Threads: the reader's. Strings are the arena's.
- * Ops:     mfa.enrol {user, secret: sealed}. CONFLICT: the user has a confirmed factor.
- *          mfa.confirm {user, created_ms, step, codes: hashes, session?}: from now on the user
+ * Ops:     mfa.enrol {user, secret: sealed, codes?: hashes}. CONFLICT: the user has a confirmed factor.
+ *          mfa.confirm {user, created_ms, step, codes?, session?}: from now on the user
  *            needs the new factor to sign in.
  *          mfa.use {user, created_ms, step}. UNAUTHORIZED: the code of that step or of a later one
  *            was used.

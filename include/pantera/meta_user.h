@@ -4,6 +4,8 @@
  * Threads: the reader's. Strings are the arena's.
  * Ops:     user.put {name, create, update: may the caller do that?, password?: argon2id, email?,
  *            roles?, provider?, must_change?, by?} → {created}
+ *          user.register {name, email, full_name, password, roles}. CONFLICT: a user has the name or the
+ *            email
  *          user.delete {name}
  *          user.enable {name, enabled}
  *          user.erase {name, after_ms} → {due_ms}: disables the user, and deletes it later, unless
@@ -27,6 +29,10 @@ struct user {
 
 enum err user_get(struct meta_reader *r, struct arena *a, const char *name, struct user *ret,
                   struct why *why);
+/* The name of the user who signs in with this address: the only one who has it and a password. NULL: there is
+ * no such user, or there are several. */
+const char *user_by_email(struct meta_reader *r, struct arena *a, const char *email);
+const char *user_full_name(struct meta_reader *r, struct arena *a, const char *name); /* or NULL */
 /* Names, sorted, NULL-terminated. */
 const char **user_roles(struct meta_reader *r, struct arena *a, const char *name, unsigned *ret_count);
 

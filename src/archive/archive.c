@@ -133,7 +133,7 @@ static enum err weigh(const struct walk *w, struct why *why)
                     (long long)w->limits.unpacked_bytes);
     if (w->out > RATIO_FROM && w->out / w->limits.ratio > w->in)
         return fail(why, ERR_TOO_BIG, "the archive unpacks to more than %u times its size", w->limits.ratio);
-    return cpu_limit_check(&w->cpu, "the archive", why);
+    return w->limits.any_time ? OK : cpu_limit_check(&w->cpu, "the archive", why);
 }
 
 /* Gives the next decompressed block of a tar to the reader of its members. */

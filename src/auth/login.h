@@ -29,4 +29,8 @@ void login_start(struct auth *a, struct http_request *req, const char *name, con
 /* Called before `a` is freed: running password checks end without a result. */
 void logins_abandon(struct auth *a);
 
+/* signed.c: HMAC-SHA256 with a key that all nodes derive from the cluster's key for this purpose. */
+void cluster_mac(const struct auth *a, const char *purpose, const char *claims, size_t size,
+                 unsigned char ret[32]);
+
 #endif

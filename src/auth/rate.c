@@ -15,11 +15,25 @@ static void table_make(void)
     table = throttle_new(clock_mono_ms);
 }
 
-static void set_number(struct http_request *req, const char *name, unsigned value)
+static void set_number(struct http_request *req, const char *name, long long value)
 {
-    char text[16];
-    snprintf(text, sizeof text, "%u", value);
+    char text[24];
+    snprintf(text, sizeof text, "%lld", value);
     http_set_header(req, name, text);
+}
+
+static void headers_set(struct http_request *req, const struct rate *rate, float left)
+{
+    long long full_in_ms = (long long)((1 - (double)left / rate->requests) * rate->seconds * 1000);
+    if (rate->headers == RATE_STANDARD) {
+        set_number(req, "RateLimit-Limit", rate->requests);
+        set_number(req, "RateLimit-Remaining", (unsigned)left);
+        set_number(req, "RateLimit-Reset", (full_in_ms + 999) / 1000);
+    } else if (rate->headers == RATE_LEGACY) {
+        set_number(req, "X-RateLimit-Limit", rate->requests);
+        set_number(req, "X-RateLimit-Remaining", (unsigned)left);
+        set_number(req, "X-RateLimit-Reset", clock_wall_ms() + full_in_ms);
+    }
 }
 
 enum err auth_rate(struct http_request *req, const struct rate *rate, const char *who, struct why *why)
@@ -31,11 +45,7 @@ enum err auth_rate(struct http_request *req, const struct rate *rate, const char
     snprintf(share.key, sizeof share.key, "%s %s %s", rate->name, who ? "user" : "from", who ? who : client);
     uv_once(&once, table_make);
     uint64_t wait_ms = throttle_take_share(table, &share, &left);
-    float seconds = (share.capacity - left) * (float)rate->seconds / share.capacity;
-    unsigned full_in = (unsigned)seconds;
-    set_number(req, "RateLimit-Limit", rate->requests);
-    set_number(req, "RateLimit-Remaining", (unsigned)left);
-    set_number(req, "RateLimit-Reset", full_in + ((float)full_in < seconds));
+    headers_set(req, rate, left);
     if (!wait_ms)
         return OK;
     set_number(req, "Retry-After", (unsigned)((wait_ms + 999) / 1000));

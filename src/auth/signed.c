@@ -17,9 +17,11 @@
 enum claim { C_VERSION, C_REPO, C_USER, C_EPOCH, C_EXPIRES, C_METHODS, C_TYPE, C_TOKEN, C_PATH, CLAIMS };
 enum { MAC = 32 };
 
-static void mac_of(const struct auth *a, const char *claims, size_t size, unsigned char ret[MAC])
+#define PURPOSE "signed requests"
+
+void cluster_mac(const struct auth *a, const char *purpose, const char *claims, size_t size,
+                 unsigned char ret[32])
 {
-    static const char purpose[] = "signed requests";
     const struct seal_key *cluster = cluster_seal_key(a->o.cluster);
     unsigned char key[32];
     hmac_sha256(cluster->key, sizeof cluster->key, purpose, strlen(purpose), key);
@@ -41,7 +43,7 @@ const char *auth_sign(struct auth *a, struct http_request *req, const struct sig
         arena_printf(arena, "2\n%lld\n%s\n%lld\n%lld\n%u\n%d\n%s\n%s", (long long)what->repo_id, p->name,
                      (long long)p->epoch_ms, (long long)expires, what->methods, (int)p->via,
                      p->token_id ? p->token_id : "", what->path);
-    mac_of(a, claims, strlen(claims), mac);
+    cluster_mac(a, PURPOSE, claims, strlen(claims), mac);
     return arena_printf(arena, "%s.%s", base64url_encode(arena, claims, strlen(claims)),
                         base64url_encode(arena, mac, sizeof mac));
 }
@@ -56,7 +58,7 @@ static bool claims_read(const struct auth *a, struct arena *arena, const char *t
     unsigned char *given = dot ? base64_decode(arena, dot + 1, strlen(dot + 1), &given_size) : NULL;
     if (!claims || !given || given_size != MAC)
         return false;
-    mac_of(a, claims, size, wanted);
+    cluster_mac(a, PURPOSE, claims, size, wanted);
     if (!equal_constant_time(given, wanted, MAC))
         return false;
     for (unsigned i = 0; i < CLAIMS; i++) {

@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdio.h>
 
 #include "pantera/arena.h"
 #include "pantera/client.h"
@@ -59,6 +60,18 @@ const char *cli_option(const struct cli *cli, const char *name); /* the last one
 json_t *cli_option_list(const struct cli *cli, const char *name);
 
 /* --- requests: http.c --- */
+struct cli_request {
+    const char *method;
+    const char *path;     /* below /api/v1, with the user's credentials */
+    const char *url;      /* or any URL, without them */
+    const char *header;   /* NULL: the body is JSON */
+    const char *text;     /* the body, or NULL */
+    FILE *from, *to;      /* a file to send as the body; a file for the body of a 200. Or NULL */
+    int status;           /* out; 0: there was no response, and the error was printed */
+    const char *location; /* out: that header, or NULL */
+};
+json_t *cli_send(struct cli *cli, struct cli_request *r); /* the response's JSON, or NULL */
+int cli_transfer(struct cli *cli, struct cli_request r);  /* prints the error; returns the exit code */
 /* Sends a request; takes body. Returns the response's JSON, or NULL. *ret_status 0: there was no
  * response, and the error was printed. */
 json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status);

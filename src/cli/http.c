@@ -12,14 +12,37 @@
 
 struct call {
     struct client_request request;
+    struct cli_request *asked;
+    struct cli *cli;
     struct buf body;
     volatile bool done;
 };
 
+static void on_head(struct client_request *r)
+{
+    struct call *c = container_of(r, struct call, request);
+    const char *location = client_header(r, "location");
+    c->asked->location = location ? arena_strdup(&c->cli->arena, location) : NULL;
+}
+
+/* The body of an error never goes into the file. cli_send looks for errors of writing. */
 static bool on_data(struct client_request *r, const void *data, size_t size)
 {
-    buf_add(&container_of(r, struct call, request)->body, data, size);
+    struct call *c = container_of(r, struct call, request);
+    if (c->asked->to && r->status == 200)
+        (void)fwrite(data, 1, size, c->asked->to);
+    else
+        buf_add(&c->body, data, size);
     return true;
+}
+
+static size_t read_body(struct client_request *r, void *ret, size_t size, bool *ret_later)
+{
+    FILE *from = container_of(r, struct call, request)->asked->from;
+    size_t n = fread(ret, 1, size, from);
+    if (ferror(from)) /* or the server would store a part as the whole file */
+        client_cancel(r);
+    return n;
 }
 
 static void on_done(struct client_request *r)
@@ -34,60 +57,94 @@ static const char *basic_of(struct cli *cli)
     return base64_encode(&cli->arena, pair, strlen(pair));
 }
 
-json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status)
+static const char *authorization_of(struct cli *cli)
 {
-    struct call c = { .done = false };
-    struct why why = { "" };
-    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    const char *headers[3] = { "Content-Type: application/json", NULL, NULL };
-    buf_init(&c.body, MIB(16));
     if (cli->token)
-        headers[1] = arena_printf(&cli->arena, "Authorization: Bearer %s", cli->token);
-    else if (cli->direct && cli->pass)
-        headers[1] = arena_printf(&cli->arena, "Authorization: Basic %s", basic_of(cli));
-    c.request = (struct client_request){ .method = method,
-                                         .url = arena_printf(&cli->arena, "%s/api/v1%s", cli->url, path),
-                                         .headers = headers,
-                                         .body = text,
-                                         .body_size = text ? strlen(text) : 0,
-                                         .on_data = on_data,
-                                         .on_done = on_done,
-                                         .ca_file = cli->ca,
-                                         .total_timeout_ms = 30000 };
+        return arena_printf(&cli->arena, "Authorization: Bearer %s", cli->token);
+    return cli->direct && cli->pass ? arena_printf(&cli->arena, "Authorization: Basic %s", basic_of(cli))
+                                    : NULL;
+}
+
+json_t *cli_send(struct cli *cli, struct cli_request *r)
+{
+    struct call c = { .asked = r, .cli = cli };
+    struct why why = { "" };
+    const char *headers[] = { r->header ? r->header : "Content-Type: application/json",
+                              r->url ? NULL : authorization_of(cli), NULL };
+    buf_init(&c.body, MIB(16));
+    c.request = (struct client_request){
+        .method = r->method,
+        .url = r->url ? r->url : arena_printf(&cli->arena, "%s/api/v1%s", cli->url, r->path),
+        .headers = headers,
+        .body = r->text,
+        .body_size = r->text ? strlen(r->text) : 0,
+        .read_body = r->from ? read_body : NULL,
+        .body_length = -1,
+        .follow_redirects = r->to != NULL, /* libcurl keeps the credentials from other hosts */
+        .on_head = on_head,
+        .on_data = on_data,
+        .on_done = on_done,
+        .ca_file = cli->ca,
+        .total_timeout_ms = r->from || r->to ? 0 : 30000,
+    };
     enum err e = client_submit(cli->client, &c.request, &why);
     if (!e) {
         loop_run_until(&cli->loop, &c.done);
         e = c.request.err;
         why = c.request.why;
     }
+    if (!e && r->to && (fflush(r->to) || ferror(r->to)))
+        e = fail(&why, ERR_IO, "the download could not be written; is the disk full?");
     if (e)
-        cli_say("%s: %s", cli->url, why_text(&why, e));
+        cli_say("%s: %s", r->url ? r->url : cli->url, why_text(&why, e));
     json_t *answer = e ? NULL : json_loadb(c.body.data ? c.body.data : "", c.body.length, 0, NULL);
-    *ret_status = e ? 0 : c.request.status;
+    r->status = e ? 0 : c.request.status;
     buf_free(&c.body);
+    return answer;
+}
+
+json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status)
+{
+    char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
+    struct cli_request r = { .method = method, .path = path, .text = text };
+    json_t *answer = cli_send(cli, &r);
+    *ret_status = r.status;
     free(text);
     json_decref(body);
     return answer;
+}
+
+/* Prints the error, unless the status is a success. */
+static int exit_code(const struct cli *cli, int status, const json_t *answer)
+{
+    if (status >= 200 && status <= 299)
+        return CLI_OK;
+    const char *message = json_string_value(json_object_get(answer, "message"));
+    if (status)
+        cli_say("%s (%d)%s", message ? message : "refused", status,
+                status == 401 && cli->token ? "; try `pantera login`" : "");
+    return !status || status == 503 ? CLI_UNAVAILABLE
+           : status == 401          ? CLI_SIGN_IN
+           : status == 404          ? CLI_NOT_FOUND
+                                    : CLI_FAILED;
 }
 
 json_t *cli_must(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_exit)
 {
     int status;
     json_t *answer = cli_call(cli, method, path, body, &status);
-    if (status >= 200 && status <= 299) {
-        *ret_exit = CLI_OK;
+    if ((*ret_exit = exit_code(cli, status, answer)) == CLI_OK)
         return answer ? answer : json_null();
-    }
-    const char *message = json_string_value(json_object_get(answer, "message"));
-    if (status)
-        cli_say("%s (%d)%s", message ? message : "refused", status,
-                status == 401 && cli->token ? "; try `pantera login`" : "");
-    *ret_exit = !status || status == 503 ? CLI_UNAVAILABLE
-                : status == 401          ? CLI_SIGN_IN
-                : status == 404          ? CLI_NOT_FOUND
-                                         : CLI_FAILED;
     json_decref(answer);
     return NULL;
+}
+
+int cli_transfer(struct cli *cli, struct cli_request r)
+{
+    json_t *answer = cli_send(cli, &r);
+    int code = exit_code(cli, r.status, answer);
+    json_decref(answer);
+    return code;
 }
 
 int cli_do(struct cli *cli, const char *method, const char *path, json_t *body)

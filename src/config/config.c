@@ -149,9 +149,6 @@ static enum err check_packyard(const struct build *b, struct why *why)
     static const char *const listen[] = { "meta.dialects.packyard.listen", NULL };
     const struct config_dialect *d = &b->config.packyard;
     struct endpoint at;
-    if (strncmp(d->path, "/api", 4) == 0)
-        return fail(why, ERR_BAD_REQUEST, "%s: the API port has its own paths below /api",
-                    blame(b, "meta.dialects.packyard.path"));
     if (!d->user)
         return OK;
     enum err e = require(b, "meta.dialects.packyard.user", listen, why);
@@ -159,6 +156,30 @@ static enum err check_packyard(const struct build *b, struct why *why)
         e = fail(why, ERR_BAD_REQUEST, "%s: other machines could use it; it needs an address of loopback",
                  where_of(b, "meta.dialects.packyard.listen"));
     return e;
+}
+
+static enum err check_dialects(const struct build *b, struct why *why)
+{
+    const char *const paths[][2] = {
+        { b->config.packyard.path, "meta.dialects.packyard.path" },
+        { b->config.denia.path, "meta.dialects.denia.path" },
+        { b->config.panguard.path, "meta.dialects.panguard.path" },
+    };
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
+        if (strncmp(paths[i][0], "/api", 4) == 0)
+            return fail(why, ERR_BAD_REQUEST, "%s: the API port has its own paths below /api",
+                        blame(b, paths[i][1]));
+    return check_packyard(b, why);
+}
+
+static enum err check_mail(const struct build *b, struct why *why)
+{
+    static const char *const from[] = { "meta.mail.from", NULL };
+    const char *url = b->config.mail_url;
+    if (url && strncmp(url, "smtp://", 7) != 0 && strncmp(url, "smtps://", 8) != 0)
+        return fail(why, ERR_BAD_REQUEST, "%s: expected smtp://HOST or smtps://HOST",
+                    blame(b, "meta.mail.url"));
+    return url ? require(b, "meta.mail.url", from, why) : OK;
 }
 
 /* Checks settings that depend on each other. */
@@ -182,7 +203,9 @@ static enum err check_together(const struct build *b, struct why *why)
     if (!e)
         e = check_storage(b, why);
     if (!e)
-        e = check_packyard(b, why);
+        e = check_dialects(b, why);
+    if (!e)
+        e = check_mail(b, why);
     return e ? e : check_cluster(b, why);
 }
 

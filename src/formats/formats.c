@@ -90,11 +90,11 @@ bool format_sign_in(struct http_request *req, const char *path)
     return false;
 }
 
-void format_challenge(struct http_request *req)
+void format_refused(struct http_request *req, enum err e)
 {
     for (size_t i = 0; i < FORMATS; i++)
-        if (formats[i]->challenge)
-            formats[i]->challenge(req);
+        if (formats[i]->refused)
+            formats[i]->refused(req, e);
 }
 
 void format_hide_secrets(struct http_request *req)

@@ -76,7 +76,7 @@ static void add_block(const struct block *b, void *arg)
 {
     struct policy_view *v = arg;
 
-    if (block_exempts(b, v->repo_id))
+    if (block_exempts(b, v->repo_id) || (block_is_from_feed(b) && !type_is_proxy(v->type)))
         return;
     if (v->block_count == v->block_capacity) {
         v->block_capacity = v->block_capacity ? 2 * v->block_capacity : 4;

@@ -42,6 +42,8 @@ AUDIT_FAMILY(repo_key);
 AUDIT_FAMILY(block);
 AUDIT_FAMILY(exemption);
 AUDIT_FAMILY(policy_block);
+AUDIT_FAMILY(feed);
+AUDIT_FAMILY(threat);
 AUDIT_FAMILY(provider);
 AUDIT_FAMILY(sign_in);
 AUDIT_FAMILY(link);

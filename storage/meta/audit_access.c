@@ -227,6 +227,33 @@ static json_t *policy_block_read(struct txn *t, const json_t *args, bool after)
 }
 const struct audit_family audit_family_policy_block = { policy_block_name, policy_block_read };
 
+/* --- feeds and threats: the log has what was asked for --- */
+
+static json_t *feed_read(struct txn *t, const json_t *args, bool after)
+{
+    const json_t *record;
+    size_t i;
+    if (!after)
+        return NULL;
+    json_t *ids = json_array();
+    json_array_foreach (json_object_get(args, "records"), i, record)
+        json_array_append(ids, json_object_get(record, "id"));
+    return json_pack("{s:o}", "records", ids);
+}
+const struct audit_family audit_family_feed = { plain_name, feed_read };
+
+static const char *threat_name(struct txn *t, const json_t *args)
+{
+    const json_t *first = json_array_get(json_object_get(args, "reports"), 0);
+    return text_of(t, first ? first : args, "value");
+}
+
+static json_t *threat_read(struct txn *t, const json_t *args, bool after)
+{
+    return after ? json_deep_copy(args) : NULL;
+}
+const struct audit_family audit_family_threat = { threat_name, threat_read };
+
 /* --- providers: provider.create has the type, the other operations have the id --- */
 
 static const char *provider_name(struct txn *t, const json_t *args)

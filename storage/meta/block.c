@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/meta_cooldown.h"
 #include "pantera/meta_format.h"
@@ -24,6 +25,13 @@ bool block_exempts(const struct block *b, int64_t repo_id)
 
     snprintf(id, sizeof id, ",%lld,", (long long)repo_id);
     return strstr(b->exempt, id) != NULL;
+}
+
+#define FEED "feed:"
+
+bool block_is_from_feed(const struct block *b)
+{
+    return b->by && strncmp(b->by, FEED, strlen(FEED)) == 0;
 }
 
 bool blocks_ready(struct meta_reader *r)
@@ -101,12 +109,7 @@ void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *
 
 /* --- operations --- */
 
-/* What a block is about, from the arguments of block.add. */
-struct subject {
-    const char *kind, *key, *package, *versions;
-};
-
-static enum err digest_read(struct txn *t, const char *text, struct subject *ret, struct why *why)
+static enum err digest_read(struct arena *a, const char *text, struct block_subject *ret, struct why *why)
 {
     unsigned char digest[32];
 
@@ -114,12 +117,12 @@ static enum err digest_read(struct txn *t, const char *text, struct subject *ret
         text += 7;
     if (strlen(text) != 64 || !hex_decode(text, 64, digest))
         return fail(why, ERR_BAD_REQUEST, "'digest' must be a SHA-256 in hex, as in \"sha256:9f86d0...\"");
-    ret->key = text_lower(txn_arena(t), text);
-    ret->package = arena_printf(txn_arena(t), "sha256:%s", ret->key);
+    ret->key = text_lower(a, text);
+    ret->package = arena_printf(a, "sha256:%s", ret->key);
     return OK;
 }
 
-static enum err upstream_read(const char *url, struct subject *ret, struct why *why)
+static enum err upstream_read(const char *url, struct block_subject *ret, struct why *why)
 {
     const char *host = strstr(url, "://");
 
@@ -131,7 +134,7 @@ static enum err upstream_read(const char *url, struct subject *ret, struct why *
     return OK;
 }
 
-static enum err package_read(struct txn *t, const json_t *args, struct subject *ret, struct why *why)
+static enum err package_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why)
 {
     const char *format = arg_text(args, "format"), *package = arg_text(args, "package");
     const char *versions = arg_text(args, "versions");
@@ -142,23 +145,23 @@ static enum err package_read(struct txn *t, const json_t *args, struct subject *
         return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
     if (versions && strlen(versions) > RANGE_MOST)
         return fail(why, ERR_BAD_REQUEST, "'versions' is longer than %d bytes", RANGE_MOST);
-    ret->kind = type_family(txn_arena(t), format);
-    ret->key = package_key(txn_arena(t), format, package);
+    ret->kind = type_family(a, format);
+    ret->key = package_key(a, format, package);
     ret->package = package;
     ret->versions = versions ? versions : "*";
     return version_range_check(format, ret->versions, why);
 }
 
-static enum err subject_read(struct txn *t, const json_t *args, struct subject *ret, struct why *why)
+enum err block_subject_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why)
 {
     const char *digest = arg_text(args, "digest"), *upstream = arg_text(args, "upstream");
 
-    *ret = (struct subject){ .kind = digest ? BLOCK_DIGEST : BLOCK_UPSTREAM, .versions = "*" };
+    *ret = (struct block_subject){ .kind = digest ? BLOCK_DIGEST : BLOCK_UPSTREAM, .versions = "*" };
     if ((digest != NULL) + (upstream != NULL) + (arg_text(args, "package") != NULL) != 1)
         return fail(why, ERR_BAD_REQUEST, "exactly one of 'package', 'digest' and 'upstream' is required");
-    return digest     ? digest_read(t, digest, ret, why)
+    return digest     ? digest_read(a, digest, ret, why)
            : upstream ? upstream_read(upstream, ret, why)
-                      : package_read(t, args, ret, why);
+                      : package_read(a, args, ret, why);
 }
 
 static enum err reason_check(const char *reason, struct why *why)
@@ -197,11 +200,12 @@ static enum err until_check(struct txn *t, int64_t *until, struct why *why)
     return *until > txn_now(t) ? OK : fail(why, ERR_BAD_REQUEST, "'expires' is in the past");
 }
 
-/* The id of the block with the same subject, or 0. */
-static int64_t same_block(struct txn *t, const struct subject *s)
+/* The id of the block that `source` has for this subject, or 0. source NULL: any user. */
+static int64_t same_block(struct txn *t, const struct block_subject *s, const char *source)
 {
-    struct sql *q = sql_txn(t, "SELECT id FROM block WHERE kind = ? AND key = ? AND versions = ?");
-    sql_bind(q, "sss", s->kind, s->key, s->versions);
+    struct sql *q = sql_txn(t, "SELECT id FROM block WHERE kind = ? AND key = ? AND +versions = ? AND "
+                               "iif(instr(created_by, ':'), created_by, NULL) IS ?");
+    sql_bind(q, "ssss", s->kind, s->key, s->versions, source);
     int64_t id = sql_row(q) ? sql_int(q, 0) : 0;
 
     sql_end(q);
@@ -213,16 +217,16 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
 {
     const char *reason = arg_text(args, "reason"), *exempt;
     int64_t until = arg_int(args, "until_ms", 0), id;
-    struct subject s;
+    struct block_subject s;
     enum err e = schema_require(t, "block", why);
 
-    if (e || (e = subject_read(t, args, &s, why)) || (e = reason_check(reason, why)) ||
+    if (e || (e = block_subject_read(txn_arena(t), args, &s, why)) || (e = reason_check(reason, why)) ||
         (e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why)) ||
         (e = until_check(t, &until, why)))
         return e;
     check(!sql_do(t, "DELETE FROM block WHERE id IN (SELECT id FROM block WHERE until_ms <= ? LIMIT ?)", "ii",
                   txn_settled(t) - KEPT_MS, (int64_t)ENDED_ROWS));
-    id = same_block(t, &s);
+    id = same_block(t, &s, NULL);
     if (id)
         check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
     else
@@ -262,6 +266,62 @@ enum err op_block_remove(struct txn *t, const json_t *args, json_t **ret_result,
 
     if (e)
         return e;
+    threat_block_removed(t, id);
     check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no block %lld", (long long)id);
+}
+
+/* --- blocks that follow an indicator or a feed --- */
+
+/* A block that stays keeps its date and its exemptions, so the decisions of people about it stay valid. */
+void blocks_replace(struct txn *t, const char *source, const char *reason,
+                    const struct block_subject *subjects, size_t count, struct block_changes *changes)
+{
+    json_t *kept = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        const struct block_subject *s = &subjects[i];
+        int64_t id = same_block(t, s, source);
+        if (id) {
+            check(
+                !sql_do(t, "UPDATE block SET reason = ?1 WHERE id = ?2 AND reason <> ?1", "si", reason, id));
+        } else {
+            id = counter_next(t, "block");
+            check(!sql_do(t, "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, '', ?, ?, ?)",
+                          "isssssiis", id, s->kind, s->key, s->package, s->versions, reason,
+                          (int64_t)COOLDOWN_FOREVER_MS, txn_now(t), source));
+            changes->added++;
+        }
+        json_array_append_new(kept, json_integer(id));
+    }
+    check(!sql_do(t, "DELETE FROM block WHERE created_by = ? AND id NOT IN (SELECT value FROM json_each(?))",
+                  "ss", source, json_text(txn_arena(t), kept)));
+    changes->removed += (int)sql_changes(t);
+}
+
+enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    struct arena *a = txn_arena(t);
+    struct block_changes changes = { 0 };
+    const json_t *record, *block;
+    size_t i, k;
+    int invalid = 0;
+
+    if (!txn_has(t, "block_by_creator"))
+        return schema_too_old(why);
+    json_array_foreach (json_object_get(args, "records"), i, record) {
+        const json_t *blocks = json_object_get(record, "blocks");
+        const char *id = arg_text(record, "id"), *reason = arg_text(record, "reason");
+        struct block_subject *subjects = arena_alloc(a, (json_array_size(blocks) + 1) * sizeof *subjects);
+        size_t count = 0;
+        if (!id || reason_check(reason, NULL))
+            return fail(why, ERR_BAD_REQUEST, "block.feed: each record needs an id and a reason");
+        json_array_foreach (blocks, k, block)
+            count += block_subject_read(a, block, &subjects[count], NULL) == OK;
+        invalid += (int)(json_array_size(blocks) - count);
+        blocks_replace(t, arena_printf(a, FEED "%s", id), reason, subjects, count, &changes);
+    }
+    *ret_result =
+        json_pack("{s:i, s:i, s:i}", "added", changes.added, "removed", changes.removed, "invalid", invalid);
+    return OK;
 }

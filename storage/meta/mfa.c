@@ -115,6 +115,8 @@ enum err op_mfa_enrol(struct txn *t, const json_t *args, json_t **ret_result, st
     sql_end(q);
     if (!exists)
         return fail(why, ERR_NOT_FOUND, "User '%s' not found", user);
+    if ((e = codes_replace(t, args, user, why)))
+        return e;
     return sql_do(t,
                   "INSERT INTO user_mfa (user, secret, confirmed, last_step, created_ms)"
                   " VALUES (?, ?, 0, 0, ?) ON CONFLICT (user) DO UPDATE SET"
@@ -133,7 +135,7 @@ enum err op_mfa_confirm(struct txn *t, const json_t *args, json_t **ret_result, 
         e = step_take(t, args, user, &old, why);
     if (!e)
         e = sql_do(t, "UPDATE user_mfa SET confirmed = 1 WHERE user = ?", "s", user);
-    if (!e)
+    if (!e && json_object_get(args, "codes"))
         e = codes_replace(t, args, user, why);
     return e ? e : sessions_replace(t, user, args, ret_result, why);
 }

@@ -19,6 +19,18 @@ void blob_rekey(struct txn *t, int64_t blob_id, const char *key, const char *sto
 /* True if the store has objects in any state. */
 bool store_in_use(struct txn *t, const char *store);
 bool store_has_blobs(struct txn *t, const char *store);
+/* block.c: afterwards `source` has exactly one block for each of the subjects. Adds to *changes. */
+struct block_subject;
+struct block_changes {
+    int added, removed;
+};
+void blocks_replace(struct txn *t, const char *source, const char *reason,
+                    const struct block_subject *subjects, size_t count, struct block_changes *changes);
+/* threat.c: an administrator removes a block. If an indicator made it, that counts as the verdict
+ * "benign". */
+void threat_block_removed(struct txn *t, int64_t block_id);
+/* threat.c: the reports of a deleted user still count, but lose the user's name. */
+void threat_reporter_forget(struct txn *t, const char *user);
 struct meta_format;
 const struct meta_format *type_rules(const char *type); /* format.c; NULL: no such type, or no rules */
 /* True if the statement gives a row. */

@@ -45,6 +45,25 @@ enum err user_get(struct meta_reader *r, struct arena *a, const char *name, stru
     return found ? OK : fail(why, ERR_NOT_FOUND, "User '%s' not found", name);
 }
 
+const char *user_by_email(struct meta_reader *r, struct arena *a, const char *email)
+{
+    struct sql *q = sql_read(
+        r, "SELECT min(name), count(*) FROM user WHERE email = ? COLLATE NOCASE AND password IS NOT NULL");
+    sql_bind(q, "s", email);
+    const char *name = sql_row(q) && sql_int(q, 1) == 1 ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return name;
+}
+
+const char *user_full_name(struct meta_reader *r, struct arena *a, const char *name)
+{
+    struct sql *q = sql_read(r, "SELECT full_name FROM user WHERE name = ?");
+    sql_bind(q, "s", name);
+    const char *full_name = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return full_name;
+}
+
 const char **user_roles(struct meta_reader *r, struct arena *a, const char *name, unsigned *ret_count)
 {
     struct sql *q = sql_read(r, "SELECT count(*) FROM user_role WHERE user = ?");
@@ -213,6 +232,21 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
     return e;
 }
 
+enum err op_user_register(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name;
+    enum err e = schema_require(t, "user_by_email", why);
+    if (e || (e = name_arg(args, &name, why)))
+        return e;
+    if (sql_exists(t, "SELECT 1 FROM user WHERE name = ? OR email = ? COLLATE NOCASE", "ss", name,
+                   arg_text(args, "email")))
+        return fail(why, ERR_CONFLICT, "a user has this address already");
+    check(!user_insert(t, args, name));
+    check(
+        !sql_do(t, "UPDATE user SET full_name = ? WHERE name = ?", "ss", arg_text(args, "full_name"), name));
+    return roles_replace(t, name, json_object_get(args, "roles"), why);
+}
+
 static enum err user_remove(struct txn *t, const char *name, struct why *why)
 {
     enum err e = sql_do(t, "DELETE FROM user WHERE name = ?", "s", name);
@@ -223,6 +257,7 @@ static enum err user_remove(struct txn *t, const char *name, struct why *why)
     if (!(e = sql_do(t, "DELETE FROM user_role WHERE user = ?", "s", name)))
         e = sql_do(t, "DELETE FROM token WHERE user = ?", "s", name);
     /* The name may later belong to another person. */
+    threat_reporter_forget(t, name);
     if (!e && !(e = sql_do(t, "DELETE FROM user_mfa WHERE user = ?", "s", name)) &&
         !(e = sql_do(t, "DELETE FROM user_mfa_code WHERE user = ?", "s", name)))
         e = sql_do(t, "DELETE FROM user_link WHERE user = ?", "s", name);

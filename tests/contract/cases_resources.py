@@ -629,6 +629,17 @@ def _(s):
     s.expect(404, "POST", "/blocks", body | {"exempt": ["nonexistent"]})
 
 
+@case("POST /block-imports", "200; 400")
+def _(s):
+    affected = {"package": {"ecosystem": "npm", "name": s.name("bad")}, "versions": ["1.0.0"]}
+    body = {"records": [{"id": "MAL-" + s.name("record"), "affected": [affected]}]}
+    for added in (1, 0):
+        answer = s.expect(200, "POST", "/block-imports", body).json()
+        assert answer == {"added": added, "removed": 0, "invalid": 0}
+    for bad in ({}, {"records": {}}, {"records": [{}]}):
+        s.expect(400, "POST", "/block-imports", bad)
+
+
 @case("GET /blocks/:id", "200, 404")
 def _(s):
     made = s.expect(201, "POST", "/blocks", {"digest": "1" * 64, "reason": "bad"}).json()["id"]

@@ -6,6 +6,7 @@ import base64
 import json
 import os
 import re
+import time
 
 from pantera import PASSWORD, ROOT, figure
 
@@ -20,16 +21,25 @@ def basic(user, password):
 
 
 class Dialect:
+    port, rate_header, window = "api", "RateLimit-", 60
+
     def __init__(self, name, shape, notes):
         """`shape`: checks the body of an error. `notes`: {"GET /path": how it differs from the original}; a
         note "new: ..." is about a route that the original does not have, "works: ..." about additions.
         """
         self.name, self.shape, self.notes, self.cases, self.tested = name, shape, notes, [], set()
-        with open(os.path.join(ROOT, "api/dialects", name, "routes.def"), encoding="ascii") as f:
-            text = f.read()
+        text = self.routes()
         self.rows, self.not_here = ROW.findall(text), NOT_HERE.findall(text)
         self.reasons = dict(REASON.findall(text))
         assert self.rows
+
+    def routes(self):
+        with open(os.path.join(ROOT, "api/dialects", self.name, "routes.def"), encoding="ascii") as f:
+            return f.read()
+
+    def seconds_to_reset(self, r):
+        value = int(r.headers[self.rate_header + "Reset"])
+        return value / 1000 - time.time() if self.rate_header.startswith("X-") else value
 
     def case(self, *routes):
         """Registers a case for routes like "GET /pattern", also of the repository port. The last text says
@@ -123,21 +133,21 @@ class Suite:
 
     def send(self, port, method, path, value=None, as_=None, headers=None):
         body = value if value is None or isinstance(value, bytes) else json.dumps(value).encode()
-        self.sent += 1  # every hundred requests from another client, because rates are limited
+        self.sent += 1  # each request comes from another client, because rates are limited
         headers = {
-            "X-Forwarded-For": f"10.1.{self.sent // 100}.1",
+            "X-Forwarded-For": f"10.1.{self.sent // 250}.{self.sent % 250}",
             **({"Authorization": as_} if as_ else {}),
             **(headers or {}),
         }
         return self.target.send(port, method, path, body, headers)
 
     def expect(self, status, method, path, value=None, as_="admin", headers=None):
-        """A request to the dialect, by its prefix on the API port."""
+        """A request to the dialect, by its prefix."""
         as_ = self.admin if as_ == "admin" else as_
-        r = self.send("api", method, f"/{self.dialect.name}{path}", value, as_, headers)
+        r = self.send(self.dialect.port, method, f"/{self.dialect.name}{path}", value, as_, headers)
         assert r.status == status, f"{method} {path}: {r}"
-        left, limit = (int(r.headers[f"RateLimit-{name}"]) for name in ("Remaining", "Limit"))
-        assert 0 <= left < limit and int(r.headers["RateLimit-Reset"]) <= 60
+        left, limit = (int(r.headers[self.dialect.rate_header + name]) for name in ("Remaining", "Limit"))
+        assert 0 <= left < limit and -60 < self.dialect.seconds_to_reset(r) <= self.dialect.window
         return r
 
     def error(self, status, method, path, value=None, **more):
@@ -166,7 +176,8 @@ class Suite:
         """One node after as many requests as it announces, if that is not too many for a test."""
         headers = {"X-Forwarded-For": "10.2.0.1"}
         node, path = self.target.choose(), f"/{self.dialect.name}/none"
-        limit = int(self.target.send_to(node, "api", "GET", path, None, headers).headers["RateLimit-Limit"])
+        name = self.dialect.rate_header
+        limit = int(self.target.send_to(node, "api", "GET", path, None, headers).headers[name + "Limit"])
         if limit > 1000:
             return
         for _ in range(2 * limit):
@@ -174,7 +185,7 @@ class Suite:
             if r.status == 429:
                 break
         self.dialect.shape(r)
-        assert r.status == 429 and r.headers["RateLimit-Remaining"] == "0" and int(r.headers["Retry-After"])
+        assert r.status == 429 and r.headers[name + "Remaining"] == "0" and int(r.headers["Retry-After"])
 
     def too_large(self, method, path):
         """Refused by its announced length; the body is never sent."""

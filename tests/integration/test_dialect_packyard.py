@@ -7,7 +7,7 @@ from oci import Skopeo, make_repo, push_image
 from pantera import USER, Client, free_port
 from spread import Spread
 from test_format_deb import Apt, deb
-from test_format_rpm import Dnf, rpm
+from test_format_rpm import Dnf, rpm, run
 
 
 def test_clients_with_a_key(cluster, tmp_path):
@@ -39,6 +39,11 @@ def test_clients_with_a_key(cluster, tmp_path):
         dnf = Dnf(tmp_path / "dnf", spread, "rpm/core", "gpg/core-rpm.asc", **own)
         dnf.run("install", "demo")
         assert (dnf.root / "usr/share/demo/version").read_text() == "1.0\n"
+        (tmp_path / "suse").mkdir()
+        zypper = ["zypper", "--root", tmp_path / "suse", "--non-interactive", "--gpg-auto-import-keys"]
+        run(*zypper, "addrepo", f"http://subscriber:{key}@127.0.0.1:{spread.port}/rpm/core", "core")
+        run(*zypper, "install", "--no-recommends", "demo")
+        assert (tmp_path / "suse/usr/share/demo/version").read_text() == "1.0\n"
         apt = Apt(tmp_path / "apt", spread, "deb/core", "core-deb", key="deb/core", **own)
         apt.update()
         assert list(apt.download("demo").values()) == [package]

@@ -22,7 +22,8 @@ const struct dialect dialect_denia = {
     .routes = routes,
     .count = sizeof routes / sizeof *routes,
     .error = reply_error_json,
-    .rate = { "denia", 300, 60 },
+    .rate = { "denia", 300, 60, RATE_STANDARD },
+    .place = offsetof(struct config, denia),
 };
 
 void denia_healthz(struct http_request *req)

@@ -277,11 +277,13 @@ static void login_page(struct http_request *req, const struct repo *repo, const 
     http_reply(req, 200, "text/plain; charset=utf-8", text, strlen(text));
 }
 
-static void cargo_challenge(struct http_request *req)
+static void cargo_refused(struct http_request *req, enum err e)
 {
     static const char config[] = "/index/config.json";
     size_t n = strlen(req->target), tail = sizeof config - 1;
 
+    if (e != ERR_UNAUTHORIZED)
+        return;
     if (n <= tail || strcmp(req->target + n - tail, config) != 0)
         return;
     req->base = arena_strndup(&req->arena, req->target, n - tail);
@@ -325,7 +327,7 @@ const struct format cargo_format = {
     .error = cargo_error,
     .handle = cargo_handle,
     .remove = package_remove,
-    .challenge = cargo_challenge,
+    .refused = cargo_refused,
     .import = cargo_import,
     .import_places = true,
 };

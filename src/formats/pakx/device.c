@@ -7,7 +7,7 @@
 #include "pantera/text.h"
 #include "src/formats/pakx/pakx.h"
 
-static const struct rate device_rate = { "pakx device", 60, 60 };
+static const struct rate device_rate = { "pakx device", 60, 60, RATE_STANDARD };
 
 /* --- the client's requests --- */
 

@@ -50,14 +50,17 @@ static const struct limited {
     struct rate rate;
     bool by_user;
 } limits[] = {
-    { HTTP_M_GET, "health", { "pakx health", 120, 60 }, false },
-    { HTTP_M_GET, "packages/", { "pakx package", 120, 60 }, false },
-    { HTTP_M_GET, "packages", { "pakx search", 60, 60 }, false },
-    { HTTP_M_POST, "packages", { "pakx register", 20, 200 }, true },
-    { HTTP_M_GET, "whoami", { "pakx whoami", 120, 60 }, true },
-    { HTTP_M_GET, "me/export", { "pakx export", 5, 150 }, true },
-    { HTTP_M_POST, "me/delete", { "pakx delete", 3, 24 * 3600 }, true },
-    { HTTP_M_GET | HTTP_M_HEAD | HTTP_M_POST | HTTP_M_PUT | HTTP_M_DELETE, "", { "pakx", 120, 60 }, true },
+    { HTTP_M_GET, "health", { "pakx health", 120, 60, RATE_STANDARD }, false },
+    { HTTP_M_GET, "packages/", { "pakx package", 120, 60, RATE_STANDARD }, false },
+    { HTTP_M_GET, "packages", { "pakx search", 60, 60, RATE_STANDARD }, false },
+    { HTTP_M_POST, "packages", { "pakx register", 20, 200, RATE_STANDARD }, true },
+    { HTTP_M_GET, "whoami", { "pakx whoami", 120, 60, RATE_STANDARD }, true },
+    { HTTP_M_GET, "me/export", { "pakx export", 5, 150, RATE_STANDARD }, true },
+    { HTTP_M_POST, "me/delete", { "pakx delete", 3, 24 * 3600, RATE_STANDARD }, true },
+    { HTTP_M_GET | HTTP_M_HEAD | HTTP_M_POST | HTTP_M_PUT | HTTP_M_DELETE,
+      "",
+      { "pakx", 120, 60, RATE_STANDARD },
+      true },
     { 0 },
 };
 
@@ -76,17 +79,17 @@ static bool count(struct http_request *req, const char *path)
 }
 
 /* Errors before the repository is known have this form too, whatever exists. */
-static void pakx_challenge(struct http_request *req)
+static void pakx_refused(struct http_request *req, enum err e)
 {
     static const char *const paths[] = { "/" API "packages", "/" API "whoami", "/" API "me/",
-                                         "/" API "tokens" };
-    static const struct rate strangers = { "pakx strangers", 30, 60 };
+                                         "/" API "tokens", "/" API "health" };
+    static const struct rate strangers = { "pakx strangers", 30, 60, RATE_STANDARD };
     struct why why;
 
     for (unsigned i = 0; i < sizeof paths / sizeof *paths; i++)
         if (strstr(req->target, paths[i])) {
             req->error_form = pakx_error;
-            (void)!auth_rate(req, &strangers, NULL, &why); /* the answer is a 401 anyway */
+            (void)!auth_rate(req, &strangers, NULL, &why); /* the answer is an error anyway */
             return;
         }
 }
@@ -564,6 +567,6 @@ const struct format pakx_format = {
     .handle = pakx_handle,
     .sign_in = pakx_sign_in,
     .remove = package_remove,
-    .challenge = pakx_challenge,
+    .refused = pakx_refused,
     .import = pakx_import,
 };

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* api/dialects/panguard/panguard.h: what the files of this folder share. */
+#ifndef API_PANGUARD_H
+#define API_PANGUARD_H
+
+#include "api/dialects/dialect.h"
+#include "api/internal.h"
+#include "pantera/meta_audit.h"
+#include "pantera/meta_threat.h"
+
+#define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);
+#include "api/dialects/panguard/routes.def"
+#undef ROUTE
+
+json_t *panguard_ok(json_t *data); /* {"ok": true, "data": data}; takes data */
+
+/* A string member, or NULL. */
+static inline const char *panguard_text(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+/* Reads a query parameter that must be a number of at least `least`. Leaves *value alone if it is absent.
+ * False: the 400 response has been sent. */
+bool panguard_number(struct http_request *req, const char *name, int64_t least, int64_t *value);
+
+/* The parameters `page` (from 1), `limit` and `since` of a list. False: the 400 response has been sent. */
+struct panguard_page {
+    int64_t page, limit, offset, since_ms;
+};
+enum panguard_list { PANGUARD_LIST, PANGUARD_FEED }; /* a page has 50 to 200 items; of a feed 5000 */
+bool panguard_page(struct http_request *req, enum panguard_list kind, struct panguard_page *ret);
+void panguard_reply_page(struct http_request *req, const struct panguard_page *p, json_t *items,
+                         int64_t total);
+
+/* Both return a new array. */
+json_t *panguard_audit_rows(struct http_request *req, const struct audit_query *query, int64_t *ret_total);
+json_t *panguard_report_rows(struct http_request *req, const struct report_query *query, int64_t *ret_total);
+
+#endif

@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Panguard's Threat Cloud: reports, indicators of compromise ("IoCs") and feeds. The form of an indicator's
+ * value tells its type: a package URL, a SHA-256, or the URL or domain of an upstream. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/dialects/panguard/panguard.h"
+#include "pantera/buf.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
+#include "pantera/text.h"
+
+enum { BATCH_MOST = 100 };
+
+/* --- from requests to the arguments of operations --- */
+
+static bool consists_of(const char *text, const char *characters)
+{
+    return *text && !text[strspn(text, characters)];
+}
+
+static bool is_domain(const char *text)
+{
+    return strchr(text, '.') && consists_of(text, "abcdefghijklmnopqrstuvwxyz0123456789.-") &&
+           !consists_of(text, "0123456789.");
+}
+
+/* The subject as block.add takes it; the arena's. */
+static enum err subject_of(struct arena *a, const char *value, json_t **ret, struct why *why)
+{
+    const char *lower = text_lower(a, value ? value : "");
+
+    if (strncmp(lower, "pkg:", 4) == 0)
+        return format_purl_subject(a, value, ret, why);
+    if (strncmp(lower, "sha256:", 7) == 0 || consists_of(lower, "0123456789abcdef"))
+        *ret = json_in(a, json_pack("{s:s}", "digest", lower));
+    else if (strstr(lower, "://"))
+        *ret = json_in(a, json_pack("{s:s}", "upstream", value));
+    else if (is_domain(lower))
+        *ret = json_in(a, json_pack("{s:s++}", "upstream", "https://", lower, "/"));
+    else
+        return fail(why, ERR_BAD_REQUEST,
+                    "'value' must be a package URL (pkg:TYPE/NAME@VERSION), a SHA-256, or the URL or domain "
+                    "of an upstream");
+    return OK;
+}
+
+static enum err indicator_read(struct arena *a, const json_t *body, json_t **ret, struct why *why)
+{
+    static const char *const texts[] = { "value", "versions", "category", "details", "verdict" };
+    enum err e = subject_of(a, panguard_text(body, "value"), ret, why);
+
+    for (size_t i = 0; !e && i < sizeof texts / sizeof *texts; i++) {
+        bool bad = false;
+        if (api_string(body, texts[i], &bad))
+            json_object_set(*ret, texts[i], json_object_get(body, texts[i]));
+        if (bad)
+            e = fail(why, ERR_BAD_REQUEST, "'%s' must be a string", texts[i]);
+    }
+    return e;
+}
+
+/* A new reference; NULL: the report has neither a risk nor a known severity. */
+static json_t *risk_of(const json_t *threat)
+{
+    static const char *const severities[] = { "low", "medium", "high", "critical" };
+    const char *severity = panguard_text(threat, "severity");
+    json_t *risk = json_incref(json_object_get(threat, "risk"));
+
+    for (int i = 0; !risk && severity && i < 4; i++)
+        if (strcmp(severity, severities[i]) == 0)
+            risk = json_integer(25 * (i + 1));
+    return risk;
+}
+
+/* --- reports --- */
+
+static void reported(struct http_request *req, json_t *result)
+{
+    json_t *ids = json_object_get(result, "ids");
+
+    reply_done(req, 201,
+               panguard_ok(json_pack("{s:I, s:O, s:O}", "received", (json_int_t)json_array_size(ids),
+                                     "iocIds", ids, "blocked", json_object_get(result, "blocked"))));
+}
+
+/* The body is {"threats": [...]}, or one threat. */
+static void threats_body(struct http_request *req, json_t *body)
+{
+    struct arena *a = &req->arena;
+    json_t *threats = json_object_get(body, "threats"), *reports = json_in(a, json_array()), *report = NULL;
+    struct why why = { "" };
+    enum err e = OK;
+
+    if (!threats)
+        threats = json_in(a, json_pack("[O]", body));
+    if (json_array_size(threats) < 1 || json_array_size(threats) > BATCH_MOST)
+        e = fail(&why, ERR_BAD_REQUEST, "'threats' must be an array of 1 to %d reports", BATCH_MOST);
+    for (size_t i = 0; !e && i < json_array_size(threats); i++) {
+        const json_t *threat = json_array_get(threats, i);
+        if ((e = indicator_read(a, threat, &report, &why)))
+            break;
+        json_object_set_new(report, "risk", risk_of(threat));
+        json_array_append(reports, report);
+    }
+    if (e)
+        reply_fail(req, e, &why);
+    else
+        api_propose(req, "threat.report",
+                    json_pack("{s:s, s:O}", "reporter", principal_of(req)->name, "reports", reports),
+                    reported);
+}
+
+void panguard_threats_post(struct http_request *req)
+{
+    api_body(req, threats_body);
+}
+
+static void report_append(const struct threat_report *r, void *items)
+{
+    json_array_append_new(items,
+                          json_pack("{s:I, s:s, s:s, s:I, s:s, s:o}", "iocId", (json_int_t)r->indicator,
+                                    "value", r->value, "reporter", r->reporter, "risk", (json_int_t)r->risk,
+                                    "details", r->details, "timestamp", api_time(r->created_ms)));
+}
+
+json_t *panguard_report_rows(struct http_request *req, const struct report_query *query, int64_t *ret_total)
+{
+    json_t *items = json_array();
+
+    *ret_total = threat_report_each(worker_of(req)->reader, query, report_append, items);
+    return items;
+}
+
+void panguard_reports(struct http_request *req)
+{
+    struct panguard_page page;
+    int64_t total, id = 0;
+
+    if (!panguard_page(req, PANGUARD_LIST, &page) || !panguard_number(req, "iocId", 1, &id))
+        return;
+    struct report_query query = {
+        .indicator = id, .since_ms = page.since_ms, .offset = page.offset, .limit = page.limit
+    };
+    json_t *items = panguard_report_rows(req, &query, &total);
+    panguard_reply_page(req, &page, items, total);
+}
+
+/* --- one indicator --- */
+
+static json_t *indicator_json(const struct indicator *i)
+{
+    const char *kind = i->subject.kind;
+    bool package = strcmp(kind, BLOCK_DIGEST) != 0 && strcmp(kind, BLOCK_UPSTREAM) != 0;
+
+    return json_pack("{s:I, s:s, s:s, s:s?, s:s, s:s, s:s?, s:I, s:I, s:o, s:o}", "id", (json_int_t)i->id,
+                     "type", package ? "package" : kind, "value", i->value, "versions",
+                     package ? i->subject.versions : NULL, "category", i->category, "status", i->status,
+                     "verdict", *i->verdict ? i->verdict : NULL, "reporters", (json_int_t)i->reporters,
+                     "risk", (json_int_t)i->risk, "firstSeen", api_time(i->first_ms), "lastSeen",
+                     api_time(i->last_ms));
+}
+
+/* The path ends in an id or a value. False: the 404 response has been sent. */
+static bool indicator_find(struct http_request *req, struct indicator *ret)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    struct block_subject subject;
+    json_t *args = NULL;
+    bool found;
+
+    if (strlen(req->rest) < 19 && consists_of(req->rest, "0123456789"))
+        found = !indicator_get(r, a, NULL, strtoll(req->rest, NULL, 10), ret);
+    else
+        found = !subject_of(a, req->rest, &args, NULL) && !block_subject_read(a, args, &subject, NULL) &&
+                !indicator_get(r, a, &subject, 0, ret);
+    if (!found)
+        reply_refuse(req, ERR_NOT_FOUND, &(struct why){ "no indicator has this id or value" });
+    return found;
+}
+
+void panguard_iocs_get(struct http_request *req)
+{
+    struct indicator i;
+
+    if (indicator_find(req, &i))
+        reply_json(req, 200, panguard_ok(indicator_json(&i)));
+}
+
+static void judged(struct http_request *req, json_t *result)
+{
+    reply_done(req, 201, panguard_ok(json_incref(result)));
+}
+
+static void judge_body(struct http_request *req, json_t *body)
+{
+    struct why why = { "" };
+    json_t *args = NULL;
+
+    if (!json_object_get(body, "verdict"))
+        json_object_set_new(body, "verdict", json_string("malicious"));
+    enum err e = indicator_read(&req->arena, body, &args, &why);
+    if (e)
+        reply_fail(req, e, &why);
+    else
+        api_propose(req, "threat.judge", json_incref(args), judged);
+}
+
+void panguard_iocs_post(struct http_request *req)
+{
+    if (may_everywhere(req))
+        api_body(req, judge_body);
+}
+
+static void removed(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, panguard_ok(json_pack("{s:b}", "deleted", 1)));
+}
+
+void panguard_iocs_delete(struct http_request *req)
+{
+    struct indicator i;
+
+    if (may_everywhere(req) && indicator_find(req, &i))
+        api_propose(req, "threat.remove", json_pack("{s:I, s:s}", "id", (json_int_t)i.id, "value", i.value),
+                    removed);
+}
+
+/* --- lists and feeds --- */
+
+typedef void indicator_cb(const struct indicator *i, void *arg);
+
+static int64_t page_each(struct http_request *req, const struct panguard_page *page,
+                         struct indicator_query query, indicator_cb *each, void *arg)
+{
+    query.since_ms = page->since_ms;
+    query.offset = page->offset;
+    query.limit = page->limit;
+    return indicator_each(worker_of(req)->reader, &req->arena, &query, each, arg);
+}
+
+static void indicator_append(const struct indicator *i, void *items)
+{
+    json_array_append_new(items, indicator_json(i));
+}
+
+static void reply_indicators(struct http_request *req, enum panguard_list kind, struct indicator_query query)
+{
+    struct panguard_page page;
+
+    if (!panguard_page(req, kind, &page))
+        return;
+    json_t *items = json_array();
+    panguard_reply_page(req, &page, items, page_each(req, &page, query, indicator_append, items));
+}
+
+void panguard_iocs_list(struct http_request *req)
+{
+    struct arena *a = &req->arena;
+
+    reply_indicators(req, PANGUARD_LIST,
+                     (struct indicator_query){ .kind = query_get(a, req->query, "type"),
+                                               .status = query_get(a, req->query, "status"),
+                                               .category = query_get(a, req->query, "category") });
+}
+
+void panguard_blacklist(struct http_request *req)
+{
+    struct indicator_query query = { .least_reporters = THREAT_REPORTERS, .least_risk = THREAT_RISK };
+
+    if (panguard_number(req, "minReports", 0, &query.least_reporters) &&
+        panguard_number(req, "minAvgRisk", 0, &query.least_risk))
+        reply_indicators(req, PANGUARD_FEED, query);
+}
+
+void panguard_feed(struct http_request *req)
+{
+    reply_indicators(req, PANGUARD_FEED, (struct indicator_query){ .status = "blocked" });
+}
+
+static void reply_lines(struct http_request *req, const char *kind, indicator_cb *line)
+{
+    struct panguard_page page;
+    struct buf text;
+
+    if (!panguard_page(req, PANGUARD_FEED, &page))
+        return;
+    buf_init(&text, MIB(32)); /* more than a page of the longest values and ranges */
+    int64_t total =
+        page_each(req, &page, (struct indicator_query){ .kind = kind, .status = "blocked" }, line, &text);
+    if (page.offset + page.limit < total)
+        (void)buf_printf(&text, "# continued on page %lld\n", (long long)page.page + 1);
+    if (cluster_current(worker_of(req)->cluster))
+        http_reply(req, 200, "text/plain; charset=utf-8", text.data, text.length);
+    else
+        reply_fail(req, ERR_NOT_CURRENT, NULL);
+    buf_free(&text);
+}
+
+static void package_line(const struct indicator *i, void *text)
+{
+    (void)buf_printf(text, "%s %s\n", i->value, i->subject.versions);
+}
+
+void panguard_feed_packages(struct http_request *req)
+{
+    reply_lines(req, "package", package_line);
+}
+
+/* Leaves out URLs with a path, because the rest of their domain is not blocked. */
+static void domain_line(const struct indicator *i, void *text)
+{
+    const char *host = strstr(i->subject.key, "://") + 3;
+    int n = (int)strcspn(host, ":/");
+
+    if (!host[n] || strcmp(host + n, "/") == 0)
+        (void)buf_printf(text, "%.*s\n", n, host);
+}
+
+void panguard_feed_domains(struct http_request *req)
+{
+    reply_lines(req, BLOCK_UPSTREAM, domain_line);
+}

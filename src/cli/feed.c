@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera block import`: finds the files MAL-*.json in an archive or a folder, and sends these OSV records
+ * to the server in batches. An import that is repeated changes only what is new. */
+#include <errno.h>
+#include <fts.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "pantera/archive.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
+#include "src/cli/cli.h"
+
+/* Other writes wait while the leader stores a batch, so it is small. */
+#define BATCH_BYTES KIB(32)
+
+struct feed {
+    struct cli *cli;
+    struct buf file; /* of the archive's current member */
+    json_t *batch;
+    size_t batch_bytes;
+    json_int_t records, added, removed, invalid;
+    int code;
+};
+
+static bool is_record(const char *path)
+{
+    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path, *dot = strrchr(name, '.');
+    return strncmp(name, "MAL-", 4) == 0 && dot && strcmp(dot, ".json") == 0;
+}
+
+static void batch_send(struct feed *f)
+{
+    if (f->code || !f->batch_bytes)
+        return;
+    json_t *answer =
+        cli_must(f->cli, "POST", "/block-imports", json_pack("{s:O}", "records", f->batch), &f->code);
+    f->added += json_integer_value(json_object_get(answer, "added"));
+    f->removed += json_integer_value(json_object_get(answer, "removed"));
+    f->invalid += json_integer_value(json_object_get(answer, "invalid"));
+    json_decref(answer);
+    json_array_clear(f->batch);
+    f->batch_bytes = 0;
+}
+
+/* Takes `record`; NULL: the file is not JSON. Most of a record is prose, which the server does not need. */
+static void record_add(struct feed *f, const char *path, json_t *record)
+{
+    json_t *affected = json_object_get(record, "affected"), *item;
+    size_t i;
+    json_array_foreach (affected, i, item)
+        json_object_del(item, "database_specific");
+    json_t *needed = json_pack("{s:s, s:O*, s:O*}", "id", json_string_value(json_object_get(record, "id")),
+                               "withdrawn", json_object_get(record, "withdrawn"), "affected", affected);
+    json_decref(record);
+    if (!needed) {
+        char *shown = arena_strdup(&f->cli->arena, path);
+        cli_tame(shown);
+        cli_say("warning: %s is not an OSV record", shown);
+        f->invalid++;
+        return;
+    }
+    size_t size = json_dumpb(needed, NULL, 0, JSON_COMPACT);
+    if (f->batch_bytes + size > BATCH_BYTES)
+        batch_send(f);
+    json_array_append_new(f->batch, needed);
+    f->batch_bytes += size;
+    f->records++;
+}
+
+static enum archive_step on_member(const struct archive_member *m, void *arg)
+{
+    const struct feed *f = arg;
+    return f->code ? ARCHIVE_STOP : m->file && is_record(m->path) ? ARCHIVE_READ : ARCHIVE_SKIP;
+}
+
+static enum err on_data(const struct archive_member *m, const void *data, size_t size, void *arg,
+                        struct why *why)
+{
+    struct feed *f = arg;
+    if (data)
+        return buf_add(&f->file, data, size);
+    record_add(f, m->path, f->file.length ? json_read_foreign(f->file.data, f->file.length, 0, NULL) : NULL);
+    buf_clear(&f->file);
+    return OK;
+}
+
+static void archive_import(struct feed *f, const char *source)
+{
+    static const struct archive_limits limits = { .members = 10000000,
+                                                  .unpacked_bytes = 64ll << 30,
+                                                  .any_time = true };
+    bool remote = strstr(source, "://") != NULL;
+    FILE *file = remote ? tmpfile() : fopen(source, "re");
+    struct why why = { "" };
+    if (!file) {
+        cli_say("%s: %s", source, strerror(errno));
+        f->code = CLI_USAGE;
+        return;
+    }
+    if (remote)
+        f->code = cli_transfer(f->cli, (struct cli_request){ .method = "GET", .url = source, .to = file });
+    struct archive_visit visit = { on_member, on_data, f };
+    enum err e = f->code ? OK : archive_walk(fileno(file), ARCHIVE_ZIP | ARCHIVE_TAR, &limits, &visit, &why);
+    if (e) {
+        cli_say("%s: %s", source, why_text(&why, e));
+        f->code = CLI_FAILED;
+    }
+    fclose(file);
+}
+
+static void folder_import(struct feed *f, char *folder)
+{
+    FTS *tree = fts_open((char *[]){ folder, NULL }, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    check(tree != NULL);
+    for (const FTSENT *entry; !f->code && (entry = fts_read(tree));) {
+        if (entry->fts_info == FTS_F && is_record(entry->fts_name)) {
+            record_add(f, entry->fts_path, json_load_file(entry->fts_path, 0, NULL));
+        } else if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS) {
+            cli_say("%s: %s", entry->fts_path, strerror(entry->fts_errno));
+            f->code = CLI_FAILED;
+        }
+    }
+    fts_close(tree);
+}
+
+int cli_block_import(struct cli *cli, int argc, char **argv)
+{
+    struct feed f = { .cli = cli, .batch = json_in(&cli->arena, json_array()) };
+    struct stat st;
+    buf_init(&f.file, MIB(16));
+    if (stat(argv[0], &st) == 0 && (S_ISDIR(st.st_mode) || is_record(argv[0])))
+        folder_import(&f, argv[0]);
+    else
+        archive_import(&f, argv[0]);
+    batch_send(&f);
+    buf_free(&f.file);
+    if (f.code)
+        return f.code;
+    if (!f.records) {
+        cli_say("%s has no records of malicious packages (MAL-*.json)", argv[0]);
+        return CLI_FAILED;
+    }
+    return cli_show(cli,
+                    json_pack("[{s:I, s:I, s:I, s:I}]", "records", f.records, "added", f.added, "removed",
+                              f.removed, "invalid", f.invalid),
+                    (const char *const[]){ "RECORDS:records", "BLOCKS ADDED:added", "REMOVED:removed",
+                                           "INVALID:invalid", NULL });
+}

@@ -1,0 +1,269 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Panguard: each route's answers, for success and every error."""
+
+import http.client
+import time
+
+from dialect import Dialect, basic
+from pantera import PASSWORD, USER
+from test_mfa import totp
+
+OTHER = "Blue-kettle-77"
+
+
+def error(r):
+    assert set(r.json()) == {"ok", "error"} and r.json()["ok"] is False and r.json()["error"], r
+
+
+panguard = Dialect("panguard", error, {
+    "POST /api/auth/register": "403 unless `registration_role` is set; the id is the address",
+    "POST /api/auth/login": "a session lasts as long as our [access tokens](../guide/tokens.md); "
+                            "a disabled user gets 401; `email` can also be a user's name",
+    "POST /api/auth/forgot-password": "403 for every address unless `meta.mail.url` is set",
+    "POST /api/auth/totp/setup": "needs `password`; backup codes are longer",
+    "POST /api/auth/totp/verify": "ends all sessions and API tokens; `token` is a new session",
+    "POST /api/auth/totp/disable": "the same, and it needs `totpCode` or `backupCode` too",
+    "DELETE /api/auth/delete-account": "needs a code too if there is a second factor; "
+                                       "the [audit log](../guide/audit.md) is not changed",
+    "GET /health": "has no `agents`",
+    "GET /api/events/stream": "has the [events of the registry](../guide/events.md); "
+                              "`Last-Event-ID` continues on any node",
+    "POST /api/threats": "takes reports about packages, files and upstreams: see above",
+    "GET /api/threats": "the latest report of each reporter; filters: `since`, `iocId`",
+    "POST /api/sightings": "the same as `/api/threats`",
+    "GET /api/sightings": "the same as `/api/threats`",
+    "GET /api/iocs": "`type` is `package`, `digest` or `upstream`; `status` is `reported`, `blocked` or "
+                     "`cleared`; a high `risk` is bad",
+    "POST /api/iocs": "new: an administrator's verdict",
+    "GET /api/iocs/*value": "works: also by id, which URLs and ranges of versions need",
+    "DELETE /api/iocs/*value": "new: removes the indicator, its reports and its block",
+    "GET /api/skill-blacklist": "lists indicators of all formats",
+    "GET /api/feeds/package-blocklist": "new: one package URL and its versions on each line",
+})
+panguard.rate_header = "X-RateLimit-"
+case = panguard.case
+
+
+def data(s, status, method, path, value=None, **more):
+    body = s.expect(status, method, path, value, **more).json()
+    assert body["ok"] is True, body
+    return body["data"]
+
+
+def register(s):
+    """The address and the session of a new user."""
+    email = s.name("person") + "@example.org"
+    body = {"email": email, "name": "Zoë", "password": PASSWORD}
+    return email, "Bearer " + data(s, 201, "POST", "/api/auth/register", body, as_=None)["token"]
+
+
+def login(s, status, email, password=PASSWORD, **code):
+    body = {"email": email, "password": password, **code}
+    return s.expect(status, "POST", "/api/auth/login", body, as_=None).json()
+
+
+def reporter(s):
+    name = s.name("scanner")
+    s.native("PUT", "/roles/scanners", {"permissions": {"api_threat_permissions": ["report"]}})
+    s.native("PUT", f"/users/{name}", {"pass": PASSWORD, "roles": ["scanners"]})
+    return basic(name, PASSWORD)
+
+
+@case("GET /health", "200 without credentials")
+def _(s):
+    assert set(data(s, 200, "GET", "/health", as_=None)) == {"status", "version", "uptime"}
+
+
+@case("POST /api/auth/register", "GET /api/auth/me", "201; 200 for a known address; 400")
+def _(s):
+    email, session = register(s)
+    user = data(s, 200, "GET", "/api/auth/me", as_=session)["user"]
+    assert user == {"id": email, "email": email, "name": "Zoë", "role": "user", "tier": "community",
+                    "totpEnabled": False, "createdAt": user["createdAt"]}
+    again = {"email": email.upper(), "name": "Mallory", "password": OTHER}
+    assert set(data(s, 200, "POST", "/api/auth/register", again, as_=None)) == {"message"}
+    login(s, 401, email, OTHER)
+    for wrong in ({"email": "x"}, {"email": "a@b\r\nBcc: c"}, {"name": ""}, {"password": "short"}):
+        s.error(400, "POST", "/api/auth/register", again | wrong, as_=None)
+
+
+@case("POST /api/auth/login", "POST /api/auth/logout", "200, 400, 401")
+def _(s):
+    name = s.name("ann")
+    s.native("PUT", f"/users/{name}", {"pass": PASSWORD, "email": f"{name}@example.org"})
+    answer = login(s, 200, f"{name}@EXAMPLE.org")["data"]
+    assert set(answer) == {"user", "token", "expiresAt"} and answer["user"]["id"] == name
+    assert login(s, 401, f"{name}@example.org", OTHER) == login(s, 401, "nobody@example.org")
+    s.error(400, "POST", "/api/auth/login", {"email": name}, as_=None)
+    data(s, 200, "POST", "/api/auth/logout", as_="Bearer " + answer["token"])
+    s.error(401, "GET", "/api/auth/me", as_="Bearer " + answer["token"])
+    s.error(400, "POST", "/api/auth/logout", as_=s.nobody)
+
+
+@case("POST /api/auth/forgot-password", "POST /api/auth/reset-password", "a token works once; 400")
+def _(s):
+    email, session = register(s)
+    unknown, known = (data(s, 200, "POST", "/api/auth/forgot-password", {"email": e}, as_=None)
+                      for e in ("nobody@example.org", email))
+    assert unknown == known
+    s.error(400, "POST", "/api/auth/forgot-password", {}, as_=None)
+    token = panguard.mailbox.token_for(email)
+    user, expiry, signature = token.split(".")
+    good = {"token": token, "newPassword": OTHER}
+    for wrong in ({"token": ""}, {"token": f"{user}.{int(expiry) + 1}.{signature}"}, {"newPassword": "x"},
+                  {"token": f"YWRtaW4.{expiry}.{signature}"}, {"token": None}):
+        s.error(400, "POST", "/api/auth/reset-password", good | wrong, as_=None)
+    data(s, 200, "POST", "/api/auth/reset-password", good, as_=None)
+    s.error(400, "POST", "/api/auth/reset-password", good | {"newPassword": OTHER + "8"}, as_=None)
+    s.error(401, "GET", "/api/auth/me", as_=session)
+    login(s, 200, email, OTHER)
+    assert len(panguard.mailbox.received) == 1
+
+
+@case("POST /api/auth/totp/setup", "POST /api/auth/totp/verify", "POST /api/auth/totp/disable",
+      "GET /api/auth/totp/status", "each code works once; 400, 401, 404, 409")
+def _(s):
+    email, session = register(s)
+    s.error(404, "POST", "/api/auth/totp/verify", {"code": "123456"}, as_=session)
+    s.error(401, "POST", "/api/auth/totp/setup", {"password": OTHER}, as_=session)
+    made = data(s, 200, "POST", "/api/auth/totp/setup", {"password": PASSWORD}, as_=session)
+    assert made["otpauthUrl"] == made["otpauthUri"] and len(made["backupCodes"]) == 10
+    assert login(s, 200, email)["ok"]  # not active yet
+    s.error(400, "POST", "/api/auth/totp/verify", {"totpCode": "x"}, as_=session)
+    step = int(time.time() // 30)
+    on = data(s, 200, "POST", "/api/auth/totp/verify", {"totpCode": totp(made["secret"], step)}, as_=session)
+    session = "Bearer " + on["token"]
+    s.error(409, "POST", "/api/auth/totp/setup", {"password": PASSWORD}, as_=session)
+    assert login(s, 200, email) == {"ok": False, "error": "2FA_REQUIRED", "totpRequired": True,
+                                    "data": {"requiresTwoFactor": True}}
+    login(s, 401, email, OTHER)
+    for code in ({"totpCode": totp(made["secret"], step + 1)}, {"backupCode": made["backupCodes"][0]}):
+        assert login(s, 200, email, **code)["data"]["user"]["totpEnabled"]
+        login(s, 401, email, **code)
+    status = data(s, 200, "GET", "/api/auth/totp/status", as_=session)
+    assert status == {"enabled": True, "backupCodesRemaining": 9}
+    s.error(401, "POST", "/api/auth/totp/disable", {"password": PASSWORD}, as_=session)
+    proofs = {"password": PASSWORD, "backupCode": made["backupCodes"][1]}
+    assert data(s, 200, "POST", "/api/auth/totp/disable", proofs, as_=session)["enabled"] is False
+
+
+@case("GET /api/auth/export-data", "DELETE /api/auth/delete-account", "200; 400, 401, 403")
+def _(s):
+    session, value = reporter(s), "pkg:npm/" + s.name("seen")
+    [ioc] = data(s, 201, "POST", "/api/threats", {"value": value, "risk": 5}, as_=session)["iocIds"]
+    r = s.expect(200, "GET", "/api/auth/export-data", as_=session)
+    export = r.json()["data"]
+    assert r.headers["Content-Disposition"].startswith("attachment") and b"argon2" not in r.body
+    assert [report["value"] for report in export["reports"]] == [value]
+    assert {row["actor"] for row in export["auditLog"]} == {export["user"]["id"]}
+    s.error(400, "DELETE", "/api/auth/delete-account", {}, as_=session)
+    s.error(401, "DELETE", "/api/auth/delete-account", {"password": OTHER}, as_=session)
+    s.error(403, "DELETE", "/api/auth/delete-account", {"password": PASSWORD})  # the last administrator
+    data(s, 200, "DELETE", "/api/auth/delete-account", {"password": PASSWORD}, as_=session)
+    s.error(401, "GET", "/api/auth/me", as_=session)
+    assert data(s, 200, "GET", f"/api/threats?iocId={ioc}")[0]["reporter"].startswith("deleted:")
+
+
+@case("GET /api/events/stream", "greets, and continues after Last-Event-ID")
+def _(s):
+    last = s.native("GET", "/events").json()["last"]
+    data(s, 201, "POST", "/api/iocs", {"value": "pkg:npm/" + s.name("bad")})
+    connection = http.client.HTTPConnection("127.0.0.1", s.target.choose().node.api_port, timeout=30)
+    headers = {"Authorization": s.admin, "Last-Event-ID": str(last)}
+    connection.request("GET", "/panguard/api/events/stream", headers=headers)
+    r = connection.getresponse()
+    assert r.headers["Content-Type"] == "text/event-stream" and r.headers["X-RateLimit-Limit"] == "60"
+    events = (line.split()[1] for line in r if line.startswith(b"event:"))
+    assert [next(events), next(events)] == [b"connected", b"block_added"]
+    connection.close()
+
+
+@case("POST /api/threats", "POST /api/sightings", "GET /api/threats", "GET /api/sightings",
+      "GET /api/skill-blacklist", "three reporters and an average risk of 70 block")
+def _(s):
+    name, (one, two, three) = s.name("bad"), (reporter(s) for _ in range(3))
+    for who, risk, blocked in ((one, 100, 0), (one, 100, 0), (two, 100, 0), (three, 9, 0), (three, 10, 1),
+                               (one, 99, 0)):
+        body = {"threats": [{"value": f"pkg:pypi/{name}@1.0", "risk": risk}]}
+        assert data(s, 201, "POST", "/api/threats", body, as_=who)["blocked"] == blocked
+        assert s.native("GET", f"/blocks?search={name}").json()["total"] == blocked
+    other_spelling = {"value": f"pkg:PyPI/{name.upper().replace('-', '_')}@1.0", "severity": "critical"}
+    [ioc] = data(s, 201, "POST", "/api/sightings", other_spelling, as_=one)["iocIds"]
+    assert [(i["id"], i["risk"]) for i in data(s, 200, "GET", "/api/skill-blacklist")] == [(ioc, 70)]
+    assert data(s, 200, "GET", "/api/skill-blacklist?minAvgRisk=71") == []
+    assert data(s, 200, "GET", "/api/skill-blacklist?minReports=4") == []
+    page = s.expect(200, "GET", f"/api/sightings?iocId={ioc}&limit=2&page=2").json()
+    assert page["pagination"] == {"total": 3, "page": 2, "limit": 2, "pages": 2} and len(page["data"]) == 1
+
+    [block] = s.native("GET", f"/blocks?search={name}").json()["items"]
+    s.native("DELETE", f"/blocks/{block['id']}")  # an administrator overrules the reporters
+    assert data(s, 201, "POST", "/api/threats", other_spelling, as_=two)["blocked"] == 0
+    assert data(s, 200, "GET", f"/api/iocs/{ioc}")["status"] == "cleared"
+
+
+@case("POST /api/threats", "400; a batch counts completely or not at all")
+def _(s):
+    good, scanner = {"value": "pkg:npm/" + s.name("bad"), "risk": 50}, reporter(s)
+    values = ("10.0.0.1", "pkg:none/x", "pkg:npm", "pkg:npm/", "pkg:npm/x@", "pkg:npm/x@1||2", "pkg:npm/%00",
+              "pkg:npm/x\ny", "abc", "ftp://x/", 5)
+    for wrong in ({"risk": 101}, {"risk": "5"}, {"category": "a b"}, {"details": "x" * 2001},
+                  {"versions": "=>1"}, {"details": 5}, *({"value": v} for v in values)):
+        s.error(400, "POST", "/api/threats", {"threats": [good, good | wrong]}, as_=scanner)
+    for threats in ([], [good] * 101, "x"):
+        s.error(400, "POST", "/api/threats", {"threats": threats}, as_=scanner)
+    s.error(404, "GET", f"/api/iocs/{good['value']}")
+
+
+@case("POST /api/iocs", "GET /api/iocs/*value", "DELETE /api/iocs/*value", "201, 200; 400, 404")
+def _(s):
+    name = s.name("lib")
+    value, subject = f"pkg:maven/org.example/{name}@1.0", {"format": "maven", "versions": "1.0"}
+    s.native("POST", "/blocks", subject | {"package": f"org.example:{name}", "reason": "by hand"})
+
+    def blocks():
+        return {b["created_by"] for b in s.native("GET", f"/blocks?search=:{name}").json()["items"]}
+
+    ioc = data(s, 201, "POST", "/api/iocs", {"value": value})["id"]
+    assert data(s, 200, "GET", f"/api/iocs/{value}")["status"] == "blocked"
+    assert blocks() == {USER, f"indicator:{ioc}"}
+    for verdict, status in (("benign", "cleared"), ("", "reported"), ("malicious", "blocked")):
+        data(s, 201, "POST", "/api/iocs", {"value": value, "verdict": verdict})
+        assert data(s, 200, "GET", f"/api/iocs/{ioc}")["status"] == status
+    s.error(400, "POST", "/api/iocs", {"value": value, "verdict": "maybe"})
+    data(s, 200, "DELETE", f"/api/iocs/{value}")
+    assert blocks() == {USER}
+    s.error(404, "DELETE", f"/api/iocs/{ioc}")
+
+
+@case("GET /api/iocs", "GET /api/feeds/iocs", "GET /api/feeds/package-blocklist",
+      "GET /api/feeds/domain-blocklist", "filters, newest first; 400")
+def _(s):
+    values = ["pkg:npm/%40evil/lib", "evil.example", "https://mixed.example/evil/", "ab" * 32]
+    for value in values:
+        data(s, 201, "POST", "/api/iocs", {"value": value, "category": "listed"})
+    for query, expected in (("", values), ("&type=package", values[:1]), ("&type=upstream", values[1:3]),
+                            ("&status=reported", []), ("&since=2999-01-01", [])):
+        found = data(s, 200, "GET", "/api/iocs?category=listed" + query)
+        assert [i["value"] for i in found] == expected[::-1]
+    assert {i["status"] for i in data(s, 200, "GET", "/api/feeds/iocs")} == {"blocked"}
+    assert s.expect(200, "GET", "/api/feeds/domain-blocklist").body == b"evil.example\n"
+    first = s.expect(200, "GET", "/api/feeds/package-blocklist?limit=1")
+    assert first.body == b"pkg:npm/%40evil/lib *\n# continued on page 2\n"
+    assert s.expect(200, "GET", "/api/feeds/package-blocklist?page=9").body == b""
+    assert s.expect(200, "GET", "/api/iocs?limit=999").json()["pagination"]["limit"] == 200
+    for wrong in ("page=0", "limit=x", "since=yesterday"):
+        s.error(400, "GET", "/api/iocs?" + wrong)
+
+
+@case("GET /api/audit-log", "200")
+def _(s):
+    value = "pkg:npm/" + s.name("bad")
+    data(s, 201, "POST", "/api/iocs", {"value": value})
+    row = data(s, 200, "GET", "/api/audit-log?action=threat.judge")[0]
+    assert (row["actor"], row["resourceId"], row["details"]["verdict"]) == (USER, value, "malicious")
+
+
+@case("GET /api/auth/me", "GET /api/iocs", "each service has its own rate limit")
+def _(s):
+    for path, limit in (("/api/auth/me", 20), ("/api/%61uth/me", 20), ("/health", 60), ("/api/iocs", 120)):
+        assert s.expect(200, "GET", path).headers["X-RateLimit-Limit"] == str(limit)

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzz target: package URLs of reporters, and OSV records of public feeds. */
+#include <stdint.h>
+
+#include "pantera/format.h"
+#include "pantera/json.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct arena a;
+    json_t *subject = NULL;
+
+    arena_init(&a);
+    if (format_purl_subject(&a, arena_strndup(&a, (const char *)data, size), &subject, NULL) == OK)
+        check(json_string_length(json_object_get(subject, "package")) > 0);
+    json_decref(format_osv_subjects(&a, json_in(&a, json_loadb((const char *)data, size, 0, NULL))));
+    arena_release(&a);
+    return 0;
+}
