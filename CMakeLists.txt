@@ -117,11 +117,15 @@ add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/console_files.c
   COMMAND ${CMAKE_SOURCE_DIR}/cmake/embed-console.sh ${CMAKE_BINARY_DIR}/console_files.c ${CMAKE_SOURCE_DIR}/console ${CONSOLE}
   DEPENDS ${CONSOLE_PATHS} ${CMAKE_SOURCE_DIR}/cmake/embed-console.sh VERBATIM)
 target_sources(api PRIVATE ${CMAKE_BINARY_DIR}/console_files.c)
-set(PASSWORDS ${CMAKE_SOURCE_DIR}/src/auth/common_passwords.txt)
-add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/common_passwords.c
-  COMMAND ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh ${CMAKE_BINARY_DIR}/common_passwords.c common_passwords ${PASSWORDS}
-  DEPENDS ${PASSWORDS} ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh VERBATIM)
-target_sources(auth PRIVATE ${CMAKE_BINARY_DIR}/common_passwords.c)
+# embed_text(LIBRARY NAME FILE): the file as the C string NAME.
+function(embed_text library name file)
+  add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/${name}.c
+    COMMAND ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh ${CMAKE_BINARY_DIR}/${name}.c ${name} ${CMAKE_SOURCE_DIR}/${file}
+    DEPENDS ${CMAKE_SOURCE_DIR}/${file} ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh VERBATIM)
+  target_sources(${library} PRIVATE ${CMAKE_BINARY_DIR}/${name}.c)
+endfunction()
+embed_text(auth common_passwords src/auth/common_passwords.txt)
+embed_text(cli cli_help src/cli/help.txt)
 
 file(GLOB MAIN_SOURCES CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*.c)
 if(MAIN_SOURCES)

@@ -534,7 +534,7 @@ int main(int argc, char **argv)
     const char *config_file = NULL;
     bool recover = false, replace_keys = false;
     if (strcmp(basename(argv[0]), "pantera") == 0)
-        return cli_main(argc, argv);
+        return cli_main(argc, argv, panterad_commit);
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--version") == 0)
             return printf("panterad %s (%s)\n", PANTERA_VERSION, panterad_commit), 0;

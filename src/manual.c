@@ -74,6 +74,7 @@ static void pantera_print(void)
     item("--pass-stdin", "read the password from standard input");
     item("--ca FILE", "trust the certificate authorities in this PEM file too");
     item("--json", "print the server's JSON");
+    item("--version", "print the version");
     item("--help", "print the usage, of one group of commands if one is named");
     fputs(".SH ENVIRONMENT\n", stdout);
     item("PANTERA_URL, PANTERA_USER_NAME, PANTERA_USER_PASS", "server, user and password");

@@ -50,10 +50,9 @@ struct device_code {
 void account_device_begin(struct http_request *req, const char *client,
                           void (*done)(struct http_request *req, enum err e, const struct why *why,
                                        const struct device_code *made));
-/* OK with `token` NULL: nobody has answered yet. FORBIDDEN: denied; NOT_FOUND: unknown or expired. The
- * token is made as by account_secret. */
-void account_device_ask(struct http_request *req, const char *secret, const char *prefix, const char *label,
-                        account_token_cb *done);
+/* OK: req->principal is the person who has allowed the device; this happens once. AGAIN: nobody has answered
+ * yet; FORBIDDEN: denied; NOT_FOUND: unknown or expired. */
+void account_device_ask(struct http_request *req, const char *secret, account_done_cb *done);
 /* How the device with that code describes itself. NOT_FOUND. */
 enum err account_device_client(struct http_request *req, const char *code, const char **ret, struct why *why);
 /* The caller's answer. NOT_FOUND; FORBIDDEN: the request has an API token, which can't make others. */

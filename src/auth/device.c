@@ -9,6 +9,7 @@
 #include "pantera/clock.h"
 #include "pantera/digest.h"
 #include "pantera/ids.h"
+#include "pantera/json.h"
 #include "pantera/meta_device.h"
 #include "pantera/text.h"
 #include "pantera/worker.h"
@@ -57,25 +58,20 @@ void account_device_begin(struct http_request *req, const char *client,
     code_make(b->made.code);
     random_hex(b->made.secret, SECRET_DIGITS / 2);
     auth_propose(req, "device.begin",
-                 json_pack("{s:s, s:s, s:s}", "code", b->made.code, "device", hash_of(req, b->made.secret),
-                           "client", client),
+                 json_pack("{s:s, s:s, s:o}", "code", b->made.code, "device", hash_of(req, b->made.secret),
+                           "client", json_text_foreign(client, strnlen(client, 200))),
                  begun, b);
 }
 
 /* --- ask --- */
 
 struct ask {
-    const char *prefix, *label;
-    account_token_cb *done;
+    account_done_cb *done;
 };
 
 static void entered(struct http_request *req, enum err e, const struct why *why, void *arg)
 {
-    const struct ask *a = arg;
-    if (e)
-        a->done(req, e, why, NULL);
-    else
-        account_secret(req, a->prefix, a->label, DAYS_LONGEST, a->done);
+    ((const struct ask *)arg)->done(req, e, why);
 }
 
 static void taken(struct http_request *req, enum err e, const struct why *why, json_t *result, void *arg)
@@ -83,30 +79,29 @@ static void taken(struct http_request *req, enum err e, const struct why *why, j
     const struct ask *a = arg;
     struct why denied;
     if (e)
-        a->done(req, e, why, NULL);
+        a->done(req, e, why);
     else if (!json_is_true(json_object_get(result, "allowed")))
-        a->done(req, fail(&denied, ERR_FORBIDDEN, "the sign-in was denied"), &denied, NULL);
+        a->done(req, fail(&denied, ERR_FORBIDDEN, "the sign-in was denied"), &denied);
     else
         auth_as(worker_of(req)->auth, req,
                 arena_strdup(&req->arena, json_string_value(json_object_get(result, "user"))), PERM_ANYONE,
                 entered, arg);
 }
 
-void account_device_ask(struct http_request *req, const char *secret, const char *prefix, const char *label,
-                        account_token_cb *done)
+void account_device_ask(struct http_request *req, const char *secret, account_done_cb *done)
 {
     struct ask *a = arena_alloc(&req->arena, sizeof *a);
     const char *device = hash_of(req, secret);
     struct device_row row;
     struct why why = { "" };
-    *a = (struct ask){ prefix, label, done };
+    a->done = done;
     enum err e = device_get(worker_of(req)->reader, &req->arena, NULL, device, &row);
     if (e || row.expires_ms <= clock_wall_ms())
         e = fail(&why, ERR_NOT_FOUND, "the code is unknown or has expired");
     if (!cluster_current(worker_of(req)->cluster))
         e = ERR_NOT_CURRENT;
     if (e || !row.user)
-        done(req, e, &why, NULL);
+        done(req, e ? e : ERR_AGAIN, &why);
     else
         auth_propose(req, "device.take", json_pack("{s:s}", "device", device), taken, a);
 }

@@ -320,8 +320,9 @@ void auth_as(struct auth *a, struct http_request *req, const char *name, enum pe
              auth_guard_cb *done, void *arg)
 {
     struct why why = { "" };
-    struct credential *c = credential_new(name, PROVIDER_LOCAL, NULL, NULL);
-    struct identity *i = c->identity = identity_get(a, name);
+    struct identity *i = identity_get(a, name);
+    struct credential *c = credential_new(name, i->provider ? i->provider : PROVIDER_LOCAL, NULL, NULL);
+    c->identity = i;
     enum err e = origin_check(req, a->o.base_url, &why);
     c->principal.via = TOKEN_ACCESS; /* whoever decided this has asked for a second factor, if it matters */
     c->principal.grants = i->grants;

@@ -36,7 +36,7 @@ static void usage_row(FILE *out, const struct cli_command *c)
     char line[160];
     snprintf(line, sizeof line, "%s%s%s%s%s", c->noun, c->verb ? " " : "", c->verb ? c->verb : "",
              *c->words ? " " : "", c->words);
-    fprintf(out, "  pantera %-34s %s\n", line, c->summary);
+    fprintf(out, "  pantera %-44s %s\n", line, c->summary);
     for (const char *o = c->options; *(o += strspn(o, " "));) {
         size_t n = strcspn(o, " ");
         bool value = o[n - 1] == '=';
@@ -46,6 +46,19 @@ static void usage_row(FILE *out, const struct cli_command *c)
         if (!*o)
             fputc('\n', out);
     }
+}
+
+/* help.txt has a section "[noun]" for each noun, and "[]" for the whole program. */
+static void help_print(const char *noun)
+{
+    extern const char cli_help[];
+    char title[64];
+    snprintf(title, sizeof title, "\n[%s]\n", noun);
+    const char *text = strstr(cli_help, title);
+    check(text != NULL);
+    text += strlen(title);
+    const char *end = strstr(text, "\n[");
+    printf("\n%.*s\n", (int)(end ? (size_t)(end - text) : strlen(text)), text);
 }
 
 /* Prints all commands, or those of one noun. Returns the exit code: 2 (misuse), unless the user
@@ -60,6 +73,8 @@ static int usage(const char *noun, bool asked)
     for (unsigned i = 0; i < COMMANDS; i++)
         if (!known || strcmp(commands[i].noun, noun) == 0)
             usage_row(out, &commands[i]);
+    if (asked)
+        help_print(known ? noun : "");
     fputs("options of all: --url URL (PANTERA_URL), --user NAME (PANTERA_USER_NAME), --pass-stdin,\n"
           "  --ca FILE, --json, --help. Without a password (PANTERA_USER_PASS) or PANTERA_TOKEN, the\n"
           "  session that `pantera login` kept. Exit codes: 0 done, 1 refused, 2 misuse, 3 not signed in,\n"
@@ -176,32 +191,37 @@ static bool fits(const struct cli *cli, const struct cli_command *c, int words)
             return false;
         }
     if (words < c->least || (c->most >= 0 && words > c->most)) {
-        cli_say("%s", words < c->least ? "something is missing" : "that is too much");
+        cli_say("too %s arguments; expected: %s", words < c->least ? "few" : "many",
+                *c->words ? c->words : "none");
         return false;
     }
     return true;
 }
 
-static int run(struct cli *cli, const struct cli_command *c, int count, char **words)
+static int run(struct cli *cli, const struct cli_command *c, int count, char **words, bool completing)
 {
     loop_init(&cli->loop, "cli", 0);
     cli->client = client_new(&cli->loop);
-    int code = c->signed_in ? cli_sign_in(cli) : CLI_OK;
+    int code = c->signed_in && !completing ? cli_sign_in(cli) : CLI_OK;
     if (!code)
-        code = (c->run)(cli, count, words);
+        code = completing ? cli_names(cli, c, count) : (c->run)(cli, count, words);
     client_free(cli->client);
     loop_release(&cli->loop);
     return code;
 }
 
-int cli_main(int argc, char **argv)
+/* Shells call `pantera --complete WORDS...` to learn what can follow these words. */
+int cli_main(int argc, char **argv, const char *commit)
 {
+    bool completing = argc > 1 && strcmp(argv[1], "--complete") == 0;
     struct cli cli = { .json = false };
     char *words[WORDS], help[] = "--help";
     int count = 0, used = 0, code;
     bool options = true, good = true;
+    if (argc == 2 && strcmp(argv[1], "--version") == 0)
+        return printf("pantera %s (%s)\n", PANTERA_VERSION, commit) > 0 ? CLI_OK : CLI_FAILED;
     arena_init(&cli.arena);
-    for (int i = 1; good && i < argc; i++) {
+    for (int i = 1 + completing; good && i < argc; i++) {
         if (options && strcmp(argv[i], "--") == 0)
             options = false;
         else if (options && strcmp(argv[i], "-h") == 0)
@@ -214,12 +234,16 @@ int cli_main(int argc, char **argv)
     const char *noun = count ? words[0] : NULL;
     const struct cli_command *command = command_of(words, count, &used);
     options_apply(&cli);
-    if (good && (cli_option(&cli, "help") || (noun && strcmp(noun, "help") == 0)))
+    if (completing)
+        code = good && command ? run(&cli, command, count - used, NULL, true) : CLI_USAGE;
+    else if (good && noun && strcmp(noun, "help") == 0)
+        code = usage(count > 1 ? words[1] : NULL, true);
+    else if (good && cli_option(&cli, "help"))
         code = usage(noun, true);
     else if (!good || !command || !fits(&cli, command, count - used))
         code = usage(noun, false);
     else
-        code = run(&cli, command, count - used, words + used);
+        code = run(&cli, command, count - used, words + used, false);
     arena_release(&cli.arena);
     return code;
 }

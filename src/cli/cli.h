@@ -50,7 +50,7 @@ struct cli_command {
     const char *summary;
 };
 
-int cli_main(int argc, char **argv);
+int cli_main(int argc, char **argv, const char *commit); /* commit: for --version */
 /* All commands, and the options that every command takes. */
 const struct cli_command *cli_commands(unsigned *ret_count, const char **ret_common);
 
@@ -83,6 +83,8 @@ int cli_do(struct cli *cli, const char *method, const char *path, json_t *body);
 /* All items of a list, from as many pages as there are; with --page or --size, only that page. */
 json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit);
 const char *cli_escape(struct cli *cli, const char *segment); /* for a path or a query */
+/* "/COLLECTION/NAME" and `rest`, with the name escaped. */
+const char *cli_path(struct cli *cli, const char *collection, const char *name, const char *rest);
 /* Adds the given options among `names` to the path: "/path?q=...&type=...". `names` ends with NULL. */
 const char *cli_query(struct cli *cli, const char *path, const char *const names[]);
 void cli_say(const char *fmt, ...) PRINTF_LIKE(1, 2); /* to standard error, after "pantera: " */
@@ -96,11 +98,22 @@ void cli_folders_make(struct cli *cli, const char *path);    /* those above `pat
  * error was printed. */
 const char *cli_password(struct cli *cli, const char *prompt, const char *variable, bool again);
 
+/* --- login.c --- */
+int cli_find_api(struct cli *cli); /* replaces cli->url, any address of a server, by that of its API */
+int cli_by_browser(struct cli *cli, json_t **ret_session); /* also sets cli->user */
+
+/* --- names.c: prints the values that the word at `position` of a command can have, for shells --- */
+int cli_names(struct cli *cli, const struct cli_command *c, int position);
+
 /* --- output: print.c --- */
+/* GETs `path` and shows the array `member` of the response (NULL: the response itself) with cli_show.
+ * columns NULL: always as JSON. */
+int cli_get(struct cli *cli, const char *path, const char *member, const char *const columns[]);
 void cli_print_json(const json_t *value);
 /* Replaces control characters by '?', because names come from other people and could manipulate the
  * terminal. */
 void cli_tame(char *text);
+void cli_print_line(const char *text); /* tamed; NULL: nothing */
 /* Prints a table. Columns are "TITLE:member", ended by NULL. Joins arrays with commas; uses cli_tame. */
 void cli_table(const json_t *rows, const char *const columns[]);
 /* Prints JSON with --json, otherwise a table. Takes rows. */

@@ -96,7 +96,13 @@ static const char bash_walk[] =
 static const char bash_finish[] =
     "    if [[ $cur == -* ]]; then COMPREPLY=($(compgen -W \"$options\" -- \"$cur\"))\n"
     "    elif [[ ! $noun ]]; then COMPREPLY=($(compgen -W \"%s\" -- \"$cur\"))\n"
-    "    elif [[ ! $verb ]]; then COMPREPLY=($(compgen -W \"$verbs\" -- \"$cur\"))\n"
+    "    elif [[ ! $verb && $verbs ]]; then COMPREPLY=($(compgen -W \"$verbs\" -- \"$cur\"))\n"
+    "    else # not with compgen, which would run commands in a name\n"
+    "        read -ra verbs <<<\"${COMP_LINE:0:COMP_POINT-${#cur}}\"\n"
+    "        while IFS= read -r word; do\n"
+    "            if [[ $word == \"$cur\"* ]]; then COMPREPLY+=(\"$(printf %%q \"$word\")\"); fi\n"
+    "        done < <(pantera --complete \"${verbs[@]:1}\" 2>/dev/null)\n"
+    "        compopt -o default 2>/dev/null\n"
     "    fi\n"
     "}\n"
     "complete -F _pantera pantera\n";
@@ -154,7 +160,8 @@ static const char zsh_walk[] = "#compdef pantera\n"
 static const char zsh_finish[] =
     "    if [[ $PREFIX == -* ]]; then compadd -- $options\n"
     "    elif [[ ! $noun ]]; then _describe command nouns\n"
-    "    elif [[ ! $verb ]]; then _describe command verbs\n"
+    "    elif [[ ! $verb && $verbs ]]; then _describe command verbs\n"
+    "    else compadd -- ${(f)\"$(pantera --complete ${words[2,CURRENT-1]} 2>/dev/null)\"} || _files\n"
     "    fi\n"
     "}\n"
     "if [[ $funcstack[1] == _pantera ]]; then _pantera \"$@\"; else compdef _pantera pantera; fi\n";
@@ -209,7 +216,8 @@ static const char fish_walk[] = "function __pantera_words\n"
                                 "    set -l words (__pantera_words)\n"
                                 "    string match -q -- \"$argv *\" \"$words \"\n"
                                 "end\n"
-                                "complete -c pantera -f\n";
+                                "complete -c pantera -f -a "
+                                "'(pantera --complete (commandline -opc)[2..-1] 2>/dev/null)'\n";
 
 /* One line for each option in `list` ("name= flag "). `where`: the condition. */
 static void fish_options(const char *list, const char *where)

@@ -154,6 +154,8 @@ int cli_do(struct cli *cli, const char *method, const char *path, json_t *body)
     json_t *answer = cli_must(cli, method, path, body, &code), *warning;
     json_array_foreach (json_object_get(answer, "warnings"), i, warning)
         cli_say("warning: %s", json_string_value(warning));
+    if (json_is_string(warning = json_object_get(answer, "warning")))
+        cli_say("warning: %s", json_string_value(warning));
     json_decref(answer);
     return code;
 }
@@ -168,6 +170,11 @@ const char *cli_escape(struct cli *cli, const char *segment)
         else
             at += snprintf(at, 4, "%%%02X", (unsigned char)*segment);
     return out;
+}
+
+const char *cli_path(struct cli *cli, const char *collection, const char *name, const char *rest)
+{
+    return arena_printf(&cli->arena, "/%s/%s%s", collection, cli_escape(cli, name), rest);
 }
 
 const char *cli_query(struct cli *cli, const char *path, const char *const names[])

@@ -27,6 +27,16 @@ void cli_tame(char *text)
     }
 }
 
+void cli_print_line(const char *text)
+{
+    char *copy = text ? strdup(text) : NULL;
+    if (copy) {
+        cli_tame(copy);
+        puts(copy);
+    }
+    free(copy);
+}
+
 /* A cell's text; the caller frees it. */
 static char *cell(const json_t *value)
 {
@@ -108,4 +118,17 @@ int cli_show(const struct cli *cli, json_t *rows, const char *const columns[])
         cli_table(rows, columns);
     json_decref(rows);
     return CLI_OK;
+}
+
+int cli_get(struct cli *cli, const char *path, const char *member, const char *const columns[])
+{
+    int code;
+    json_t *answer = cli_must(cli, "GET", path, NULL, &code);
+    json_t *shown = member ? json_object_get(answer, member) : answer;
+    if (shown && columns)
+        cli_show(cli, json_incref(shown), columns);
+    else if (shown)
+        cli_print_json(shown);
+    json_decref(answer);
+    return code;
 }

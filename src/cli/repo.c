@@ -19,12 +19,14 @@ int cli_repo_list(struct cli *cli, int argc, char **argv)
 
 int cli_repo_get(struct cli *cli, int argc, char **argv)
 {
-    int code;
-    json_t *repo = cli_must(cli, "GET", path_of(cli, argv[0]), NULL, &code);
-    if (repo)
-        cli_print_json(repo);
-    json_decref(repo);
-    return code;
+    return cli_get(cli, path_of(cli, argv[0]), NULL, NULL);
+}
+
+int cli_repo_types(struct cli *cli, int argc, char **argv)
+{
+    static const char *const columns[] = { "KEY:name", "TYPE:type", "DEFAULT:default", "MEANING:help", NULL };
+    return argc ? cli_get(cli, cli_path(cli, "repository-types", argv[0], ""), "fields", columns)
+                : cli_get(cli, "/repository-types", "types", NULL);
 }
 
 /* The configuration from --file ({"repo": {...}} or only the inner object), changed by the other

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Signing in. `pantera login` stores its session in ~/.config/pantera/credentials.json (mode 0600):
- * {"current": URL, "servers": {URL: {user, token, refresh_token, expires}}}. A refresh token can be
- * used only once, so a lock is held from before the file is read until the new token is written. */
+ * {"current": URL, "apis": {ADDRESS: URL}, "servers": {URL: {user, token, refresh_token, expires}}}. A
+ * refresh token can be used only once, so a lock is held from before the file is read until the new token is
+ * written. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "pantera/json.h"
 #include "pantera/limits.h"
 #include "src/cli/cli.h"
 
@@ -202,19 +204,28 @@ static void url_choose(struct cli *cli, const json_t *store)
     cli->url = arena_strndup(&cli->arena, cli->url, n);
 }
 
+/* The same, but an address that `pantera login` was given stands for the API that it found there. */
+static void api_choose(struct cli *cli, const json_t *store)
+{
+    url_choose(cli, store);
+    const char *api = json_string_value(json_object_get(json_object_get(store, "apis"), cli->url));
+    if (api)
+        cli->url = arena_strdup(&cli->arena, api);
+}
+
 int cli_sign_in(struct cli *cli)
 {
     const char *path = store_path(cli), *token = getenv("PANTERA_TOKEN");
     if (cli->pass || (token && *token)) {
         json_t *store = store_read(path);
-        url_choose(cli, store);
+        api_choose(cli, store);
         json_decref(store);
         cli->token = cli->pass ? NULL : token;
         return cli->pass && !cli->direct ? by_password(cli, NULL) : CLI_OK;
     }
     int lock = path ? store_lock(cli, path) : -1;
     json_t *store = store_read(path);
-    url_choose(cli, store);
+    api_choose(cli, store);
     int code = by_store(cli, path, store);
     cli->token_stored = !code;
     json_decref(store);
@@ -238,26 +249,35 @@ int cli_session_keep(struct cli *cli, const json_t *answer)
 
 /* --- login, logout, whoami --- */
 
-int cli_login(struct cli *cli, int argc, char **argv)
+static int by_typed_password(struct cli *cli, json_t **ret_answer)
 {
-    const char *path = store_path(cli);
-    json_t *answer = NULL, *store = store_read(path);
-    url_choose(cli, store);
-    json_decref(store);
     if (!cli->user)
         cli->user = CLI_DEFAULT_USER;
     if (!cli->pass || cli->pass_stdin)
         cli->pass = cli_password(cli, arena_printf(&cli->arena, "Password of %s at %s", cli->user, cli->url),
                                  "PANTERA_USER_PASS", false);
-    if (!cli->pass)
-        return CLI_USAGE;
-    int code = by_password(cli, &answer);
+    return cli->pass ? by_password(cli, ret_answer) : CLI_USAGE;
+}
+
+int cli_login(struct cli *cli, int argc, char **argv)
+{
+    const char *path = store_path(cli);
+    json_t *answer = NULL, *store = store_read(path);
+    cli->url = argc ? argv[0] : cli->url;
+    url_choose(cli, store);
+    json_decref(store);
+    const char *typed = cli->url;
+    int code = cli_find_api(cli);
+    if (!code)
+        code = cli_option(cli, "browser") ? cli_by_browser(cli, &answer) : by_typed_password(cli, &answer);
     if (code)
         return code;
     int lock = path ? store_lock(cli, path) : -1;
     store = store_read(path);
     store_session(cli, store, answer, cli->user);
     json_object_set_new(store, "current", json_string(cli->url));
+    json_object_update_recursive(store,
+                                 json_in(&cli->arena, json_pack("{s:{s:s}}", "apis", typed, cli->url)));
     code = lock >= 0 && store_write(cli, path, store) ? CLI_OK : CLI_FAILED;
     if (lock >= 0)
         close(lock);
@@ -275,7 +295,7 @@ int cli_logout(struct cli *cli, int argc, char **argv)
     const char *path = store_path(cli);
     int lock = path ? store_lock(cli, path) : -1;
     json_t *store = store_read(path);
-    url_choose(cli, store);
+    api_choose(cli, store);
     bool had = json_object_del(json_object_get(store, "servers"), cli->url) == 0;
     int code = !had ? CLI_OK : lock >= 0 && store_write(cli, path, store) ? CLI_OK : CLI_FAILED;
     if (!had)

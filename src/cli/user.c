@@ -7,11 +7,6 @@
 
 #include "src/cli/cli.h"
 
-static const char *path_of(struct cli *cli, const char *kind, const char *name, const char *verb)
-{
-    return arena_printf(&cli->arena, "/%s/%s%s", kind, cli_escape(cli, name), verb);
-}
-
 /* --- users --- */
 
 int cli_user_list(struct cli *cli, int argc, char **argv)
@@ -44,7 +39,7 @@ static int show_one(struct cli *cli, const char *path, const char *name, const c
 
 int cli_user_get(struct cli *cli, int argc, char **argv)
 {
-    return show_one(cli, path_of(cli, "users", argv[0], ""), argv[0],
+    return show_one(cli, cli_path(cli, "users", argv[0], ""), argv[0],
                     (const char *const[]){ "NAME:name", "TYPE:type", "EMAIL:email", "ENABLED:enabled",
                                            "ROLES:roles", NULL });
 }
@@ -53,7 +48,7 @@ int cli_user_get(struct cli *cli, int argc, char **argv)
 int cli_user_create(struct cli *cli, int argc, char **argv)
 {
     int status;
-    const char *path = path_of(cli, "users", argv[0], ""), *email = cli_option(cli, "email");
+    const char *path = cli_path(cli, "users", argv[0], ""), *email = cli_option(cli, "email");
     json_decref(cli_call(cli, "GET", path, NULL, &status));
     if (status == 200) {
         cli_say("user '%s' is there already; `pantera user passwd` changes its password", argv[0]);
@@ -75,17 +70,17 @@ int cli_user_create(struct cli *cli, int argc, char **argv)
 
 int cli_user_delete(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "DELETE", path_of(cli, "users", argv[0], ""), NULL);
+    return cli_do(cli, "DELETE", cli_path(cli, "users", argv[0], ""), NULL);
 }
 
 int cli_user_enable(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "POST", path_of(cli, "users", argv[0], "/enable"), NULL);
+    return cli_do(cli, "POST", cli_path(cli, "users", argv[0], "/enable"), NULL);
 }
 
 int cli_user_disable(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "POST", path_of(cli, "users", argv[0], "/disable"), NULL);
+    return cli_do(cli, "POST", cli_path(cli, "users", argv[0], "/disable"), NULL);
 }
 
 /* To change one's own password, the old one is needed: from PANTERA_USER_PASS, --pass or the
@@ -116,7 +111,7 @@ int cli_user_passwd(struct cli *cli, int argc, char **argv)
     json_object_set_new(body, "new_pass", json_string(next));
     if (own && cli->token_stored)
         json_object_set_new(body, "session", json_true()); /* the change ends the stored session */
-    json_t *answer = cli_must(cli, "POST", path_of(cli, "users", name, "/password"), body, &code);
+    json_t *answer = cli_must(cli, "POST", cli_path(cli, "users", name, "/password"), body, &code);
     if (answer)
         code = json_is_object(answer) ? cli_session_keep(cli, answer) : CLI_OK;
     json_decref(answer);
@@ -138,8 +133,8 @@ int cli_role_list(struct cli *cli, int argc, char **argv)
 static const char *role_path(struct cli *cli, const char *name)
 {
     if (strncmp(name, "default/", 8) == 0)
-        return path_of(cli, "roles/default", name + 8, "");
-    return path_of(cli, "roles", name, "");
+        return cli_path(cli, "roles/default", name + 8, "");
+    return cli_path(cli, "roles", name, "");
 }
 
 int cli_role_get(struct cli *cli, int argc, char **argv)
@@ -259,5 +254,5 @@ int cli_token_rotate_key(struct cli *cli, int argc, char **argv)
 
 int cli_token_revoke(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "DELETE", path_of(cli, "auth/tokens", argv[0], ""), NULL);
+    return cli_do(cli, "DELETE", cli_path(cli, "auth/tokens", argv[0], ""), NULL);
 }

@@ -33,6 +33,46 @@ def _(s):
         assert r.json()["error"] == "BAD_REQUEST"
 
 
+def device(s):
+    """The person's path, and the device's body."""
+    shape = {"device_code": str, "user_code": str, "expires_in": int}
+    begun = s.expect(200, "POST", "/auth/devices", {"client": "ü" * 200}, shape, as_=None).json()
+    return f"/auth/devices/{begun['user_code']}", {"device_code": begun["device_code"]}
+
+
+@case("POST /auth/devices", "200, 400")
+def _(s):
+    assert device(s) != device(s)
+    s.expect(400, "POST", "/auth/devices", {}, as_=None)
+
+
+@case("GET /auth/devices/:code", "200, 404")
+def _(s):
+    assert s.expect(200, "GET", device(s)[0]).json()["client"].startswith("127.0.0.1: üü")
+    s.expect(404, "GET", "/auth/devices/NONE")
+
+
+@case("PUT /auth/devices/:code", "204; 400, 403, 404")
+def _(s):
+    path, _ = device(s)
+    api_token = s.expect(200, "POST", "/auth/token/generate", {}).json()["token"]
+    s.expect(400, "PUT", path, {})
+    s.expect(403, "PUT", path, {"allow": True}, as_=api_token)
+    s.expect(204, "PUT", path, {"allow": False})
+    s.expect(404, "PUT", path, {"allow": True})
+
+
+@case("POST /auth/device-token", "202, then once 200 or 403; 400, 404")
+def _(s):
+    for allow, status in ((True, 200), (False, 403)):
+        path, body = device(s)
+        s.expect(202, "POST", "/auth/device-token", body, as_=None)
+        s.expect(204, "PUT", path, {"allow": allow})
+        s.expect(status, "POST", "/auth/device-token", body, SESSION if allow else None, as_=None)
+        s.expect(404, "POST", "/auth/device-token", body, as_=None)
+    s.expect(400, "POST", "/auth/device-token", {}, as_=None)
+
+
 @case("POST /auth/refresh", "200 by body, and what pays is spent")
 def _(s):
     first = s.expect(200, "POST", "/auth/token", {"name": USER, "pass": PASSWORD}, as_=None).json()

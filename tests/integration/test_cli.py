@@ -2,16 +2,21 @@
 """`pantera`, the command line, as people and scripts run it: every command against a real node."""
 import json
 import os
+import pathlib
 import pty
 import re
 import select
+import shlex
 import stat
 import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from pantera import PASSWORD, ROOT, USER, Client, Node, binary, free_port, wait_until
+from test_format_npm import tgz
+from test_mfa import totp
 
 OK, FAILED, USAGE, SIGN_IN, NOT_FOUND, UNAVAILABLE = range(6)
 OTHER = "Another-Pass-2!"
@@ -50,6 +55,7 @@ class Cli:
 
     def environment(self, extra):
         env = {k: v for k, v in os.environ.items() if not k.startswith(("PANTERA_", "XDG_"))}
+        env |= {"PATH": f"{self.home}:{env['PATH']}", "BROWSER": "true"}
         return {**env, "HOME": self.home, **({"PANTERA_URL": self.url} if self.url else {}), **extra}
 
     def start(self, *words, env=None):
@@ -408,6 +414,136 @@ def test_tls(tmp_path):
         node.stop()
 
 
+def test_login_finds_the_api(server, new):
+    repositories, api = f"http://127.0.0.1:{server.port}", f"http://127.0.0.1:{server.api_port}"
+    for address in (repositories, repositories + "/libs/a", api + "/console/users?q=a", api + "/api/v1/"):
+        cli = new()
+        cli("login", address, "--pass-stdin", stdin=PASSWORD + "\n")
+        assert cli.err == f"signed in to {api} as {USER}\n"
+        cli("whoami", "--url", address)
+    cli("login", f"http://127.0.0.1:{server.metrics_port}", code=NOT_FOUND)
+
+
+@pytest.mark.parametrize("allow", [True, False])
+def test_login_with_a_browser(server, new, allow):
+    """test_console.py does it with a real browser and a provider."""
+    cli = new()
+    login = cli.start("login", "--browser")
+    code = login.stderr.readline().split()[-1]
+    server.admin().must("PUT", f"/auth/devices/{code}", {"allow": allow})
+    assert login.wait(60) == (OK if allow else FAILED), login.stderr.read()
+    cli("whoami", code=OK if allow else SIGN_IN)
+
+
+def test_files_and_packages(server, cli):
+    home, data = pathlib.Path(cli.home), os.urandom(3 << 20)
+    (home / "a b&c.bin").write_bytes(data)
+    assert "file" in cli.json("repo", "types") and "remotes" in cli("repo", "types", "file-proxy")
+    cli("repo", "create", "uploads", "file")
+    cli("file", "upload", "uploads", "a b&c.bin", "docs/")
+    cli("file", "upload", "uploads", "-", "piped.txt", stdin="from a pipe")
+    assert cli("file", "download", "uploads", "piped.txt", "-") == "from a pipe"
+    cli("file", "download", "uploads", "docs/a b&c.bin", "copy")
+    assert cli.json("package", "show", "uploads", "a b&c.bin")[0]["size"] == len(data)
+    cli("file", "delete", "uploads", "docs/a b&c.bin")
+    cli("file", "download", "uploads", "docs/a b&c.bin", "copy", code=NOT_FOUND)
+    assert (home / "copy").read_bytes() == data and not list(home.glob("*.part"))
+    for wrong in ("missing", "."):
+        cli("file", "upload", "uploads", wrong, code=USAGE)
+    admin, names = server.admin(), [f"n{n:04}" for n in range(1001)]  # more than a page
+    with ThreadPoolExecutor(8) as pool:
+        list(pool.map(lambda name: admin.put(f"/uploads/many/{name}", b"x"), names))
+    assert [f["name"] for f in cli.json("file", "list", "uploads", "many")] == names
+    assert [p["name"] for p in cli.json("package", "list", "uploads", "n")] == names
+
+
+def test_own_account(server, cli, new):
+    server.admin().put_user("careful")
+    own, password = new().login("careful"), {"stdin": PASSWORD + "\n"}
+    Client(server).login("careful")
+    own("session", "end", own.json("session", "list")[0]["id"])
+    assert len(own.json("session", "list")) == 1
+
+    def enable():
+        process = own.start("mfa", "enable", "--pass-stdin")
+        print(PASSWORD, file=process.stdin, flush=True)
+        secret = process.stdout.readline().strip()
+        out, err = process.communicate(totp(secret, int(time.time() // 30)) + "\n", timeout=60)
+        assert process.returncode == OK and own.json("mfa", "status")["enabled"], err
+        driven.add("mfa enable")
+        return out.split()
+
+    codes = own("mfa", "codes", "--pass-stdin", "--mfa-code", enable()[0], **password).split()
+    own("mfa", "disable", "--pass-stdin", code=SIGN_IN, **password)
+    own("mfa", "disable", "--pass-stdin", "--mfa-code", codes[0], **password)
+    enable()
+    cli("mfa", "reset", "careful")
+    assert not own.login("careful").json("mfa", "status")["enabled"]
+
+
+def test_configuration(cli):
+    cli("settings", "set", "password", "min_length=9")
+    assert cli.json("settings", "show")["password"]["min_length"] == 9
+    cli("settings", "set", "password", "nonsense=1", code=FAILED)
+    for wrong in ([], ["min_length"], ["--file", "missing"]):
+        cli("settings", "set", "password", *wrong, code=USAGE)
+
+    cli("storage", "put", "spare", "type=fs", f"path={cli.home}/spare")
+    assert f"{cli.home}/spare" in cli("storage", "list")
+    cli("storage", "delete", "spare")
+    assert "spare" not in cli("storage", "list")
+
+    pathlib.Path(cli.home, "secret.json").write_text('{"client-secret": "very secret"}', encoding="ascii")
+    cli("provider", "add", "oidc", f"issuer=http://127.0.0.1:{free_port()}", "client-id=ours",
+        "redirect-uri=https://registry.example/console/callback", "--file", "secret.json")
+    assert "warning" in cli.err  # nothing answers there
+
+    def provider():
+        return next((p for p in cli.json("provider", "list") if p["type"] == "oidc"), None)
+
+    before = provider()
+    number = str(before["id"])
+    cli("provider", "set", number, "group-roles.staff=reader")
+    assert provider()["config"] == before["config"] | {"group-roles": {"staff": "reader"}}
+    for verb in ("disable", "enable"):
+        cli("provider", verb, number)
+        assert provider()["enabled"] == (verb == "enable")
+    cli("provider", "delete", number)
+    assert provider() is None
+
+
+def test_cooldown(make_node, tmp_path):
+    node = make_node()
+    admin, cli = node.admin(), Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()
+    remote = {"url": f"http://127.0.0.1:{node.port}/own", "username": USER, "password": PASSWORD}
+    admin.must("PUT", "/repositories/mirror",
+               {"repo": {"type": "npm-proxy", "storage": "default", "remotes": [remote]}})
+    cli("repo", "create", "own", "npm")
+    pathlib.Path(cli.home, "lib-1.0.0.tgz").write_bytes(tgz("lib", "1.0.0"))
+    cli("file", "upload", "own", "lib-1.0.0.tgz", "lib/-/")
+    cli("cooldown", "set", "enabled=true", "minimum_allowed_age=3d")
+    assert cli.json("cooldown", "show")["minimum_allowed_age"] == "3d"
+    file = "/mirror/lib/-/lib-1.0.0.tgz"
+    cli("cooldown", "exempt", "l*", "mirror", "--reason", "ours")
+    admin.get(file)
+    cli("cooldown", "unexempt", str(cli.json("cooldown", "exemptions")[0]["id"]))
+    admin.get(file, 403)
+    [row] = wait_until("the block", lambda: rows(cli("cooldown", "blocked"))[1:])
+    cli("cooldown", "release", *row[:3])
+    admin.get(file)
+
+
+def test_help_has_valid_examples(new):
+    """Without a session, a valid command gets as far as asking for one."""
+    cli = new()
+    assert re.fullmatch(r"pantera \d\S* \(\S+\)\n", cli("--version"))
+    for noun in {command.split()[0] for command in TABLE}:
+        examples = re.findall(r"(?m)^  pantera (.*)", cli("help", noun).split("\n\n")[1])
+        assert examples and all(example.startswith(noun) for example in examples), noun
+        for example in examples if noun not in ("login", "logout", "completion") else ():
+            cli(*shlex.split(example), code=SIGN_IN)
+
+
 def test_usage(new):
     """Misuse is 2 and says what there is; help is 0."""
     cli = new()
@@ -429,6 +565,8 @@ source <("$0" completion bash)
 complete -p pantera >/dev/null || exit 9
 COMP_WORDS=("$@")
 COMP_CWORD=$(($# - 1))
+COMP_LINE="$*"
+COMP_POINT=${#COMP_LINE}
 COMPREPLY=()
 _pantera
 printf '%s\n' "${COMPREPLY[@]}"
@@ -437,7 +575,7 @@ printf '%s\n' "${COMPREPLY[@]}"
 found() { local item; for item; do [[ $item == $PREFIX* ]] && print -r -- ${item%%:*}; done }
 compdef() { defined=$1 }
 _describe() { found ${(P)2} }
-compadd() { shift; found $@ }
+compadd() { shift; found $@; true }
 _files() { found *(N) }
 source <($0 completion zsh)
 [[ $defined == _pantera ]] || exit 9
@@ -482,6 +620,14 @@ def test_completion(new, shell):
     assert complete("login", "--ca", "cert") == {"certificate.pem"}
     assert complete("completion", "") == set(COMPLETE)
     assert complete("whoami", "--") >= {"--json", "--ca"}
+    assert complete("user", "delete", "") == set()  # not signed in
+    cli.login()("repo", "create", "completed", "file")
+    cli("role", "put", "$(touch hacked)", "completed=read")
+    assert complete("repo", "delete", "compl") == complete("setup", "npm", "compl") == {"completed"}
+    assert complete("repo", "create", "x", "npm") == {"npm", "npm-proxy", "npm-group"}
+    assert complete("backup", "create", "def") == {"default"}
+    assert "admin" in complete("role", "get", "") and not os.path.exists(os.path.join(cli.home, "hacked"))
+    assert complete("repo", "delete", "completed", "") == set() and cli("repo", "get", "completed")
 
 
 def test_every_command_was_driven():

@@ -44,11 +44,19 @@ static void asked(struct http_request *req, enum err e, const struct why *why,
                                               : "pending";
 
     http_set_header(req, "Cache-Control", "no-store");
-    if (e && e != ERR_FORBIDDEN && e != ERR_NOT_FOUND)
+    if (e && e != ERR_AGAIN && e != ERR_FORBIDDEN && e != ERR_NOT_FOUND)
         reply_fail(req, e, why);
     else
         reply_done(req, 200,
                    json_pack("{s:s, s:s*}", "status", status, "token", token ? token->token : NULL));
+}
+
+static void entered(struct http_request *req, enum err e, const struct why *why)
+{
+    if (e)
+        asked(req, e, why, NULL);
+    else
+        account_secret(req, PAKX_TOKEN, "pakx login", DAYS_LONGEST, asked);
 }
 
 static void poll(struct http_request *req, json_t *body)
@@ -58,7 +66,7 @@ static void poll(struct http_request *req, json_t *body)
     if (!secret)
         reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"device_code\": text}");
     else
-        account_device_ask(req, secret, PAKX_TOKEN, "pakx login", asked);
+        account_device_ask(req, secret, entered);
 }
 
 bool pakx_sign_in(struct http_request *req, const char *path)

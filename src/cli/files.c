@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera package` and `pantera file`: the content of one repository, which is always the first word. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "pantera/json.h"
+#include "pantera/text.h"
+#include "src/cli/cli.h"
+
+/* `endpoint` ends where `value` belongs: "/tree?path=". */
+static const char *path_of(struct cli *cli, const char *repository, const char *endpoint, const char *value)
+{
+    return arena_printf(&cli->arena, "%s%s", cli_path(cli, "repositories", repository, endpoint),
+                        percent_encode(&cli->arena, value, true));
+}
+
+/* Shows a list whose pages continue after a marker, or after the last name. */
+static int list_show(struct cli *cli, const char *path, const char *parameter, const char *const columns[])
+{
+    json_t *rows = json_in(&cli->arena, json_array());
+    int code = CLI_OK;
+    for (const char *next = path; next;) {
+        json_t *page = json_in(&cli->arena, cli_must(cli, "GET", next, NULL, &code));
+        json_array_extend(rows, json_object_get(page, "items"));
+        const json_t *marker = json_object_get(page, "marker"),
+                     *last = json_array_get(rows, json_array_size(rows) - 1);
+        const char *after = json_string_value(marker ? marker : json_object_get(last, "name"));
+        bool more = after && json_is_true(json_object_get(page, "hasMore"));
+        next = more ? arena_printf(&cli->arena, "%s&%s=%s", path, parameter, cli_escape(cli, after)) : NULL;
+    }
+    return code ? code : cli_show(cli, json_incref(rows), columns);
+}
+
+int cli_package_list(struct cli *cli, int argc, char **argv)
+{
+    return list_show(cli, path_of(cli, argv[0], "/packages?limit=1000&prefix=", argc > 1 ? argv[1] : ""),
+                     "after", (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated", NULL });
+}
+
+int cli_package_show(struct cli *cli, int argc, char **argv)
+{
+    return cli_get(cli, path_of(cli, argv[0], "/packages/", argv[1]), "versions",
+                   (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
+                                          "DOWNLOADS:downloads", "STATE:state", "BLOCKED:blocked", NULL });
+}
+
+int cli_file_list(struct cli *cli, int argc, char **argv)
+{
+    return list_show(
+        cli, path_of(cli, argv[0], "/tree?path=", argc > 1 ? argv[1] : ""), "marker",
+        (const char *const[]){ "NAME:name", "TYPE:type", "SIZE:size", "MODIFIED:modified", NULL });
+}
+
+int cli_file_delete(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", path_of(cli, argv[0], "/artifacts", ""),
+                  json_pack("{s:s}", "path", argv[1]));
+}
+
+static int file_error(const char *name)
+{
+    cli_say("%s: %s", name, strerror(errno));
+    return CLI_USAGE;
+}
+
+int cli_file_upload(struct cli *cli, int argc, char **argv)
+{
+    const char *path = argc > 2 ? argv[2] : "";
+    struct stat st;
+    if (!*path || path[strlen(path) - 1] == '/')
+        path = arena_printf(&cli->arena, "%s%s", path, basename(argv[1]));
+    if (stat(argv[1], &st) == 0 && S_ISDIR(st.st_mode)) {
+        cli_say("%s is a folder; `pantera import` uploads folders", argv[1]);
+        return CLI_USAGE;
+    }
+    struct cli_request r = { .method = "PUT",
+                             .path = path_of(cli, argv[0], "/artifact?path=", path),
+                             .header = "Content-Type: application/octet-stream",
+                             .from = strcmp(argv[1], "-") == 0 ? stdin : fopen(argv[1], "re") };
+    if (!r.from)
+        return file_error(argv[1]);
+    int code = cli_transfer(cli, r);
+    fclose(r.from);
+    return code;
+}
+
+/* A regular file gets its name only when it is complete. Devices, pipes and links are written directly. */
+int cli_file_download(struct cli *cli, int argc, char **argv)
+{
+    const char *name = argc > 2 ? argv[2] : basename(argv[1]);
+    struct cli_request r = { .method = "GET",
+                             .path = path_of(cli, argv[0], "/artifact/download?path=", argv[1]),
+                             .to = stdout };
+    struct stat st;
+    if (strcmp(name, "-") == 0)
+        return cli_transfer(cli, r);
+    bool direct = lstat(name, &st) == 0 && !S_ISREG(st.st_mode);
+    const char *part = arena_printf(&cli->arena, "%s.%d.part", name, (int)getpid());
+    if (!(r.to = direct ? fopen(name, "we") : fopen(part, "wxe")))
+        return file_error(name);
+    int code = cli_transfer(cli, r);
+    if (fclose(r.to) || (!code && !direct && rename(part, name)))
+        code = file_error(name);
+    if (code && !direct)
+        unlink(part);
+    return code;
+}

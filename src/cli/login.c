@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Two steps of `pantera login`: finding the management API, and signing in with a browser (RFC 8628). */
+#include <fcntl.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pantera/clock.h"
+#include "pantera/json.h"
+#include "src/cli/cli.h"
+
+/* --- finding the API --- */
+
+/* CLI_OK: the API is at `base`, which becomes cli->url. CLI_NOT_FOUND, CLI_UNAVAILABLE. */
+static int api_try(struct cli *cli, const char *base)
+{
+    struct cli_request r = { .method = "GET",
+                             .url = arena_printf(&cli->arena, "%s/api/v1/auth/providers", base) };
+    const json_t *answer = json_in(&cli->arena, cli_send(cli, &r));
+    if (r.status == 503)
+        cli_say("%s is not ready (503); try again", base);
+    if (!json_object_get(answer, "providers"))
+        return r.status && r.status != 503 ? CLI_NOT_FOUND : CLI_UNAVAILABLE;
+    cli->url = base;
+    return CLI_OK;
+}
+
+/* The repository port sends browsers to the console, which is beside the API. The password will go there, so
+ * a server with TLS cannot lead to one without. */
+static int console_try(struct cli *cli, const char *origin)
+{
+    struct cli_request r = { .method = "GET",
+                             .url = arena_printf(&cli->arena, "%s/", origin),
+                             .header = "Accept: text/html" };
+    struct client_url console;
+    json_decref(cli_send(cli, &r));
+    if (!r.location || client_url(&cli->arena, r.url, r.location, &console, NULL) ||
+        (strncasecmp(origin, "https:", 6) == 0 && !console.secure))
+        return CLI_NOT_FOUND;
+    return api_try(cli, console.origin);
+}
+
+int cli_find_api(struct cli *cli)
+{
+    const char *url = strstr(cli->url, "://") ? cli->url : arena_printf(&cli->arena, "https://%s", cli->url);
+    const char *host = strstr(url, "://") + 3;
+    const char *origin = arena_strndup(&cli->arena, url, (size_t)(host - url) + strcspn(host, "/?#"));
+    int code = api_try(cli, url);
+    if (code == CLI_NOT_FOUND && strcmp(url, origin) != 0)
+        code = api_try(cli, origin);
+    if (code == CLI_NOT_FOUND)
+        code = console_try(cli, origin);
+    if (code == CLI_NOT_FOUND)
+        cli_say("%s does not lead to a management API; give the address of the web console", url);
+    return code;
+}
+
+/* --- signing in with a browser --- */
+
+/* Errors do not matter, because the link was printed too. */
+static void browser_open(struct cli *cli, char *link)
+{
+    const char *program = getenv("BROWSER");
+    posix_spawn_file_actions_t quiet;
+    pid_t child;
+    if (!program && !getenv("DISPLAY") && !getenv("WAYLAND_DISPLAY"))
+        return;
+    char *arguments[] = { arena_strdup(&cli->arena, program ? program : "xdg-open"), link, NULL };
+    posix_spawn_file_actions_init(&quiet);
+    for (int fd = 0; fd <= 2; fd++)
+        posix_spawn_file_actions_addopen(&quiet, fd, "/dev/null", O_RDWR, 0);
+    (void)posix_spawnp(&child, arguments[0], &quiet, NULL, arguments, environ);
+    posix_spawn_file_actions_destroy(&quiet);
+}
+
+/* Asks every second until the person has answered. NULL: the error was printed. */
+static json_t *session_await(struct cli *cli, const json_t *begun, int *ret_exit)
+{
+    uint64_t end =
+        clock_mono_ms() + 1000 * (uint64_t)json_integer_value(json_object_get(begun, "expires_in"));
+    while (clock_mono_ms() < end) {
+        cli_pause(cli, 1000);
+        json_t *body = json_pack("{s:O?}", "device_code", json_object_get(begun, "device_code"));
+        json_t *session = cli_must(cli, "POST", "/auth/device-token", body, ret_exit);
+        if (!json_is_null(session) && *ret_exit != CLI_UNAVAILABLE)
+            return session;
+    }
+    cli_say("nobody has allowed this device in time");
+    *ret_exit = CLI_SIGN_IN;
+    return NULL;
+}
+
+int cli_by_browser(struct cli *cli, json_t **ret_session)
+{
+    struct arena *a = &cli->arena;
+    char host[256] = "";
+    int code;
+    (void)gethostname(host, sizeof host - 1);
+    json_t *begun = json_in(
+        a, cli_must(cli, "POST", "/auth/devices", json_pack("{s:s+}", "client", "pantera on ", host), &code));
+    const char *user_code = json_string_value(json_object_get(begun, "user_code"));
+    if (!user_code)
+        return code ? code : CLI_FAILED;
+    user_code = cli_escape(cli, user_code);
+    char *link = arena_printf(a, "%s/console/device/%s", cli->url, user_code);
+    fprintf(stderr, "Open %s and allow the device with the code %s\n", link, user_code);
+    browser_open(cli, link);
+    json_t *session = json_in(a, session_await(cli, begun, &code));
+    if (!session)
+        return code;
+    cli->token = json_string_value(json_object_get(session, "token"));
+    cli->user =
+        json_string_value(json_object_get(json_in(a, cli_must(cli, "GET", "/auth/me", NULL, &code)), "name"));
+    if (!cli->user)
+        return code ? code : CLI_FAILED;
+    *ret_session = json_incref(session);
+    return CLI_OK;
+}

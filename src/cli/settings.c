@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera settings`, `cooldown`, `storage` and `provider`: configuration that all nodes share. The server
+ * knows the keys and checks them, so these commands pass on any KEY=VALUE. */
+#include <string.h>
+
+#include "pantera/json.h"
+#include "src/cli/cli.h"
+
+/* "a.b=1" as {"a": {"b": 1}}. A value that is not JSON is a text. NULL: there is no '='. */
+static json_t *assignment_read(struct cli *cli, const char *word)
+{
+    char *text = arena_strdup(&cli->arena, word), *key = strsep(&text, "=");
+    if (!text || !*key)
+        return NULL;
+    json_t *value = json_loads(text, JSON_DECODE_ANY, NULL);
+    value = value ? value : json_string(text);
+    for (char *dot; (dot = strrchr(key, '.')); *dot = 0)
+        value = json_pack("{s:o}", dot + 1, value);
+    return json_pack("{s:o}", key, value);
+}
+
+/* The object in --file, changed by the words; the arena's. NULL: the error was printed. */
+static json_t *values_read(struct cli *cli, int argc, char **argv)
+{
+    const char *file = cli_option(cli, "file");
+    json_error_t at;
+    json_t *values =
+        json_in(&cli->arena, file ? json_load_file(file, JSON_REJECT_DUPLICATES, &at) : json_object());
+    if (file && !json_is_object(values)) {
+        cli_say("%s: %s", file, values ? "expected an object" : at.text);
+        return NULL;
+    }
+    bool good = file || argc;
+    for (int i = 0; good && i < argc; i++)
+        good = json_object_update_recursive(values, json_in(&cli->arena, assignment_read(cli, argv[i]))) == 0;
+    if (!good)
+        cli_say("expected arguments of the form KEY=VALUE, or --file");
+    return good ? values : NULL;
+}
+
+static int values_put(struct cli *cli, const char *path, int argc, char **argv)
+{
+    json_t *values = values_read(cli, argc, argv);
+    return values ? cli_do(cli, "PUT", path, json_incref(values)) : CLI_USAGE;
+}
+
+int cli_settings_show(struct cli *cli, int argc, char **argv)
+{
+    return cli_get(cli, "/settings", NULL, NULL);
+}
+
+int cli_settings_set(struct cli *cli, int argc, char **argv)
+{
+    return values_put(cli, cli_path(cli, "settings", argv[0], ""), argc - 1, argv + 1);
+}
+
+/* --- cooldown --- */
+
+static int pages_show(struct cli *cli, const char *path, const char *const columns[])
+{
+    static const char *const names[] = { "search", "page", "size", NULL };
+    int code;
+    json_t *rows = cli_pages(cli, cli_query(cli, path, names), &code);
+    return rows ? cli_show(cli, rows, columns) : code;
+}
+
+int cli_cooldown_show(struct cli *cli, int argc, char **argv)
+{
+    return cli_get(cli, "/cooldown/config", NULL, NULL);
+}
+
+int cli_cooldown_set(struct cli *cli, int argc, char **argv)
+{
+    return values_put(cli, "/cooldown/config", argc, argv);
+}
+
+int cli_cooldown_blocked(struct cli *cli, int argc, char **argv)
+{
+    return pages_show(cli, "/cooldown/blocked",
+                      (const char *const[]){ "REPOSITORY:repo", "PACKAGE:package_name", "VERSION:version",
+                                             "UNTIL:blocked_until", "REASON:reason", NULL });
+}
+
+int cli_cooldown_release(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "POST", cli_path(cli, "repositories", argv[0], "/cooldown/unblock"),
+                  json_pack("{s:s, s:s}", "artifact", argv[1], "version", argv[2]));
+}
+
+int cli_cooldown_exemptions(struct cli *cli, int argc, char **argv)
+{
+    return pages_show(cli, "/cooldown/exemptions",
+                      (const char *const[]){ "ID:id", "REPOSITORY:repo", "PACKAGE:package", "VERSION:version",
+                                             "UNTIL:expires", "REASON:reason", NULL });
+}
+
+int cli_cooldown_exempt(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "POST", "/cooldown/exemptions",
+                  json_pack("{s:s, s:s*, s:s*, s:s*}", "package", argv[0], "repo", argc > 1 ? argv[1] : NULL,
+                            "reason", cli_option(cli, "reason"), "expires", cli_option(cli, "expires")));
+}
+
+int cli_cooldown_unexempt(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", cli_path(cli, "cooldown/exemptions", argv[0], ""), NULL);
+}
+
+/* --- storages --- */
+
+int cli_storage_list(struct cli *cli, int argc, char **argv)
+{
+    return cli_get(cli, "/storages", NULL,
+                   (const char *const[]){ "NAME:name", "CONFIGURATION:config", NULL });
+}
+
+int cli_storage_put(struct cli *cli, int argc, char **argv)
+{
+    return values_put(cli, cli_path(cli, "storages", argv[0], ""), argc - 1, argv + 1);
+}
+
+int cli_storage_delete(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", cli_path(cli, "storages", argv[0], ""), NULL);
+}
+
+/* --- sign-in providers --- */
+
+int cli_provider_list(struct cli *cli, int argc, char **argv)
+{
+    return cli_get(
+        cli, "/auth-providers", "providers",
+        (const char *const[]){ "ID:id", "KIND:type", "ENABLED:enabled", "CONFIGURATION:config", NULL });
+}
+
+int cli_provider_add(struct cli *cli, int argc, char **argv)
+{
+    json_t *config = values_read(cli, argc - 1, argv + 1);
+    return config ? cli_do(cli, "POST", "/auth-providers",
+                           json_pack("{s:s, s:O}", "type", argv[0], "config", config))
+                  : CLI_USAGE;
+}
+
+/* The API replaces the whole configuration, and keeps a secret that it gets back masked. */
+int cli_provider_set(struct cli *cli, int argc, char **argv)
+{
+    json_t *config = values_read(cli, argc - 1, argv + 1), *provider;
+    int code = CLI_USAGE;
+    size_t i;
+    json_t *all = config ? json_in(&cli->arena, cli_must(cli, "GET", "/auth-providers", NULL, &code)) : NULL;
+    json_array_foreach (json_object_get(all, "providers"), i, provider)
+        if (json_integer_value(json_object_get(provider, "id")) == strtoll(argv[0], NULL, 10)) {
+            json_object_update_recursive(json_object_get(provider, "config"), config);
+            config = json_object_get(provider, "config");
+        }
+    return code
+               ? code
+               : cli_do(cli, "PUT", cli_path(cli, "auth-providers", argv[0], "/config"), json_incref(config));
+}
+
+static int provider_toggle(struct cli *cli, const char *id, bool enabled)
+{
+    return cli_do(cli, "PUT", cli_path(cli, "auth-providers", id, "/toggle"),
+                  json_pack("{s:b}", "enabled", enabled));
+}
+
+int cli_provider_enable(struct cli *cli, int argc, char **argv)
+{
+    return provider_toggle(cli, argv[0], true);
+}
+
+int cli_provider_disable(struct cli *cli, int argc, char **argv)
+{
+    return provider_toggle(cli, argv[0], false);
+}
+
+int cli_provider_delete(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", cli_path(cli, "auth-providers", argv[0], ""), NULL);
+}
