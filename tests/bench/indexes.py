@@ -203,7 +203,9 @@ def theirs(kind, files):
         for file in files[:PACKAGES]:
             os.link(file, os.path.join(folder, os.path.basename(file)))
         for command in before:
-            run(command, channel, folder, files[:PACKAGES])
+            step = 10000 if "FILES" in command else PACKAGES  # a command line has a limited length
+            for first in range(0, PACKAGES, step):
+                run(command, channel, folder, files[first:min(first + step, PACKAGES)])
         seconds, peak = [], 0
         for file in files[PACKAGES:]:
             os.link(file, os.path.join(folder, os.path.basename(file)))
@@ -235,6 +237,7 @@ def indexes():
             result[kind.name] = {"pantera": ours(node, kind, files)}
             say(f"{kind.name}: {result[kind.name]}")
             result[kind.name].update(theirs(kind, files))
+            say(f"{kind.name}: {result[kind.name]}")
     finally:
         node.stop()
     return {"indexes": result}
