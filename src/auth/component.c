@@ -73,11 +73,11 @@ void components_grant_public(struct meta_reader *r, struct grants *g)
 
 /* --- paths --- */
 
-/* What follows `prefix` in `path`, or NULL. */
+/* What follows `prefix` in `path`, or NULL. `path` may be NULL. */
 static const char *after(const char *path, const char *prefix)
 {
     size_t n = strlen(prefix);
-    return strncmp(path, prefix, n) == 0 ? path + n : NULL;
+    return path && strncmp(path, prefix, n) == 0 ? path + n : NULL;
 }
 
 /* `name` has `length` bytes. `before` and `rest` are around the repository's name in its own path. */
@@ -96,6 +96,7 @@ static void resolve(struct meta_reader *r, struct arena *a, const char *name, si
     }
 }
 
+/* Runs for every request, so other paths must cost only comparisons. */
 bool component_path_parse(struct meta_reader *r, struct arena *a, const char *path,
                           struct component_path *ret)
 {
@@ -103,14 +104,16 @@ bool component_path_parse(struct meta_reader *r, struct arena *a, const char *pa
     const char *at;
     *ret = (struct component_path){ .name = "" };
     for (unsigned i = 0; i < 2; i++) {
-        const char *kind = kinds[i], *suffix = arena_printf(a, "-%s.asc", kind);
-        if ((at = after(path, arena_printf(a, "/%s/", kind)))) {
+        const char *kind = kinds[i];
+        if ((at = after(after(after(path, "/"), kind), "/"))) {
             size_t n = strcspn(at, "/");
             resolve(r, a, at, n, kind, "", at + n, ret);
             return true;
         }
-        at = after(path, "/gpg/");
-        if (at && strlen(at) > strlen(suffix) && strcmp(at + strlen(at) - strlen(suffix), suffix) == 0) {
+        if (!(at = after(path, "/gpg/")))
+            continue;
+        const char *suffix = arena_printf(a, "-%s.asc", kind);
+        if (strlen(at) > strlen(suffix) && strcmp(at + strlen(at) - strlen(suffix), suffix) == 0) {
             resolve(r, a, at, strlen(at) - strlen(suffix), kind, "", "/key.asc", ret);
             ret->open = ret->path != NULL;
             return true;

@@ -73,9 +73,13 @@ void digester_final(struct digester *d, struct digest_values *ret)
         }
 }
 
+/* Every request hashes its token. EVP_Digest would look the algorithm up each time, under a lock. */
 void sha256(const void *data, size_t size, unsigned char ret[32])
 {
-    check(EVP_Digest(data, size, ret, NULL, EVP_sha256(), NULL) == 1);
+    SHA256_CTX c;
+
+    check(SHA256_Init(&c) == 1 && SHA256_Update(&c, data, size) == 1 && SHA256_Final(ret, &c) == 1);
+    explicit_bzero(&c, sizeof c);
 }
 
 /* --- digests that can be stored --- */
