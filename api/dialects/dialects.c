@@ -52,8 +52,8 @@ enum err dialect_enter(struct http_request *req, const struct http_router **ret,
     *ret = NULL;
     for (unsigned i = 0; i < DIALECTS && !*ret; i++) {
         const char *prefix = place_of(worker_of(req)->config, dialects[i])->path;
-        size_t n = strlen(prefix);
-        if (!req->listener->about && strncmp(req->target, prefix, n) == 0 && req->target[n] == '/')
+        size_t n = prefix ? strlen(prefix) : 0;
+        if (n && !req->listener->about && strncmp(req->target, prefix, n) == 0 && req->target[n] == '/')
             req->target += n;
         else if (req->listener->about != dialects[i])
             continue;

@@ -22,7 +22,7 @@ struct config_peer {
 
 /* The management API of another system: api/dialects/. */
 struct config_dialect {
-    const char *path;   /* its prefix on the API port */
+    const char *path;   /* its prefix on the API port, or NULL */
     const char *listen; /* host:port of its own port, or NULL */
     const char *user;   /* requests without credentials to that port have this user's rights; or NULL */
 };
