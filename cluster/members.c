@@ -370,13 +370,27 @@ static void handing_ends(struct cluster *c, enum err e, const struct why *why)
     proposal_finish(c, p, e, why, e ? NULL : members_status(c), 0);
 }
 
+/* libraft 0.22 does not end a transfer if the leader loses its majority meanwhile, and a node that is
+ * stopping would wait for ever. raft still owns the request, so change_busy stays set until
+ * on_transferred. */
+static void transfer_expire(struct cluster *c)
+{
+    struct proposal *p = c->change_for;
+    if (c->leader || !p || strcmp(p->op, "cluster.transfer") != 0 || clock_mono_ms() < p->deadline_ms)
+        return;
+    c->change_for = NULL;
+    proposal_finish(c, p, ERR_NOT_LEADER, NULL, NULL, 0);
+}
+
 /* Hands leadership over when no write is under way: otherwise the outcome of that
  * write would be unknown. */
 void members_hand_over(struct cluster *c)
 {
     struct why why = { "" };
-    if (!c->handing)
+    if (!c->handing) {
+        transfer_expire(c);
         return;
+    }
     if (!c->leader) {
         handing_ends(c, OK, NULL); /* this node has lost leadership meanwhile */
     } else if (c->in_flight || c->fencing) {

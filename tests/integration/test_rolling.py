@@ -93,3 +93,11 @@ def test_one_after_the_other(cluster):
         for path, data in load.written.items():
             r = reader.repo("GET", path)
             assert r.status == 200 and r.body == data, (node.id, path, r)
+
+
+def test_the_last_node_stops_too(cluster):
+    """The leader tries to hand over to members that have just gone."""
+    leader = cluster.leader()
+    for node in cluster.others(leader):
+        node.kill()
+    assert leader.stop() == 0
