@@ -439,6 +439,38 @@ def test_a_proxy_keeps_release_and_indexes_together(make_node, tmp_path):
     assert packages(client) == [("demo", version) for version in "1234"]
 
 
+def test_sources_translations_and_contents_are_kept(make_node, tmp_path):
+    """Also in a suite that a group writes and signs again."""
+    node, up, source = make_node(), Upstream(), b"Source: demo\n"
+    sources = ("Package: demo\nVersion: 1\nDirectory: pool\n"
+               f"Checksums-Sha256:\n {hashlib.sha256(source).hexdigest()} {len(source)} demo_1.dsc\n")
+    others = {"main/source/Sources": sources.encode(), "main/i18n/Translation-en": b"Package: demo\n",
+              "main/Contents-amd64": b"usr/bin/demo demo\n"}
+    try:
+        put_suite(up, {"1": 100})
+        up.files["pool/demo_1.dsc"] = source
+        for name, data in others.items():
+            up.files[f"dists/x/{name}"] = data
+            line = f" {hashlib.sha256(data).hexdigest()} {len(data)} {name}\n"
+            up.files["dists/x/InRelease"] += line.encode()
+        client = node.client()
+        proxy_of(client, "mirror", up.url)
+        put_repo(client, "x")
+        client.put("/x/main", small_deb("ours", "1"))
+        client.must("PUT", "/repositories/all", {"repo": {"type": "deb-group", "members": ["x", "mirror"]}})
+        apt = Apt(tmp_path / "apt", node, "all", "x", key="all")
+        (apt.dir / "sources.list").write_text("deb-src" + (apt.dir / "sources.list").read_text()[3:])
+        apt.update()
+        assert "/all/pool/demo_1.dsc" in apt.run("source", "--print-uris", "demo")
+        for repo in ("mirror", "all"):
+            assert client.get(f"/{repo}/pool/demo_1.dsc").body == source
+            for name, data in others.items():
+                assert name.encode() in client.get(f"/{repo}/dists/x/InRelease").body
+                assert client.get(f"/{repo}/dists/x/{name}").body == data
+    finally:
+        up.close()
+
+
 def test_a_proxy_of_a_flat_repository(make_node, tmp_path):
     """Older repositories have no folders, no InRelease, no by-hash and no signature."""
     node, up = make_node(), Upstream()

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/deb/join.c: reads the indexes of members, for suites that are written again (struct
  * suite_joint): those of groups, and of proxies that leave out packages. */
-#include <ctype.h>
 #include <string.h>
 
 #include "pantera/text.h"
@@ -136,40 +135,11 @@ static bool joint_next(struct arena *a, const char *index, const char **at, stru
     return true;
 }
 
-/* --- versions (deb-version(7)) --- */
-
-static int order_of(char c)
-{
-    return c == '~' ? -1 : isdigit((unsigned char)c) || !c ? 0 : isalpha((unsigned char)c) ? c : c + 256;
-}
-
-/* Texts and numbers take turns. '~' is before everything, even the end; letters are before other signs. */
-static int joint_compare(const char *a, const char *b)
-{
-    while (*a || *b) {
-        while ((*a && !isdigit((unsigned char)*a)) || (*b && !isdigit((unsigned char)*b))) {
-            if (order_of(*a) != order_of(*b))
-                return order_of(*a) - order_of(*b);
-            a += *a != 0;
-            b += *b != 0;
-        }
-        a += strspn(a, "0");
-        b += strspn(b, "0");
-        size_t m = strspn(a, "0123456789"), n = strspn(b, "0123456789");
-        int order = m != n ? (m > n ? 1 : -1) : strncmp(a, b, n);
-        if (order)
-            return order;
-        a += m;
-        b += n;
-    }
-    return 0;
-}
-
 const struct suite_joint deb_joint = {
     .document = { SUITE_JOINT("deb-suite"), .undated = suite_joint_undated },
     .suite = &deb_suite,
     .name = joint_name,
     .parts = joint_parts,
     .next = joint_next,
-    .compare = joint_compare,
+    .compare = deb_version_compare,
 };

@@ -28,16 +28,12 @@ static const struct document_kind root_kind = { .name = "deb-release",
                                                 .limit = MIB(16),
                                                 .compose = first_compose };
 
-static struct document root_document(const char *path)
-{
-    return (struct document){ .kind = &root_kind, .path = path };
-}
-
 /* --- files --- */
 
 struct wanted {         /* the request's memory */
     const char *path;   /* in the repository */
     const char *folder; /* of the Release that names the index, with a slash at the end, or "" */
+    const char *sha256; /* if the path is one by hash; else NULL */
     bool again;         /* there is no InRelease: Release is read */
     struct repo_ref repo;
 };
@@ -71,47 +67,76 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
     registry_file(req, repo, &want, reply_fail);
 }
 
-/* --- indexes by their plain names: Release says which version of them is the current one --- */
+/* --- indexes: a Release says which digest a name has now, and under which of the two upstream has it --- */
 
-/* The digest of `name` (NULL: Release does not have it). */
-static const char *digest_of(struct arena *a, const char *release, const char *name)
+/* The Release of each member, ended by a NUL: a suite that is written again names files of them all. */
+static enum err all_compose(const struct document_request *q, const struct document_source *sources,
+                            unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    struct deb_file file;
-
-    while (deb_release_next(a, &release, &file))
-        if (strcmp(file.name, name) == 0)
-            return file.sha256;
-    return NULL;
+    answer->content_type = "application/octet-stream";
+    for (unsigned i = 0; i < count; i++) {
+        (void)buf_add(ret, sources[i].data, sources[i].size);
+        buf_u8(ret, 0);
+    }
+    return buf_err(ret);
 }
 
-static void on_release(struct http_request *req, enum err e, const struct why *why, const char *data,
-                       size_t size, void *arg)
+/* Answers with the wanted file. False: this Release does not name it. */
+static bool listed_get(struct http_request *req, const struct repo *repo, const char *release)
 {
-    struct worker *worker = worker_of(req);
-    struct wanted *w = req->context;
+    const struct wanted *w = req->context;
     struct arena *a = &req->arena;
-    const struct repo *repo = repo_ref_get(worker->registry, arg);
+    struct deb_file file;
 
-    (void)size;
+    for (const char *at = release; deb_release_next(a, &at, &file);) {
+        if (w->sha256 ? strcmp(file.sha256, w->sha256) : strcmp(file.name, w->path + strlen(w->folder)))
+            continue;
+        const char *plain = arena_printf(a, "%s%s", w->folder, file.name), *slash = strrchr(plain, '/');
+        const char *hashed = arena_printf(a, "%.*sby-hash/SHA256/%s", slash ? (int)(slash - plain) + 1 : 0,
+                                          plain, file.sha256);
+        if (w->sha256 && strcmp(hashed, w->path) != 0) /* the same content in another folder */
+            continue;
+        bool by_hash = strstr(release, "\nAcquire-By-Hash: yes") != NULL;
+        file_get(req, repo, hashed, percent_encode(a, by_hash ? hashed : plain, true), file.sha256);
+        return true;
+    }
+    return false;
+}
+
+static void releases_ask(struct http_request *req, const struct repo *repo);
+
+static void on_releases(struct http_request *req, enum err e, const struct why *why, const char *data,
+                        size_t size, void *arg)
+{
+    struct wanted *w = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &w->repo);
+
+    for (size_t at = 0; !e && repo && at < size; at += strlen(data + at) + 1)
+        if (listed_get(req, repo, data + at))
+            return;
     if (e == ERR_NOT_FOUND && repo && !w->again) { /* older repositories have only Release */
-        struct document d = root_document(arena_printf(a, "%sRelease", w->folder));
         w->again = true;
-        registry_document_read(req, repo, &d, on_release, arg);
-        return;
+        releases_ask(req, repo);
+    } else if (repo && w->sha256) { /* a file of an earlier Release */
+        file_get(req, repo, w->path, NULL, w->sha256);
+    } else if (e && e != ERR_NOT_FOUND) {
+        reply_fail(req, e, why);
+    } else {
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", w->path);
     }
-    const char *name = w->path + strlen(w->folder), *slash = strrchr(w->path, '/');
-    const char *digest = e || !repo ? NULL : digest_of(a, data, name);
-    if (!digest) {
-        struct why text = *why;
-        if (!e || e == ERR_NOT_FOUND)
-            e = fail(&text, ERR_NOT_FOUND, "'%.200s' not found", w->path);
-        reply_fail(req, e, &text);
-        return;
-    }
-    const char *folder = arena_strndup(a, w->path, slash ? (size_t)(slash - w->path) + 1 : 0);
-    const char *hashed = arena_printf(a, "%sby-hash/SHA256/%s", folder, digest);
-    bool by_hash = strstr(data, "\nAcquire-By-Hash: yes") != NULL;
-    file_get(req, repo, hashed, percent_encode(a, by_hash ? hashed : w->path, true), digest);
+}
+
+static void releases_ask(struct http_request *req, const struct repo *repo)
+{
+    static const struct document_kind kind = { .name = "deb-releases",
+                                               .limit = MIB(16),
+                                               .compose = all_compose };
+    const struct wanted *w = req->context;
+    struct document d = { .kind = &kind,
+                          .path = arena_printf(&req->arena, "%s%s", w->folder,
+                                               w->again ? "Release" : "InRelease") };
+
+    registry_document_read(req, repo, &d, on_releases, NULL);
 }
 
 /* --- requests --- */
@@ -190,18 +215,17 @@ void deb_remote_get(struct http_request *req, const struct repo *repo, const cha
     if (joint_get(req, repo, w->path))
         return;
     if (is_root(name)) {
-        struct document d = root_document(w->path);
-        registry_document(req, repo, &d, reply_fail);
-    } else if (hash) {
+        registry_document(req, repo, &(struct document){ .kind = &root_kind, .path = w->path }, reply_fail);
+    } else if (hash && !suite_signs(repo)) { /* our own Release offers such paths even if upstream has none */
         file_get(req, repo, w->path, NULL, name);
     } else if (strncmp(path, "pool/", 5) == 0 || is_package(name)) {
         file_get(req, repo, w->path, NULL, NULL);
     } else {
         /* dists/SUITE/…, or a flat repository, whose indexes are beside Release */
         const char *suite = strncmp(path, "dists/", 6) == 0 ? strchr(path + 6, '/') : slash;
-        struct repo_ref ref = repo_ref_of(repo);
+        w->repo = repo_ref_of(repo);
+        w->sha256 = hash ? name : NULL;
         w->folder = suite ? arena_strndup(a, path, (size_t)(suite - path) + 1) : "";
-        struct document d = root_document(arena_printf(a, "%sInRelease", w->folder));
-        registry_document_read(req, repo, &d, on_release, arena_memdup(a, &ref, sizeof ref));
+        releases_ask(req, repo);
     }
 }
