@@ -3,6 +3,7 @@
 #include "pantera/arena.h"
 
 #include <stdio.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <stdarg.h>
@@ -74,7 +75,7 @@ static char letters[] = "abcdxy";
 
 static void note(void *arg)
 {
-    strncat(order, arg, 1);
+    sprintf(order + strlen(order), "%c", *(const char *)arg);
 }
 
 static void hooks_run_newest_first_and_once(void **state)
