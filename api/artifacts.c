@@ -257,7 +257,9 @@ void artifacts_setup(struct http_request *req)
     for (unsigned i = 0; i < n; i++)
         json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "client", files[i].client, "path",
                                               files[i].path, "how", files[i].how, "text", files[i].text));
-    reply_json(req, 200, json_pack("{s:s, s:o}", "type", repo->type, "files", list));
+    reply_json(req, 200,
+               json_pack("{s:s, s:s++, s:o}", "type", repo->type, "url", place.url, "/",
+                         percent_encode(&req->arena, repo->name, false), "files", list));
 }
 
 void artifacts_pull(struct http_request *req)

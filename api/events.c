@@ -23,12 +23,14 @@
 enum { FEED = 4096, ROWS = 500, LOOK_MS = 50, QUIET_MS = 15000, SLOW_MS = 15000 };
 #define WRITE_MOST KIB(64)
 #define IN_REPOSITORY PERM_COUNT /* no permission, but reading the repository */
+#define OWN PERM_UNSET           /* no permission, but being the actor */
 
 struct event {
     int64_t seq;
     enum permission need;
-    char *repo; /* of IN_REPOSITORY */
-    char *text; /* NULL: a change that is no event */
+    char *repo;  /* of IN_REPOSITORY */
+    char *actor; /* of OWN */
+    char *text;  /* NULL: a change that is no event */
     size_t size;
 };
 
@@ -91,7 +93,9 @@ static json_t *event_json(const struct audit_row *row, enum permission *ret_need
     const char *type = commit ? commit_type(before, after) : kinds[i].type,
                *path = strchr(row->resource, '/');
     json_t *data = json_object();
-    if (*ret_need != IN_REPOSITORY) {
+    if (*ret_need == OWN) {
+        json_object_update_new(data, json_loads(row->after, 0, NULL));
+    } else if (*ret_need != IN_REPOSITORY) {
         json_object_set_new(data, "name", json_string(row->resource));
     } else {
         json_object_set_new(
@@ -127,6 +131,7 @@ static struct event event_make(const struct audit_row *row)
     if (!buf_err(&b))
         e.text = buf_detach(&b, &e.size);
     buf_free(&b);
+    e.actor = e.need == OWN ? strdup(row->actor) : NULL;
     e.repo = repo ? strdup(repo) : NULL;
     json_decref(json);
     return e;
@@ -136,11 +141,14 @@ static void event_free(struct event *e)
 {
     free(e->text);
     free(e->repo);
+    free(e->actor);
     *e = (struct event){ 0 };
 }
 
 static bool may_hear(const struct principal *p, const struct event *e)
 {
+    if (e->need == OWN)
+        return e->text && e->actor && strcmp(e->actor, p->name) == 0;
     return e->text &&
            (e->need == IN_REPOSITORY ? e->repo && may_repo(p, e->repo, REPO_READ) : may(p, e->need));
 }

@@ -6,17 +6,22 @@
  * is the end of the path, and the version a parameter. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "api/artifacts.h"
 #include "api/internal.h"
 #include "pantera/clock.h"
 #include "pantera/document.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
 #include "pantera/meta_cooldown.h"
 #include "pantera/meta_package.h"
 #include "pantera/package.h"
+#include "pantera/tether.h"
 #include "pantera/text.h"
 
 enum { LIST_MOST = 1000, FILES_MOST = 1000 };
+#define OPENED_MOST MIB(16) /* larger files are not unpacked for a page */
 
 static void set_date(json_t *object, const char *name, int64_t ms)
 {
@@ -30,6 +35,11 @@ static void set_text(json_t *object, const char *name, const char *text)
 {
     if (text && *text)
         json_object_set_new(object, name, json_string(text));
+}
+
+static void add_number(json_t *object, const char *name, int64_t n)
+{
+    json_object_set_new(object, name, json_integer(json_integer_value(json_object_get(object, name)) + n));
 }
 
 /* --- GET /packages --- */
@@ -114,8 +124,8 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
         json_t *item = version_of(v, f->version), *list = json_object_get(item, "files"), *file;
         set_date(item, "published", f->created_ms);
         set_text(item, "by", f->owner);
-        json_object_set_new(item, "size",
-                            json_integer(json_integer_value(json_object_get(item, "size")) + f->size));
+        add_number(item, "size", f->size);
+        add_number(item, "downloads", f->downloads);
         if (!v->version)
             continue;
         if (!list) {
@@ -202,6 +212,82 @@ static json_t *versions_sort(struct arena *a, json_t *versions)
     return list;
 }
 
+static void tags_add(const struct view *v, json_t *tags)
+{
+    const char *tag;
+    json_t *version;
+
+    json_object_foreach (tags, tag, version) {
+        json_t *item = json_object_get(v->versions, json_string_value(version));
+        if (!json_object_get(item, "tags"))
+            json_object_set_new(item, "tags", json_array());
+        json_array_append_new(json_object_get(item, "tags"), json_string(tag));
+    }
+}
+
+/* --- one version also has the readme and the dependencies that are in its file --- */
+
+struct opening {
+    struct http_request *req; /* NULL: the client has gone */
+    struct work work;
+    const char *format; /* static */
+    json_t *body, *contents;
+    int fd;
+    char path[];
+};
+
+static void open_run(struct work *work)
+{
+    struct opening *o = container_of(work, struct opening, work);
+
+    o->contents = format_contents(o->format, o->path, o->fd);
+    close(o->fd);
+}
+
+static void open_done(struct work *work)
+{
+    struct opening *o = container_of(work, struct opening, work);
+
+    json_object_update_new(json_array_get(json_object_get(o->body, "versions"), 0), o->contents);
+    if (o->req)
+        reply_json(o->req, 200, o->body);
+    else
+        json_decref(o->body);
+    tether_free(o);
+}
+
+static void on_file(enum err e, const struct why *why, int fd, int64_t size, void *arg)
+{
+    struct opening *o = arg;
+
+    o->fd = fd;
+    if (!e && !o->req)
+        close(fd);
+    if (e || !o->req)
+        open_done(&o->work);
+    else
+        work_submit(&o->work, &worker_of(o->req)->loop, open_run, open_done);
+}
+
+/* Takes `body`. */
+static void reply_with_contents(struct http_request *req, const struct repo *member, const struct view *v,
+                                json_t *body)
+{
+    for (unsigned i = 0; v->version && i < v->file_count; i++) {
+        const char *path = v->files[i].path;
+        if (!format_has_contents(member->format, path) || v->files[i].size > (int64_t)OPENED_MOST)
+            continue;
+        struct opening *o = tether_new(sizeof *o + strlen(path) + 1);
+        memcpy(o->path, path, strlen(path) + 1);
+        o->format = format_find(member->format)->name;
+        o->body = body;
+        tether_tie(o, req, &o->req);
+        registry_fd(worker_of(req), member, o->path, OPENED_MOST, on_file, o);
+        return;
+    }
+    reply_json(req, 200, body);
+}
+
 static void on_about(struct http_request *req, const struct package_about *about, void *arg)
 {
     struct view *v = arg;
@@ -215,15 +301,15 @@ static void on_about(struct http_request *req, const struct package_about *about
     v->versions = json_object();
     files_add(req, asked, v);
     releases_show(req, asked, v, &about->releases);
-    if (repository_kind(member) == REPO_PROXY)
-        blocks_add(req, member, v);
+    tags_add(v, about->tags);
+    blocks_add(req, member, v);
     if (json_object_size(v->versions)) {
         json_t *body =
             json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository",
                       member->name, "versions", versions_sort(&req->arena, v->versions));
         set_text(body, "summary", about->summary);
         set_text(body, "readme", v->version ? NULL : about->readme);
-        reply_json(req, 200, body);
+        reply_with_contents(req, member, v, body);
     } else {
         artifacts_missing(req, v->package);
     }
@@ -246,6 +332,9 @@ static const struct repo *member_find(struct http_request *req, const struct rep
     for (const struct repo **m = registry_members(w->registry, a, repo, REPO_GROUP); *m; m++) {
         bool known = false;
         v->file_count = package_files(w->reader, a, (*m)->id, v->package, v->version, FILES_MOST, v->files);
+        if (!v->file_count && v->version) /* a proxy's index also has versions that are not cached */
+            known = repository_kind(*m) == REPO_PROXY &&
+                    package_files(w->reader, a, (*m)->id, v->package, NULL, 1, v->files);
         if (!v->file_count && repository_kind(*m) == REPO_PROXY)
             cooldown_rows(w->reader, (*m)->id, package_key(a, (*m)->type, v->package), note_any, &known);
         if (v->file_count || known)

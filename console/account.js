@@ -203,3 +203,19 @@ export async function account(_, query, reader) {
           rows(sessions.filter((s) => !s.expired).map((s) => sessionRow(s, reader)), t('none.sessions'))),
       local && section(t('change password'), passwordForm(me.name, reader.reload)));
 }
+
+// --- `pantera login --browser` leads here ---
+
+export async function device([code], query, reader) {
+  const path = `/auth/devices/${encodeURIComponent(code)}`;
+  const {client} = await get(path);
+  const place = h('div', {role: 'status'});
+  const answer = (allow) => async () => {
+    await call('PUT', path, {allow});
+    place.replaceChildren(h('p', {class: 'notice'}, t(allow ? 'device.allowed' : 'device.denied')));
+  };
+  place.append(buttons(action(t('device.allow'), answer(true)), action(t('device.deny'), answer(false))));
+  return page(
+      t('device'), h('p', null, t('about device', {name: reader.me.name})),
+      facts([t('device.code'), h('code', null, code)], [t('address'), client]), place);
+}

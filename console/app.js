@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page's frame, and the choice of the screen: each screen has an address. A user who is not signed in
 // first sees the sign-in form. The address stays, so that the form leads on to the screen that he wanted.
-import {account, callback, mustChange, signInScreen} from './account.js';
+import {account, callback, device, mustChange, signInScreen} from './account.js';
 import {call, get, signOut} from './api.js';
 import {action, messages, tell} from './components.js';
 import {h} from './dom.js';
+import {stopListening} from './events.js';
 import {explain} from './help.js';
 import {home} from './home.js';
 import {packagePage} from './package.js';
 import {provider, providers, role, roles, user, users} from './people.js';
-import {blocked, exemptions, rules} from './policy.js';
+import {blocked, blocks, exemptions, rules} from './policy.js';
 import {
   files,
   newRepository,
@@ -33,6 +34,7 @@ const routes =
       ['/repositories/:/files/*', files],
       ['/explain', explain],
       ['/account', account],
+      ['/device/:', device],
       ['/users', users],
       ['/users/:', user],
       ['/roles', roles],
@@ -40,6 +42,7 @@ const routes =
       ['/providers', providers],
       ['/providers/:', provider],
       ['/policy', blocked],
+      ['/policy/blocks', blocks],
       ['/policy/exemptions', exemptions],
       ['/policy/rules', rules],
       ['/system', cluster],
@@ -186,6 +189,7 @@ let shown = 0;  // a slow screen must not replace the one that the reader has op
 async function show() {
   const turn = (shown += 1);
   let screen;
+  stopListening();
   progress.hidden = false;
   try {
     screen = await screenHere();

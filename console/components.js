@@ -2,6 +2,7 @@
 // What screens are made of: links, lists, tables, dialogs, buttons that do something.
 import {encodePath} from './api.js';
 import {h} from './dom.js';
+import {listen} from './events.js';
 import {dateTime, t, when} from './texts.js';
 
 // --- addresses ---
@@ -107,6 +108,7 @@ export function tell(text, kind = '') {
 export async function attempt(element, work, failed = (text) => tell(text, 'bad')) {
   if (element.ariaBusy === 'true') return;
   element.ariaBusy = 'true';
+  messages.replaceChildren();  // an old 'Saved' must not seem to confirm this action
   try {
     await work();
   } catch (error) {
@@ -204,8 +206,8 @@ export function endless(load, show, empty) {
 
 // A field that narrows what is below it while people type. `make(text)` returns { element, first }; `first`
 // is a promise of the first entries. Enter opens the first link. The text is in the address, so it survives a
-// reload.
-export async function filtered(label, make) {
+// reload. `changedBy(event)`: whether an event of the cluster changes the list.
+export async function filtered(label, make, changedBy) {
   const place = h('div');
   const input = h('input', {
     type: 'search',
@@ -216,10 +218,10 @@ export async function filtered(label, make) {
     value: new URLSearchParams(location.search).get('q'),
   });
   let shown;  // the text of the newest list; an older one may arrive later
-  async function show() {
-    const text = input.value.trim();
-    if (text === shown) return;
-    if (shown !== undefined) {
+  async function show(again) {
+    const text = again ? shown : input.value.trim();
+    if (text === shown && !again) return;
+    if (shown !== undefined && !again) {
       const url = new URL(location.href);
       if (text)
         url.searchParams.set('q', text);
@@ -246,6 +248,14 @@ export async function filtered(label, make) {
     await show();
     place.querySelector('li a')?.click();
   });
+  // At most once a second, and not while people have scrolled down or are about to press a button in it.
+  let due = null;
+  function update() {
+    due = null;
+    if (place.isConnected && !scrollY && !place.querySelector('button:hover, button:focus'))
+      show(true).catch((e) => tell(e.message, 'bad'));
+  }
+  if (changedBy) await listen((event) => changedBy(event) && (due ??= setTimeout(update, 1000)));
   await show();
   return [input, place];
 }

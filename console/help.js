@@ -2,8 +2,9 @@
 // Helps people whose client does not work yet: the client's configuration with a new token, and why a request
 // is answered as it is.
 import {call, get} from './api.js';
-import {action, page, row, tag} from './components.js';
+import {action, page, row, section, tag} from './components.js';
 import {h} from './dom.js';
+import {listen} from './events.js';
 import {form} from './form.js';
 import {command} from './package.js';
 import {t, translated} from './texts.js';
@@ -12,18 +13,24 @@ import {t, translated} from './texts.js';
 
 // The configuration of all clients that can use the repository. A token is made only when people ask for it.
 export async function setup(name) {
-  const {files} = await get(`/repositories/${encodeURIComponent(name)}/setup`);
+  const {files, url} = await get(`/repositories/${encodeURIComponent(name)}/setup`);
   const place = h('div');
   const fill = (text, token) =>
       (token ? text.replaceAll('{token}', token).replaceAll('{basic}', btoa(`__token__:${token}`)) : text);
-  const show = (token) => place.replaceChildren(...[...new Set(files.map((file) => file.client))].map(
-      (client) =>
-          h('section', null, h('h2', null, client),
-            files.filter((file) => file.client === client)
-                .map(
-                    (file) =>
-                        [h('p', null, t('setup.file'), ' ', h('code', null, file.path)),
-                         command(fill(file.text, token))]))));
+  const fileText = (token) => (file) =>
+      [h('p', null, t('setup.file'), ' ', h('code', null, file.path)), command(fill(file.text, token))];
+  const clients = [...new Set(files.map((file) => file.client))];
+  const show = (token) => place.replaceChildren(
+      ...clients.map(
+          (client) => section(client, files.filter((file) => file.client === client).map(fileText(token)))),
+      section(t('setup.any'), h('p', null, t('about any client')), command(url), token && command(token)));
+  const status = h('p', {role: 'status'});
+  let awaited;  // the id of the new token
+  await listen(({type, data}) => {
+    if (type === 'client_connected' && data.id === awaited)
+      status.replaceChildren(
+          tag(t('setup.connected', {client: data.client.split(/[/ ]/)[0]}), 'good', data.client));
+  });
   show();
   return [
     h('p', null, t('about setup')), form({
@@ -34,15 +41,17 @@ export async function setup(name) {
       inline: true,
       label: t('new token'),
       submit: async (value) => {
-        const {token} = await call('POST', '/auth/token/generate', {
+        const {token, id} = await call('POST', '/auth/token/generate', {
           label: name,
           expiry_days: value.expiry_days,
           repositories: {[name]: value.write ? ['read', 'write'] : ['read']},
         });
+        awaited = id;
+        status.replaceChildren(t('setup.waiting'));
         show(token);
       },
     }),
-    place
+    status, place
   ];
 }
 

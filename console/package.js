@@ -8,13 +8,14 @@ import {
   path,
   repositoryUrl,
   row,
+  rows,
   section,
   tag,
   time,
 } from './components.js';
 import {copyButton, h} from './dom.js';
 import {markdown} from './markdown.js';
-import {dateTime, size, t, translated, when} from './texts.js';
+import {dateTime, number, size, t, translated, when} from './texts.js';
 
 // Why a version is blocked, for people; a list's own reason stays as it is.
 export const reasonText = (code) => translated(`reason.${code}`) ?? code;
@@ -93,18 +94,27 @@ const versionList = (repository, name, versions, shown) => section(
                     v.version || t('no version'),
                     ),
                 state(v),
-                h('span', {class: 'quiet'}, time(v.published), v.by && ` ${t('by', {name: v.by})}`),
+                v.tags?.map((text) => tag(text)),
+                h('span', {class: 'quiet'}, time(v.published), v.by && ` ${t('by', {name: v.by})}`,
+                  v.downloads > 0 && ` · ${t('n downloads', {n: number(v.downloads)})}`),
                 ),
             ),
         ),
 );
 
+// A dependency may be in another repository, so the link searches for it.
+const dependencyRow = ({name, versions}) =>
+    row(h('a', {href: `/console/?${new URLSearchParams({q: `"${name}"`})}`}, name),
+        h('span', {class: 'quiet'}, versions));
+
 export async function packagePage([repository, name], query, reader) {
   const base = `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}`;
   const about = await get(base);
-  const allowed = about.versions.find((v) => !v.blocked && !v.state) ?? about.versions[0];
+  const usable = about.versions.filter((v) => !v.blocked && !v.state);
+  const allowed = usable.find((v) => v.tags?.includes('latest')) ?? usable[0] ?? about.versions[0];
   const shown = query.get('version') ?? allowed.version;
   const version = (await get(`${base}?version=${encodeURIComponent(shown)}`)).versions[0];
+  const readme = version.readme ?? about.readme;
   async function release() {
     await call('POST', `/repositories/${encodeURIComponent(about.repository)}/cooldown/unblock`, {
       artifact: name,
@@ -125,10 +135,12 @@ export async function packagePage([repository, name], query, reader) {
               'div',
               null,
               detail(about.repository, version, reader.may('api_cooldown_permissions', 'write') && release),
-              about.readme &&
-                  h('article', {class: 'readme', 'aria-label': t('readme')}, markdown(about.readme)),
+              readme && h('article', {class: 'readme', 'aria-label': t('readme')}, markdown(readme)),
               ),
           h('aside', null, versionList(repository, name, about.versions, shown),
+            version.dependencies &&
+                section(
+                    t('dependencies'), rows(version.dependencies.map(dependencyRow), t('none.dependencies'))),
             h('p', null, h('a', {href: explainUrl(repository, name)}, t('explain link')))),
           ),
     ],

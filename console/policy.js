@@ -23,18 +23,23 @@ import {reasonText} from './package.js';
 import {t} from './texts.js';
 
 const head = () => tabs(
-    t('policy'), [t('blocked versions'), '/console/policy'], [t('exemptions'), '/console/policy/exemptions'],
-    [t('rules'), '/console/policy/rules']);
+    t('policy'), [t('blocked versions'), '/console/policy'], [t('blocks'), '/console/policy/blocks'],
+    [t('exemptions'), '/console/policy/exemptions'], [t('rules'), '/console/policy/rules']);
 const mayChange = (reader) => reader.may('api_cooldown_permissions', 'write');
-const until = (date) => date && [' · ', t('until'), ' ', time(date)];
+const until = (date) => date && !date.startsWith('9999') && [' · ', t('until'), ' ', time(date)];
 
 // --- blocked versions ---
 
+// The repository '*' stands for a block, which has its own screen.
+const blockedUrl = (item) => item.repo === '*' ?
+    `/console/policy/blocks?q=${encodeURIComponent(item.package_name)}` :
+    packageUrl(item.repo, item.package_name, item.version);
+
 const blockedRow = (reader) => (item) =>
-    row(h('a', {href: packageUrl(item.repo, item.package_name, item.version)}, item.package_name),
-        h('span', {class: 'version'}, item.version), tag(item.repo),
+    row(h('a', {href: blockedUrl(item)}, item.package_name), h('span', {class: 'version'}, item.version),
+        tag(item.repo === '*' ? t('all repositories') : item.repo),
         h('span', {class: 'quiet'}, reasonText(item.reason), until(item.blocked_until)),
-        mayChange(reader) &&
+        mayChange(reader) && item.repo !== '*' &&
             action(
                 t('release'),
                 () => reader.send(
@@ -49,7 +54,48 @@ export async function blocked(_, query, reader) {
           t('filter.blocked'),
           (text) => endless(
               (last, n) => get(`/cooldown/blocked?size=100&page=${n}&search=${encodeURIComponent(text)}`),
-              blockedRow(reader), t('none.blocked'))));
+              blockedRow(reader), t('none.blocked')),
+          ({type}) => /block|released/.test(type)));
+}
+
+// --- blocks ---
+
+async function newBlock(reader) {
+  const formats = (await get('/repository-types')).types.filter((type) => !/-(proxy|group)$/.test(type));
+  const fields = [
+    {name: 'subject', type: 'text', required: true},
+    {name: 'format', type: 'word', values: formats},
+    {name: 'versions', type: 'text'},
+    {name: 'reason', type: 'text', required: true},
+    {name: 'expires', type: 'time'},
+  ];
+  formDialog(t('new block'), fields, ({subject, ...rest}) => {
+    const key = subject.startsWith('sha256:') ? 'digest' : subject.includes('://') ? 'upstream' : 'package';
+    return reader.send('POST', '/blocks', {[key]: subject, ...rest});
+  });
+}
+
+const blockRow = (reader) => (item) => {
+  const name = item.package ?? item.digest ?? item.upstream;
+  const remove = () => reader.send('DELETE', `/blocks/${item.id}`);
+  return row(
+      h('strong', null, name), h('span', {class: 'version'}, item.versions), item.format && tag(item.format),
+      !item.active && tag(t('expired'), 'warn'),
+      h('span', {class: 'quiet'}, item.reason, ' · ', t('by', {name: item.created_by}), until(item.expires)),
+      mayChange(reader) &&
+          carefully(
+              t('unblock'), t('ask.unblock', {name}), remove,
+              {kind: 'quiet', name: `${t('unblock')}: ${name}`}));
+};
+
+export async function blocks(_, query, reader) {
+  const list = (text) => endless(
+      (last, n) => get(`/blocks?size=100&page=${n}&search=${encodeURIComponent(text)}`), blockRow(reader),
+      t('none.blocks'));
+  return page(
+      t('policy'), head(), h('p', null, t('about blocks')),
+      mayChange(reader) && buttons(action(t('new block'), () => newBlock(reader))),
+      await filtered(t('filter.blocks'), list, ({type}) => type.startsWith('block')));
 }
 
 // --- exemptions ---

@@ -42,6 +42,7 @@ export async function repositories(_, query, reader) {
               (r) => row(h('a', {href: repositoryUrl(r.name)}, r.name), tag(r.type)),
               t('none.repositories'),
               ),
+          ({type}) => type.startsWith('repository_'),
           ),
   );
 }
@@ -83,6 +84,7 @@ export async function repository([name], query, reader) {
               ),
           t('none.packages'),
           ),
+      ({data}) => [name, ...repo.members ?? []].includes(data.repository),
   );
   return {title: name, content: [head(name, repo, reader), list]};
 }

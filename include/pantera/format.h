@@ -147,6 +147,12 @@ struct setup_file {
  * are. `package` as people write it: "@scope/lib", "org.example:lib". */
 const char *format_index(struct arena *a, const char *format, const char *repo, const char *package);
 
+/* --- what a package's file tells people (contents.c) --- */
+bool format_has_contents(const char *format, const char *path); /* by the file's name */
+/* A new object {readme?, dependencies?: [{name, versions}]}; empty if the file cannot be read. Blocks, so
+ * call it on a pool thread. */
+json_t *format_contents(const char *format, const char *path, int fd);
+
 /* --- how security tools name packages (ecosystem.c). A subject is {format, package, versions}, as the
  *     operation block.add takes it. --- */
 /* The subject of a package URL, "pkg:npm/%40scope/lib@1.0.0"; the arena's. BAD_REQUEST. */

@@ -22,7 +22,7 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
 
 struct package_file_row {
     const char *path, *version, *owner; /* owner or NULL */
-    int64_t size, created_ms;
+    int64_t size, created_ms, downloads;
     struct digest_values digests;
 };
 /* Lists at most `limit` files of a package, newest first. `version` NULL: of all versions. */

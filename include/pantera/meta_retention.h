@@ -6,7 +6,7 @@
  *        version is one by itself. It is as old as its last change.
  * Cost:  retention_changed finds the packages in which a rule can fit since a time, by indexes. A run costs
  *        what has changed or has come of age, not what the repository holds.
- * Ops:   download.note {day, files: [[repo_id, path], ...]}: somebody has downloaded these files
+ * Ops:   download.note {day, files: [[repo_id, path, count?], ...]}: these files were downloaded so often
  *        retention.done {repo_id, rules, done_ms}: the rules are applied up to then
  * Time:  `now_ms` is the settled time (meta_time.h), because a clock that jumps must not delete anything. */
 #ifndef PANTERA_META_RETENTION_H

@@ -10,6 +10,8 @@
  *            `id` by `new_id`. reused: `id` was used before, so its whole family is revoked and
  *            there is no new token.
  *          token.revoke {user, id, type}: an access token gets a row for that (expires_ms).
+ *          token.connect {user, id, client, address}: a client has used the token. Only the first time
+ *            counts.
  *          token.sweep {limit} → {deleted}: deletes rows that expired two weeks ago, by the settled
  *            time. */
 #ifndef PANTERA_META_TOKEN_H
@@ -39,6 +41,7 @@ enum err token_find(struct meta_reader *r, struct arena *a, const char *id, stru
  * many there are without `offset` and `limit`. */
 int64_t token_each(struct meta_reader *r, struct arena *a, const char *user, int64_t offset, int64_t limit,
                    void (*each)(const struct token *t, void *arg), void *arg);
+bool token_awaits_client(struct meta_reader *r, const char *user, const char *id); /* no token.connect yet */
 const char *token_aad(struct arena *a, const char *id);
 /* True if there are rows that token.sweep would delete, also users (meta_user.h, user.erase). */
 bool token_sweep_due(struct meta_reader *r, int64_t settled_ms);

@@ -275,6 +275,7 @@ void package_search_upstream(struct http_request *req, const struct repo *repo,
 struct package_about {
     struct releases releases;     /* dates, states and reasons; formats may leave out entries and files */
     const char *summary, *readme; /* or NULL; the readme is Markdown */
+    json_t *tags;                 /* {"latest": "1.2.0"}, or NULL */
 };
 /* Where a format stores that, static const. The member `about` of struct format; NULL there: in the list of
  * releases. */

@@ -9,7 +9,11 @@
 #include <string.h>
 
 #include "pantera/clock.h"
+#include "pantera/json.h"
+#include "pantera/meta_token.h"
 #include "pantera/text.h"
+#include "pantera/worker.h"
+#include "src/auth/internal.h"
 #include "src/auth/internal.h"
 #include "src/auth/sign_ins.h"
 
@@ -29,12 +33,33 @@ static void note_done(struct proposal *p)
     free(p);
 }
 
-void audit_note(struct cluster *c, struct loop *home, json_t *args)
+static void note(struct cluster *c, struct loop *home, const char *op, json_t *args)
 {
     struct proposal *p = calloc(1, sizeof *p);
     check(p && args);
-    *p = (struct proposal){ .op = "audit.note", .args = args, .home = home, .on_done = note_done };
+    *p = (struct proposal){ .op = op, .args = args, .home = home, .on_done = note_done };
     cluster_propose(c, p);
+}
+
+void audit_note(struct cluster *c, struct loop *home, json_t *args)
+{
+    note(c, home, "audit.note", args);
+}
+
+void audit_first_use(void *request)
+{
+    struct http_request *req = request;
+    struct worker *w = worker_of(req);
+    const char *agent = http_header(req, "user-agent");
+    if (!req->principal || req->status < 200 || req->status >= 400)
+        return;
+    struct credential *c = container_of((struct principal *)req->principal, struct credential, principal);
+    c->has_connected = true;
+    agent = agent ? agent : "";
+    if (token_awaits_client(w->reader, c->principal.name, c->principal.token_id))
+        note(w->cluster, &w->loop, "token.connect",
+             json_pack("{s:s, s:s, s:o, s:s?}", "user", c->principal.name, "id", c->principal.token_id,
+                       "client", json_text_foreign(agent, strnlen(agent, 200)), "address", req->peer));
 }
 
 static const char *text_or_mark(const char *name)

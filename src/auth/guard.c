@@ -119,6 +119,8 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
         req->user = c->principal.anonymous ? NULL : c->principal.name;
         if (!e)
             req->principal = &c->principal;
+        if (!e && !c->has_connected && c->principal.scope && scope_names_repositories(&c->principal))
+            http_on_end(req, audit_first_use, req);
     }
     /* The data that was read is reliable only if this node is still current. */
     if (!rescue && !cluster_current(a->o.cluster)) {

@@ -120,8 +120,9 @@ struct credential {
     struct identity *identity;
     char kid[64];
     int64_t expires_ms;
-    char *encoded; /* the argon2id hash that the password matched, or NULL */
-    bool secret;   /* a token with a secret instead of a signature (meta_token.h) */
+    char *encoded;      /* the argon2id hash that the password matched, or NULL */
+    bool secret;        /* a token with a secret instead of a signature (meta_token.h) */
+    bool has_connected; /* audit_first_use has nothing more to do */
     char text[];
 };
 struct credential *credential_new(const char *user, const char *context, const char *token_id,
@@ -131,6 +132,10 @@ enum { CREDENTIAL_SETS = 2048, CREDENTIAL_WAYS = 4, IDENTITY_SETS = 1024, IDENTI
 struct credential *credential_find(struct auth *a, const unsigned char key[32]);
 void credential_keep(struct auth *a, struct credential *c); /* adds a reference of its own */
 void credential_drop(struct auth *a, struct credential *c);
+
+/* --- audit.c: for http_on_end. Records the first successful request with a token that is limited to
+ *     repositories, so that the console can confirm the setup of a client --- */
+void audit_first_use(void *request);
 
 /* --- throttle.c: limits failed sign-ins --- */
 struct throttle;

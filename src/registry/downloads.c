@@ -1,20 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/registry/downloads.c: notes which files were downloaded today, for retention (meta_retention.h). A
- * worker notes a file once a day while it is warm, and reports its notes together every few seconds. What a
- * stopped process has not reported is lost: at most one day of a file. */
+/* src/registry/downloads.c: counts downloads, for retention (meta_retention.h) and for the pages of packages.
+ * Retention depends on a file's first download of a day, so a worker reports each of those. Further downloads
+ * only increase a tally, and tallies fill what room is left in the report of every few seconds: so reads
+ * cause a bounded number of writes. What a stopped process has not reported is lost. */
 #include <stdlib.h>
 
 #include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/meta_retention.h"
 #include "src/registry/internal.h"
 
-enum { REPORT_MS = 2000 };
+enum { REPORT_MS = 2000, TALLIES_MOST = 20000 };
+enum { TALLY_COUNT = 2 }; /* a tally is [repository, path, count]; count 0: it was reported */
 
 struct downloads {
     struct worker *worker;
     uv_timer_t timer;
     int64_t day;
-    json_t *files; /* [repository, path] */
+    json_t *files;   /* [repository, path, count] */
+    json_t *tallies; /* oldest first; shared with their warm entries */
 };
 
 struct report {
@@ -57,18 +61,42 @@ static void on_timer(uv_timer_t *timer)
 {
     struct downloads *d = timer->data;
 
+    while (json_array_size(d->tallies) && json_array_size(d->files) < DOWNLOAD_NOTES) {
+        json_t *tally = json_array_get(d->tallies, 0);
+        json_array_append_new(d->files, json_deep_copy(tally));
+        json_integer_set(json_array_get(tally, TALLY_COUNT), 0);
+        json_array_remove(d->tallies, 0);
+    }
     if (json_array_size(d->files))
         report(d);
     d->day = clock_wall_ms() / DAY_MS;
 }
 
-/* Indexes (".packages/…") do not count. Layers of images do, although people do not see them. */
-void downloads_note(struct downloads *d, struct warm_entry *e)
+static void tally_add(struct downloads *d, struct warm_entry *e)
 {
-    if (e->downloaded == d->day || *e->path == '.')
+    if (!e->tally)
+        e->tally = json_in(&e->arena, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, 0));
+    json_t *count = json_array_get(e->tally, TALLY_COUNT);
+    if (!json_integer_value(count)) {
+        if (json_array_size(d->tallies) >= TALLIES_MOST)
+            return;
+        json_array_append(d->tallies, e->tally);
+    }
+    json_integer_set(count, json_integer_value(count) + 1);
+}
+
+/* Indexes (".packages/…") do not count. Layers of images do, although people do not see them. */
+void downloads_note(struct downloads *d, struct warm_entry *e, bool counts)
+{
+    if (*e->path == '.')
         return;
+    if (e->downloaded == d->day) {
+        if (counts)
+            tally_add(d, e);
+        return;
+    }
     e->downloaded = d->day;
-    json_array_append_new(d->files, json_pack("[I, s]", (json_int_t)e->repo_id, e->path));
+    json_array_append_new(d->files, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, counts));
     if (json_array_size(d->files) >= DOWNLOAD_NOTES)
         report(d);
 }
@@ -79,6 +107,7 @@ struct downloads *downloads_new(struct worker *w)
 
     check(d != NULL);
     d->worker = w;
+    d->tallies = json_array();
     d->files = json_array();
     d->day = clock_wall_ms() / DAY_MS;
     check(uv_timer_init(&w->loop.uv, &d->timer) == 0);
@@ -92,6 +121,7 @@ static void on_closed(uv_handle_t *handle)
     struct downloads *d = handle->data;
 
     json_decref(d->files);
+    json_decref(d->tallies);
     free(d);
 }
 

@@ -445,7 +445,8 @@ bool get_or_otherwise(struct http_request *req, const struct repo *repo, const c
         return true;
     explain(req, repository_kind(repo) == REPO_PROXY ? "cache" : "storage", repo->name, EXPLAIN_PASSED,
             "has '%.200s', %lld bytes", path, (long long)entry->row.size);
-    downloads_note(worker_of(req)->registry->downloads, entry);
+    downloads_note(worker_of(req)->registry->downloads, entry,
+                   req->method == HTTP_M_GET && !req->explanation);
     if (!as && entry->fd >= 0 && entry->head && request_is_plain(req) &&
         http_modified(entry->row.modified_ms) == entry->row.modified_ms) {
         http_on_end(req, release_entry, entry);

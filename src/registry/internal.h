@@ -136,6 +136,7 @@ struct warm_entry {
     /* block.c: the hashes of what can block the artifact, and the stamp at which nothing did; or 0 */
     uint64_t block_hash, digest_hash, decided_hash, allowed_stamp;
     int64_t downloaded; /* the last day that downloads_note has noted */
+    json_t *tally;      /* its further downloads, or NULL */
     char *head;         /* prepared response head: 200 with the whole object */
     size_t head_size;
 };
@@ -155,7 +156,8 @@ void warm_release(struct warm_entry *e);
 /* --- downloads.c: remembers when files were downloaded last --- */
 struct downloads *downloads_new(struct worker *w);
 void downloads_free(struct downloads *d);
-void downloads_note(struct downloads *d, struct warm_entry *e);
+/* `counts` false: the file is in use, but its bytes were not asked for. */
+void downloads_note(struct downloads *d, struct warm_entry *e, bool counts);
 
 /* As registry_get_as. But if the object of a proxy's copy is missing from the store, the copy's
  * row is deleted, and then `lost` runs instead of a reply, unless the client has disconnected. */

@@ -38,7 +38,8 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
                        const char *version, unsigned limit, struct package_file_row *ret)
 {
     struct sql *q = sql_read(r, "SELECT a.path, a.version, a.owner, a.size, a.created_ms, b.sha256, b.sha1, "
-                                "b.md5, b.sha512" NAMED "JOIN blob b ON b.id = a.blob_id "
+                                "b.md5, b.sha512, d.count" NAMED "JOIN blob b ON b.id = a.blob_id "
+                                "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
                                 "WHERE a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL "
                                 "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC LIMIT ?4");
     unsigned n = 0;
@@ -50,7 +51,8 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
                                         .version = sql_str(q, 1, a),
                                         .owner = sql_str(q, 2, a),
                                         .size = sql_int(q, 3),
-                                        .created_ms = sql_int(q, 4) };
+                                        .created_ms = sql_int(q, 4),
+                                        .downloads = sql_int(q, 9) };
         sql_digests(q, 5, &f->digests);
     }
     sql_end(q);

@@ -400,12 +400,12 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
     check(!sql_do(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_since', ?)", "i", day));
     json_array_foreach ((json_t *)files, i, file) {
         const char *path = json_string_value(json_array_get(file, 1));
-        if (path)
-            check(!sql_do(t,
-                          "INSERT INTO download (repo_id, path, day) VALUES (?, ?, ?) "
-                          "ON CONFLICT (repo_id, path) DO UPDATE SET day = excluded.day "
-                          "WHERE day < excluded.day",
-                          "isi", json_integer_value(json_array_get(file, 0)), path, day));
+        int64_t count = json_array_size(file) > 2 ? json_integer_value(json_array_get(file, 2)) : 1;
+        if (path && sql_do(t,
+                           "INSERT INTO download (repo_id, path, day, count) VALUES (?1, ?2, ?3, ?4) "
+                           "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4",
+                           "isii", json_integer_value(json_array_get(file, 0)), path, day, count))
+            return schema_too_old(why);
     }
     return sql_do(t,
                   "DELETE FROM download WHERE (repo_id, path) IN "

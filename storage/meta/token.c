@@ -7,6 +7,7 @@
 
 #include "pantera/ids.h"
 #include "pantera/meta_setting.h"
+#include "storage/meta/audit.h"
 #include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sessions.h"
@@ -305,6 +306,32 @@ enum err op_token_revoke(struct txn *t, const json_t *args, json_t **ret_result,
         return fail(why, ERR_NOT_FOUND, "Token not found");
     return sql_do(t, "UPDATE token SET revoked_ms = ? WHERE user = ? AND id = ?", "iss", txn_now(t), user,
                   id);
+}
+
+bool token_awaits_client(struct meta_reader *r, const char *user, const char *id)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM token WHERE user = ? AND id = ? AND client IS NULL");
+    sql_bind(q, "ss", user, id);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+enum err op_token_connect(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *user, *id;
+    enum err e = ids_arg(args, &user, &id, why);
+    if (!e)
+        e = sql_do(t, "UPDATE token SET client = ? WHERE user = ? AND id = ? AND client IS NULL", "sss",
+                   arg_text(args, "client"), user, id);
+    if (!e && sql_changes(t))
+        audit_append(t, &(struct audit_entry){ .actor = user,
+                                               .address = arg_text(args, "address"),
+                                               .action = "token.connect",
+                                               .type = "token",
+                                               .resource = id,
+                                               .after = args });
+    return e;
 }
 
 /* --- revoking all tokens of a user --- */

@@ -324,6 +324,9 @@ def test_a_group_does_not_ask_upstream_for_denied_names(place, kind):
             assert kind.download(place.admin, group, there, "1.0.0").status == status, (package, denied)
 
 
+SHOW_DEPENDENCIES = {"cargo", "conda", "deb", "go", "helm", "npm", "nuget", "php", "pypi"}
+
+
 def pages(place, repo, version):
     """What the console shows about all packages in a version. Generic files have it only in their names, and
     Go's modules may have another major version."""
@@ -350,6 +353,7 @@ def test_packages_have_a_page(place, kind):
                     release, = page["versions"]
                     assert release["install"] and release["by"] == "admin" and page["repository"] == repo
                     assert all(f["checksums"]["sha256"] and f["size"] for f in release["files"])
+                    assert ("dependencies" in release) == (kind.name in SHOW_DEPENDENCIES)
 
 
 @pytest.mark.parametrize("kind", [f for f in FORMATS if f.has_index], ids=str)

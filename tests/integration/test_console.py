@@ -9,7 +9,8 @@ from urllib.parse import quote
 
 import oidc
 from npm_clients import installed
-from pantera import PASSWORD, ROOT, USER, Client
+from pantera import PASSWORD, ROOT, USER, Client, wait_until
+from test_cli import Cli
 from test_format_npm import document, tgz
 
 README = """# Demo
@@ -144,6 +145,33 @@ def use(flow, nodes, tmp_path, **order):
     print(r.stdout, end="")
 
 
+def test_downloads_are_counted_on_all_nodes(cluster):
+    admin = cluster.nodes[0].admin()
+    admin.put_repo("files")
+    admin.put("/files/a.txt", b"a")
+    for total in (12, 24):  # the second round uses tallies that were reported already
+        for client in map(admin.at, cluster.nodes):
+            for method in ("HEAD", "GET") * 4:
+                assert client.repo(method, "/files/a.txt").status == 200
+        wait_until(f"{total} downloads", lambda n=total: n == admin.must(
+            "GET", "/repositories/files/packages/a.txt")["versions"][0]["downloads"])
+
+
+def test_only_the_owner_hears_of_a_first_successful_request(make_node):
+    node = make_node({"workers": 1})
+    admin = node.admin()
+    admin.put_repo("files")
+    admin.put("/files/a.txt", b"a")
+    admin.put_user("ann", roles=["admin"])
+    made = admin.must("POST", "/auth/token/generate", {"repositories": {"files": ["read"]}})
+    for agent, path in (("failed", "none"), ("first", "a.txt"), ("second", "a.txt")):
+        Client(node, token=made["token"]).repo("GET", f"/files/{path}", None, {"User-Agent": agent})
+    admin.put_repo("later")  # the cluster handles proposals in their order
+    for client, heard in ((admin, ["first"]), (admin.login("ann"), [])):
+        events = client.request(node.api_port, "GET", "/api/v1/events", None, {"Last-Event-ID": "0"}).json()
+        assert [e["data"]["client"] for e in events["items"] if e["type"] == "client_connected"] == heard
+
+
 def test_reader(make_node, tmp_path):
     """From the repository port to a package's page, also by keyboard, in two languages."""
     node = make_node()
@@ -167,6 +195,10 @@ def test_administrator(make_cluster, tmp_path):
     """Repositories, users, roles, policy and the system, with each request to any node of three."""
     cluster = make_cluster()
     use("administrator", cluster.nodes, tmp_path, upstream="http://192.168.3.4/npm")
+    admin = cluster.nodes[0].admin()
+    admin.put_user("wendy", roles=["web"])
+    assert admin.login("wendy").must("GET", "/auth/me")["repositories"].keys() == {"web", "web-group"}
+    assert admin.must("GET", "/repositories/data-group")["repo"]["members"] == ["data", "data-proxy"]
 
 
 def test_account(make_node, tmp_path):
@@ -180,10 +212,15 @@ def test_provider(make_node, tmp_path):
     """Signing in with an OpenID provider that was added in the console."""
     node = make_node()
     provider = oidc.Provider(f"http://127.0.0.1:{node.api_port}/console/callback")
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.port}")
+    login = cli.start("login", "--browser")
     try:
         use("provider", [node], tmp_path, provider=provider.issuer, issuer=provider.issuer,
-            secret=oidc.SECRET)
+            secret=oidc.SECRET, device=login.stderr.readline().split()[1])
+        assert login.wait(60) == 0
+        assert cli.json("whoami").items() >= {"name": "frida", "context": "oidc"}.items()
     finally:
+        login.kill()
         provider.close()
 
 

@@ -23,7 +23,11 @@ static enum err read_document(struct package_about *ret, const char *data, size_
     if (!doc)
         return fail(why, ERR_INTERNAL, "the package's document is damaged");
     ret->summary = text_of(a, doc, "description");
+    ret->tags = json_in(a, json_incref(json_object_get(doc, "dist-tags")));
     ret->readme = text_of(a, doc, "readme");
+    if (ret->readme &&
+        strcmp(ret->readme, "ERROR: No README data found!") == 0) /* what the client sends for none */
+        ret->readme = NULL;
     json_object_foreach (json_object_get(doc, "versions"), version, manifest) {
         const char *date = json_string_value(json_object_get(time, version));
         const char *reason = text_of(a, manifest, "deprecated");

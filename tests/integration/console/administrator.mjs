@@ -54,6 +54,32 @@ async function repositories() {
   assert.equal(await page.getByRole('link', { name: 'mirror', exact: true }).count(), 0);
 }
 
+// Two teams, each with its own packages and a public registry behind one address, and a role for them.
+async function teams() {
+  for (const [team, format] of [['web', 'npm'], ['data', 'pypi']]) {
+    for (const [kind, label, value] of [['', 'Description', 'Ours'], ['-proxy', 'Address (URL)', order.upstream],
+      ['-group', 'Members', `${team}\n${team}-proxy`]]) {
+      await page.goto(`${home}/console/new-repository?type=${format}${kind}`);
+      await fill('Name', team + kind);
+      await fill(label, value);
+      await press('Create');
+      await heading(`${team}${kind} ${format}${kind}`);
+    }
+    await page.goto(`${home}/console/roles`);
+    await press('New role');
+    await fill('Name', team);
+    await press('Create');
+    await heading(team);
+    for (const [repository, action] of [[team, 'write'], [`${team}-group`, 'read']]) {
+      await fill('Add a repository', repository);
+      await page.keyboard.press('Tab');
+      await page.getByLabel(`${repository}: ${action}`).check();
+    }
+    await press('Save');
+    await see('Saved');
+  }
+}
+
 async function people() {
   await follow('Access');
   await follow('Roles');
@@ -93,7 +119,21 @@ async function people() {
 
 async function policy() {
   await follow('Policy');
+  await follow('Blocks');
+  await press('New block');
+  await fill('Package, digest or upstream', 'left-pad');
+  await page.getByLabel('Format of the package').selectOption('npm');
+  await fill('Reason', 'steals tokens');
+  await press('Create');
+  await see('steals tokens');
+  await inspect('blocks');
+  await follow('Blocked versions');
+  await page.getByRole('link', { name: 'left-pad' }).waitFor();
   await inspect('blocked-versions');
+  await follow('left-pad');
+  await press('Unblock: left-pad');
+  await confirm('Unblock');
+  await see('There are no blocks.');
   await follow('Exemptions');
   await press('New exemption');
   await fill('Package', '@corp/*');
@@ -143,5 +183,5 @@ await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
   await heading('Search');
-  for (const part of [repositories, people, policy, system]) await part();
+  for (const part of [repositories, people, policy, system, teams]) await part();
 });

@@ -36,14 +36,19 @@ page.on('request', (request) => {
 });
 if (order.consoles.length > 1) {
   await page.route(`${home}/api/**`, async (route) => {
+    if (route.request().headers().accept === 'text/event-stream') return route.continue(); // it never ends
     const any = order.consoles[Math.floor(Math.random() * order.consoles.length)];
     const headers = { ...(await route.request().allHeaders()), host: new URL(home).host }; // as load balancers do
     await route.fulfill({ response: await route.fetch({ url: route.request().url().replace(home, any), headers }) });
   });
 }
 
+// No button is at work, and no screen is on its way.
+const settled = () => page.locator('[aria-busy=true], .progress:not([hidden])').first().waitFor({ state: 'detached' });
+
 // The screen in both themes, wide and narrow: nothing that axe-core objects to, nothing wider than the window.
 export async function inspect(name) {
+  await settled();
   for (const [colorScheme, width] of [['light', 1280], ['dark', 390]]) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 800 });
@@ -59,9 +64,9 @@ export async function inspect(name) {
 }
 
 export const heading = (text) => page.getByRole('heading', { level: 1, name: text }).waitFor();
-export const press = (name) => page.getByRole('button', { name, exact: true }).click();
-export const follow = (name) => page.getByRole('link', { name, exact: true }).click();
-export const fill = (label, text) => page.getByLabel(label, { exact: true }).fill(text);
+export const press = (name) => settled().then(() => page.getByRole('button', { name, exact: true }).click());
+export const follow = (name) => settled().then(() => page.getByRole('link', { name, exact: true }).click());
+export const fill = (label, text) => settled().then(() => page.getByLabel(label, { exact: true }).fill(text));
 export const see = (text) => page.getByText(text).first().waitFor();
 
 export async function signIn(password = order.password, name = order.name) {
@@ -79,6 +84,7 @@ export async function run(flow) {
     if (order.shots) await page.screenshot({ path: `${order.shots}/failure.png` });
     throw problems.length ? new Error(problems.join('\n'), { cause: error }) : error;
   } finally {
+    await page.unrouteAll({ behavior: 'ignoreErrors' }); // a list may just be updating itself
     await context.close();
   }
 }

@@ -26,4 +26,10 @@ await run(async () => {
   await page.click('button[type=submit]'); // the consent
   await heading('frida');
   await see('reader');
+
+  await page.goto(order.device); // the link that `pantera login --browser` has printed
+  await heading('Sign in a device');
+  await inspect('device');
+  await press('Allow');
+  await see('The device is signed in.');
 });

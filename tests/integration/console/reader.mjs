@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Somebody looks for packages: {package, blocked}. Nothing in a package runs a script.
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fill, follow, heading, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
 
 await run(async () => {
@@ -48,10 +49,29 @@ await run(async () => {
   await follow('npm');
   await follow('Set up');
   await see('_authToken={token}');
+  await page.getByLabel('Also for uploads').check();
   await press('New token');
   await see(/_authToken=eyJ/);
+
+  // The configuration works as pasted, and the screens notice what the client does.
+  const cwd = `${order.profile}-project`;
+  const npm = (...words) => execFileSync('npm', words, { cwd, env: { PATH: process.env.PATH, HOME: cwd } });
+  mkdirSync(cwd);
+  writeFileSync(`${cwd}/.npmrc`, await page.getByText(/_authToken=eyJ/).first().textContent());
+  writeFileSync(`${cwd}/package.json`, '{"name": "fresh", "version": "1.0.0"}');
+  await see('Waiting for the first request');
+  npm('install', 'other');
+  await see('Your npm client has just connected.');
   await inspect('setup');
   await follow('Packages');
+  await page.getByRole('link', { name: 'other', exact: true }).waitFor();
+  npm('publish');
+  await follow('fresh');
+  await heading('fresh');
+  await see('^0.1.0');
+  await inspect('dependencies');
+  await follow('other');
+  await heading('Search');
   await follow('other');
   await heading('other');
   await page.goto(`${home}/console/repositories/proxy/packages/${order.blocked}`);
