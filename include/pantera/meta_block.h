@@ -49,7 +49,8 @@ void blocks_of(struct meta_reader *r, const char *kind, const char *key,
                void (*each)(const struct block *b, void *arg), void *arg);
 
 /* Lists the newest first, with the names of exempt repositories. Strings are the arena's. `search`: in
- * package, versions and reason; NULL: all. `id` 0: all. */
+ * package, versions and reason; for blocks of feeds the whole name of the package or the record; NULL: all.
+ * `id` 0: all. */
 struct block_row {
     struct block block;
     json_t *exempt; /* an array of names, for the caller */

@@ -6,6 +6,7 @@
 #include "pantera/meta_cooldown.h"
 #include "pantera/text.h"
 #include "storage/meta/audit.h"
+#include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
@@ -215,8 +216,8 @@ static json_t *policy_block_read(struct txn *t, const json_t *args, bool after)
     if (!txn_has(t, "block"))
         return NULL;
     struct sql *q =
-        sql_txn(t, "SELECT id, kind, versions, reason, exempt, until_ms FROM block WHERE id = ?1 OR "
-                   "(?1 = 0 AND package = ?2) ORDER BY id DESC LIMIT 1");
+        sql_txn(t, "SELECT id, kind, versions, reason, exempt, until_ms FROM block WHERE id = "
+                   "iif(?1, ?1, (SELECT max(+id) FROM block WHERE package = ?2 AND " NOT_OF_FEED "))");
     sql_bind(q, "is", arg_int(args, "id", 0), policy_block_name(t, args));
     if (sql_row(q))
         row = json_pack("{s:I, s:s, s:s, s:s, s:s, s:I}", "id", (json_int_t)sql_int(q, 0), "kind",

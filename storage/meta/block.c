@@ -72,9 +72,16 @@ void blocks_of(struct meta_reader *r, const char *kind, const char *key,
     sql_end(q);
 }
 
-#define MATCH                                                                                                \
-    " WHERE (?1 = 0 OR id = ?1) AND (?2 IS NULL OR package LIKE ?2 ESCAPE '\\' OR versions LIKE ?2 ESCAPE "  \
-    "'\\' OR reason LIKE ?2 ESCAPE '\\')"
+#define BY_ID " WHERE id = ?3"
+#define BY_TEXT                                                                                              \
+    " WHERE id IN (SELECT id FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED " AND "                 \
+    "(package LIKE ?4 ESCAPE '\\' OR versions LIKE ?4 ESCAPE '\\' OR reason LIKE ?4 ESCAPE '\\') "           \
+    "UNION ALL SELECT id FROM block WHERE " OF_FEED " AND package = ?5 "                                     \
+    "UNION ALL SELECT id FROM block WHERE created_by = '" FEED "' || ?5)"
+#define COUNT(where) "SELECT count(*), ?5 FROM block" where /* ?5: so that all take the same parameters */
+#define PAGE(where)                                                                                          \
+    "SELECT " COLUMNS ", (SELECT json_group_array(r.name) FROM repository r WHERE b.exempt <> '' AND "       \
+    "instr(b.exempt, ',' || r.id || ',')), ?5 FROM block b" where " ORDER BY id DESC LIMIT ?1 OFFSET ?2"
 
 void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, int64_t offset,
                 int64_t limit, struct block_row **ret, unsigned *ret_count, int64_t *ret_total)
@@ -89,15 +96,13 @@ void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *
     if (!blocks_ready(r))
         return;
     sql_snapshot_begin(r);
-    struct sql *q = sql_read(r, "SELECT count(*) FROM block" MATCH);
-    sql_bind(q, "is", id, like);
+    struct sql *q = sql_read(r, id ? COUNT(BY_ID) : like ? COUNT(BY_TEXT) : COUNT(""));
+    sql_bind(q, "iiiss", limit, offset, id, like, search);
     if (sql_row(q))
         *ret_total = sql_int(q, 0);
     sql_end(q);
-    q = sql_read(r, "SELECT " COLUMNS ", (SELECT json_group_array(r.name) FROM repository r WHERE "
-                    "b.exempt <> '' AND instr(b.exempt, ',' || r.id || ',')) FROM block b" MATCH
-                    " ORDER BY created_ms DESC, id DESC LIMIT ?3 OFFSET ?4");
-    sql_bind(q, "isii", id, like, limit, offset);
+    q = sql_read(r, id ? PAGE(BY_ID) : like ? PAGE(BY_TEXT) : PAGE(""));
+    sql_bind(q, "iiiss", limit, offset, id, like, search);
     while (n < limit && sql_row(q)) {
         rows[n].block = row_read(q, a);
         rows[n++].exempt = json_loads(sql_str(q, 10, NULL), 0, NULL);
@@ -224,8 +229,10 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
         (e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why)) ||
         (e = until_check(t, &until, why)))
         return e;
-    check(!sql_do(t, "DELETE FROM block WHERE id IN (SELECT id FROM block WHERE until_ms <= ? LIMIT ?)", "ii",
-                  txn_settled(t) - KEPT_MS, (int64_t)ENDED_ROWS));
+    check(!sql_do(t,
+                  "DELETE FROM block WHERE id IN (SELECT id FROM block WHERE " NOT_OF_FEED
+                  " AND until_ms <= ? LIMIT ?)",
+                  "ii", txn_settled(t) - KEPT_MS, (int64_t)ENDED_ROWS));
     id = same_block(t, &s, NULL);
     if (id)
         check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));

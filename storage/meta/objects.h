@@ -19,6 +19,9 @@ void blob_rekey(struct txn *t, int64_t blob_id, const char *key, const char *sto
 /* True if the store has objects in any state. */
 bool store_in_use(struct txn *t, const char *store);
 bool store_has_blobs(struct txn *t, const char *store);
+/* Conditions of the partial indexes on `block`; a query uses them only if it has the same words. */
+#define NOT_OF_FEED "substr(created_by, 1, 5) IS NOT 'feed:'"
+#define OF_FEED "substr(created_by, 1, 5) = 'feed:'"
 /* block.c: afterwards `source` has exactly one block for each of the subjects. Adds to *changes. */
 struct block_subject;
 struct block_changes {

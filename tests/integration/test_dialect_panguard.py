@@ -178,6 +178,8 @@ def test_records_become_ranges(make_node, tmp_path):
         archive = shutil.make_archive(tmp_path / "all", kind, feed)
         assert cli.json("block", "import", archive) == [result | {"added": 0}]
     assert cli.json("block", "list") == blocks
+    for name in ("some", "MAL-2"):
+        assert [b["created_by"] for b in cli.json("block", "list", "--search", name)] == ["feed:MAL-2"]
     cli("block", "import", "missing.zip", code=USAGE)
     cli("block", "import", cli.home, code=FAILED)
     cli("block", "import", cli.store, code=FAILED)
