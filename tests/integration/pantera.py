@@ -6,6 +6,7 @@ its peers through a relay that can be cut (relay.py). Nothing is retried behind 
 answers is what the test sees. Only the standard library.
 """
 import base64
+import fcntl
 import http.client
 import json
 import os
@@ -16,6 +17,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 import threading
 import time
 import uuid
@@ -50,35 +52,35 @@ def figure(text):
 
 
 _given = set()
+_claims = os.open(os.path.join(tempfile.gettempdir(), f"pantera-test-ports-{os.getuid()}"),
+                  os.O_RDWR | os.O_CREAT, 0o600)
 
 
-def free_port():
-    """A port that nobody listens on, outside the range that outgoing connections draw from."""
-    while True:
-        port = random.randint(15000, 31999)
-        if port in _given:
-            continue
+def _claim(port):
+    """A port is also unused before its node starts and while it restarts. So that tests in other processes
+    leave it alone, this process locks one byte of a shared file for it, until it ends."""
+    try:
         with socket.socket() as s:
-            try:
-                s.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _given.add(port)
-        return port
+            s.bind(("127.0.0.1", port))
+        fcntl.lockf(_claims, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+    except OSError:
+        return False
+    return True
 
 
 def free_ports(count):
-    """The first of so many free ports in a row."""
+    """The first of so many free ports in a row, outside the range that outgoing connections draw from. Rows
+    have their own range, because single ports would leave none."""
     while True:
-        first = free_port()
-        _given.update(range(first, first + count))
-        try:
-            for port in range(first, first + count):
-                with socket.socket() as s:
-                    s.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        return first
+        first = random.randint(12000, 31999) if count == 1 else random.randint(11000, 12000 - count)
+        ports = range(first, first + count)
+        if _given.isdisjoint(ports) and all(map(_claim, ports)):
+            _given.update(ports)
+            return first
+
+
+def free_port():
+    return free_ports(1)
 
 
 def wait_until(what, condition, seconds=30, pause=0.02):
