@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Makes the first allocation, disk call or network call of an upload fail, then the second, and so on.
+
+Invariants: the client gets a success, a server error or no answer, but is never blamed. A process that ends
+does so on purpose. An acknowledged upload is complete, with its author in the audit log; any other is
+complete or absent. The next upload works."""
+import collections
+import http.client
+import mmap
+import os
+import signal
+import struct
+import subprocess
+
+import pytest
+
+from pantera import FULL, ROOT, USER, Client, Patient, figure, wait_until
+
+KINDS = {"memory": 1, "disk": 2, "network": 3}
+BODY = os.urandom(100_000)
+
+
+class Injector:
+    def __init__(self, folder):
+        library, order = folder / "fail_once.so", folder / "order"
+        subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
+                        os.path.join(ROOT, "chaos/fail_once.c")], check=True)
+        order.write_bytes(bytes(32))
+        with open(order, "r+b") as f:
+            self.order = mmap.mmap(f.fileno(), 32)
+        self.env = {"LD_PRELOAD": str(library), "FAIL_ONCE_FILE": str(order)}
+
+    def upload(self, client, path, kind, nth):
+        """The call that failed ("": there were fewer), and the status (None: no answer)."""
+        self.order[:] = struct.pack("ii24x", KINDS[kind], nth)
+        try:
+            status = client.repo("PUT", path, path.encode() + BODY).status
+        except TimeoutError:
+            raise AssertionError(f"{path}: the request hangs after {self.order[8:]}") from None
+        except (OSError, http.client.HTTPException):
+            status = None
+        self.order[:4] = bytes(4)
+        return self.order[8:].rstrip(b"\0").decode(), status
+
+
+def recover(node, client):
+    """Waits until uploads work again. Returns how the process ended, or None if it did not."""
+    ended = []
+
+    def works():
+        if not node.alive():
+            ended.append(node.process.returncode)
+            assert ended[-1] > 0 or ended[-1] == -signal.SIGABRT, node.tail(5)
+            node.start()
+        return client.repo("PUT", "/files/probe", os.urandom(8)).status in (200, 201)
+
+    wait_until("the next upload", works, 60)
+    return ended[0] if ended else None
+
+
+@pytest.mark.parametrize("kind", KINDS if FULL else ["disk", "network"])
+def test_each_call_fails_once(make_node, make_cluster, tmp_path, kind):
+    """The network fails on a member of a cluster, so that the calls between the nodes count too."""
+    injector = Injector(tmp_path)
+    if kind == "network":
+        node = make_cluster(prepare=lambda n: n.env.update(injector.env if n.id == 1 else {})).nodes[0]
+    else:
+        node = make_node({"workers": 1}, injector.env)
+    client, statuses, outcomes = Client(node, timeout=60), {}, collections.Counter()
+    patient = Patient(node).login()
+    patient.put_repo("files")
+    client.authorization = patient.authorization
+    recover(node, client)
+    for nth in range(1, 20000):
+        path = f"/files/{nth}"
+        call, status = injector.upload(client, path, kind, nth)
+        if not call:
+            break
+        statuses[path] = status
+        assert status in (None, 201, 500, 503, 507), f"{call} number {nth}: {status}"
+        outcomes["restart" if recover(node, client) else status] += 1
+    recover(node, client)
+    client = patient
+    for path, status in statuses.items():
+        r = client.repo("GET", path)
+        assert r.body == path.encode() + BODY or (r.status == 404 and status != 201), (path, status, r)
+        logged = client.must("GET", f"/audit?resource={path[1:]}")["items"]
+        assert [row["actor"] for row in logged if row["after"]] == [USER] * (r.status == 200), path
+    assert client.must("GET", "/audit/verify")["ok"]
+    assert len(statuses) > 2 and (kind == "network" or outcomes["restart"]), "nothing was injected"
+    figure(f"{kind}: {len(statuses)} calls failed in turn: {dict(outcomes)}")
