@@ -41,9 +41,18 @@ static int console_try(struct cli *cli, const char *origin)
     return api_try(cli, console.origin);
 }
 
+/* An address without a scheme means TLS, except on this machine. */
+static const char *with_scheme(struct cli *cli, const char *address)
+{
+    const char *host = arena_strndup(&cli->arena, address, strcspn(address, ":/"));
+    bool local = !strchr(address, '@') && (strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0);
+    return strstr(address, "://") ? address
+                                  : arena_printf(&cli->arena, "%s://%s", local ? "http" : "https", address);
+}
+
 int cli_find_api(struct cli *cli)
 {
-    const char *url = strstr(cli->url, "://") ? cli->url : arena_printf(&cli->arena, "https://%s", cli->url);
+    const char *url = with_scheme(cli, cli->url);
     const char *host = strstr(url, "://") + 3;
     const char *origin = arena_strndup(&cli->arena, url, (size_t)(host - url) + strcspn(host, "/?#"));
     int code = api_try(cli, url);

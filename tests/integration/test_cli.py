@@ -416,7 +416,7 @@ def test_tls(tmp_path):
 
 def test_login_finds_the_api(server, new):
     repositories, api = f"http://127.0.0.1:{server.port}", f"http://127.0.0.1:{server.api_port}"
-    for address in (repositories, repositories + "/libs/a", api + "/console/users?q=a", api + "/api/v1/"):
+    for address in (repositories[7:], repositories + "/libs/a", api + "/console/?q=a", api + "/api/v1/"):
         cli = new()
         cli("login", address, "--pass-stdin", stdin=PASSWORD + "\n")
         assert cli.err == f"signed in to {api} as {USER}\n"
