@@ -453,6 +453,32 @@ static int usage(FILE *to)
     return to == stderr ? 2 : 0;
 }
 
+/* Gives the modules the settings that only they can check. False: one is wrong, and the error was printed. */
+static bool config_apply(const struct config *config)
+{
+    struct why why = { "" };
+    /* The password policy also applies to the first administrator. */
+    if (config->user_pass && password_policy(config->user_name ? config->user_name : "admin",
+                                             config->user_pass, PASSWORD_LEAST, &why)) {
+        fprintf(stderr, "panterad: PANTERA_USER_PASS: %s\n", why.text);
+        return false;
+    }
+    if (http_trust_proxies((const char *const *)config->trusted_proxies, &why)) {
+        fprintf(stderr, "panterad: meta.http_server.trusted_proxies: %s\n", why.text);
+        return false;
+    }
+    if (upstream_allow((const char *const *)config->allow_upstreams, &why)) {
+        fprintf(stderr, "panterad: meta.http_client.allow_upstreams: %s\n", why.text);
+        return false;
+    }
+    if (config->http_ca_file && tls_authorities_check(config->http_ca_file, &why)) {
+        fprintf(stderr, "panterad: %s: %s\n", config->http_ca_where, why.text);
+        return false;
+    }
+    client_trust(config->http_ca_file);
+    return true;
+}
+
 static int run_server(const char *config_file, bool recover, bool replace_keys)
 {
     static struct program p;
@@ -467,25 +493,8 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
         fprintf(stderr, "panterad: %s\n", why_text(&why, e));
         return 2;
     }
-    /* The password policy also applies to the first administrator. */
-    if (p.config->user_pass && password_policy(p.config->user_name ? p.config->user_name : "admin",
-                                               p.config->user_pass, PASSWORD_LEAST, &why)) {
-        fprintf(stderr, "panterad: PANTERA_USER_PASS: %s\n", why.text);
+    if (!config_apply(p.config))
         return 2;
-    }
-    if (http_trust_proxies((const char *const *)p.config->trusted_proxies, &why)) {
-        fprintf(stderr, "panterad: meta.http_server.trusted_proxies: %s\n", why.text);
-        return 2;
-    }
-    if (upstream_allow((const char *const *)p.config->allow_upstreams, &why)) {
-        fprintf(stderr, "panterad: meta.http_client.allow_upstreams: %s\n", why.text);
-        return 2;
-    }
-    if (p.config->http_ca_file && tls_authorities_check(p.config->http_ca_file, &why)) {
-        fprintf(stderr, "panterad: %s: %s\n", p.config->http_ca_where, why.text);
-        return 2;
-    }
-    client_trust(p.config->http_ca_file);
     e = process_claim(p.config->home, &why);
     if (e) {
         fprintf(stderr, "panterad: %s\n", why.text);

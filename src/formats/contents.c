@@ -169,7 +169,7 @@ static void from_xml(struct contents *c, char *text, const char *key)
 static const struct source {
     const char *format, *file; /* all names are patterns of fnmatch(3) */
     const char *inner;         /* the archive in the file that has the members; NULL: the file itself */
-    const char *manifest;      /* "": there is none; NULL: the file is the manifest */
+    const char *manifest;      /* "": only the readme is read; NULL: the file is the manifest */
     void (*read)(struct contents *c, char *text, const char *key);
     const char *key;
 } sources[] = {

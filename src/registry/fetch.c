@@ -307,6 +307,29 @@ static void page_note(struct flight *f)
         f->etag = f->last_modified = NULL;
 }
 
+/* Copies what the cached file needs of the headers. */
+static void head_keep(struct flight *f, struct upstream_request *r)
+{
+    f->etag = kept(f, upstream_header(r, "etag"));
+    f->last_modified = kept(f, upstream_header(r, "last-modified"));
+    f->final_url = kept(f, r->url);
+    f->content_type =
+        f->order.content_type ? f->order.content_type : kept(f, upstream_header(r, "content-type"));
+    f->released_ms = f->facts.released_ms;
+    if (!f->released_ms && f->last_modified)
+        (void)clock_parse_http_date(f->last_modified, &f->released_ms);
+}
+
+static void scratch_begin(struct flight *f)
+{
+    f->scratch = calloc(1, sizeof *f->scratch);
+    check(f->scratch != NULL);
+    f->scratch->refs = 1;
+    f->scratch->fd = -1;
+    f->scratch->folder = strdup(f->worker->config->cache_dir);
+    check(f->scratch->folder != NULL);
+}
+
 static void on_head(struct upstream_request *r)
 {
     struct flight *f = r->arg;
@@ -323,14 +346,7 @@ static void on_head(struct upstream_request *r)
         f->good_head = true;
         return;
     }
-    f->etag = kept(f, upstream_header(r, "etag"));
-    f->last_modified = kept(f, upstream_header(r, "last-modified"));
-    f->final_url = kept(f, r->url);
-    f->content_type =
-        f->order.content_type ? f->order.content_type : kept(f, upstream_header(r, "content-type"));
-    f->released_ms = f->facts.released_ms;
-    if (!f->released_ms && f->last_modified)
-        (void)clock_parse_http_date(f->last_modified, &f->released_ms);
+    head_keep(f, r);
     if (f->order.date) {
         f->good_head = true;
         return;
@@ -373,14 +389,8 @@ static void on_head(struct upstream_request *r)
     f->room = text ? stage_write(f->stage, text, strlen(text), on_room, f)
                    : r->status != 206 || resume_write(f, on_room);
     f->good_head = true;
-    if (!f->order.document) {
-        f->scratch = calloc(1, sizeof *f->scratch);
-        check(f->scratch != NULL);
-        f->scratch->refs = 1;
-        f->scratch->fd = -1;
-        f->scratch->folder = strdup(f->worker->config->cache_dir);
-        check(f->scratch->folder != NULL);
-    }
+    if (!f->order.document)
+        scratch_begin(f);
     flight_changed(f, change_head, NULL);
 }
 
