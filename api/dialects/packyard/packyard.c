@@ -92,6 +92,6 @@ const struct dialect dialect_packyard = {
     .routes = routes,
     .count = sizeof routes / sizeof *routes,
     .error = packyard_error,
-    .rate = { "packyard", 100000, 60 }, /* reverse proxies ask /auth for all subscribers */
+    .rate = { "packyard", 100000, 60, RATE_STANDARD }, /* reverse proxies ask /auth for all subscribers */
     .place = offsetof(struct config, packyard),
 };
