@@ -183,10 +183,14 @@ def run(command, channel, folder, files):
         )
     began = time.monotonic()
     with open(os.path.join(DIR, "indexes.log"), "ab") as log:
+        logged = log.tell()
         process = subprocess.Popen(words, stdout=log, stderr=log)
         _, status, used = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
-    if process.returncode:
+    with open(log.name, "rb") as log:  # createrepo_c skips what it cannot read, and still ends with 0
+        log.seek(logged)
+        skipped = re.search(rb"^error: |Cannot read package", log.read(), re.M)
+    if process.returncode or skipped:
         raise SystemExit(f"scripts/bench: {' '.join(command)} failed: see {log.name}")
     return time.monotonic() - began, used.ru_maxrss / 1024
 

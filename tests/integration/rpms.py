@@ -30,7 +30,8 @@ def small_rpm(name, version, content="x", release="1", **more):
             1022: b"noarch", 1044: f"{name}.src.rpm".encode(), **{int(k[1:]): v for k, v in more.items()}}
     signature = header({1000: 0})
     signature += b"\0" * (-len(signature) % 8)
-    return b"\xed\xab\xee\xdb\3\0".ljust(96, b"\0") + signature + header(tags) + gzip.compress(b"", mtime=0)
+    lead = b"\xed\xab\xee\xdb\3\0".ljust(79, b"\0") + b"\5"  # the type of the signature, which librpm checks
+    return lead.ljust(96, b"\0") + signature + header(tags) + gzip.compress(b"", mtime=0)
 
 
 def repodata(client, repo, folder=""):
