@@ -318,6 +318,13 @@ static void fx_make_file(int64_t size)
     }
 }
 
+/* Not on the test's thread: newer versions of libuv use io_uring, and the end of a ring interrupts the thread
+ * that made it. The next case would get EINTR from a socket that has a timeout. */
+static void fx_loop_init(void *arg)
+{
+    loop_init(&fx.loop, "http-test", 0);
+}
+
 static void fx_start(struct http_limits limits, struct tls_context *tls)
 {
     memset(&fx, 0, sizeof fx);
@@ -329,7 +336,9 @@ static void fx_start(struct http_limits limits, struct tls_context *tls)
                                                  .on_finished = fx_on_finished };
     uv_sem_init(&fx.drained, 0);
     fx_make_file(3000000);
-    loop_init(&fx.loop, "http-test", 0);
+    uv_thread_t maker;
+    assert_int_equal(uv_thread_create(&maker, fx_loop_init, NULL), 0);
+    uv_thread_join(&maker);
     loop_start(&fx.loop, fx_setup, NULL);
 }
 
