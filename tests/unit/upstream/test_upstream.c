@@ -194,6 +194,7 @@ static void *serve(void *arg)
 
 static void server_start(struct server *s, uint32_t address)
 {
+    static unsigned char used[1 << 16]; /* counters and breakers of a URL outlive a case: no port twice */
     struct sockaddr_in a = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(address) };
     socklen_t length = sizeof a;
     memset(s, 0, sizeof *s);
@@ -202,6 +203,11 @@ static void server_start(struct server *s, uint32_t address)
     assert_int_equal(listen(s->fd, 64), 0);
     getsockname(s->fd, (struct sockaddr *)&a, &length);
     s->port = ntohs(a.sin_port);
+    if (used[s->port]++) {
+        close(s->fd);
+        server_start(s, address);
+        return;
+    }
     s->accepted_token = 1;
     pthread_create(&s->thread, NULL, serve, s);
 }
