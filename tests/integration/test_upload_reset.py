@@ -153,7 +153,8 @@ def cut(admin, rng, request):
 
 def test_reset_connections(make_node):
     node = make_node({"http_server": {"request_timeout": "20s"}})
-    admin = node.admin()
+    token = node.admin().must("POST", "/auth/token/generate", {"label": "reset"})["token"]
+    admin = node.client(token=token)  # the token of a sign-in expires after an hour
     for kind in FORMATS:
         name = kind if kind in globals() else f"{kind}s"
         admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind, "storage": "default"}})
