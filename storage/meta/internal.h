@@ -9,6 +9,7 @@
 #include <sqlite3.h>
 
 #include "pantera/arena.h"
+#include "pantera/buf.h"
 #include "pantera/meta.h"
 #include "storage/meta/sql.h"
 
@@ -19,7 +20,7 @@ struct connection {
     sqlite3 *db;
     struct sql *statements[STATEMENT_BUCKETS];
     const char *has[SCHEMA_NAMES]; /* names that were found in the schema, by their address */
-    struct table_plan *plans;      /* apply.c */
+    struct table *tables;          /* table.c */
 };
 
 struct txn {
@@ -36,10 +37,8 @@ struct meta {
     uint64_t next_batch_id;
     struct meta_history history;
     int schema;
-    bool batch_open;
-    sqlite3_session *session;
-    void *changeset;
-    int changeset_size;
+    struct recorder *recorder;   /* of the open batch; NULL: there is none */
+    const struct buf *changeset; /* the recorder's, once somebody has asked for it */
 };
 
 struct meta_reader {
@@ -70,7 +69,13 @@ void change_bump_generations(const void *changeset, int size);
 /* apply.c: applies to the open transaction. Ends the process if the changeset does not fit the
  * replica. */
 void apply_changeset(struct connection *c, const void *data, size_t size);
-void apply_forget(struct connection *c); /* after a new schema, or at the end */
+
+/* record.c: watches the connection's changes of replicated tables, from start to stop. */
+struct recorder *recorder_start(struct connection *c);
+const struct buf *recorder_changeset(struct recorder *r); /* valid until the next call; empty: no change */
+void recorder_stop(struct recorder *r);
+
+void tables_forget(struct connection *c); /* table.c: before a new schema, or at the end */
 
 /* search_build.c: called by meta_idle. The search tables exist from this migration on. */
 enum { SEARCH_SCHEMA = 3 };

@@ -53,6 +53,12 @@ int connection_schema(sqlite3 *db)
     return (int)read_state(db, "schema");
 }
 
+/* For the statements that begin and end transactions; they stay prepared. */
+static void execute(struct meta *m, const char *text)
+{
+    check(sql_do(&(struct txn){ .connection = &m->connection }, text, "") == OK);
+}
+
 static void write_state(struct meta *m, const char *name, int64_t value)
 {
     struct txn t = { .connection = &m->connection };
@@ -164,7 +170,7 @@ void meta_close(struct meta *m)
 {
     if (!m)
         return;
-    if (m->batch_open)
+    if (m->recorder)
         meta_batch_rollback(m);
     else
         meta_store_applied(m);
@@ -188,7 +194,7 @@ const char *meta_path(const struct meta *m)
 }
 bool meta_batch_open(const struct meta *m)
 {
-    return m->batch_open;
+    return m->recorder != NULL;
 }
 
 int meta_schema_known(void)
@@ -198,23 +204,11 @@ int meta_schema_known(void)
 
 /* --- the leader's batch --- */
 
-/* Tables named local_* are not replicated: each node's own state and full-text index. */
-static int is_replicated(void *arg, const char *table)
-{
-    return strncmp(table, "local_", 6) != 0 && strncmp(table, "sqlite_", 7) != 0;
-}
-
 void meta_batch_begin(struct meta *m)
 {
-    sqlite3 *db = m->connection.db;
-    check(!m->batch_open);
-    connection_exec(db, "BEGIN IMMEDIATE");
-    if (sqlite3session_create(db, "main", &m->session) != SQLITE_OK)
-        connection_die(db, "session");
-    sqlite3session_table_filter(m->session, is_replicated, NULL);
-    if (sqlite3session_attach(m->session, NULL) != SQLITE_OK)
-        connection_die(db, "session");
-    m->batch_open = true;
+    check(!m->recorder);
+    execute(m, "BEGIN IMMEDIATE");
+    m->recorder = recorder_start(&m->connection);
 }
 
 /* For a request, and not as upkeep of the server. audit.def knows the type of every operation. */
@@ -230,7 +224,7 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     json_t *result = NULL;
     enum err e;
     meta_op *run = op_find(op);
-    check(m->batch_open);
+    check(m->recorder != NULL);
     if (!run) {
         json_decref(args);
         return fail(why, ERR_NOT_IMPLEMENTED, "operation '%s' is not known to this version", op);
@@ -261,66 +255,49 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
 
 void meta_batch_changeset(struct meta *m, const void **ret, size_t *ret_size)
 {
-    sqlite3_free(m->changeset);
-    m->changeset = NULL;
-    if (sqlite3session_changeset(m->session, &m->changeset_size, &m->changeset) != SQLITE_OK)
-        connection_die(m->connection.db, "changeset");
-    *ret = m->changeset;
-    *ret_size = (size_t)m->changeset_size;
+    m->changeset = recorder_changeset(m->recorder);
+    *ret = m->changeset->data;
+    *ret_size = m->changeset->length;
 }
 
 static void batch_end(struct meta *m)
 {
-    if (m->session)
-        sqlite3session_delete(m->session);
-    sqlite3_free(m->changeset);
-    m->session = NULL;
+    recorder_stop(m->recorder);
+    m->recorder = NULL;
     m->changeset = NULL;
-    m->changeset_size = 0;
-    m->batch_open = false;
+}
+
+static void commit_at(struct meta *m, uint64_t index, bool migration)
+{
+    write_state(m, "applied", (int64_t)index);
+    write_history(m, index, migration);
+    execute(m, "COMMIT");
+    wal_committed();
+    m->applied = m->stored_applied = index;
 }
 
 void meta_batch_commit(struct meta *m, uint64_t index)
 {
-    sqlite3session_enable(m->session, 0);
-    write_state(m, "applied", (int64_t)index);
-    write_history(m, index, false);
-    struct txn t = { .connection = &m->connection };
-    check(sql_do(&t, "COMMIT", "") == OK);
-    wal_committed();
-    m->applied = m->stored_applied = index;
-    if (m->changeset_size)
-        change_bump_generations(m->changeset, m->changeset_size);
+    commit_at(m, index, false);
+    if (m->changeset && m->changeset->length)
+        change_bump_generations(m->changeset->data, (int)m->changeset->length);
     batch_end(m);
 }
 
 void meta_batch_rollback(struct meta *m)
 {
-    sqlite3session_delete(m->session); /* before the rollback, because it watches the transaction */
-    m->session = NULL;
-    connection_exec(m->connection.db, "ROLLBACK");
+    execute(m, "ROLLBACK");
     batch_end(m);
 }
 
 /* --- applying --- */
 
-static void commit_at(struct meta *m, uint64_t index, bool migration)
-{
-    struct txn t = { .connection = &m->connection };
-    write_state(m, "applied", (int64_t)index);
-    write_history(m, index, migration);
-    check(sql_do(&t, "COMMIT", "") == OK);
-    wal_committed();
-    m->applied = m->stored_applied = index;
-}
-
 void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size_t size)
 {
-    struct txn t = { .connection = &m->connection };
-    check(!m->batch_open);
+    check(!m->recorder);
     if (index <= m->applied)
         return;
-    sql_do(&t, "BEGIN IMMEDIATE", "");
+    execute(m, "BEGIN IMMEDIATE");
     apply_changeset(&m->connection, data, size);
     commit_at(m, index, false);
     change_bump_generations(data, (int)size);
@@ -328,7 +305,7 @@ void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size
 
 void meta_apply_migration(struct meta *m, uint64_t index, int number)
 {
-    check(!m->batch_open);
+    check(!m->recorder);
     if (index <= m->applied)
         return;
     const struct migration *migration = NULL;
@@ -337,9 +314,9 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
             migration = &migrations[i];
     if (!migration)
         log_fatal("storage", "migration %d is not known to this version: upgrade this node", number);
-    connection_exec(m->connection.db, "BEGIN IMMEDIATE");
+    execute(m, "BEGIN IMMEDIATE");
     if (number > m->schema) {
-        apply_forget(&m->connection);
+        tables_forget(&m->connection);
         connection_exec(m->connection.db, migration->sql);
         write_state(m, "schema", number);
         m->schema = number;
@@ -357,7 +334,7 @@ void meta_note_applied(struct meta *m, uint64_t index)
 
 bool meta_idle(struct meta *m)
 {
-    check(!m->batch_open);
+    check(!m->recorder);
     if (m->schema < SEARCH_SCHEMA) /* the first migrations are still running */
         return false;
     return search_build_step(&m->connection);
@@ -365,10 +342,10 @@ bool meta_idle(struct meta *m)
 
 void meta_store_applied(struct meta *m)
 {
-    check(!m->batch_open);
+    check(!m->recorder);
     if (m->stored_applied == m->applied)
         return;
-    connection_exec(m->connection.db, "BEGIN IMMEDIATE");
+    execute(m, "BEGIN IMMEDIATE");
     commit_at(m, m->applied, false);
 }
 
