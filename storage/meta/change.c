@@ -6,10 +6,11 @@
 #include <string.h>
 
 #include "pantera/gen.h"
+#include "pantera/meta_role.h"
 #include "pantera/text.h"
 #include "storage/meta/internal.h"
 
-enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS };
+enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS, USERS_OF_ROLE };
 
 static const struct watched {
     const char *table;
@@ -19,7 +20,7 @@ static const struct watched {
     { "user", GEN_USER, FIRST_TEXT },
     { "user_role", GEN_USER, FIRST_TEXT },
     { "token", GEN_USER, FIRST_TEXT },
-    { "role", GEN_POLICY, WHOLE },
+    { "role", GEN_USER, USERS_OF_ROLE },
     { "setting", GEN_POLICY, WHOLE },
     { "signing_key", GEN_POLICY, WHOLE },
     { "repository", GEN_REPO, WHOLE },
@@ -83,6 +84,21 @@ static void bump(const struct watched *w, sqlite3_changeset_iter *change, int op
         gen_bump(w->kind, gen_artifact_hash(sqlite3_value_int64(first), ""));
 }
 
+/* A role concerns only its users. Those who have just got or lost it have a change in `user_role`. Some roles
+ * have their users without such rows (role_list_of_user). */
+static void bump_users(struct connection *c, const char *role)
+{
+    if (strcmp(role, ROLE_ANONYMOUS) == 0 || strncmp(role, "default/", 8) == 0) {
+        gen_bump(GEN_POLICY, 0);
+        return;
+    }
+    struct sql *q = sql_txn(&(struct txn){ .connection = c }, "SELECT user FROM user_role WHERE role = ?");
+    sql_bind(q, "s", role);
+    while (sql_row(q))
+        gen_bump(GEN_USER, hash_text(sql_str(q, 0, NULL)));
+    sql_end(q);
+}
+
 /* Only a new key concerns caches. The count of references changes with every upload. */
 static bool blob_moved(sqlite3_changeset_iter *change, int op)
 {
@@ -91,7 +107,7 @@ static bool blob_moved(sqlite3_changeset_iter *change, int op)
     return op == SQLITE_UPDATE && sqlite3changeset_new(change, KEY_COLUMN, &key) == SQLITE_OK && key;
 }
 
-void change_bump_generations(const void *changeset, int size)
+void change_bump_generations(struct connection *c, const void *changeset, int size)
 {
     sqlite3_changeset_iter *change;
     if (sqlite3changeset_start(&change, size, (void *)(uintptr_t)changeset) != SQLITE_OK) {
@@ -104,7 +120,9 @@ void change_bump_generations(const void *changeset, int size)
         if (sqlite3changeset_op(change, &table, &columns, &op, &indirect) != SQLITE_OK)
             break;
         const struct watched *w = find(table);
-        if (w && (w->kind != GEN_BLOB || blob_moved(change, op)))
+        if (w && w->shape == USERS_OF_ROLE)
+            bump_users(c, text_of(key_value(change, op, 0)));
+        else if (w && (w->kind != GEN_BLOB || blob_moved(change, op)))
             bump(w, change, op);
     }
     if (sqlite3changeset_finalize(change) != SQLITE_OK)

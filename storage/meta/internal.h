@@ -64,7 +64,7 @@ void checkpointer_step(struct checkpointer *c);
 void wal_committed(void); /* after each COMMIT of the writer */
 
 /* change.c: bumps the generations of every row that the changeset touches. */
-void change_bump_generations(const void *changeset, int size);
+void change_bump_generations(struct connection *c, const void *changeset, int size);
 
 /* apply.c: applies to the open transaction. Ends the process if the changeset does not fit the
  * replica. */

@@ -152,6 +152,7 @@ struct meta *meta_open(const char *dir)
     connection_exec(db, "PRAGMA synchronous = NORMAL");
     connection_exec(db, "PRAGMA wal_autocheckpoint = 0"); /* the checkpointer thread does it */
     connection_exec(db, "PRAGMA cache_size = -8192");
+    connection_exec(db, "PRAGMA temp_store = MEMORY"); /* else each savepoint writes its pages to a file */
     connection_exec(db, "CREATE TABLE IF NOT EXISTS local_state "
                         "(name TEXT NOT NULL PRIMARY KEY, value) WITHOUT ROWID");
     m->applied = m->stored_applied = (uint64_t)read_state(db, "applied");
@@ -276,11 +277,18 @@ static void commit_at(struct meta *m, uint64_t index, bool migration)
     m->applied = m->stored_applied = index;
 }
 
+static void tell_caches(struct meta *m, const void *changeset, size_t size)
+{
+    execute(m, "BEGIN"); /* one lock for all queries, and none if there is no query */
+    change_bump_generations(&m->connection, changeset, (int)size);
+    execute(m, "COMMIT");
+}
+
 void meta_batch_commit(struct meta *m, uint64_t index)
 {
     commit_at(m, index, false);
     if (m->changeset && m->changeset->length)
-        change_bump_generations(m->changeset->data, (int)m->changeset->length);
+        tell_caches(m, m->changeset->data, m->changeset->length);
     batch_end(m);
 }
 
@@ -300,7 +308,7 @@ void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size
     execute(m, "BEGIN IMMEDIATE");
     apply_changeset(&m->connection, data, size);
     commit_at(m, index, false);
-    change_bump_generations(data, (int)size);
+    tell_caches(m, data, size);
 }
 
 void meta_apply_migration(struct meta *m, uint64_t index, int number)
@@ -314,6 +322,7 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
             migration = &migrations[i];
     if (!migration)
         log_fatal("storage", "migration %d is not known to this version: upgrade this node", number);
+    connection_exec(m->connection.db, "PRAGMA temp_store = FILE"); /* it may sort or rewrite a whole table */
     execute(m, "BEGIN IMMEDIATE");
     if (number > m->schema) {
         tables_forget(&m->connection);
@@ -323,6 +332,7 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
         log_info("storage", "migrating to %s", migration->name);
     }
     commit_at(m, index, true);
+    connection_exec(m->connection.db, "PRAGMA temp_store = MEMORY");
     gen_bump_all();
 }
 

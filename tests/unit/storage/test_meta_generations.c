@@ -58,17 +58,23 @@ static void generations_follow_users_and_policy(void **state)
     struct pair *p = *state;
     struct touched alice = { GEN_USER, hash_text("alice") }, bob = { GEN_USER, hash_text("bob") };
     struct touched policy = { GEN_POLICY, 0 };
-    STEP(p, "role.put", role("r", "read"), policy);
+    STEP(p, "role.put", role("default/local", "read"), policy);
+    STEP(p, "role.put", role("anonymous", "read"), policy);
+    meta_batch_begin(p->leader.meta);
+    assert_int_equal(run(p, "role.put", role("r", "read")), OK);
+    commit_both(p);
     STEP(p, "setting.put", setting("s", 1), policy);
     STEP(p, "user.put", user("alice", "r"), alice);
     STEP(p, "user.put", user("bob", NULL), bob);
+    STEP(p, "role.put", role("r", "write"), alice); /* only its users */
+    STEP(p, "role.enable", json_pack("{s:s, s:b}", "name", "r", "enabled", 0), alice);
     STEP(p, "user.enable", json_pack("{s:s, s:b}", "name", "alice", "enabled", 0), alice);
     STEP(p, "user.revoke", named("bob"), bob);
     STEP(p, "token.add",
          json_pack("{s:s, s:s, s:s, s:I}", "user", "bob", "id", "t1", "type", "api", "epoch_ms",
                    (json_int_t)(1000000 + p->index - 1)),
          bob);
-    STEP(p, "role.delete", named("r"), policy, alice); /* its members lose it */
+    STEP(p, "role.delete", named("r"), alice); /* its members lose it */
     STEP(p, "user.delete", named("alice"), alice);
     gens_remember();
     meta_batch_begin(p->leader.meta); /* a rollback bumps nothing */
