@@ -26,8 +26,7 @@ struct batch {
     struct cluster *cluster;
     uint64_t id, index, proposed_us;
     int migration;
-    uint64_t waits_since_us; /* 0: its answers have not had to wait */
-    int waits_for;           /* the last member that it waited for */
+    bool waited; /* its answers had to wait for a member */
     unsigned count;
     struct outcome outcomes[];
 };
@@ -76,17 +75,12 @@ void batch_fence_step(struct cluster *c)
 {
     while (c->fencing) {
         struct batch *b = c->fencing;
-        const struct peer *behind = lease_holder_behind(c, b->index);
-        if (behind) {
-            if (!b->waits_since_us) {
+        if (lease_holder_behind(c, b->index)) {
+            if (!b->waited)
                 atomic_fetch_add(&c->f_lease_waits, 1);
-                b->waits_since_us = clock_mono_us();
-            }
-            b->waits_for = behind->id;
+            b->waited = true;
             return;
         }
-        if (b->waits_since_us)
-            lease_blame(c, b->waits_for, clock_mono_us(), clock_mono_us() - b->waits_since_us);
         c->fencing = b->next;
         if (!c->fencing)
             c->fencing_tail = &c->fencing;
@@ -116,7 +110,7 @@ static void on_applied(struct raft_apply *req, int status, void *result)
         c->migrating = false;
     if (status == 0) {
         histogram_add(&c->commit_times, clock_mono_us() - b->proposed_us);
-        lease_committed(c, b->index);
+        pace_committed(c, b->index, b->proposed_us);
         to_fence(c, b);
         return;
     }

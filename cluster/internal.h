@@ -111,8 +111,13 @@ struct peer {
     uint64_t told_commit; /* the last commit index that tell_commit announced */
     uint8_t disk;         /* enum disk_state of its data folder */
     bool leaving;
-    bool slow; /* gets no lease because it delays writes (lease.c) */
-    uint64_t held_us, blamed_at_us, slow_until_us, probe_index, probe_at_us;
+    struct pace {
+        bool slow;                   /* gets no lease because it delays writes (pace.c) */
+        uint64_t index, proposed_us; /* the entry whose time is being measured; index 0: none */
+        uint64_t usual_us;           /* the moving average of those times */
+        uint64_t debt_us;
+        uint64_t charged_us, judged_us; /* until when the debt has grown, and shrunk */
+    } pace;
     bool excluded;         /* an operator removed it (admission.c) */
     uint64_t warned_us;    /* do not log again before then that it wants to join */
     char key_ids[KEY_IDS]; /* the keys that it has confirmed (keys.c) */
@@ -290,6 +295,11 @@ void forward_never_run(struct cluster *c, int id); /* peer `id` has said so itse
 bool forward_is_remote(const struct proposal *p);
 void forward_answer(struct cluster *c, struct proposal *p);
 
+/* pace.c */
+void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us);
+void pace_applied(struct cluster *c, struct peer *p, uint64_t now_us); /* after p->applied has grown */
+void pace_step(struct cluster *c, uint64_t now_us);
+
 /* lease.c */
 void lease_elected(struct cluster *c);
 void lease_lost(struct cluster *c);
@@ -302,8 +312,6 @@ bool lease_applied(struct cluster *c, int from, const void *data, size_t size);
 void lease_tell_applied(struct cluster *c);
 bool lease_leader_valid(struct cluster *c);
 const struct peer *lease_holder_behind(struct cluster *c, uint64_t index);
-void lease_committed(struct cluster *c, uint64_t index);
-void lease_blame(struct cluster *c, int id, uint64_t now_us, uint64_t waited_us);
 enum disk_state lease_worst_disk(struct cluster *c); /* the worst of the members that answer */
 bool lease_may_vote(void *arg, const struct raft_request_vote *rv);
 bool lease_may_campaign(void *arg);

@@ -19,27 +19,14 @@
  * lease's time has passed. A GRANT also describes the history of the leader's replica: a member
  * whose replica does not match uses no lease (history.c).
  *
- * A write is acknowledged only when every member with a lease has applied it, so a member with a
- * slow disk would delay every write. If waiting for one member takes more than 40 % of the time
- * over some seconds, the leader grants it no more leases. Those that it has run out first, so no
- * promise is broken. The member answers 503 meanwhile. The leader still measures how long the
- * member takes to apply a change, and grants leases again when it has kept up for some seconds.
- * This never happens to more members than a majority can do without: every write waits for a
- * majority, so if most members are slow, it would only take them away from clients. */
+ * A member that would delay every write gets no lease (pace.c). */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cluster/internal.h"
 #include "pantera/clock.h"
-#include "pantera/log.h"
 
-enum {
-    NEARLY_THERE = 256, /* a member fewer entries behind: acknowledgements already wait for it */
-    LONG_WAIT_US = 100000,
-    HELD_TOO_LONG_US = 2000000, /* sum of the long waits, minus 40 % of the time passed */
-    SLOW_FOR_US = 5000000,
-    SLOW_LAG_US = 250000,
-};
+enum { NEARLY_THERE = 256 }; /* a member fewer entries behind: acknowledgements already wait for it */
 
 static uint64_t promise_us(const struct cluster *c)
 {
@@ -102,72 +89,6 @@ void lease_refresh(struct cluster *c)
     atomic_store(&c->current_until_us, good ? right_until(c) : 0);
 }
 
-/* --- slow members --- */
-
-/* True if a majority is left without one more slow member. */
-static bool can_do_without(const struct cluster *c)
-{
-    unsigned slow = 1, voters = 0;
-    for (unsigned i = 0; i < MOST_MEMBERS; i++)
-        slow += c->peers[i].slow;
-    for (unsigned i = 0; i < c->raft.configuration.n; i++)
-        voters += c->raft.configuration.servers[i].role == RAFT_VOTER;
-    return 2 * slow < voters;
-}
-
-/* An acknowledgement has waited `waited_us` for this member. */
-void lease_blame(struct cluster *c, int id, uint64_t now_us, uint64_t waited_us)
-{
-    struct peer *p = peer_find(c, id);
-    if (!p || p->slow || waited_us < LONG_WAIT_US || !can_do_without(c))
-        return;
-    uint64_t forgiven = (now_us - p->blamed_at_us) * 2 / 5;
-    p->held_us = (p->held_us > forgiven ? p->held_us - forgiven : 0) + waited_us;
-    p->blamed_at_us = now_us;
-    if (p->held_us < HELD_TOO_LONG_US)
-        return;
-    p->slow = true;
-    p->slow_until_us = now_us + SLOW_FOR_US;
-    p->probe_index = 0;
-    atomic_fetch_add(&c->f_slow, 1);
-    log_warn("cluster",
-             "node %d is too slow: a write waited %llu ms for it. It serves no requests until it "
-             "keeps up",
-             id, (unsigned long long)waited_us / 1000);
-}
-
-/* Starts to measure how long each slow member takes to apply this entry. One
- * measurement at a time. */
-void lease_committed(struct cluster *c, uint64_t index)
-{
-    for (unsigned i = 0; i < MOST_MEMBERS; i++)
-        if (c->peers[i].slow && !c->peers[i].probe_index) {
-            c->peers[i].probe_index = index;
-            c->peers[i].probe_at_us = clock_mono_us();
-        }
-}
-
-static void look_at_slow(struct cluster *c, uint64_t now)
-{
-    unsigned slow = 0;
-    for (unsigned i = 0; i < MOST_MEMBERS; i++) {
-        struct peer *p = &c->peers[i];
-        if (!p->slow)
-            continue;
-        if (p->probe_index && now - p->probe_at_us > SLOW_LAG_US)
-            p->slow_until_us = now + SLOW_FOR_US;
-        if (p->probe_index && p->applied >= p->probe_index)
-            p->probe_index = 0;
-        if (now >= p->slow_until_us) {
-            log_info("cluster", "node %d keeps up again", p->id);
-            p->slow = false;
-            p->held_us = 0;
-        }
-        slow += p->slow;
-    }
-    atomic_store(&c->f_slow, slow);
-}
-
 static void ping(struct cluster *c, struct peer *p)
 {
     struct buf b;
@@ -194,8 +115,7 @@ void lease_elected(struct cluster *c)
         p->promise_until_us = 0;
         p->applied = 0;
         p->told_commit = 0;
-        p->slow = false;
-        p->held_us = 0;
+        p->pace = (struct pace){ 0 };
     }
     lease_step(c);
 }
@@ -227,7 +147,7 @@ void lease_step(struct cluster *c)
     uint64_t now = clock_mono_us();
     if (!c->leader)
         return;
-    look_at_slow(c, now);
+    pace_step(c, now);
     bool all = now >= c->ping_at_us;
     if (all) {
         c->ping_at_us = now + (uint64_t)c->options->lease_renew_ms * 1000;
@@ -294,9 +214,10 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     p->disk = disk;
     if (applied > p->applied)
         p->applied = applied;
+    pace_applied(c, p, clock_mono_us());
     lease_refresh(c);
     if (!lease_leader_valid(c) || !guard_own_applied(&c->guard) || !node_is_member(c, from, NULL) ||
-        members_migration_pending(c) || p->slow)
+        members_migration_pending(c) || p->pace.slow)
         return true;
     if (p->applied >= c->acked_index)
         grant(c, p, member_time);
@@ -315,8 +236,10 @@ bool lease_applied(struct cluster *c, int from, const void *data, size_t size)
     struct peer *p = peer_find(c, from);
     if (at.bad)
         return false;
-    if (c->running && p && term == c->raft.current_term && index > p->applied)
+    if (c->running && p && term == c->raft.current_term && index > p->applied) {
         p->applied = index;
+        pace_applied(c, p, clock_mono_us());
+    }
     return true;
 }
 

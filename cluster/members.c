@@ -309,7 +309,7 @@ json_t *members_status(struct cluster *c)
                                 json_integer((json_int_t)(self ? raft_last_applied(&c->raft)
                                                           : p  ? p->applied
                                                                : 0)));
-            json_object_set_new(m, "slow", json_boolean(p && p->slow));
+            json_object_set_new(m, "slow", json_boolean(p && p->pace.slow));
             json_object_set_new(
                 m, "lease",
                 json_boolean(self ? lease_leader_valid(c) : p && p->confirmed && p->lease_until_us > now));

@@ -152,45 +152,6 @@ static void fence_waits_for_lease_holders(void **state)
     free(c);
 }
 
-/* How many of `members` (besides the leader) are too slow after each has held up writes for `wait_ms`
- * in every `period_ms`, for ten seconds. */
-static unsigned too_slow(unsigned members, unsigned wait_ms, unsigned period_ms)
-{
-    struct raft_server servers[MOST_MEMBERS];
-    struct cluster *c = cluster_made(500);
-    unsigned slow = 0;
-    c->raft.configuration = (struct raft_configuration){ .servers = servers, .n = members + 1 };
-    for (unsigned i = 0; i <= members; i++)
-        servers[i] = (struct raft_server){ .id = i + 1, .role = RAFT_VOTER };
-    for (unsigned i = 0; i < members; i++)
-        c->peers[i].id = (int)i + 1;
-    for (uint64_t ms = 1000000; ms < 1010000; ms += period_ms)
-        for (unsigned i = 0; i < members; i++)
-            lease_blame(c, (int)i + 1, ms * 1000, wait_ms * 1000);
-    for (unsigned i = 0; i < members; i++)
-        slow += c->peers[i].slow;
-    free(c);
-    return slow;
-}
-
-/* One who delays writes most of the time loses its lease; one that was paused, or is a little behind, does
- * not. */
-static void a_member_that_delays_every_write_is_too_slow(void **state)
-{
-    assert_int_equal(too_slow(2, 480, 500), 1);
-    assert_int_equal(too_slow(2, 200, 250), 1);
-    assert_int_equal(too_slow(2, 500, 2000), 0);
-    assert_int_equal(too_slow(2, 90, 100), 0);
-    assert_int_equal(too_slow(2, 5, 6), 0);
-}
-
-/* On a busy machine all members are slow. A majority keeps its leases. */
-static void most_members_are_never_too_slow(void **state)
-{
-    assert_int_equal(too_slow(1, 480, 500), 0);
-    assert_int_equal(too_slow(4, 480, 500), 2);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -200,8 +161,6 @@ int main(void)
         cmocka_unit_test(no_vote_against_what_a_member_has_applied),
         cmocka_unit_test(a_pre_vote_has_no_term),
         cmocka_unit_test(fence_waits_for_lease_holders),
-        cmocka_unit_test(a_member_that_delays_every_write_is_too_slow),
-        cmocka_unit_test(most_members_are_never_too_slow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
