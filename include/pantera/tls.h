@@ -48,7 +48,7 @@ int tls_handshake(struct tls *t); /* 1 done, or TLS_ */
 ssize_t tls_read(struct tls *t, void *ret, size_t size);
 ssize_t tls_write(struct tls *t, const void *data, size_t size);
 void tls_shutdown(struct tls *t);      /* best effort, does not wait */
-bool tls_pending(const struct tls *t); /* there are decrypted bytes, which poll(2) does not see */
+bool tls_pending(const struct tls *t); /* it holds bytes, which poll(2) does not see */
 /* True if the peer's certificate has this name, compared as in tls_context_watch. */
 bool tls_peer_named(const struct tls *t, const char *name);
 /* The names in the peer's certificate, for a log line: "CN=a, DNS:b"; "" without a certificate. */

@@ -69,10 +69,12 @@ bool conn_is_idle(const struct http_conn *c)
 /* --- input --- */
 static ssize_t receive_tls(struct http_conn *c)
 {
+    enum { FULL_RECORD = 16384 };
     ssize_t n = tls_read(c->tls, c->server->recv, RECV_BYTES);
+    /* After a short record the socket is probably empty; poll reports more. */
+    c->readable = n >= FULL_RECORD || (n > 0 && tls_pending(c->tls));
     if (n >= 0)
         return n;
-    c->readable = false;
     if (n == TLS_WANT_WRITE)
         c->want_write = true;
     errno = n == TLS_FAILED ? EIO : EAGAIN;

@@ -74,6 +74,7 @@ enum err tls_context_load(const struct tls_context *c, SSL_CTX **ret, struct why
                                  SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_mode(ctx, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                               SSL_MODE_RELEASE_BUFFERS);
+    SSL_CTX_set_read_ahead(ctx, 1); /* one read for a record, not one for its header and one for the rest */
     enum err e = load_files(ctx, c->files, why);
     if (e) {
         SSL_CTX_free(ctx);
@@ -204,7 +205,8 @@ static int outcome(struct tls *t, int result, const char *what)
 
 static void begin_call(void)
 {
-    ERR_clear_error(); /* SSL_get_error looks at the thread's queue */
+    if (ERR_peek_error()) /* SSL_get_error looks at the thread's queue */
+        ERR_clear_error();
     errno = 0;
 }
 
