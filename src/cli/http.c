@@ -95,7 +95,7 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
     }
     if (!e && r->to && (fflush(r->to) || ferror(r->to)))
         e = fail(&why, ERR_IO, "the download could not be written; is the disk full?");
-    if (e)
+    if (e && !cli->restoring)
         cli_say("%s: %s", r->url ? r->url : cli->url, why_text(&why, e));
     json_t *answer = e ? NULL : json_loadb(c.body.data ? c.body.data : "", c.body.length, 0, NULL);
     r->status = e ? 0 : c.request.status;
@@ -120,7 +120,7 @@ static int exit_code(const struct cli *cli, int status, const json_t *answer)
     if (status >= 200 && status <= 299)
         return CLI_OK;
     const char *message = json_string_value(json_object_get(answer, "message"));
-    if (status)
+    if (status && !(cli->restoring && (status == 401 || status == 503)))
         cli_say("%s (%d)%s", message ? message : "refused", status,
                 status == 401 && cli->token ? "; try `pantera login`" : "");
     return !status || status == 503 ? CLI_UNAVAILABLE

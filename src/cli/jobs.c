@@ -93,7 +93,7 @@ static int restored(int code)
 static int wait_for(struct cli *cli, long long id)
 {
     const char *path = arena_printf(&cli->arena, "/jobs/%lld", id);
-    bool people = !cli->json && isatty(STDERR_FILENO), restarting = false;
+    bool people = !cli->json && isatty(STDERR_FILENO);
     for (;;) {
         int code;
         json_t *job = cli_must(cli, "GET", path, NULL, &code);
@@ -106,11 +106,11 @@ static int wait_for(struct cli *cli, long long id)
             json_decref(job);
             return code;
         }
-        restarting =
-            restarting || strcmp(text_of(json_object_get(job, "progress"), "phase"), "restarting") == 0;
+        if (strcmp(text_of(json_object_get(job, "progress"), "phase"), "restarting") == 0)
+            cli->restoring = true;
         json_decref(job);
         if (!job && code != CLI_UNAVAILABLE)
-            return restarting ? restored(code) : code;
+            return cli->restoring ? restored(code) : code;
         cli_pause(cli, LOOK_EVERY_MS);
     }
 }

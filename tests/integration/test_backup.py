@@ -339,7 +339,7 @@ def test_restore_where_the_store_survived(make_cluster, cluster, tmp_path):
     cli("backup", "restore", "backups", "--without-secrets", code=1)
     assert "has no artifacts" in cli.err
     said = cli("backup", "restore", "backups", "--without-secrets", "--keep-storages")
-    assert "sign in with a user of the backup" in said
+    assert "sign in with a user of the backup" in said and "401" not in cli.err
     wait_until("alice", lambda: Client(other.node(1), "alice", PASSWORD).api("GET", "/auth/me").status == 200)
     assert Patient(other.node(1), "alice", PASSWORD).get("/files/one").body == b"1"
 
