@@ -80,6 +80,7 @@ void process_limits(bool core_dumps)
         setrlimit(RLIMIT_CORE, &none);
         prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     }
+    prctl(PR_SET_NAME, "panterad"); /* a node that has executed itself again would be called "exe" */
     bound_memory();
     setenv("UV_THREADPOOL_SIZE", "8", 0); /* enough that raft's disk writes never wait for DNS lookups */
 }

@@ -160,3 +160,10 @@ def test_the_binary_is_hardened():
         code = subprocess.run(["objdump", "-d", "--disassemble=main", binary()], check=True,
                               capture_output=True, text=True).stdout
         assert re.search(r"<main>:\n.*endbr64", code)
+
+
+def test_members_keep_their_name(cluster):
+    """A node that joins executes itself again. ps and pgrep must still find it."""
+    for node in cluster.nodes:
+        with open(f"/proc/{node.process.pid}/comm", encoding="ascii") as f:
+            assert f.read() == "panterad\n"
