@@ -10,6 +10,7 @@ from disks import SmallDisks
 from pantera import Cluster, Node, binary
 from relay import FaultProxy
 from s3 import S3
+from spread import Site
 
 
 def pytest_sessionstart(session):
@@ -74,6 +75,20 @@ def make_cluster(request, tmp_path):
 @pytest.fixture
 def cluster(make_cluster):
     return make_cluster()
+
+
+@pytest.fixture(params=["one", "three"])
+def make_site(request, make_node, make_cluster):
+    """make_site(config): the test runs twice: with one node, and with each request to the next of three."""
+    made = []
+
+    def make(config=None):
+        made.append(Site([make_node(config)] if request.param == "one" else make_cluster("fs", config).nodes))
+        return made[-1]
+
+    yield make
+    for site in made:
+        site.close()
 
 
 @pytest.fixture

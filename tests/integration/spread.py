@@ -7,6 +7,8 @@ import itertools
 import threading
 import time
 
+from pantera import PASSWORD, USER, Patient
+
 HOP = {"connection", "transfer-encoding", "keep-alive", "host", "content-length"}
 
 
@@ -18,6 +20,7 @@ class Spread:
 
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
+            disable_nagle_algorithm = True
 
             def log_message(self, *args):
                 pass
@@ -86,3 +89,34 @@ class Spread:
     def close(self):
         self.server.shutdown()
         self.server.server_close()
+
+
+class Site:
+    """What users see of one node, or of several behind a load balancer. Clients take it for a Node."""
+
+    def __init__(self, nodes):
+        self.nodes, self.id, self.api_port = nodes, nodes[0].id, nodes[0].api_port
+        self.spread = Spread(nodes) if len(nodes) > 1 else None
+        self.port = (self.spread or nodes[0]).port
+
+    def client(self):
+        return Patient(self, USER, PASSWORD)
+
+    def admin(self):
+        return Patient(self).login()
+
+    def stranger(self, repo, action):
+        """Makes a user with this one permission; without any, the repository would be hidden. Returns the
+        name and a token."""
+        admin = self.admin()
+        admin.put_role("strangers", {repo: [action]})
+        admin.put_user("stranger", roles=["strangers"])
+        client = Patient(self).login("stranger")
+        return "stranger", client.must("POST", "/auth/token/generate", {"label": "x"})["token"]
+
+    def log(self):
+        return b"".join(node.log() for node in self.nodes).decode()
+
+    def close(self):
+        if self.spread:
+            self.spread.close()

@@ -65,17 +65,17 @@ class Conan:
         self.run("create", ".")
 
 
-def test_conan_uploads_installs_and_removes(make_node, tmp_path):
+def test_conan_uploads_installs_and_removes(make_site, tmp_path):
     """Through the hosted repository, a proxy of it and a group of both."""
-    node = make_node()
-    admin = node.admin()
+    site = make_site()
+    admin = site.admin()
     token = admin.must("POST", "/auth/token/generate", {"label": "conan"})["token"]
     put_repo(admin)
     put_repo(
-        admin, "mirror", "-proxy", remotes=[{"url": f"http://127.0.0.1:{node.port}/conan", "token": token}]
+        admin, "mirror", "-proxy", remotes=[{"url": f"http://127.0.0.1:{site.port}/conan", "token": token}]
     )
     put_repo(admin, "all", "-group", members=["mirror", "conan"])
-    author = Conan(tmp_path / "author", node, "conan")
+    author = Conan(tmp_path / "author", site, "conan")
     author.create("lib", "1.0")
     author.create("app", "2.0", ["lib/1.0"], "from app")
     author.run("upload", "*", "-r", "pantera", "--confirm")
@@ -84,12 +84,18 @@ def test_conan_uploads_installs_and_removes(make_node, tmp_path):
     revision = next(iter(listed["pantera"]["lib/1.0"]["revisions"].values()))
     assert next(iter(revision["packages"].values()))["info"]["settings"]["os"] == "Linux"
     for repo in ("conan", "mirror", "all"):
-        user = Conan(tmp_path / repo, node, repo)
+        user = Conan(tmp_path / repo, site, repo)
         user.run("install", "--requires=app/2.0", "-r", "pantera")
         packages = glob.glob(f"{tmp_path}/{repo}/cache/p/*/p/text.txt")
         assert {open(path, encoding="ascii").read() for path in packages} == {"x", "from app"}
     author.run("remove", "lib/1.0", "-r", "pantera", "-c")
     assert author.run("search", "lib", "-r", "pantera").count("lib/1.0") == 0
+    with open(f"{author.run('cache', 'path', 'app/2.0').strip()}/conanfile.py", "a", encoding="ascii") as f:
+        f.write("# other content in the same revision")
+    assert "already" in author.run("upload", "app/2.0", "-r", "pantera", "--force", ok=False)
+    user, token = site.stranger("conan", "read")
+    author.run("remote", "login", "pantera", user, "-p", token)
+    assert "no permission to write" in author.run("upload", "lib/1.0", "-r", "pantera", ok=False)
 
 
 def test_conan_uses_an_older_revision_during_a_cooldown(make_node, tmp_path):

@@ -52,12 +52,12 @@ def put(client, name, version, status=201, repo="conda", subdir="noarch", **more
     return data
 
 
-def install(folder, node, repo, spec):
+def install(folder, node, repo, spec, user=USER, password=PASSWORD):
     """The folder in which a client has installed a package with its dependencies."""
     folder.mkdir()
     tools = subprocess.run([f"{ROOT}/scripts/python-clients", "conda"], check=True, capture_output=True,
                            text=True)
-    auth = {"127.0.0.1": {"BasicHTTP": {"username": USER, "password": PASSWORD}}}
+    auth = {"127.0.0.1": {"BasicHTTP": {"username": user, "password": password}}}
     (folder / "auth.json").write_text(json.dumps(auth))
     env = {"PATH": os.environ["PATH"], "HOME": str(folder), "RATTLER_AUTH_FILE": str(folder / "auth.json")}
     run = subprocess.run([f"{tools.stdout.strip()}/python", "-c", SCRIPT,
@@ -68,20 +68,26 @@ def install(folder, node, repo, spec):
 
 
 @pytest.mark.parametrize("suffix", [".conda", ".tar.bz2"])
-def test_a_client_installs_what_was_published(make_node, tmp_path, suffix):
+def test_a_client_installs_what_was_published(make_site, tmp_path, suffix):
     """From the hosted channel, through a proxy and a group, with a dependency in another subdir."""
-    node = make_node()
-    client = node.client()
+    site = make_site()
+    client = site.client()
     put_repo(client)
-    proxy_of(client, "mirror", f"http://127.0.0.1:{node.port}/conda")
+    proxy_of(client, "mirror", f"http://127.0.0.1:{site.port}/conda")
     put_repo(client, "all", "-group", members=["mirror"])
     put(client, "demo-lib", "1.0", suffix=suffix)
     put(client, "demo-app", "2.0", subdir="linux-64", suffix=suffix, depends=["demo-lib >=1"])
     for number, repo in enumerate(("conda", "mirror", "all")):
-        env = install(tmp_path / str(number), node, repo, "demo-app")
+        env = install(tmp_path / str(number), site, repo, "demo-app")
         assert (env / "share/demo-app/text").exists() and (env / "share/demo-lib/text").exists()
-    log = node.tail(4000)
+    log = site.log()
     assert "msgpack.zst" in log and "repodata.json" not in log
+    put(client, "demo-lib", "1.0", 409, suffix=suffix, depends=["other"])
+    assert client.repo("DELETE", f"/conda/noarch/demo-lib-1.0-0{suffix}").status == 204
+    with pytest.raises(AssertionError, match="demo-lib >=1, for which no candidates"):
+        install(tmp_path / "deleted", site, "all", "demo-app")
+    with pytest.raises(AssertionError, match="403 no permission to read"):
+        install(tmp_path / "stranger", site, "conda", "demo-app", *site.stranger("conda", "write"))
 
 
 def test_records_are_complete(make_node):

@@ -100,11 +100,11 @@ class Apt:
         return {f.name: f.read_bytes() for f in folder.glob("*.deb")}
 
 
-def test_apt_installs_what_was_published(make_node, tmp_path):
+def test_apt_installs_what_was_published(make_site, tmp_path):
     """A package with a dependency, by the conventions that people use for uploads; a new version is there
     at once."""
-    node = make_node()
-    client = node.client()
+    site = make_site()
+    client = site.client()
     put_repo(client)
     lib = deb(tmp_path, "demo-lib", "1.0-1")
     app = deb(tmp_path, "demo-app", "1:2.0-1", "amd64", "Depends: demo-lib (>= 1.0)\n")
@@ -112,13 +112,21 @@ def test_apt_installs_what_was_published(make_node, tmp_path):
     made = client.repo("PUT", "/debs/main", app)
     assert made.status == 201
     assert client.repo("GET", made.headers["Location"]).body == app
-    apt = Apt(tmp_path / "apt", node)
+    apt = Apt(tmp_path / "apt", site)
     apt.update()
     assert sorted(apt.download("demo-app").values()) == sorted([lib, app])
     newer = deb(tmp_path, "demo-app", "1:2.1-1", "amd64")
     assert client.repo("PUT", "/debs/main", newer).status == 201
     apt.update()
     assert newer in apt.download("demo-app").values()
+    assert client.repo("PUT", "/debs/main", small_deb("demo-lib", "1.0-1")).status == 409
+    assert client.repo("DELETE", made.headers["Location"]).status == 204
+    apt.update()
+    with pytest.raises(AssertionError, match="'1:2.0-1' for 'demo-app' was not found"):
+        apt.download("demo-app=1:2.0-1")
+    user, token = site.stranger("debs", "write")
+    with pytest.raises(AssertionError, match="403 .*no permission to read"):
+        Apt(tmp_path / "stranger", site, user=user, password=token).update()
 
 
 def test_repeated_and_changed_uploads(make_node, tmp_path):
@@ -343,13 +351,13 @@ def proxy_of(client, name, url, **keys):
         "repo": {"type": "deb-proxy", "storage": "default", "remotes": [remote], **keys}})
 
 
-def test_apt_through_a_proxy_and_a_group(make_node, tmp_path):
+def test_apt_through_a_proxy_and_a_group(make_site, tmp_path):
     """Through a proxy, apt verifies upstream's own signature; through a group, the group's."""
-    node = make_node()
-    client = node.client()
+    site = make_site()
+    client = site.client()
     put_repo(client)
     put_repo(client, "ours")
-    proxy_of(client, "mirror", f"http://127.0.0.1:{node.port}/debs")
+    proxy_of(client, "mirror", f"http://127.0.0.1:{site.port}/debs")
     client.must("PUT", "/repositories/all", {"repo": {"type": "deb-group", "members": ["mirror", "ours"]}})
     theirs, mine = small_deb("theirs", "1"), small_deb("mine", "1")
     assert client.repo("PUT", "/debs/main", theirs).status == 201
@@ -357,7 +365,7 @@ def test_apt_through_a_proxy_and_a_group(make_node, tmp_path):
     for number, (repo, suite, key, name, data) in enumerate([
             ("mirror", "debs", "debs", "theirs", theirs), ("all", "debs", "all", "theirs", theirs),
             ("all", "ours", "all", "mine", mine)]):
-        apt = Apt(tmp_path / str(number), node, repo, suite, key=key)
+        apt = Apt(tmp_path / str(number), site, repo, suite, key=key)
         apt.update()
         assert list(apt.download(name).values()) == [data]
 

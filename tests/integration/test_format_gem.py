@@ -11,7 +11,6 @@ import tarfile
 import pytest
 
 from pantera import PASSWORD, Client, Node, import_file
-from spread import Spread
 from upstream import Upstream
 
 
@@ -112,14 +111,12 @@ def text(client, path, **headers):
     return r.body.decode()
 
 
-def test_gem_and_bundler_install_from_three_nodes(make_cluster, tmp_path):
-    """Each request goes to the next node."""
-    cluster = make_cluster()
-    admin = cluster.nodes[0].admin()
-    front = Spread(cluster.nodes)
+def test_gem_and_bundler_install(make_site, tmp_path):
+    site = make_site()
+    admin = site.admin()
     put_repo(admin)
     key = token_of(admin)
-    host, source = f"http://127.0.0.1:{front.port}/ruby", f"http://admin:{key}@127.0.0.1:{front.port}/ruby/"
+    host, source = f"http://127.0.0.1:{site.port}/ruby", f"http://admin:{key}@127.0.0.1:{site.port}/ruby/"
     ruby = Gem(tmp_path / "ruby", key)
     for version in ("1.0.0", "1.1.0"):
         assert "Successfully registered" in ruby.push(host, "base", version)
@@ -131,24 +128,23 @@ def test_gem_and_bundler_install_from_three_nodes(make_cluster, tmp_path):
     assert "base (1.1.0)" in ruby.run("gem", "list", "-r", "--clear-sources", "--source", source)
     ruby.push(host, "base", "1.2.0")
     assert "base 1.2.0" in ruby.run("bundle", "update")  # has the beginning of /versions already
-    assert any('"/ruby/versions","http.response.status_code":206' in node.tail(1000)
-               for node in cluster.nodes)
+    assert '"/ruby/versions","http.response.status_code":206' in site.log()
     for version in ("1.1.0", "1.2.0"):
         ruby.run("gem", "yank", "base", "-v", version, "--host", host)
     newcomer = Gem(tmp_path / "newcomer")  # bundler prefers what is installed
     assert newcomer.bundle(source, "'demo'") == {"demo": "0.1.0", "base": "1.0.0"}
     assert "roles decide" in ruby.run("gem", "owner", "base", "--host", host, ok=False)
-    front.close()
+    assert "already" in ruby.push(host, "demo", "0.1.0", ok=False)
 
 
-def test_gem_signs_in_and_shows_refusals(make_node, tmp_path):
-    node = make_node()
-    admin = node.admin()
+def test_gem_signs_in_and_shows_refusals(make_site, tmp_path):
+    site = make_site()
+    admin = site.admin()
     put_repo(admin)
-    host = f"http://127.0.0.1:{node.port}/ruby"
+    host = f"http://127.0.0.1:{site.port}/ruby"
     admin.put_role("reader-of-gems", {"ruby": ["read"]})
     admin.put_user("reader", roles=["reader-of-gems"])
-    reader = Gem(tmp_path / "reader", token_of(Client(node).login("reader", PASSWORD)))
+    reader = Gem(tmp_path / "reader", token_of(Client(site).login("reader", PASSWORD)))
     assert "write" in reader.push(host, "demo", "1.0.0", ok=False)
     newcomer = Gem(tmp_path / "newcomer")
     person, terminal = pty.openpty()  # gem only asks on a terminal
@@ -159,25 +155,25 @@ def test_gem_signs_in_and_shows_refusals(make_node, tmp_path):
     assert "my key" in [t["label"] for t in admin.must("GET", "/auth/tokens")["tokens"]]
 
 
-def test_proxy_group_and_cooldown(make_node, tmp_path):
-    node = make_node()
-    admin = node.admin()
+def test_proxy_group_and_cooldown(make_site, tmp_path):
+    site = make_site()
+    admin = site.admin()
     key = token_of(admin)
     put_repo(admin, "ours")
     put_repo(admin, "theirs")
-    remotes = [{"url": f"http://127.0.0.1:{node.port}/theirs", "token": key}]
+    remotes = [{"url": f"http://127.0.0.1:{site.port}/theirs", "token": key}]
     cache = {"metadata": {"ttl": "0s"}}
     put_repo(admin, "proxy", "-proxy", remotes=remotes, cache=cache)
     put_repo(admin, "all", "-group", members=["ours", "proxy"])
     ruby = Gem(tmp_path / "ruby", key)
-    ruby.push(f"http://127.0.0.1:{node.port}/theirs", "base", "1.0.0")
-    ruby.push(f"http://127.0.0.1:{node.port}/ours", "demo", "1.0.0", "'base'")
-    source = f"http://admin:{key}@127.0.0.1:{node.port}/all/"
+    ruby.push(f"http://127.0.0.1:{site.port}/theirs", "base", "1.0.0")
+    ruby.push(f"http://127.0.0.1:{site.port}/ours", "demo", "1.0.0", "'base'")
+    source = f"http://admin:{key}@127.0.0.1:{site.port}/all/"
     assert ruby.bundle(source, "'demo'") == {"demo": "1.0.0", "base": "1.0.0"}
     ruby.run("gem", "install", "--no-document", "--clear-sources", "--source", source, "demo")
     for repo in ("proxy", "all"):
         assert "base (1.0.0)" in ruby.run("gem", "list", "-r", "--clear-sources", "--source",
-                                          source.replace("all", repo))
+                                          source.replace("/all/", f"/{repo}/"))
     assert text(admin, "/proxy/versions") == text(admin, "/theirs/versions")
     assert text(admin, "/all/names") == "---\ndemo\nbase\n"
 
@@ -189,6 +185,7 @@ def test_proxy_group_and_cooldown(make_node, tmp_path):
     assert ruby.bundle(source, "'old'") == {"old": "1.0.0"}
     young = admin.repo("GET", "/all/gems/old-1.1.0.gem")
     assert young.status == 403 and b"blocked" in young.body, young
+    assert Gem(tmp_path / "direct").bundle(source.replace("/all/", "/proxy/"), "'old'") == {"old": "1.0.0"}
 
 
 @pytest.fixture(name="admin", scope="module")

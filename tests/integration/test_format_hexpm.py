@@ -14,7 +14,6 @@ import zipfile
 import pytest
 
 from pantera import PASSWORD, Client, Node, import_file
-from spread import Spread
 
 TERMS = {"Accept": "application/vnd.hex+erlang"}
 
@@ -163,13 +162,12 @@ def listed(client, repo, name):
     return releases(get(client, f"/{repo}/packages/{name}"))
 
 
-def test_rebar3_publishes_and_installs_from_three_nodes(make_cluster, tmp_path):
-    """Each request goes to the next node. rebar3 verifies the signatures and the digests."""
-    cluster = make_cluster()
-    admin = cluster.nodes[0].admin()
-    front = Spread(cluster.nodes)
+def test_rebar3_publishes_and_installs(make_site, tmp_path):
+    """rebar3 verifies the signatures and the digests."""
+    site = make_site()
+    admin = site.admin()
     put_repo(admin)
-    host = f"http://127.0.0.1:{front.port}"
+    host = f"http://127.0.0.1:{site.port}"
     hex_client = Hex(tmp_path / "hex", admin, host)
     for version in ("1.0.0", "1.1.0"):
         assert hex_client.publish("erl", "base", version).startswith("201")
@@ -180,15 +178,15 @@ def test_rebar3_publishes_and_installs_from_three_nodes(make_cluster, tmp_path):
     assert newcomer.compile("erl", "demo") == {"demo": "0.1.0", "base": "1.0.0"}
     admin.put_role("reader-of-erl", {"erl": ["read"]})
     admin.put_user("reader", roles=["reader-of-erl"])
-    reader = token_of(Client(cluster.nodes[0]).login("reader", PASSWORD))
+    reader = token_of(Client(site).login("reader", PASSWORD))
     assert "no permission to write" in hex_client.publish("erl", "base", "2.0.0", key=reader)
-    front.close()
+    assert "already" in hex_client.publish("erl", "demo", "0.1.0")
 
 
-def test_proxy_group_and_cooldown(make_node, tmp_path):
-    node = make_node()
-    admin = node.admin()
-    host = f"http://127.0.0.1:{node.port}"
+def test_proxy_group_and_cooldown(make_site, tmp_path):
+    site = make_site()
+    admin = site.admin()
+    host = f"http://127.0.0.1:{site.port}"
     hex_client = Hex(tmp_path / "hex", admin, host)
     put_repo(admin, "ours")
     put_repo(admin, "theirs")
@@ -206,6 +204,7 @@ def test_proxy_group_and_cooldown(make_node, tmp_path):
     assert hex_client.compile("all", "old") == {"old": "1.0.0"}
     young = admin.repo("GET", "/all/tarballs/old-1.1.0.tar")
     assert young.status == 403 and b"blocked" in young.body, young
+    assert hex_client.compile("proxy", "old") == {"old": "1.0.0"}
 
 
 @pytest.fixture(name="admin", scope="module")

@@ -39,7 +39,7 @@ def nuget_exe():
 
 
 class Nuget:
-    def __init__(self, exe, folder, node, repo, token):
+    def __init__(self, exe, folder, node, repo, token, user="admin"):
         self.folder, self.token = str(folder), token
         self.url = f"http://127.0.0.1:{node.port}/{repo}/index.json"
         self.command = ["mono", exe]
@@ -48,7 +48,7 @@ class Nuget:
             f.write(
                 '<configuration><packageSources><clear/>'
                 f'<add key="p" value="{self.url}" protocolVersion="3"/></packageSources>'
-                '<packageSourceCredentials><p><add key="Username" value="admin"/>'
+                f'<packageSourceCredentials><p><add key="Username" value="{user}"/>'
                 f'<add key="ClearTextPassword" value="{token}"/></p></packageSourceCredentials>'
                 '</configuration>'
             )
@@ -87,23 +87,23 @@ DEPENDS = (
 )
 
 
-def test_nuget_pushes_installs_and_deletes(make_node, nuget_exe, tmp_path):
+def test_nuget_pushes_installs_and_deletes(make_site, nuget_exe, tmp_path):
     """Through the hosted repository, a proxy of it and a group of both."""
-    node = make_node()
-    admin = node.admin()
+    site = make_site()
+    admin = site.admin()
     token = admin.must("POST", "/auth/token/generate", {"label": "nuget"})["token"]
     put_repo(admin)
     put_repo(
-        admin, "mirror", "-proxy", remotes=[{"url": f"http://127.0.0.1:{node.port}/packages", "token": token}]
+        admin, "mirror", "-proxy", remotes=[{"url": f"http://127.0.0.1:{site.port}/packages", "token": token}]
     )
     put_repo(admin, "all", "-group", members=["mirror", "packages"])
-    nuget = Nuget(nuget_exe, tmp_path, node, "packages", token)
+    nuget = Nuget(nuget_exe, tmp_path, site, "packages", token)
     nuget.push("Pantera.Lib", "1.0.0")
     nuget.push("Pantera.App", "2.0.0-beta.1", DEPENDS)
     assert "409" in nuget.push("Pantera.Lib", "1.0.0", content="other", ok=False)
     for repo in ("packages", "mirror", "all"):
         os.makedirs(tmp_path / repo)
-        client = Nuget(nuget_exe, tmp_path / repo, node, repo, token)
+        client = Nuget(nuget_exe, tmp_path / repo, site, repo, token)
         client.run("install", "Pantera.App", "-Prerelease", "-Framework", "net45", "-OutputDirectory", "out")
         with open(tmp_path / repo / "out/Pantera.Lib.1.0.0/Pantera.Lib.1.0.0.nupkg", "rb") as f:
             assert f.read() == nupkg("Pantera.Lib", "1.0.0")
@@ -113,6 +113,9 @@ def test_nuget_pushes_installs_and_deletes(make_node, nuget_exe, tmp_path):
     item = admin.repo("GET", "/packages/registrations/pantera.lib/index.json").json()["items"][0]["items"][0]
     assert not item["catalogEntry"]["listed"]
     assert admin.repo("GET", "/packages/content/pantera.lib/1.0.0/pantera.lib.1.0.0.nupkg").status == 200
+    _, token = site.stranger("packages", "read")
+    reader = Nuget(nuget_exe, tmp_path, site, "packages", token, "stranger")
+    assert "no permission to write" in reader.push("Pantera.Lib", "3.0.0", ok=False)
 
 
 def test_nuget_installs_an_older_version_during_a_cooldown(make_node, nuget_exe, tmp_path):

@@ -9,7 +9,6 @@ import zipfile
 import pytest
 
 from pantera import PASSWORD, Client, Node, import_file
-from spread import Spread
 
 
 def package(name, version=None, folder="", **keys):
@@ -82,16 +81,15 @@ class Composer:
             return {p["name"]: p["version"] for p in json.load(f)["packages"]}
 
 
-def test_composer_installs_from_three_nodes(make_cluster, tmp_path):
-    """Each request goes to the next node. A package comes with its dependency, and searches find it."""
-    cluster = make_cluster()
-    admin = cluster.nodes[0].admin()
-    front = Spread(cluster.nodes)
+def test_composer_installs(make_site, tmp_path):
+    """A package comes with its dependency, and searches find it."""
+    site = make_site()
+    admin = site.admin()
     put_repo(admin)
     publish(admin, "acme/base", "v1.0.0", folder="base-main/")
     for version in ("1.0.0", "1.1.0"):
         publish(admin, "acme/demo", version, require={"acme/base": "^1"})
-    composer = Composer(tmp_path / "app", front.port, "php", "admin", PASSWORD)
+    composer = Composer(tmp_path / "app", site.port, "php", "admin", PASSWORD)
     assert composer.install(**{"acme/demo": "^1.0"}) == {"acme/demo": "1.1.0", "acme/base": "v1.0.0"}
     shown = subprocess.run(["php", "-r", 'require "vendor/autoload.php"; echo Acme\\Demo\\A::V;'],
                            cwd=composer.folder, capture_output=True, check=True).stdout
@@ -99,29 +97,29 @@ def test_composer_installs_from_three_nodes(make_cluster, tmp_path):
     assert "acme/demo" in composer.run("search", "demo")
     assert admin.must("GET", "/search?q=acme/demo")["total"]
     composer.run("update", "--no-progress")  # asks whether the metadata has changed, and any node knows
-    assert any('"/php/p2/acme/demo.json","http.response.status_code":304' in node.tail(1000)
-               for node in cluster.nodes)
+    assert '"/php/p2/acme/demo.json","http.response.status_code":304' in site.log()
     publish(admin, "acme/demo", "1.2.0")
     assert composer.install(**{"acme/demo": "^1.0"}) == {"acme/demo": "1.2.0"}
-    path = metadata(admin, "acme/demo")[-1]["dist"]["url"].split(str(front.port))[-1].split("/php/")[-1]
+    path = metadata(admin, "acme/demo")[-1]["dist"]["url"].split(str(site.port))[-1].split("/php/")[-1]
     assert admin.repo("DELETE", f"/php/{path}").status == 204
     assert composer.install(**{"acme/demo": "^1.0"})["acme/demo"] == "1.1.0"
-    front.close()
+    r = admin.repo("PUT", "/php/some.zip", package("acme/demo", "1.1.0"))
+    assert r.status == 409, r
 
 
-def test_proxy_group_and_cooldown(make_node, tmp_path):
-    node = make_node()
-    admin = node.admin()
+def test_proxy_group_and_cooldown(make_site, tmp_path):
+    site = make_site()
+    admin = site.admin()
     token = admin.must("POST", "/auth/token/generate", {"label": "php"})["token"]
     put_repo(admin, "ours")
     put_repo(admin, "theirs")
-    remotes = [{"url": f"http://127.0.0.1:{node.port}/theirs", "token": token}]
+    remotes = [{"url": f"http://127.0.0.1:{site.port}/theirs", "token": token}]
     cache = {"metadata": {"ttl": "0s"}}
     put_repo(admin, "proxy", "-proxy", remotes=remotes, cache=cache)
     put_repo(admin, "all", "-group", members=["ours", "proxy"])
     publish(admin, "acme/base", "1.0.0", "theirs")
     publish(admin, "acme/demo", "1.0.0", "ours", require={"acme/base": "^1"})
-    composer = Composer(tmp_path / "all", node.port, "all", "admin", PASSWORD)
+    composer = Composer(tmp_path / "all", site.port, "all", "admin", PASSWORD)
     assert composer.install(**{"acme/demo": "^1"}) == {"acme/demo": "1.0.0", "acme/base": "1.0.0"}
     assert admin.repo("GET", "/proxy/search.json?q=base").json()["total"] == 1
 
@@ -131,19 +129,21 @@ def test_proxy_group_and_cooldown(make_node, tmp_path):
     assert composer.install(**{"acme/old": "^1"}) == {"acme/old": "1.0.0"}
     refused = composer.install(ok=False, **{"acme/old": "1.1.0"})
     assert "1.1.0" in refused
+    direct = Composer(tmp_path / "proxy", site.port, "proxy", "admin", PASSWORD)
+    assert direct.install(**{"acme/old": "^1"}) == {"acme/old": "1.0.0"}
 
 
-def test_composer_shows_why_it_may_not_read(make_node, tmp_path):
-    node = make_node()
-    admin = node.admin()
+def test_composer_shows_why_it_may_not_read(make_site, tmp_path):
+    site = make_site()
+    admin = site.admin()
     put_repo(admin)
     publish(admin, "acme/demo", "1.0.0")
     admin.put_role("elsewhere", {"php": ["write"]})
     admin.put_user("writer", roles=["elsewhere"])
-    composer = Composer(tmp_path / "app", node.port, "php", "writer", PASSWORD)
+    composer = Composer(tmp_path / "app", site.port, "php", "writer", PASSWORD)
     out = composer.install(ok=False, **{"acme/demo": "*"})
     assert "403" in out and "read" in out, out
-    r = Client(node, "writer", PASSWORD).repo("DELETE", "/php/acme/demo/1.0.0/demo-1.0.0.zip")
+    r = Client(site, "writer", PASSWORD).repo("DELETE", "/php/acme/demo/1.0.0/demo-1.0.0.zip")
     assert r.status == 403 and b"delete" in r.body
 
 

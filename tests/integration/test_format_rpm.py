@@ -92,10 +92,10 @@ class Dnf:
         return run(*self.command, *args)
 
 
-def test_dnf_installs_what_was_published(make_node, tmp_path):
+def test_dnf_installs_what_was_published(make_site, tmp_path):
     """A package with a dependency; a new version is there at once; module streams and groups are listed."""
-    node = make_node()
-    client = node.client()
+    site = make_site()
+    client = site.client()
     put_repo(client)
     put(client, "/rpms/any/lib.rpm", rpm(tmp_path, "demo-lib", "1.0").read_bytes())
     app = rpm(tmp_path, "demo-app", "2.0~rc1", "Requires: demo-lib >= 1.0, /usr/bin/demo-lib\nEpoch: 1")
@@ -103,7 +103,7 @@ def test_dnf_installs_what_was_published(make_node, tmp_path):
     assert client.repo("GET", made.headers["Location"]).body == app.read_bytes()
     put(client, "/rpms/comps.xml", COMPS)
     put(client, "/rpms/modules.yaml", MODULES)
-    dnf = Dnf(tmp_path / "dnf", node)
+    dnf = Dnf(tmp_path / "dnf", site)
     dnf.run("install", "demo-app")
     assert (dnf.root / "usr/share/demo-app/version").read_text() == "2.0~rc1\n"
     assert (dnf.root / "usr/share/demo-lib/version").exists()
@@ -112,6 +112,13 @@ def test_dnf_installs_what_was_published(make_node, tmp_path):
     put(client, "/rpms/app.rpm", rpm(tmp_path, "demo-app", "2.0", "Epoch: 1").read_bytes())
     dnf.run("upgrade", "--refresh")  # metadata of the same second counts as new
     assert (dnf.root / "usr/share/demo-app/version").read_text() == "2.0\n"
+    put(client, "/rpms/app.rpm", rpm(tmp_path, "demo-lib", "1.0", "Provides: other").read_bytes(), 409)
+    assert client.repo("DELETE", made.headers["Location"]).status == 204
+    listed = dnf.run("repoquery", "-q", "--refresh", "demo-app")
+    assert "demo-app-1:2.0-1" in listed and "rc1" not in listed
+    user, token = site.stranger("rpms", "write")
+    with pytest.raises(AssertionError, match="Status code: 403"):  # dnf shows no text of the server
+        Dnf(tmp_path / "stranger", site, user=user, password=token).run("install", "demo-app")
 
 
 COMPS = b"""<?xml version="1.0" encoding="UTF-8"?>
@@ -135,16 +142,16 @@ data:
 """
 
 
-def test_zypper_installs_what_was_published(make_node, tmp_path):
+def test_zypper_installs_what_was_published(make_site, tmp_path):
     """It gets the key from the repository, and asks for files that we do not have."""
-    node = make_node()
-    client = node.client()
+    site = make_site()
+    client = site.client()
     put_repo(client)
     put(client, "/rpms/x.rpm", rpm(tmp_path, "demo", "1.0").read_bytes())
     root = tmp_path / "root"
     zypper = ["zypper", "--root", root, "--non-interactive", "--gpg-auto-import-keys"]
     root.mkdir()
-    run(*zypper, "addrepo", f"http://{USER}:{PASSWORD}@127.0.0.1:{node.port}/rpms", "x")
+    run(*zypper, "addrepo", f"http://{USER}:{PASSWORD}@127.0.0.1:{site.port}/rpms", "x")
     run(*zypper, "refresh")
     run(*zypper, "install", "--no-recommends", "demo")
     assert (root / "usr/share/demo/version").read_text() == "1.0\n"
@@ -264,21 +271,21 @@ def proxy_of(client, name, url, **keys):
         "repo": {"type": "rpm-proxy", "storage": "default", "remotes": [remote], **keys}})
 
 
-def test_dnf_through_a_proxy_and_a_group(make_node, tmp_path):
+def test_dnf_through_a_proxy_and_a_group(make_site, tmp_path):
     """Through a proxy, dnf verifies upstream's own signature; through a group, the group's."""
-    node = make_node()
-    client = node.client()
+    site = make_site()
+    client = site.client()
     put_repo(client, "theirs", depth=1)
     put_repo(client, "ours", depth=1)
     put(client, "/theirs/el9/x.rpm", rpm(tmp_path, "theirs", "1").read_bytes())
     put(client, "/ours/el10/x.rpm", rpm(tmp_path, "ours", "1").read_bytes())
-    proxy_of(client, "mirror", f"http://127.0.0.1:{node.port}/theirs")
+    proxy_of(client, "mirror", f"http://127.0.0.1:{site.port}/theirs")
     client.must("PUT", "/repositories/all", {"repo": {"type": "rpm-group", "members": ["mirror", "ours"]}})
     for number, (repo, key, name) in enumerate([
             ("mirror/el9", "mirror/el9/repodata/repomd.xml.key", "theirs"),
             ("all/el9", "all/key.asc", "theirs"),
             ("all/el10", "all/el10/repodata/repomd.xml.key", "ours")]):
-        dnf = Dnf(tmp_path / str(number), node, repo, key)
+        dnf = Dnf(tmp_path / str(number), site, repo, key)
         dnf.run("install", name)
         assert (dnf.root / f"usr/share/{name}/version").exists()
 

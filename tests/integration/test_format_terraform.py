@@ -147,11 +147,11 @@ def push_provider(client, repo, name, version, platforms=("linux_amd64", "darwin
         )
 
 
-def test_tofu_installs_from_three_nodes(make_cluster, tofu, front, tmp_path):
-    """By the name of the host, with verified signatures; each connection goes to the next node."""
-    cluster = make_cluster(config={"base_url": f"https://{front.host}"})
-    front.ports = [n.port for n in cluster.nodes]
-    admin = cluster.nodes[0].admin()
+def test_tofu_installs(make_site, tofu, front, tmp_path):
+    """By the name of the host, with verified signatures."""
+    site = make_site(config={"base_url": f"https://{front.host}"})
+    front.ports = [site.port]
+    admin = site.admin()
     put_repo(admin, host=front.host)
     for version in ("1.0.0", "1.1.0"):
         push_provider(admin, "infra", "demo", version)
@@ -163,13 +163,21 @@ def test_tofu_installs_from_three_nodes(make_cluster, tofu, front, tmp_path):
     zips = {hashlib.sha256(provider("demo", "1.1.0", p)).hexdigest() for p in ("linux_amd64", "darwin_arm64")}
     assert version == "1.1.0" and {h[3:] for h in hashes if h[:3] == "zh:"} == zips, hashes
     assert len(hashes) == 3  # and what tofu computes of its own platform
-    assert len(front.used) == 3
     push(
         admin, "/infra/providers/acme/demo/1.1.0/linux_amd64", provider("demo", "1.1.0", "other"), status=409
     )
     assert "401" in Tofu(tofu, tmp_path / "nobody", front).init(
         [(f"{front.host}/acme/demo", "1.0.0")], ok=False
     )
+    stranger = Tofu(tofu, tmp_path / "stranger", front, site.stranger("infra", "write")[1])
+    said = stranger.init([(f"{front.host}/acme/demo", "1.0.0")], ok=False)
+    assert "rejected the given authentication credentials" in said  # tofu shows no text of the server
+    for platform in ("linux_amd64", "darwin_arm64"):
+        path = f"/infra/providers/acme/demo/1.1.0/terraform-provider-demo_1.1.0_{platform}.zip"
+        assert admin.repo("DELETE", path).status == 204
+    client = Tofu(tofu, tmp_path / "deleted", front, token_of(admin))
+    client.init([(f"{front.host}/acme/demo", "~> 1.0")])
+    assert client.lock()[f"{front.host}/acme/demo"][0] == "1.0.0"
 
 
 def answer(client, path):
@@ -178,14 +186,14 @@ def answer(client, path):
     return r.json()
 
 
-def test_proxy_group_mirror_and_cooldown(make_node, tofu, front, tmp_path):
-    node = make_node({"base_url": f"https://{front.host}"})
-    front.ports = [node.port]
-    admin = node.admin()
+def test_proxy_group_mirror_and_cooldown(make_site, tofu, front, tmp_path):
+    site = make_site({"base_url": f"https://{front.host}"})
+    front.ports = [site.port]
+    admin = site.admin()
     token = token_of(admin)
     put_repo(admin, "ours")
     put_repo(admin, "theirs")
-    remotes = [{"url": f"http://127.0.0.1:{node.port}/theirs", "token": token}]
+    remotes = [{"url": f"http://127.0.0.1:{site.port}/theirs", "token": token}]
     put_repo(admin, "proxy", "-proxy", remotes=remotes, cache={"metadata": {"ttl": "0s"}})
     put_repo(admin, "all", "-group", members=["ours", "proxy"], host=front.host)
     push_provider(admin, "theirs", "base", "1.0.0")
@@ -226,6 +234,9 @@ def test_proxy_group_mirror_and_cooldown(make_node, tofu, front, tmp_path):
     assert client.lock()[f"{front.host}/acme/old"][0] == "1.0.0"
     young = admin.repo("GET", "/all/providers/acme/old/1.1.0/terraform-provider-old_1.1.0_linux_amd64.zip")
     assert young.status == 403 and b"blocked" in young.body, young
+    client = Tofu(tofu, tmp_path / "direct", front, token, mirror="proxy/mirror")
+    client.init([("registry.example.com/acme/old", "~> 1.0")])
+    assert client.lock()["registry.example.com/acme/old"][0] == "1.0.0"
 
 
 @pytest.fixture(name="admin", scope="module")
