@@ -300,6 +300,7 @@ static void tail(struct cluster *c)
         lease_tell_applied(c);
         guard_flush(&c->guard);
     }
+    resync_step(c); /* in every turn, so that a copy is as fast as its connection */
     link_flush_all(c);
 }
 
@@ -343,7 +344,6 @@ static void on_tick(uv_timer_t *timer)
         bound_log(c);
         publish_figures(c);
     }
-    resync_step(c);
     if (c->running && !meta_batch_open(c->meta))
         meta_idle(c->meta);
     if (c->stopping)
