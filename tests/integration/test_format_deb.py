@@ -34,7 +34,7 @@ def deb(folder, name, version, arch="all", more=""):
     return open(f"{root}.deb", "rb").read()
 
 
-def small_deb(name, version, content="x"):
+def small_deb(name, version, content="x", more=""):
     """A package for all architectures, made without tools: the same bytes each time."""
     def archive(files):
         b = io.BytesIO()
@@ -45,7 +45,8 @@ def small_deb(name, version, content="x"):
                 t.addfile(info, io.BytesIO(text.encode()))
         return gzip.compress(b.getvalue(), mtime=0)
 
-    members = {"debian-binary": b"2.0\n", "control.tar.gz": archive({"./control": control(name, version)}),
+    members = {"debian-binary": b"2.0\n",
+               "control.tar.gz": archive({"./control": control(name, version, more=more)}),
                "data.tar.gz": archive({f"./usr/share/{name}": content})}
     return b"!<arch>\n" + b"".join(
         f"{path:<16}{0:<12}{0:<6}{0:<6}{100644:<8}{len(data):<10}`\n".encode() + data
@@ -144,6 +145,18 @@ def test_repeated_and_changed_uploads(make_node, tmp_path):
     refused = client.repo("PUT", "/debs/main", b"no package")
     assert refused.status == 400, refused
     assert client.repo("PUT", "/debs/main?suite=a/b", first).status == 400
+
+
+def test_a_control_file_cannot_deceive_apt(make_node):
+    """apt takes the last of two fields, and fails for the whole suite if an entry is malformed."""
+    client = make_node().admin()
+    put_repo(client)
+    for line, reason in [("package: other", "twice"), ("\nPackage: other", "twice"), ("no field", "neither"),
+                         ("Package : other", "neither"), (" \t", "neither"), ("#A: b", "neither"),
+                         (": b", "neither"), ("SHA512: 00", "for indexes"), ("filename: x", "for indexes")]:
+        r = client.repo("PUT", "/debs/main", small_deb("demo", "1", more=line + "\n"))
+        assert r.status == 400 and reason in r.body.decode(), (line, r)
+    client.put("/debs/main", small_deb("demo", "1", more="Installed-Size: 1\nX-Empty:\n\tgoes on\n"))
 
 
 def stanzas(text):

@@ -89,9 +89,46 @@ static enum err control_check(const char *package, const char *version, const ch
     return OK;
 }
 
+/* Debian Policy §5.1: a line begins a field or continues one. `seen`: the names so far, in lower case. */
+static enum err line_check(struct arena *a, const char *line, json_t *seen, struct why *why)
+{
+    size_t blanks = strspn(line, " \t"), n = 0;
+
+    if (blanks && !isspace((unsigned char)line[blanks]) && json_object_size(seen))
+        return OK;
+    while (isgraph((unsigned char)line[n]) && line[n] != ':')
+        n++;
+    if (!n || line[n] != ':' || *line == '#' || *line == '-')
+        return fail(why, ERR_BAD_REQUEST,
+                    "the control file has a line that is neither 'Field: value' nor indented text: '%.60s'",
+                    arena_strndup(a, line, strcspn(line, "\n")));
+    char *name = arena_strndup(a, line, n);
+    for (char *c = name; *c; c++)
+        *c = (char)tolower((unsigned char)*c);
+    if (strstr(" filename size md5sum sha1 sha256 sha512 ", arena_printf(a, " %s ", name)))
+        return fail(why, ERR_BAD_REQUEST, "the control file has a field '%.*s', which is for indexes", (int)n,
+                    line);
+    if (json_object_get(seen, name))
+        return fail(why, ERR_BAD_REQUEST, "the control file has the field '%.60s' twice", name);
+    json_object_set_new(seen, name, json_true());
+    return OK;
+}
+
+/* The text goes into an index as it is. So apt must read in it what we read: else one package could make the
+ * suite unreadable, or appear under the name of another. */
+static enum err syntax_check(struct arena *a, const char *control, struct why *why)
+{
+    json_t *seen = json_object();
+    enum err e = OK;
+
+    for (const char *line = control; *line && !e; line = strchr(line, '\n') + 1)
+        e = line_check(a, line, seen, why);
+    json_decref(seen);
+    return e;
+}
+
 enum err deb_inspect(struct upload *u, int fd, struct why *why)
 {
-    static const char *const fields[] = { "Filename", "Size", "MD5sum", "SHA1", "SHA256" };
     const struct archive_place outer = { ARCHIVE_AR, is_control_tar, NULL };
     const struct archive_place inner = { ARCHIVE_TAR, archive_is_exactly, (void *)(uintptr_t) "control" };
     struct arena *a = &u->arena;
@@ -107,11 +144,7 @@ enum err deb_inspect(struct upload *u, int fd, struct why *why)
                    : e;
     const char *package = field(a, control, "Package"), *version = field(a, control, "Version");
     const char *architecture = field(a, control, "Architecture");
-    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
-        if (field(a, control, fields[i]))
-            return fail(why, ERR_BAD_REQUEST, "the control file has a field '%s', which is for indexes",
-                        fields[i]);
-    if ((e = control_check(package, version, architecture, why)))
+    if ((e = syntax_check(a, control, why)) || (e = control_check(package, version, architecture, why)))
         return e;
     struct deb_place place = deb_place_of(a, u->config, u->repo, u->path);
     const char *colon = strchr(version, ':'); /* file names have no epoch */
