@@ -44,7 +44,7 @@ static int64_t time_of(struct span record, const char *key)
     struct span value = span_get(record, key);
     int64_t time = value.at ? strtoll(value.at, NULL, 10) : 0;
 
-    return time < 100000000000 ? time * 1000 : time;
+    return time < 0 ? 0 : time < 100000000000 ? time * 1000 : time;
 }
 
 /* `indexed_timestamp` is when the channel got the package (CEP 47), `timestamp` when it was built. */

@@ -145,7 +145,8 @@ static bool joint_next(struct arena *a, const char *index, const char **at, stru
     if (primary) {
         const char *time = strstr(text, "<time ");
         ret->path = value_of(a, text, " href=\"", "\"");
-        ret->released_ms = time ? strtoll(value_of(a, time, " file=\"", "\""), NULL, 10) * 1000 : 0;
+        long long seconds = time ? strtoll(value_of(a, time, " file=\"", "\""), NULL, 10) : 0;
+        ret->released_ms = seconds > 0 && seconds <= UINT32_MAX ? seconds * 1000 : 0; /* rpm has 32 bits */
     }
     *at = end;
     return true;

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzz target: the root documents and indexes of an upstream for apt and dnf. Reading always advances, and
+ * never leaves the text. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "src/formats/deb/deb.h"
+#include "src/formats/rpm/rpm.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void read_with(const struct suite_joint *joint, const char *root, const char *index, const char *text)
+{
+    struct document_source source = { .data = text, .size = strlen(text), .repo = "r", .proxied = true };
+    struct suite_part parts[4];
+    struct suite_entry e;
+    struct buf merged;
+    struct arena a;
+
+    arena_init(&a);
+    check(joint->parts(&source, root, "amd64", &a, parts, 4) <= 4);
+    for (const char *at = text, *before = text; joint->next(&a, index, &at, &e); before = at) {
+        check(at > before && at <= text + source.size);
+        check(e.package && e.version && e.key && e.size <= source.size + 2);
+    }
+    buf_init(&merged, 1 << 20);
+    if (joint->merge && source.size && !buf_puts(&merged, text))
+        joint->merge(index, text, source.size, &merged);
+    buf_free(&merged);
+    arena_release(&a);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    char *text = strndup((const char *)data, size);
+
+    read_with(&deb_joint, "dists/x/InRelease", "main/binary-amd64", text);
+    read_with(&rpm_joint, "repodata/repomd.xml", "primary", text);
+    read_with(&rpm_joint, "repodata/repomd.xml", "group", text);
+    free(text);
+    return 0;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fuzz target: short texts of strangers. The first line is a search and the name of a package. The first two
+ * lines are versions, which every format must compare in the same way from both sides. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/format.h"
+#include "storage/meta/search_match.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static const char *const formats[] = {
+#define FORMAT(name) #name,
+#include "src/formats/formats.def"
+#undef FORMAT
+};
+
+static void as_search(struct arena *a, const char *text)
+{
+    static const struct search_repo repos[] = { { 1, "a", "npm" }, { 2, "b", "maven-proxy" } };
+    struct search_query query = { .repos = repos, .repo_count = 2 };
+    const char *match, *first;
+    struct why why;
+    enum err e = search_parse(a, text, &query.root, &why);
+
+    e = e ? e : search_match(a, &query, &match, &first, &why);
+    check(e == OK || e == ERR_BAD_REQUEST);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const char *text = (const char *)data, *end = memchr(text, '\n', size);
+    char *x = strndup(text, end ? (size_t)(end - text) : size);
+    char *y = end ? strndup(end + 1, size - (size_t)(end + 1 - text)) : strdup("");
+    struct arena a;
+
+    arena_init(&a);
+    as_search(&a, x);
+    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++) {
+        const struct meta_format *rules = &format_find(formats[i])->rules;
+        if (rules->package_key)
+            rules->package_key(&a, x);
+        if (!rules->version_compare)
+            continue;
+        int forth = rules->version_compare(x, y), back = rules->version_compare(y, x);
+        check((forth < 0) == (back > 0) && (forth > 0) == (back < 0) && !rules->version_compare(x, x));
+    }
+    arena_release(&a);
+    free(x);
+    free(y);
+    return 0;
+}
