@@ -54,7 +54,8 @@ def run_retention(place):
 
     wait_until("the retention has started", start)
     path = f"/jobs/{started[0].json()['id']}"
-    wait_until("it has ended", lambda: place.admin.must("GET", path)["state"] not in ("waiting", "running"))
+    for client in place.admin.clients:  # its end is no answer to us, so nodes can show it one after the other
+        wait_until("the end", lambda c=client: c.must("GET", path)["state"] not in ("waiting", "running"))
     assert place.admin.must("GET", path)["state"] == "done", place.admin.must("GET", path)
 
 
