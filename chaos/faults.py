@@ -3,13 +3,17 @@
 node, and faults of single nodes."""
 import os
 import random
+import shutil
 import threading
 import time
 
-from pantera import Client
+from clocks import Clocks
+from disks import fill, slow_disk
+from pantera import Client, wait_until
 from register import Register
 
 COUNTERS = 4
+JUMPS = [10, -10, 3600, -3600, 86400]  # seconds
 
 
 class Counters:
@@ -76,6 +80,133 @@ def restart_the_ended(cluster):
     for node in cluster.nodes:
         if not node.alive():
             node.start(wait=False)
+
+
+def all_ready(cluster):
+    """Waits; a process that ends itself meanwhile (crash-only) is started again."""
+    def ready():
+        restart_the_ended(cluster)
+        return all(node.alive() and node.is_ready() for node in cluster.nodes)
+    wait_until("all nodes ready", ready, 90)
+
+
+class Faults:
+    """All kinds of faults, one at a time; `log` names them. Make the cluster with `prepare`, and put it into
+    `cluster`. `store` is the FaultProxy before its S3 server, if it has one."""
+
+    def __init__(self, seed, seconds, folder, small_disk, store=None):
+        self.rng, self.clocks, self.store = random.Random(seed), Clocks(folder), store
+        self.volume = lambda node: small_disk(400 + seconds // 10, f"v{node.id}")
+        self.cluster, self.log, self.deck, self.copied = None, [], [], None
+
+    def prepare(self, node):
+        self.clocks.prepare(node)
+        node.data = node.config["home"] = os.path.join(self.volume(node), "data")
+        node.program = os.environ.get("PANTERA_TEST_OTHER_BINARY")
+
+    def clock_jump(self):
+        node, jump = self.rng.choice(self.cluster.nodes), self.rng.choice(JUMPS)
+        self.log.append(f"clock {node.id} {jump:+d} s")
+        self.clocks.set(node, jump)
+        time.sleep(self.rng.choice([1.5, 4]))
+        self.clocks.set(node, 0)
+
+    def full_volume(self):
+        node = self.rng.choice(self.cluster.nodes)
+        self.log.append(f"full {node.id}")
+        filler = fill(os.path.dirname(node.data))
+        time.sleep(self.rng.choice([0.5, 3]))
+        os.unlink(filler)
+
+    def copy(self):
+        """Copies a node's folder, for old_copy."""
+        if not self.copied:
+            self.copied = self.rng.choice(self.cluster.nodes)
+            self.log.append(f"copied {self.copied.id}")
+            self.copied.kill()
+            shutil.copytree(self.copied.data, self.saved(self.copied))
+            self.copied.start(wait=False)
+
+    def saved(self, node):
+        return os.path.join(self.cluster.dir, f"copy-{node.id}")
+
+    def old_copy(self):
+        """The copied node forgets what it acknowledged since, while another was away: the two of them know
+        nothing of the last writes, and must not go on without the third, which does. Begins only when all are
+        well: an old copy is a lost volume, and a second loss is more than a quorum of three survives."""
+        node, self.copied = self.copied, None
+        if not node:
+            return
+        all_ready(self.cluster)
+        away = self.rng.choice(self.cluster.others(node))
+        self.log.append(f"old copy {node.id}, {away.id} away")
+        away.kill()
+        time.sleep(2)  # writes go on
+        node.kill()
+        node.wipe()
+        shutil.move(self.saved(node), node.data)
+        for one in self.rng.sample([node, away], 2):
+            one.start(wait=False)
+        all_ready(self.cluster)
+
+    def disturb(self):
+        disturb(self.cluster, self.rng, self.log)
+
+    def slow_volume(self):
+        all_ready(self.cluster)
+        node, delay_ms = self.rng.choice(self.cluster.nodes), self.rng.choice([20, 200, 800])
+        self.log.append(f"slow {node.id} {delay_ms} ms")
+        with slow_disk(node, delay_ms):
+            time.sleep(self.rng.choice([1, 5]))
+
+    def failing_store(self):
+        mode = self.rng.choice(["error", "hang", "dead"])
+        self.log.append(f"store {mode}")
+        self.store.set_mode(mode)
+        time.sleep(self.rng.choice([0.2, 1]))
+        self.store.set_mode("pass")
+
+    def membership(self):
+        """Removes a member that clients are using, and adds it again with its folder."""
+        all_ready(self.cluster)
+        node = self.rng.choice(self.cluster.nodes)
+        admin = self.cluster.others(node)[0].client()
+        self.log.append(f"member {node.id}")
+
+        def becomes(role, *request):
+            """Asks again, because the outcome of a request can be unknown."""
+            status = admin.api("GET", "/cluster")
+            roles = status.status == 200 and {m["id"]: m["role"] for m in status.json()["members"]}
+            if roles and (node.id in roles) != bool(role):
+                leads = status.json()["leader"] == node.id  # a leader cannot be removed
+                admin.api(*(("POST", "/cluster/transfer", {"id": admin.node.id}) if leads else request))
+            return roles and roles.get(node.id) == role
+
+        wait_until("removed", lambda: becomes(None, "DELETE", f"/cluster/members/{node.id}"), 90, 0.2)
+        time.sleep(self.rng.choice([0, 1.5]))
+        node.kill()
+        node.start(wait=False)
+        member = {"id": node.id, "address": f"127.0.0.1:{self.cluster.relays[node.id].port}"}
+        wait_until("a voter again", lambda: becomes("voter", "POST", "/cluster/members", member), 90, 0.2)
+
+    def rolling(self):
+        """Restarts all nodes in turn. With PANTERA_TEST_OTHER_BINARY, each changes to the other program."""
+        self.log.append("rolling")
+        for node in self.cluster.nodes:
+            all_ready(self.cluster)
+            node.stop()
+            node.program = None if node.program else os.environ.get("PANTERA_TEST_OTHER_BINARY")
+            node.start(wait=False)
+
+    def next(self):
+        """Each kind comes up before the deck is shuffled again."""
+        if not self.deck:
+            self.deck = [self.clock_jump, self.full_volume, self.slow_volume, self.copy, self.old_copy,
+                         self.membership, self.rolling] + 8 * [self.disturb]
+            self.deck += 2 * [self.failing_store] if self.store else []
+            self.rng.shuffle(self.deck)
+        self.deck.pop()()
+        restart_the_ended(self.cluster)
 
 
 def seconds_of(share):

@@ -2,8 +2,8 @@
 """The answers of each node, with a real S3 server, are those of one server that does one request after the
 other: contents of files, and the right to read and write them. Porcupine checks it (linearizable/).
 
-Clients write, read, and change permissions on any node, while nodes are killed, paused, restarted and cut
-off, and the store fails. A change without an answer may still happen later; then the client goes on with a
+Clients write, read, and change permissions on any node, under all faults of faults.py.
+A change without an answer may still happen later; then the client goes on with a
 new file and a new user, because a history with many such changes is too slow to check."""
 
 import http.client
@@ -16,10 +16,9 @@ import time
 
 import pytest
 
-from faults import disturb, restart_the_ended, seconds_of
+from faults import Faults, all_ready, seconds_of
 from pantera import Client, figure, wait_until
 from test_revocation import new_token
-from test_survival import all_ready
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "linearizable")
 RIGHTS = [[], ["read"], ["read", "write"]]  # by number
@@ -75,7 +74,7 @@ class Group:
                 admin.put_role(name, {"adapter_basic_permissions": {name: RIGHTS[2]}})
                 admin.put_user(name, roles=[name])
                 admin.put(f"/{name}/f", b"0")
-                return new_token(Client(rng.choice(self.cluster.nodes), timeout=5).login(name))[0]
+                return new_token(Client(rng.choice(self.cluster.nodes), timeout=5).login(name), days=30)[0]
             except (OSError, http.client.HTTPException, AssertionError):
                 return None
 
@@ -175,19 +174,12 @@ def checker(tmp_path_factory):
     return binary
 
 
-def disturb_store(proxy, rng, log):
-    mode = rng.choice(["error", "hang", "dead"])
-    log.append(f"store {mode}")
-    proxy.set_mode(mode)
-    time.sleep(rng.choice([0.2, 1]))
-    proxy.set_mode("pass")
-
-
 @pytest.mark.parametrize("count", (3, 5))
-def test_as_one_server(make_cluster, tmp_path, s3, s3_prefix, s3_proxy, checker, count):
+def test_as_one_server(small_disk, make_cluster, tmp_path, s3, s3_prefix, s3_proxy, checker, count):
     seed, seconds = seconds_of(0.15)
-    rng, log, history = random.Random(seed), [], History(tmp_path / "history")
-    cluster = make_cluster(s3.storage(s3_prefix, f"http://127.0.0.1:{s3_proxy.port}"), count=count)
+    faults, history = Faults(seed, seconds, tmp_path, small_disk, s3_proxy), History(tmp_path / "history")
+    storage = s3.storage(s3_prefix, f"http://127.0.0.1:{s3_proxy.port}")
+    cluster = faults.cluster = make_cluster(storage, {"log": {"access": False}}, faults.prepare, count)
     token, _ = new_token(cluster.nodes[0].admin(), days=30)
     groups = [Group(n, cluster, history, token, seed + 100 * n) for n in range(GROUPS)]
     threads = [t for g in groups for t in g.threads]
@@ -195,10 +187,7 @@ def test_as_one_server(make_cluster, tmp_path, s3, s3_prefix, s3_proxy, checker,
         t.start()
     end = time.monotonic() + seconds
     while time.monotonic() < end:
-        if rng.random() < 0.2:
-            disturb_store(s3_proxy, rng, log)
-        disturb(cluster, rng, log)
-        restart_the_ended(cluster)
+        faults.next()
     cluster.heal()
     all_ready(cluster)
     for g in groups:
@@ -209,6 +198,6 @@ def test_as_one_server(make_cluster, tmp_path, s3, s3_prefix, s3_proxy, checker,
     violations = [v for g in groups for v in g.violations]
     assert not violations, violations[:5]
     result = subprocess.run([checker, history.file.name], stdout=subprocess.PIPE, text=True, check=False)
-    assert result.returncode == 0, (result.stdout, log)
+    assert result.returncode == 0, (result.stdout, faults.log)
     assert history.count > 10 * seconds
-    figure(f"linearizable on {count} nodes, seed {seed}: {len(log)} faults, {result.stdout.strip()}")
+    figure(f"linearizable on {count} nodes, seed {seed}: {len(faults.log)} faults, {result.stdout.strip()}")

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Everything at once: kill -9, pauses, restarts, cuts, clocks that jump, full volumes and a node that comes
-back with an old copy of its folder, while clients upload, delete, read, and revoke tokens on three nodes.
+"""All faults of faults.py, while clients upload, delete, read, and revoke tokens on three nodes.
 
 Invariants: a file whose upload was acknowledged is there, whole, on every node until its deletion is
 acknowledged, and then on none; no read is older than an acknowledged write; no revoked token is accepted; in
@@ -11,20 +10,14 @@ import hashlib
 import http.client
 import os
 import random
-import shutil
 import sqlite3
 import threading
 import time
 
-from clocks import Clocks
-from disks import SmallDisks, fill
-from pantera import Client, figure, wait_until
-from faults import Counters, disturb, restart_the_ended, seconds_of
+from pantera import Client, figure
+from faults import Counters, Faults, all_ready, seconds_of
 from register import ask
 from test_revocation import new_token
-
-VOLUME_MIB = 400
-JUMPS = [10, -10, 3600, -3600, 86400]  # seconds
 
 
 class Files:
@@ -145,78 +138,6 @@ class Revocations:
                 self.violations.append(("revoked, but", client.node.id, token_id, status))
 
 
-def all_ready(cluster):
-    """Waits; a process that ends itself meanwhile (crash-only) is started again."""
-    def ready():
-        restart_the_ended(cluster)
-        return all(node.alive() and node.is_ready() for node in cluster.nodes)
-    wait_until("all nodes ready", ready, 90)
-
-
-class Faults:
-    """What goes wrong beyond the faults of faults.py. One fault at a time; `log` names them all."""
-
-    def __init__(self, cluster, clocks, rng):
-        self.cluster, self.clocks, self.rng, self.log = cluster, clocks, rng, []
-        self.deck, self.copied = [], None
-
-    def clock_jump(self):
-        node, jump = self.rng.choice(self.cluster.nodes), self.rng.choice(JUMPS)
-        self.log.append(f"clock {node.id} {jump:+d} s")
-        self.clocks.set(node, jump)
-        time.sleep(self.rng.choice([1.5, 4]))
-        self.clocks.set(node, 0)
-
-    def full_volume(self):
-        node = self.rng.choice(self.cluster.nodes)
-        self.log.append(f"full {node.id}")
-        filler = fill(os.path.dirname(node.data))
-        time.sleep(self.rng.choice([0.5, 3]))
-        os.unlink(filler)
-
-    def copy(self):
-        """Copies a node's folder, for old_copy."""
-        if not self.copied:
-            self.copied = self.rng.choice(self.cluster.nodes)
-            self.log.append(f"copied {self.copied.id}")
-            self.copied.kill()
-            shutil.copytree(self.copied.data, self.saved(self.copied))
-            self.copied.start(wait=False)
-
-    def saved(self, node):
-        return os.path.join(self.cluster.dir, f"copy-{node.id}")
-
-    def old_copy(self):
-        """The copied node forgets what it acknowledged since, while another was away: the two of them know
-        nothing of the last writes, and must not go on without the third, which does. Begins only when all are
-        well: an old copy is a lost volume, and a second loss is more than a quorum of three survives."""
-        node, self.copied = self.copied, None
-        if not node:
-            return
-        all_ready(self.cluster)
-        away = self.rng.choice(self.cluster.others(node))
-        self.log.append(f"old copy {node.id}, {away.id} away")
-        away.kill()
-        time.sleep(2)  # writes go on
-        node.kill()
-        node.wipe()
-        shutil.move(self.saved(node), node.data)
-        for one in self.rng.sample([node, away], 2):
-            one.start(wait=False)
-        all_ready(self.cluster)
-
-    def disturb(self):
-        disturb(self.cluster, self.rng, self.log)
-
-    def next(self):
-        """Each kind comes up in every eight faults, in a random order."""
-        if not self.deck:
-            self.deck = [self.clock_jump, self.full_volume, self.copy, self.old_copy] + 4 * [self.disturb]
-            self.rng.shuffle(self.deck)
-        self.deck.pop()()
-        restart_the_ended(self.cluster)
-
-
 def rows(node):
     """{table: digest of its rows} of a node's replica. What is each node's own is left out."""
     db = sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)
@@ -251,19 +172,11 @@ def check_replicas(cluster):
         time.sleep(0.2)
 
 
-def test_nothing_acknowledged_is_lost(make_cluster, tmp_path):
+def test_nothing_acknowledged_is_lost(small_disk, make_cluster, tmp_path):
     seed, seconds = seconds_of(0.6)
-    rng, clocks, disks = random.Random(seed), Clocks(tmp_path), SmallDisks(tmp_path)
-
-    def prepare(node):
-        clocks.prepare(node)
-        node.data = node.config["home"] = os.path.join(disks.mount(VOLUME_MIB, f"v{node.id}"), "data")
-
-    try:
-        cluster = make_cluster("fs", {"gc": {"grace": "5s", "interval": "1s"}}, prepare)
-        survive(cluster, Faults(cluster, clocks, rng), seed, seconds)
-    finally:
-        disks.unmount()
+    faults = Faults(seed, seconds, tmp_path, small_disk)
+    cluster = faults.cluster = make_cluster("fs", {"gc": {"grace": "5s", "interval": "1s"}}, faults.prepare)
+    survive(cluster, faults, seed, seconds)
 
 
 def survive(cluster, faults, seed, seconds):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Volumes that are small enough to fill. Needs root: they are tmpfs mounts."""
+"""Volumes that are small enough to fill, or slow. Needs root, for tmpfs mounts and strace."""
+import contextlib
 import os
 import subprocess
 
@@ -33,3 +34,17 @@ def fill(path, name="filler"):
             except OSError:
                 pass
     return name
+
+
+@contextlib.contextmanager
+def slow_disk(node, delay_ms):
+    """Meanwhile each write of a running node's log, and each sync of a file, takes so much longer."""
+    calls = "io_submit,fsync,fdatasync"
+    with subprocess.Popen(["strace", "-f", "-o", os.devnull, f"--trace={calls}", "-p", str(node.process.pid),
+                           f"--inject={calls}:delay_enter={delay_ms}ms"], stderr=subprocess.PIPE) as strace:
+        try:
+            said = strace.stderr.readline()
+            assert b"attached" in said or not node.alive(), said
+            yield
+        finally:
+            strace.kill()

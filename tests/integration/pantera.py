@@ -244,6 +244,7 @@ class Node:
         self.data = os.path.join(directory, "data")
         self.log_path = os.path.join(directory, "log")
         self.process = None
+        self.program = None  # another one than binary()
         self.log_at = 0
         self.env = env or {}
         os.makedirs(directory, exist_ok=True)
@@ -267,7 +268,7 @@ class Node:
                     "PANTERA_CORE_DUMPS": "true"}, **self.env)
         self.log_at = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen([binary(), "-f", path], stdin=subprocess.DEVNULL,
+            self.process = subprocess.Popen([self.program or binary(), "-f", path], stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log, env=env, cwd=self.dir)
         if wait:
             self.wait_ready()
