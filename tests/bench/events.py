@@ -15,7 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "integration"))
 from pantera import Cluster, Patient  # noqa: E402
 
-MARK = b"event: artifact_published\n"
+MARK = b"event: user_revoked\n"
 WRITERS = 48
 
 
@@ -63,8 +63,9 @@ class Listener:
 
 
 class Load:
-    """Publishes small files at a rate, through the first node. Connects at once, because Client needs small
-    file descriptors, and begins with start()."""
+    """Makes events at a rate, through the first node, by revoking a user's tokens: two cores cannot store
+    1,000 files a second on three nodes and read a million events too. Connects at once, because Client needs
+    small file descriptors, and begins with start()."""
 
     def __init__(self, admin, rate):
         self.admin, self.rate, self.over, self.lock = admin, rate, False, threading.Lock()
@@ -80,7 +81,7 @@ class Load:
         self.go.set()
 
     def run(self):
-        assert self.admin.repo("GET", "/.ready").status == 200
+        assert self.admin.api("GET", "/auth/me").status == 200
         self.connected.wait()
         self.go.wait()
         while not self.over:
@@ -88,7 +89,7 @@ class Load:
                 number = self.taken
                 self.taken += 1
             time.sleep(max(0, self.begun + number / self.rate - time.monotonic()))
-            response = self.admin.repo("PUT", f"/files/e/{number}", b"x")
+            response = self.admin.api("POST", "/admin/revoke-user/somebody")
             if response.status >= 300:
                 print(response, file=sys.stderr)
                 os._exit(1)
@@ -105,9 +106,10 @@ def main():
     given = [int(a) for a in sys.argv[1:]]
     count, rate, seconds = given + [1000, 1000, 30][len(given):]
     folder = tempfile.mkdtemp(prefix="events-")
-    cluster = Cluster(folder).start()
+    cluster = Cluster(folder, config={"log": {"access": False}}).start()
     admin = Patient(cluster.node(1), timeout=60)
     admin.authorization = cluster.node(1).admin().authorization
+    admin.put_user("somebody")
     load = Load(admin, rate)
     listeners, ready = [Listener(n) for n in range(count)], selectors.DefaultSelector()
     for listener in listeners:
@@ -142,7 +144,7 @@ def main():
         assert now < 10 * seconds + 60, f"some miss events: {least} of {load.done}"
     took = time.monotonic() - begun
     assert all(listener.count == load.done for listener in listeners), "some got an event twice"
-    print(f"{count} listeners got each of {load.done} events once: {load.done / seconds:.0f}/s published, "
+    print(f"{count} listeners got each of {load.done} events once: {load.done / seconds:.0f}/s made, "
           f"{count * load.done / took:.0f}/s delivered, the last after {took - seconds:.1f} s; "
           f"listeners continued {resumed} times on another node; at most {most / 2**20:.0f} MiB in a node")
     cluster.stop()

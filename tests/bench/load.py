@@ -11,7 +11,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests/integration"))
 QUICK = "--quick" in sys.argv
 SECONDS = 2 if QUICK else 5
 RUNS = 1 if QUICK else 3
-DIR = os.path.join(ROOT, "build/bench")
+DIR = os.path.join(ROOT, f"build/bench/run-{os.getpid()}")
 
 LUA = """
 local n, id = 0, 0
@@ -35,9 +35,9 @@ def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def wrk(port, connections, path="/", script=None, headers=(), threads=1):
+def wrk(port, connections, path="/", script=None, headers=(), threads=1, scheme="http", seconds=SECONDS):
     """Requests a second, p50 and p99 in ms; anything but 2xx is an error."""
-    command = ["wrk", f"-t{threads}", f"-c{connections}", f"-d{SECONDS}s", "--latency", "--timeout", "10s"]
+    command = ["wrk", f"-t{threads}", f"-c{connections}", f"-d{seconds}s", "--latency", "--timeout", "10s"]
     for h in headers:
         command += ["-H", h]
     if script:
@@ -45,18 +45,18 @@ def wrk(port, connections, path="/", script=None, headers=(), threads=1):
         with open(name, "w", encoding="ascii") as f:
             f.write(script)
         command += ["-s", name]
-    out = subprocess.run(command + [f"http://127.0.0.1:{port}{path}"], check=True,
+    out = subprocess.run(command + [f"{scheme}://127.0.0.1:{port}{path}"], check=True,
                          capture_output=True).stdout.decode()
     for bad in ("Non-2xx", "Socket errors"):
         if bad in out:
             raise SystemExit(f"scripts/bench: {out}")
 
-    def ms(percent):
-        value, unit = re.search(rf"^\s+{percent}%\s+([\d.]+)(us|ms|s)", out, re.M).groups()
+    def ms(before):
+        value, unit = re.search(rf"^\s+{before}\s+([\d.]+)(us|ms|s)", out, re.M).groups()
         return float(value) * {"us": 0.001, "ms": 1, "s": 1000}[unit]
 
     return {"per_s": float(re.search(r"Requests/sec:\s+([\d.]+)", out).group(1)),
-            "p50_ms": ms(50), "p99_ms": ms(99)}
+            "p50_ms": ms("50%"), "p99_ms": ms("99%"), "max_ms": ms(r"Latency +\S+ +\S+")}
 
 
 def median(runs):

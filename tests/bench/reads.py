@@ -4,7 +4,7 @@ import os
 import socket
 import subprocess
 
-from load import DIR, beside, say, wrk
+from load import DIR, ROOT, beside, say, wrk
 from pantera import Node, free_port, wait_until
 
 NGINX = """
@@ -21,7 +21,10 @@ http {{
   open_file_cache max=100;
   client_body_temp_path {dir}/t1; proxy_temp_path {dir}/t2; fastcgi_temp_path {dir}/t3;
   uwsgi_temp_path {dir}/t4; scgi_temp_path {dir}/t5;
-  server {{ listen 127.0.0.1:{port} reuseport; root {dir}/www; }}
+  ssl_certificate {dir}/certs/node-1.pem;
+  ssl_certificate_key {dir}/certs/node-1.key;
+  ssl_protocols TLSv1.3;
+  server {{ listen 127.0.0.1:{tls} ssl; listen 127.0.0.1:{port} reuseport; root {dir}/www; }}
 }}
 """
 
@@ -33,11 +36,11 @@ def reads():
     for name, data in files.items():
         with open(os.path.join(www, name), "wb") as f:
             f.write(data)
-    port = free_port()
+    port, tls = free_port(), free_port()
+    subprocess.run([f"{ROOT}/scripts/certs", f"{DIR}/certs", "1"], check=True)
     conf = os.path.join(DIR, "nginx.conf")
     with open(conf, "w", encoding="ascii") as f:
-        f.write(NGINX.format(dir=DIR, port=port) if os.getuid() else
-                "user root;\n" + NGINX.format(dir=DIR, port=port))
+        f.write(("" if os.getuid() else "user root;") + NGINX.format(dir=DIR, port=port, tls=tls))
     node = Node(os.path.join(DIR, "reads"), config={"workers": 1, "log": {"access": False}}).start()
     nginx = subprocess.Popen(["nginx", "-c", conf, "-p", DIR], stderr=subprocess.DEVNULL)
     try:
@@ -54,6 +57,13 @@ def reads():
             out[f"get_{name}"] = beside(
                 "nginx", lambda n=name: wrk(node.port, 32, f"/bench/{n}", headers=auth),
                 lambda n=name: wrk(port, 32, f"/{n}"))
+        node.stop()
+        node.config["ssl"] = {"enabled": True, "cert": f"{DIR}/certs/node-1.pem",
+                              "key": f"{DIR}/certs/node-1.key"}
+        wait_until("the node with TLS", node.start(wait=False).announced)
+        say("GET 1k with TLS")
+        out["get_1k_tls"] = beside("nginx", lambda: wrk(node.port, 32, "/bench/1k", None, auth, 1, "https"),
+                                   lambda: wrk(tls, 32, "/1k", scheme="https"))
         return out
     finally:
         nginx.terminate()

@@ -6,6 +6,7 @@ import os
 import subprocess
 
 from load import DIR, LUA, beside, say, wrk
+from disks import slow_disk
 from pantera import Cluster, free_port, wait_until
 
 ROLE = json.dumps({"permissions": {"bench": ["read"]}})
@@ -87,12 +88,41 @@ class Etcd:
             m.wait()
 
 
-def writes():
-    cluster = Cluster(os.path.join(DIR, "writes"), config={"log": {"access": False}})
+def direct_cluster(name, count=3):
+    cluster = Cluster(os.path.join(DIR, name), config={"log": {"access": False}}, count=count)
     for node in cluster.nodes:  # no relays here: the nodes reach each other directly
         node.config["cluster"]["peers"] = [{"id": n.id, "address": f"127.0.0.1:{n.peer_port}"}
                                            for n in cluster.nodes]
-    etcd = None
+    return cluster
+
+
+def slow():
+    """Five nodes, 16 clients: with one follower's disk slow, and without. The first seconds, in which the
+    leader finds out, do not count."""
+    cluster, out = direct_cluster("slow", 5).start(), {}
+    try:
+        leader = cluster.leader()
+        script = role_script(leader.admin().authorization.removeprefix("Bearer "), [leader.api_port])
+        follower = cluster.others(leader)[0]
+
+        def healthy():
+            follower.wait_ready(120)
+            return wrk(leader.api_port, 16, script=script)
+
+        for delay_ms in (20, 200):
+            def delayed(ms=delay_ms):
+                with slow_disk(follower, ms):
+                    wrk(leader.api_port, 16, script=script)
+                    return wrk(leader.api_port, 16, script=script)
+            say(f"five nodes, one disk {delay_ms} ms slower")
+            out[f"slow_follower_{delay_ms}ms"] = beside("healthy", delayed, healthy)
+        return out
+    finally:
+        cluster.stop()
+
+
+def writes():
+    cluster, etcd = direct_cluster("writes"), None
     try:
         cluster.start()
         etcd = Etcd()
