@@ -19,7 +19,7 @@ def command(node, *words, url=None, **env):
     env = {"PATH": os.environ["PATH"], "HOME": node.dir, "TMPDIR": node.dir, "PANTERA_URL":
            f"http://127.0.0.1:{node.api_port}", "PANTERA_USER_NAME": "admin", "PANTERA_USER_PASS": PASSWORD,
            "PANTERA_REPO_URL": url or f"http://127.0.0.1:{node.port}",
-           "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", ""), **env}
+           **{k: v for k, v in os.environ.items() if k.startswith(("ASAN_", "MUTANT"))}, **env}
     return {"args": ["pantera", "import", *words], "executable": binary(), "env": env}
 
 

@@ -210,3 +210,16 @@ def test_a_change_while_the_bytes_come(make_node, up):
     second.join(30)
     assert before.status == 200 and before.read() == data
     assert answers[0].status == 403 and b"TOO_YOUNG" in answers[0].body
+
+
+def test_a_package_of_which_nothing_is_cached(make_node, up):
+    """The first download is told how long to wait, the package has a page, and the metrics count."""
+    admin = make_node().admin()
+    done(admin, "PUT", "/repositories/cool", {"repo": {
+        "type": "pypi-proxy", "storage": "default", "remotes": [{"url": up.url + "/simple"}],
+        "cooldown": {"duration": "P7D"}}})
+    offer(up, "young", {"1.0": 1})
+    assert abs(int(refused(admin, "young", "1.0").headers["Retry-After"]) - 6 * 86400) < 3600
+    wait_until("its page", lambda: admin.api("GET", "/repositories/cool/packages/young").status == 200)
+    metrics = admin.request(admin.node.metrics_port, "GET", "/metrics").body.decode()
+    assert f'pantera_proxy_upstream_bytes_total{{repo="cool"}} {len(up.files["simple/young/"])}\n' in metrics

@@ -52,3 +52,10 @@ def test_other_sites_cannot_use_remembered_credentials(make_node):
             assert r.status != 403, (method, path, headers, r)
     foreign = {"Sec-Fetch-Site": "cross-site", "Origin": "https://evil.example"}
     assert basic.request(node.api_port, "GET", "/api/v1/users", None, foreign).status == 200
+
+
+def test_pages_can_read_why_a_request_is_malformed(make_node):
+    """Without the header, a browser would report only a failure of the network."""
+    node = make_node()
+    r = Client(node).request(node.api_port, "GET", "/api/v1/health", None, {"Content-Length": "many"})
+    assert r.status == 400 and r.headers["Access-Control-Allow-Origin"] == "*"

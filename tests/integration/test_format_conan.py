@@ -80,6 +80,7 @@ def test_conan_uploads_installs_and_removes(make_site, tmp_path):
     author.create("app", "2.0", ["lib/1.0"], "from app")
     author.run("upload", "*", "-r", "pantera", "--confirm")
     assert "app/2.0" in author.run("list", "ap*", "-r", "pantera")
+    assert admin.get("/conan/v2/conans/search?q=app*").json() == {"results": ["app/2.0"]}
     listed = json.loads(author.run("list", "lib/1.0:*", "-r", "pantera", "--format=json"))
     revision = next(iter(listed["pantera"]["lib/1.0"]["revisions"].values()))
     assert next(iter(revision["packages"].values()))["info"]["settings"]["os"] == "Linux"

@@ -202,12 +202,13 @@ def test_suites_components_and_architectures(make_node, tmp_path):
     put_repo(client, suite="stable", architectures=["amd64"])
     everywhere = deb(tmp_path, "everywhere", "1")
     assert client.repo("PUT", "/debs/", everywhere).status == 201
+    assert packages(client, "stable") == [("everywhere", "1")]
     one, late = deb(tmp_path, "one", "1", "amd64"), deb(tmp_path, "late", "1", "riscv64")
     assert client.repo("PUT", "/debs/dists/testing/contrib/x.deb", one).status == 201
     assert client.repo("PUT", "/debs/main", late).status == 201
+    assert packages(client, "stable", "main/binary-riscv64") == [("everywhere", "1"), ("late", "1")]
     assert client.repo("PUT", "/debs/?suite=testing&component=contrib", everywhere).status == 201
     assert packages(client, "stable") == [("everywhere", "1")]
-    assert packages(client, "stable", "main/binary-riscv64") == [("everywhere", "1"), ("late", "1")]
     assert packages(client, "testing", "contrib/binary-amd64") == [("everywhere", "1"), ("one", "1")]
     assert Apt(tmp_path / "apt", node, suite="testing", components="contrib").update()
     release = client.repo("GET", "/debs/dists/stable/Release").body.decode()

@@ -226,7 +226,9 @@ def test_lists_come_in_pages(make_node):
         link = r.headers["Link"]
         url = link[1:link.index(">")] if link else None
     assert seen == ["images/a-b", "images/a", "images/a/b", "images/z", "more/c"]
-    assert expect(c, "GET", "/v2/_catalog", 200).json()["repositories"] == seen
+    make_repo(c, "images-2")  # before "images/" as a path, but after "images" as a name
+    push_image(c, "images-2/a", "x")
+    assert expect(c, "GET", "/v2/_catalog", 200).json()["repositories"] == ["images-2/a", *seen]
 
 
 def test_referrers_pushed_at_once_are_all_listed(cluster):

@@ -302,3 +302,16 @@ def test_names_that_look_like_versions(admin):
         file = f"{name}-{version}" + ("" if platform == "ruby" else f"-{platform}")
         for path in (f"gems/{file}.gem", f"quick/Marshal.4.8/{file}.gemspec.rz"):
             assert admin.repo("GET", f"/names/{path}").status == 200, path
+
+
+def test_an_empty_list_and_searches(admin):
+    """A proxy passes a search on, because it has only the gems that somebody has asked for."""
+    put_repo(admin, "found")
+    remote = {"url": f"http://127.0.0.1:{admin.node.port}/found", "token": token_of(admin)}
+    put_repo(admin, "finder", "-proxy", remotes=[remote])
+    assert text(admin, "/found/versions").endswith("---\n")
+    push(admin, "needle", "1.0.0", "found", summary="sharp")
+    for repo in ("found", "finder"):
+        assert admin.get(f"/{repo}/api/v1/search.json?query=needle").json() == [
+            {"name": "needle", "version": "1.0.0", "info": "sharp"}]
+    assert admin.must("GET", "/repositories/found/packages/needle")["summary"] == "sharp"

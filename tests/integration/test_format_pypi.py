@@ -237,6 +237,8 @@ def test_index(admin, tools, tmp_path):
     info = admin.get("/idx/pypi/Some.Lib/json").json()
     assert info["info"]["version"] == "1.0+local.1" and info["info"]["summary"] == "a test"
     assert set(info["releases"]) == {"1.0+local.1", "1.1rc1"} and len(info["urls"]) == 1
+    file = admin.get("/idx/" + info["urls"][0]["url"].split("/idx/")[1]).body
+    assert info["urls"][0]["size"] == len(file) and len(info["urls"][0]["digests"]["sha256"]) == 64
     assert admin.get("/idx/pypi/some-lib/1.1rc1/json").json()["info"]["version"] == "1.1rc1"
     admin.get("/idx/pypi/some-lib/7/json", 404)
     tools.pip("i1", index(admin.node, "idx", path=""), "some.lib")  # an index URL without simple/

@@ -2,6 +2,7 @@
 """dnf and zypper install from hosted repositories, and our repodata is the one that createrepo_c makes. Each
 client has a root of its own here."""
 import gzip
+import hashlib
 import os
 import subprocess
 import threading
@@ -311,6 +312,9 @@ def test_dnf_installs_an_older_version_during_a_cooldown(make_node, tmp_path):
         dnf.run("install", "demo", "/usr/share/demo/version")
         assert (dnf.root / "usr/share/demo/version").read_text() == "1\n"
         assert repodata(client, "mirror")["modules"] == MODULES
+        other = f"repodata/{hashlib.sha256(b'icons').hexdigest()}-appstream-icons.tar.gz"
+        up.add(other, b"icons")
+        assert client.get(f"/mirror/{other}").body == b"icons"
         refused = client.repo("GET", "/mirror/demo-2-1.noarch.rpm")
         assert refused.status == 403 and b"blocked" in refused.body
     finally:

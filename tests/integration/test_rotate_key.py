@@ -98,3 +98,4 @@ def test_new_signing_key(cluster, tmp_path):
         for client in (old, new):
             assert client.at(node).api("GET", "/auth/me").status == 401
         node.admin().must("GET", "/auth/me")
+        assert not [line for line in node.errors() if b"signing key" in line]

@@ -124,3 +124,16 @@ def test_clients_behind_a_proxy_that_forwards_tcp(make_node, tmp_path, tls):
         with pytest.raises((OSError, http.client.HTTPException)):
             client.repo("GET", "/.health")
         wait_until(remedy, lambda text=remedy: logged(node, text))
+
+
+def test_urls_have_the_scheme_of_the_client(make_node, tmp_path):
+    """Also if only the way from the proxy to the node has TLS."""
+    subprocess.run([f"{ROOT}/scripts/certs", tmp_path, "1"], check=True)
+    tls = {"enabled": True, "cert": f"{tmp_path}/node-1.pem", "key": f"{tmp_path}/node-1.key"}
+    node = make_node({"ssl": tls, "http_server": {"trusted_proxies": ["127.0.0.0/8"]}}, start=False)
+    wait_until("the node", node.start(wait=False).announced)
+    context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
+    for said, scheme in ("http", "http"), ("https", "https"), ("gopher", "https"):
+        c = http.client.HTTPSConnection("127.0.0.1", node.port, context=context)
+        c.request("GET", "/v2/", headers={"X-Forwarded-For": "192.0.2.1", "X-Forwarded-Proto": said})
+        assert f'realm="{scheme}://' in c.getresponse().getheader("WWW-Authenticate")
