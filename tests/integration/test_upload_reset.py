@@ -167,6 +167,7 @@ def test_reset_connections(make_node):
         while time.monotonic() < end and node.alive():
             kind = rng.choice(list(FORMATS))
             requests = uploads(kind, admin, rng, n)
+            admin.close()  # the node could close an idle connection just when it is used again
             if kind in IMPORTED:
                 requests.append(imported(requests, kind, n))
             for request in requests * 4:
