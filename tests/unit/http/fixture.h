@@ -212,7 +212,7 @@ static void do_evil_headers(struct http_request *req)
 
 static void do_abort(struct http_request *req)
 {
-    http_reply_begin(req, 200, "text/plain", 100);
+    http_reply_begin(req, 200, "text/plain", *req->query ? -1 : 100);
     http_reply_write(req, "0123456789", 10, NULL, NULL);
     http_reply_abort(req);
 }

@@ -503,6 +503,13 @@ static void files_are_sent(void **state)
     assert_true(a.cut);
     assert_int_equal(a.length, 10);
     peer_close(&p);
+    peer_open(&p); /* without a length and without chunks, only a reset says that a part is missing */
+    peer_say(&p, "GET /abort?unknown HTTP/1.0\r\n\r\n");
+    errno = 0;
+    while (peer_byte(&p) >= 0)
+        ;
+    assert_int_equal(errno, ECONNRESET);
+    peer_close(&p);
 }
 
 /* The handler is asked for no more than a slow client takes, and takes no more than it wants. */
