@@ -41,9 +41,23 @@ static void propose(void *arg)
     cluster_propose(c->node->cluster, &c->proposal);
 }
 
+/* The node that leads, or NULL. */
+static struct machine *leader(void)
+{
+    for (unsigned i = 0; i < SIM_NODES; i++) {
+        struct machine *m = &world.machines[i];
+        if (m->runs && m->cluster && m->cluster->running && m->cluster->leader)
+            return m;
+    }
+    return NULL;
+}
+
+/* Asks any member. A node outside of the cluster would only let the command run into its deadline. */
 static void command(const char *op, int id)
 {
-    struct machine *m = scenario_any();
+    struct machine *m = scenario_any(), *l = leader();
+    if (l && !node_is_member(l->cluster, m->id, NULL))
+        return;
     if (under_way && world.now_us < under_way->until_us && under_way->node->life == under_way->life)
         return;
     struct command *c = calloc(1, sizeof *c);
@@ -65,17 +79,6 @@ void operator_hands_over(void)
 }
 
 /* --- members --- */
-
-/* The node that leads, or NULL. */
-static struct machine *leader(void)
-{
-    for (unsigned i = 0; i < SIM_NODES; i++) {
-        struct machine *m = &world.machines[i];
-        if (m->runs && m->cluster && m->cluster->running && m->cluster->leader)
-            return m;
-    }
-    return NULL;
-}
 
 static bool as_wanted(struct machine *m, struct cluster *c)
 {
