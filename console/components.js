@@ -240,7 +240,7 @@ export async function filtered(label, make, changedBy) {
   let waiting;
   input.addEventListener('input', () => {
     clearTimeout(waiting);
-    waiting = setTimeout(() => show().catch((e) => tell(e.message, 'bad')), 150);
+    waiting = setTimeout(() => input.isConnected && show().catch((e) => tell(e.message, 'bad')), 150);
   });
   input.addEventListener('keydown', async (event) => {
     if (event.key !== 'Enter') return;

@@ -141,7 +141,7 @@ def use(flow, nodes, tmp_path, **order):
     script = os.path.join(ROOT, "tests/integration/console", flow + ".mjs")
     r = subprocess.run(["node", script, json.dumps(order)], cwd=installed("console"), timeout=500,
                        capture_output=True, text=True, check=False)
-    assert r.returncode == 0, r.stderr[-6000:]
+    assert r.returncode == 0, r.stderr[:6000]
     print(r.stdout, end="")
 
 

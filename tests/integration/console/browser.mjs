@@ -81,6 +81,7 @@ export async function run(flow) {
     await flow();
     assert.deepEqual(problems, []);
   } catch (error) {
+    console.error((problems[0] ?? error.message).replaceAll('\n', ' ')); // the summary of a run shows one line
     if (order.shots) await page.screenshot({ path: `${order.shots}/failure.png` });
     throw problems.length ? new Error(problems.join('\n'), { cause: error }) : error;
   } finally {

@@ -55,7 +55,8 @@ await run(async () => {
 
   // The configuration works as pasted, and the screens notice what the client does.
   const cwd = `${order.profile}-project`;
-  const npm = (...words) => execFileSync('npm', words, { cwd, env: { PATH: process.env.PATH, HOME: cwd } });
+  const env = { PATH: process.env.PATH, HOME: cwd };
+  const npm = (...words) => execFileSync('npm', words, { cwd, env, stdio: 'pipe' });
   mkdirSync(cwd);
   writeFileSync(`${cwd}/.npmrc`, await page.getByText(/_authToken=eyJ/).first().textContent());
   writeFileSync(`${cwd}/package.json`, '{"name": "fresh", "version": "1.0.0"}');
@@ -92,6 +93,7 @@ await run(async () => {
   await page.getByText(/zu neu/).waitFor({ state: 'detached' });
   await see(`--registry=${order.repositories}/proxy/`);
   await page.getByLabel('Sprache').selectOption('en');
+  await page.getByLabel('Language').waitFor(); // else the reload would interrupt the next navigation
 
   // A file whose name and folder are HTML.
   await page.goto(`${home}/console/repositories/files/files/`);
