@@ -148,8 +148,10 @@ static void on_tick(struct raft_io *io)
     struct guard *g = guard_of(io);
     guard_flush(g);
     enter(g);
-    bool skip = raft_state(g->raft) == RAFT_FOLLOWER && g->hooks.may_campaign != NULL &&
-                !g->hooks.may_campaign(g->hooks.arg);
+    /* Rule 14: libraft ignores a configuration whose write ends when the server is a candidate. */
+    bool skip =
+        raft_state(g->raft) == RAFT_FOLLOWER &&
+        (g->changes_writing || (g->hooks.may_campaign != NULL && !g->hooks.may_campaign(g->hooks.arg)));
     if (!skip) {
         view_rearm_probes(g);
         g->tick(io);
@@ -167,7 +169,10 @@ static void on_message(struct guard *g, struct raft_message *m)
     raft_index saved = is_result ? view_before_result(g, m) : 0;
     if (m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT)
         view_before_offer(g, m);
+    bool replaces = m->type == RAFT_IO_APPEND_ENTRIES && view_replaces_members(g, &m->append_entries);
     g->recv(g->raft->io, m);
+    if (replaces)
+        view_settle_members(g);
     g->offered = 0;
     view_restore_last_stored(g, saved);
     if (rejected)
@@ -232,6 +237,7 @@ static int guarded_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tic
     struct guard *g = guard_of(io);
     g->tick = tick;
     g->recv = recv;
+    view_settle_members(g);
     int rv = g->inner.start(io, msecs, on_tick, on_recv);
     if (rv == 0)
         g->started = true;
@@ -303,6 +309,8 @@ static void on_io_closed(struct raft_io *io)
     raft_io_close_cb cb = g->closed;
 
     g->closed = NULL;
+    raft_configuration_close(&g->snapshot_members);
+    raft_configuration_init(&g->snapshot_members);
     if (cb)
         cb(io);
 }
@@ -327,6 +335,7 @@ struct guarded_append {
     raft_io_append_cb cb;
     struct guard *guard;
     uint64_t began_us;
+    unsigned changes;
 };
 
 /* Rule 1. After a failed write 0.15.0 continues, as leader or follower, with log entries that are
@@ -338,6 +347,7 @@ static void on_appended(struct raft_io_append *req, int status)
     raft_io_append_cb cb = a->cb;
     struct guard *g = a->guard;
     histogram_add(&g->write_times, clock_mono_us() - a->began_us);
+    g->changes_writing -= a->changes;
     free(a);
     if (status != 0 && status != RAFT_CANCELED && rule(g, GUARD_RULE_DISK))
         fatal_status(g, "writing the log failed", status);
@@ -364,9 +374,13 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
     view_offer_taken(g);
     *a = (struct guarded_append){ .outer = req, .cb = cb, .guard = g, .began_us = clock_mono_us() };
     a->req.data = a;
+    for (unsigned i = 0; i < n; i++)
+        a->changes += entries[i].type == RAFT_CHANGE;
+    g->changes_writing += a->changes;
     int rv = g->inner.append(io, &a->req, entries, n, on_appended);
     if (rv == 0)
         return 0;
+    g->changes_writing -= a->changes;
     free(a);
     if (rule(g, GUARD_RULE_DISK))
         fatal_status(g, "writing the log failed", rv);
@@ -394,6 +408,8 @@ static void on_put(struct raft_io_snapshot_put *req, int status)
         fatal_status(g, "storing a snapshot failed", status);
     enter(g);
     g->put_cb(req, status);
+    if (g->installing && !g->closing)
+        view_settle_members(g);
     leave(g);
 }
 
@@ -401,13 +417,25 @@ static int guarded_put(struct raft_io *io, unsigned trailing, struct raft_io_sna
                        const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
 {
     struct guard *g = guard_of(io);
-    if (trailing == 0) /* the leader's snapshot is being installed */
+    g->installing = trailing == 0; /* it is the leader's snapshot */
+    if (g->installing)
         view_offer_taken(g);
+    view_note_snapshot(g, snapshot);
     g->put_cb = cb;
     g->putting = true;
     int rv = g->inner.snapshot_put(io, trailing, req, snapshot, on_put);
     if (rv != 0)
         g->putting = false;
+    return rv;
+}
+
+static int guarded_load(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_snapshot **snapshot,
+                        raft_index *start_index, struct raft_entry **entries, size_t *count)
+{
+    struct guard *g = guard_of(io);
+    int rv = g->inner.load(io, term, vote, snapshot, start_index, entries, count);
+    if (rv == 0 && *snapshot)
+        view_note_snapshot(g, *snapshot);
     return rv;
 }
 
@@ -427,6 +455,7 @@ static void interpose_disk(struct guard *g, struct raft_io *io)
     dl_iterate_phdr(look_for_libraft, &known);
     if (!known)
         fatal(g, "the libraft loaded is not libraft.so.2, which this program was built for");
+    io->load = guarded_load;
     io->append = guarded_append;
     io->truncate = guarded_truncate;
     io->snapshot_put = guarded_put;
@@ -499,9 +528,9 @@ raft_term guard_term_of(const struct guard *g, raft_index index)
 {
 #if GUARD_RULES
     const struct raft_log *log = &g->raft->log;
-    size_t count = log->size ? (log->back + log->size - log->front) % log->size : 0;
-    if (index > log->offset && index <= log->offset + count)
-        return log->entries[(log->front + (index - log->offset - 1)) % log->size].term;
+    const struct raft_entry *entry = view_entry(g, index);
+    if (entry)
+        return entry->term;
     if (index != 0 && index == log->snapshot.last_index)
         return log->snapshot.last_term;
 #endif

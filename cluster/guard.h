@@ -42,6 +42,7 @@ enum guard_rule {
     GUARD_RULE_HEARD = 1 << 10,   /* 10: a follower confirms only what its leader compared */
     GUARD_RULE_VOTE = 1 << 12,    /* 12: a member votes before it knows that it has got a vote */
     GUARD_RULE_TERM = 1 << 13,    /* 13: the only voter too begins a new term when it leads */
+    GUARD_RULE_MEMBERS = 1 << 14, /* 14: the last configuration in the log counts, and no other */
 };
 
 /* Hooks may be NULL where their comment says so. No hook may call raft_close. */
@@ -87,7 +88,7 @@ struct guard {
     raft_io_tick_cb tick; /* libraft's callbacks, set at the start */
     raft_io_recv_cb recv;
     raft_io_snapshot_put_cb put_cb;
-    bool started, closing, putting;
+    bool started, closing, putting, installing;
     raft_io_close_cb closed; /* raft's close callback, until it has been called */
     bool beat_due;           /* guard_heartbeat_now was called inside libraft */
     bool held_back;          /* rule 3 limited an acknowledgement in this term */
@@ -102,6 +103,10 @@ struct guard {
     raft_term heard_term; /* rule 10: in this term ... */
     raft_index heard;     /* our log matches the leader's up to this index */
     raft_index offered;   /* the next `heard` if libraft accepts the current message; 0: none */
+
+    struct raft_configuration snapshot_members; /* rule 14: of the newest snapshot */
+    raft_index snapshot_members_index;
+    unsigned changes_writing; /* entries with a configuration that are not on the disk yet */
 
     raft_id empty[GUARD_MAX_PEERS]; /* peers that said in this term that their log is empty */
     unsigned empty_count;

@@ -37,4 +37,12 @@ void view_limit_answer(struct guard *g, struct raft_message *m);
 void view_ask_again(struct guard *g); /* after rule 3 has held something back */
 void view_hurry_heartbeats(struct guard *g);
 
+/* Rule 14 (guard_members.c). */
+const struct raft_entry *view_entry(const struct guard *g, raft_index index); /* NULL: not in the log */
+void view_note_snapshot(struct guard *g, const struct raft_snapshot *s);      /* loaded or being stored */
+void view_settle_members(struct guard *g); /* takes the configuration from log and snapshot */
+/* True: these entries replace our uncommitted configuration. libraft then does not go back to the one
+ * before it; call view_settle_members when it has handled them. */
+bool view_replaces_members(struct guard *g, const struct raft_append_entries *ae);
+
 #endif

@@ -380,7 +380,7 @@ static void snapshot_that_is_not_stored_is_fatal(void **state)
         b.io.snapshot_put = keep_put;
         struct guard_hooks hooks = { .fatal = count_put_fatal };
         guard_install(&b.guard, &b.raft, &hooks);
-        assert_int_equal(b.io.snapshot_put(&b.io, 0, req, NULL, see_stored), 0);
+        assert_int_equal(b.io.snapshot_put(&b.io, 0, req, &(struct raft_snapshot){ 0 }, see_stored), 0);
         assert_true(b.guard.putting);
         stored(req, statuses[i]);
         assert_false(b.guard.putting);
