@@ -53,12 +53,9 @@ static bool known_here(struct cluster *c, int id)
     return configured(c, id) || !others_configured(c);
 }
 
-static bool names(const struct hello *h, int id)
+bool admission_welcome(struct cluster *c, int id)
 {
-    for (unsigned i = 0; i < h->member_count; i++)
-        if (h->members[i] == id)
-            return true;
-    return false;
+    return configured(c, id) && !meta_excluded(c->meta, id);
 }
 
 /* Is `id` a member by the newest configuration that we know? It may come from another member's
@@ -72,7 +69,7 @@ bool admission_member(struct cluster *c, int id)
         if (p->id && p->greeted && p->hello.member && p->hello.configuration_index > newest &&
             known_here(c, p->id)) {
             newest = p->hello.configuration_index;
-            member = names(&p->hello, id);
+            member = hello_names(&p->hello, id);
         }
     }
     return member;
@@ -143,9 +140,9 @@ void admission_step(struct cluster *c)
  * nobody removed it. */
 bool admission_may_join(struct cluster *c, struct peer *p, const char *address)
 {
-    bool excluded = meta_excluded(c->meta, p->id);
-    if (configured(c, p->id) && !excluded)
+    if (admission_welcome(c, p->id))
         return true;
+    bool excluded = meta_excluded(c->meta, p->id);
     uint64_t now = clock_mono_us();
     if (now >= p->warned_us)
         log_warn("cluster", "node %d (%s) wants to join%s: 'pantera cluster add %d %s' would let it", p->id,

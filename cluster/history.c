@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Does this node's data belong to the cluster's history? A folder that was restored from a backup
- * may hold an older state, or changes that the cluster has never seen. Three rules keep such a node
+ * may hold an older state, or changes that the cluster has never seen. These rules keep such a node
  * from doing harm:
  *
  *   1. The node serves nothing until its replica has matched the leader's. With each lease the
@@ -16,7 +16,9 @@
  *   4. If the replica does not match, the node keeps it under another name, gives up its vote, and
  *      joins again with an empty folder. Until the leader has removed it from the configuration,
  *      the node still stores the log: otherwise a cluster of three with two such nodes would have no
- *      leader, and could not be repaired. */
+ *      leader, and could not be repaired.
+ *   5. A folder from the time when the node was the only member makes it lead alone. It joins again with an
+ *      empty folder as soon as it meets the real leader, and the others do not give way to it. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -49,7 +51,7 @@ void history_diverged(struct cluster *c, const char *reason)
     node_restart(c, "to fetch a copy from the cluster");
 }
 
-/* The leader has removed this node from the configuration and lets it join again. */
+/* Starts over as a new node: the leader has removed this one, or does so when it asks to join. */
 void history_leave(struct cluster *c)
 {
     mark(c, "rejoin");
@@ -162,15 +164,28 @@ bool history_matches(struct cluster *c, uint64_t index, uint64_t chain)
     return c->proved_term == c->raft.current_term;
 }
 
-/* --- rule 3 --- */
+/* --- rules 3 and 5 --- */
+
+/* While we are the only member, another node can lead our term or a later one only with a vote or a
+ * configuration that we have forgotten. */
+static bool has_outgrown_us(struct cluster *c, const struct hello *h)
+{
+    return c->leader && c->raft.configuration.n == 1 && h->leads && h->claim.term >= c->raft.current_term &&
+           h->recoveries >= c->recoveries && admission_welcome(c, h->id);
+}
 
 /* A leader applies an entry before any other member does. So a leader in charge has applied everything
  * that a member of its history can have had when it started, which was before this HELLO was sent. */
 void history_greeted(struct cluster *c, const struct hello *h)
 {
     char text[160];
-    if (!h->in_charge || c->diverged || h->claim.applied >= c->applied_at_start ||
-        strcmp(h->cluster_id, c->cluster_id) != 0)
+    if (c->diverged || strcmp(h->cluster_id, c->cluster_id) != 0 || !hello_names(h, c->options->id))
+        return;
+    if (has_outgrown_us(c, h)) {
+        log_error("cluster", "this node's data is from before the cluster grew: node %d leads it", h->id);
+        history_leave(c);
+    }
+    if (!h->in_charge || h->claim.applied >= c->applied_at_start)
         return;
     snprintf(text, sizeof text, "the replica holds entry %llu, but node %d leads and has only applied %llu",
              (unsigned long long)c->applied_at_start, h->id, (unsigned long long)h->claim.applied);

@@ -102,6 +102,7 @@ struct peer {
     bool up;             /* `out` has completed its TLS handshake: we can send */
     bool greeted;        /* `hello` is valid: it came on a connection that is still open */
     unsigned accepted;   /* number of open connections from the peer */
+    int failed_copy;     /* the number of the last of our failed_copies that was asked of it */
     struct hello hello;
     /* The leader's view of this member in the current term (lease.c). Times are on our clock. */
     uint64_t lease_until_us;   /* any lease that it holds has ended by then */
@@ -229,7 +230,7 @@ struct cluster {
     /* replica copies (resync.c) */
     struct resync *resync;
     struct serve *serves;
-    int refused_by; /* the last node that gave no copy when we asked */
+    int failed_copies; /* how often we asked for a copy and got none */
 
     uv_sem_t started, stopped;
     bool retired; /* cluster_retire has returned (caller's thread) */
@@ -254,6 +255,7 @@ struct peer *peer_add(struct cluster *c, int id, enum address_source source, con
 const char *peer_address(struct peer *p); /* the address to dial; "" if none is known */
 void peer_try_elsewhere(struct peer *p);  /* an attempt failed: use another known address, if there is one */
 void hello_write(struct cluster *c, struct buf *b);
+bool hello_names(const struct hello *h, int id);                   /* as a member */
 bool hello_read(const void *data, size_t size, struct hello *ret); /* false: malformed */
 /* Stores what the peer says about itself. false: refuse the connection. */
 bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h);
@@ -321,6 +323,7 @@ void lease_started(struct cluster *c); /* before raft_start: we may be bound by 
 
 /* admission.c: which nodes this node listens to, and which stay excluded */
 bool admission_allows(struct cluster *c, int from, enum frame_type type);
+bool admission_welcome(struct cluster *c, int id); /* our settings name it, and nobody removed it */
 bool admission_member(struct cluster *c, int id);
 uint64_t admission_index(const struct cluster *c);
 bool admission_may_join(struct cluster *c, struct peer *p, const char *address);
@@ -368,7 +371,7 @@ bool resync_refused(struct cluster *c, int from);
 void resync_ask(struct cluster *c); /* asks a member that has a replica */
 void resync_step(struct cluster *c);
 bool resync_marked(struct cluster *c);
-void resync_mark(struct cluster *c);
+void resync_mark(struct cluster *c, uint64_t index); /* the next start fetches a copy with this entry */
 
 /* recover.c */
 void recover_if_asked(struct cluster *c);

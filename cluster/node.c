@@ -144,7 +144,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     if (strcmp(m.cluster_id, c->cluster_id) != 0)
         log_fatal("cluster", "the snapshot is of cluster %.36s, ours is %s", m.cluster_id, c->cluster_id);
     if (m.applied > meta_applied(c->meta) && !c->diverged) {
-        resync_mark(c);
+        resync_mark(c, m.applied);
         node_restart(c, "the log no longer reaches back to our replica; a copy is needed");
     }
     raft_free(buf->base);
@@ -407,6 +407,9 @@ void node_start_raft(struct cluster *c)
     guard_install(&c->guard, &c->raft, &hooks);
     raft_set_election_timeout(&c->raft, o->election_ms);
     raft_set_heartbeat_timeout(&c->raft, o->heartbeat_ms);
+    /* A follower that is busy with its own snapshot ignores the leader's, and libraft would send it again
+     * only after 30 s. Ours has a few bytes. */
+    raft_set_install_snapshot_timeout(&c->raft, 2 * o->election_ms);
     raft_set_pre_vote(&c->raft, true);
     raft_set_max_catch_up_round_duration(&c->raft, 2000);
     c->entry_bytes = 512;

@@ -118,6 +118,14 @@ bool hello_read(const void *data, size_t size, struct hello *ret)
     return true;
 }
 
+bool hello_names(const struct hello *h, int id)
+{
+    for (unsigned i = 0; i < h->member_count; i++)
+        if (h->members[i] == id)
+            return true;
+    return false;
+}
+
 bool hello_accept(struct cluster *c, struct peer *p, const struct hello *h)
 {
     if (c->running && h->member && strcmp(h->cluster_id, c->cluster_id) != 0) {

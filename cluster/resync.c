@@ -5,6 +5,7 @@
  * one, because the leader has more to do. Not here: membership and raft's log. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,10 +44,26 @@ bool resync_marked(struct cluster *c)
     return folder_has(c->options, "resync");
 }
 
-void resync_mark(struct cluster *c)
+void resync_mark(struct cluster *c, uint64_t index)
 {
-    if (!folder_mark(c->options, "resync"))
-        log_fatal("cluster", "cannot write to '%s': %s", c->options->data_dir, strerror(errno));
+    char path[4096];
+    folder_path(c->options, "resync", path);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0 || dprintf(fd, "%llu\n", (unsigned long long)index) < 0 || fsync(fd) || close(fd))
+        log_fatal("cluster", "cannot write '%s': %s", path, strerror(errno));
+    folder_sync(c->options);
+}
+
+/* The entry that a copy must have, so that our log continues it. 0: not known, as for a new node. */
+static uint64_t needed_index(struct cluster *c)
+{
+    char path[4096], text[32];
+    folder_path(c->options, "resync", path);
+    FILE *f = fopen(path, "re");
+    uint64_t index = f && fgets(text, sizeof text, f) ? strtoull(text, NULL, 10) : 0;
+    if (f)
+        fclose(f);
+    return index;
 }
 
 /* --- giving --- */
@@ -79,6 +96,10 @@ static void refuse(struct cluster *c, int to, const char *reason)
 
 bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
 {
+    struct cursor at = cursor_of(data, size);
+    uint64_t needed = cursor_left(&at) ? cursor_u64(&at) : 0; /* older versions do not send it */
+    if (at.bad)
+        return false;
     if (!c->running || c->stopping || c->diverged)
         return true;
     for (struct serve *s = c->serves; s; s = s->next)
@@ -86,7 +107,8 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
             s->sent_bytes = 0; /* the peer has started again */
             return true;
         }
-    if (!c->leader && !cluster_current(c)) {
+    /* A member cannot vote until it has its copy, so the copy must not depend on a leader or a lease. */
+    if (needed ? meta_applied(c->meta) < needed : !c->leader && !cluster_current(c)) {
         refuse(c, from, "this node is not up to date itself");
         return true;
     }
@@ -94,6 +116,8 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
         refuse(c, from, "the data folder has less than 128 MiB left");
         return true;
     }
+    if (!meta_batch_open(c->meta))
+        meta_store_applied(c->meta); /* the last entries may have changed nothing in the file */
     struct serve *s = calloc(1, sizeof *s);
     check(s != NULL);
     s->cluster = c;
@@ -152,7 +176,7 @@ static void send_pieces(struct cluster *c, struct serve *s)
 /* Ends this attempt. The next one asks another node, if there is one. */
 static void give_up(struct cluster *c)
 {
-    c->refused_by = c->resync->from;
+    peer_find(c, c->resync->from)->failed_copy = ++c->failed_copies;
     close(c->resync->fd);
     free(c->resync);
     c->resync = NULL;
@@ -174,16 +198,16 @@ void resync_step(struct cluster *c)
 
 /* --- taking --- */
 
-/* Chooses a member with a replica: preferably not the last one that refused, and a follower. */
+/* Chooses a member with a replica: followers first, and after failures each in turn. */
 static int best_giver(struct cluster *c)
 {
-    int best = 0, best_score = -1;
+    int best = 0, best_score = INT_MAX;
     for (unsigned i = 0; i < MOST_MEMBERS; i++) {
         const struct peer *p = &c->peers[i];
         if (!p->id || !p->up || !p->greeted || !p->hello.member || p->hello.diverged)
             continue;
-        int score = 2 * (p->id != c->refused_by) + !p->hello.leads;
-        if (score > best_score) {
+        int score = 2 * p->failed_copy + p->hello.leads;
+        if (score < best_score) {
             best_score = score;
             best = p->id;
         }
@@ -206,7 +230,11 @@ void resync_ask(struct cluster *c)
         log_fatal("cluster", "cannot write '%s': %s", path, strerror(errno));
     r->deadline_us = clock_mono_us() + ASK_AGAIN_MS * 1000;
     c->resync = r;
-    peer_send(c, from, FRAME_FETCH, NULL, 0);
+    struct buf b;
+    buf_init(&b, 64);
+    buf_u64(&b, needed_index(c));
+    peer_send(c, from, FRAME_FETCH, b.data, b.length);
+    buf_free(&b);
 }
 
 /* Asks another member at once or, after a second refusal, after a pause. */
@@ -215,7 +243,7 @@ bool resync_refused(struct cluster *c, int from)
     if (!c->resync || c->resync->from != from)
         return true;
     log_info("cluster", "node %d has no copy of the replica for us now", from);
-    if (c->refused_by) {
+    if (c->failed_copies) {
         c->resync->deadline_us = clock_mono_us() + REFUSED_MS * 1000;
         return true;
     }

@@ -4,7 +4,8 @@ import os
 import shutil
 import subprocess
 
-from pantera import PASSWORD, USER, Client, binary, wait_until
+from pantera import PASSWORD, USER, Client, Patient, binary, wait_until
+from test_membership import members
 
 
 def stop_all(nodes):
@@ -74,6 +75,57 @@ def test_folders_of_different_times(cluster):
     assert roles(old[0]) == roles(old[1]) == seen
 
 
+def test_folder_from_before_the_cluster_grew(make_cluster):
+    """The node believes that it is the only member, and leads. It must give way, and nobody else."""
+    def prepare(node):
+        if node.id == 1:
+            peers = node.config["cluster"]["peers"]
+            node.config["cluster"]["peers"] = peers[:1]
+            put_roles(node.start(), "alone")
+            node.stop()
+            back_up([node])
+            node.config["cluster"]["peers"] = peers
+
+    cluster = make_cluster(prepare=prepare)
+    first, *others = cluster.nodes
+    admin = Patient(first).login()
+    wait_until("three voters", lambda: [m["role"] for m in members(admin).values()] == ["voter"] * 3, 60)
+    put_roles(first, *(f"together-{n}" for n in range(30)))
+    stop_all(cluster.nodes)
+    restore([first])
+    first.start()
+    for node in others:
+        node.start(wait=False)
+    wait_until("it has joined", lambda: "together-29" in roles(first), 60)
+    assert [n for n in cluster.nodes if os.path.exists(f"{n.data}/replica.diverged.db")] == [first]
+
+
+def test_away_for_longer_than_the_log_reaches(cluster):
+    leader = cluster.leader()
+    away, admin = cluster.others(leader)[0], Patient(leader).login()
+    away.stop()
+    for n in range(1800):  # of such large entries, the log keeps 1,536 at most
+        admin.put_role("large", {"adapter_basic_permissions": {f"r{n}-{k:050}": ["read"] for k in range(99)}})
+    put_roles(leader, "last")
+    assert "last" in roles(away.start())
+    assert "a copy is needed" in away.tail(1000)
+
+
+def test_a_copy_needs_no_leader(cluster):
+    """The leader has told a member to fetch a copy, and fails. The other two are still a majority."""
+    leader = cluster.leader()
+    behind, other = cluster.others(leader)
+    behind.stop()
+    put_roles(leader, "before")
+    assert "before" in roles(other)
+    with open(f"{behind.data}/resync", "w", encoding="ascii") as f:
+        print(cluster.status(other)["applied"], file=f)
+    leader.kill()
+    wait_until("no lease", lambda: not other.is_ready())
+    put_roles(behind.start(), "after")
+    assert {"before", "after"} <= roles(behind) & roles(other)
+
+
 def recover(node, *options):
     path = os.path.join(node.dir, "pantera.yml")
     return subprocess.run([binary(), "-f", path, "--recover", *options], capture_output=True, text=True,
@@ -122,7 +174,8 @@ def test_recover_by_command(cluster):
     wait_until("the loss is noticed", lambda: "answers at" in command().stderr)
     lost[1].kill()
     assert "(401)" in command("wrong").stderr
-    done = command()
+    # A relay that is slow to close the connection looks like a node that answers.
+    done = wait_until("nobody answers", lambda: "answers at" not in (r := command()).stderr and r, 120)
     assert done.returncode == 0, done.stderr
     assert "kept" in roles(survivor)
     put_roles(survivor, "alone")
