@@ -37,7 +37,7 @@ if(NOT PANTERA_FUZZ)
     target_include_directories(simulate PRIVATE ${CMAKE_SOURCE_DIR})
     target_link_libraries(simulate PRIVATE cluster storage base)
     foreach(name clock_gettime getrandom execv fdatasync meta_checkpointer_start meta_checkpointer_stop guard_install
-        meta_schema_known)
+        meta_schema_known op_setting_put raft_set_snapshot_threshold raft_set_snapshot_trailing)
       target_link_options(simulate PRIVATE -Wl,--wrap=${name})
     endforeach()
   endif()

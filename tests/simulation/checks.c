@@ -8,39 +8,41 @@
 #include "tests/simulation/scenario.h"
 
 /* The history of the replicas by log index: the first node that reaches an index writes it. */
-static struct {
+static struct history {
     uint64_t *chains;
     size_t count;
-} known;
+} histories[SIM_GROUPS];
 
 static void check_history(const struct machine *m)
 {
+    struct history *known = &histories[m->group];
     struct meta_history h;
     meta_history(m->cluster->meta, &h);
     if (!h.chain)
         return;
-    if (h.index >= known.count) {
+    if (h.index >= known->count) {
         size_t count = 2 * h.index + 1024;
-        known.chains = realloc(known.chains, count * sizeof *known.chains);
-        check(known.chains != NULL);
-        memset(known.chains + known.count, 0, (count - known.count) * sizeof *known.chains);
-        known.count = count;
+        known->chains = realloc(known->chains, count * sizeof *known->chains);
+        check(known->chains != NULL);
+        memset(known->chains + known->count, 0, (count - known->count) * sizeof *known->chains);
+        known->count = count;
     }
-    if (!known.chains[h.index])
-        known.chains[h.index] = h.chain;
-    else if (known.chains[h.index] != h.chain)
+    if (!known->chains[h.index])
+        known->chains[h.index] = h.chain;
+    else if (known->chains[h.index] != h.chain)
         violated("node %d has another history up to entry %llu", m->id, (unsigned long long)h.index);
 }
 
 /* A leader acknowledges writes and answers reads only while nobody else can lead. */
-static void check_leaders(void)
+static void check_leaders(int group)
 {
     const struct machine *first = NULL;
     struct machine *outer = world.at;
     for (unsigned i = 0; i < SIM_NODES; i++) {
         struct machine *m = &world.machines[i];
         world.at = m; /* its clock counts */
-        if (!m->runs || !m->cluster || !m->cluster->leader || !cluster_current(m->cluster))
+        if (m->group != group || !m->runs || !m->cluster || !m->cluster->leader ||
+            !cluster_current(m->cluster))
             continue;
         if (first)
             violated("nodes %d and %d both lead", first->id, m->id);
@@ -55,7 +57,7 @@ void check_turn(struct machine *m)
         check_history(m);
     if (!m->cluster->leader)
         return;
-    check_leaders();
+    check_leaders(m->group);
     if (m->led_term != m->cluster->raft.current_term) {
         m->led_term = m->cluster->raft.current_term;
         scenario_elected(m);
@@ -93,7 +95,7 @@ static uint64_t digest_of(sqlite3 *db, const char *table)
 }
 
 /* All tables but those that each node keeps for itself: local_state and the full-text index. */
-void check_replicas(void)
+void check_replicas(int group)
 {
     static const char tables[] =
         "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'local_%' "
@@ -106,7 +108,7 @@ void check_replicas(void)
         sqlite3 *db;
         sqlite3_stmt *names;
         size_t size = 0;
-        if (!m->runs)
+        if (m->group != group || !m->runs)
             continue;
         snprintf(path, sizeof path, "%s/" META_FILE, m->dir);
         check(sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
@@ -118,11 +120,14 @@ void check_replicas(void)
         }
         sqlite3_finalize(names);
         sqlite3_close(db);
+        for (int id = 1, role; id <= SIM_NODES; id++)
+            if (node_is_member(m->cluster, id, &role))
+                size += (size_t)snprintf(text + size, sizeof text - size, "member %d, role %d\n", id, role);
         if (!first) {
             first = m;
             memcpy(first_text, text, size + 1);
         } else if (strcmp(text, first_text) != 0) {
-            violated("the replicas of nodes %d and %d differ", first->id, m->id);
+            violated("the replicas or the members of nodes %d and %d differ", first->id, m->id);
             trace("node %d:\n%snode %d:\n%s", first->id, first_text, m->id, text);
         }
     }

@@ -5,10 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/meta_setting.h"
-#include "tests/simulation/sim.h"
+#include "tests/simulation/scenario.h"
 
-enum { NAMES = 4, MOST_VALUES = 100000, NOBODY = -1 };
+enum { MOST_VALUES = 100000, ENTRIES_AN_EPOCH = 1000000 };
 
 enum fate { NEVER_RUN, UNKNOWN, ACKNOWLEDGED };
 
@@ -19,7 +18,7 @@ static struct {
     int count;
     uint64_t think_us;
     uint64_t acknowledged[NAMES]; /* index of the newest acknowledged write */
-    bool looking, stopped;
+    bool looking;
     bool wrote[SIM_NODES], read[SIM_NODES]; /* since clients_look */
 } history;
 
@@ -27,6 +26,7 @@ struct client {
     int number;
     struct machine *node;
     unsigned life;
+    int epoch; /* in which the request found its group */
     /* a write */
     struct proposal proposal;
     int value;
@@ -35,7 +35,7 @@ struct client {
     uint64_t must_see; /* index of the newest write that was acknowledged when the read began */
 };
 
-static void name_of(int name, char ret[32])
+void clients_name(int name, char ret[32])
 {
     snprintf(ret, 32, "simulated.%d", name);
 }
@@ -66,8 +66,8 @@ static void on_done(struct proposal *p)
     trace("client %d: value %d: %s, entry %llu", c->number, c->value, err_name(p->err),
           (unsigned long long)p->index);
     if (p->err == OK)
-        acknowledged(c, p->index);
-    else if (p->err == ERR_NOT_LEADER)
+        acknowledged(c, (uint64_t)c->epoch * ENTRIES_AN_EPOCH + p->index);
+    else if (p->err == ERR_NOT_LEADER || (p->err == ERR_CONFLICT && c->node->group))
         history.fate[c->value] = NEVER_RUN;
     else if (p->err != ERR_OUTCOME_UNKNOWN)
         violated("a write ends with %s: %s", err_name(p->err), p->why.text);
@@ -79,12 +79,14 @@ static void write_value(void *arg)
 {
     struct client *c = arg;
     char name[32];
-    name_of(c->name, name);
+    clients_name(c->name, name);
     c->proposal = (struct proposal){ .op = "setting.put",
                                      .args = json_pack("{s:s, s:i}", "name", name, "value", c->value),
                                      .home = &c->node->home,
                                      .on_done = on_done,
                                      .arg = c };
+    if (c->node->group)
+        groups_fence(c->proposal.args, c->epoch);
     cluster_propose(c->node->cluster, &c->proposal);
 }
 
@@ -124,21 +126,16 @@ static void read_value(void *arg)
 {
     struct client *c = arg;
     char name[32];
-    struct why why;
-    name_of(c->name, name);
-    if (meta_schema(c->node->cluster->meta) == 0) { /* the cluster is being founded */
+    clients_name(c->name, name);
+    if (meta_schema(c->node->cluster->meta) == 0 /* the cluster is being founded */ ||
+        (c->node->group && !groups_may_read(c->node, c->epoch))) {
         c->value = NOBODY;
         think(c);
         return;
     }
-    if (!c->node->reader)
-        c->node->reader = meta_reader_open(c->node->dir, &why);
-    check(c->node->reader != NULL);
-    json_t *value = setting_get(c->node->reader, name);
     struct answer *a = malloc(sizeof *a);
     check(a != NULL);
-    *a = (struct answer){ c, value ? (int)json_integer_value(value) : NOBODY };
-    json_decref(value);
+    *a = (struct answer){ c, machine_read(c->node, name, NOBODY) };
     at_thread(chance(3) ? 0 : chance(5 * MS), c->node, answer, a);
 }
 
@@ -159,19 +156,16 @@ static void look_after(void *arg)
     }
 }
 
-static void next_request(void *arg)
+static void request_arrives(void *arg)
 {
     struct client *c = arg;
-    if (history.stopped)
+    if (world.quiet)
         return;
-    c->node = &world.machines[chance(SIM_NODES)];
-    c->life = c->node->life;
-    c->name = (int)chance(NAMES);
-    if (!c->node->runs || !c->node->cluster || c->node->paused_until_us > world.now_us) {
+    if (!c->node || !machine_listens(c->node)) {
         think(c);
         return;
     }
-    c->must_see = history.acknowledged[c->name];
+    c->life = c->node->life;
     if (chance(2) && history.count < MOST_VALUES) {
         c->value = history.count++;
         history.fate[c->value] = UNKNOWN;
@@ -182,6 +176,17 @@ static void next_request(void *arg)
         at_thread(0, c->node, read_value, c);
     }
     at(100 * MS, NULL, look_after, c);
+}
+
+static void next_request(void *arg)
+{
+    struct client *c = arg;
+    c->name = (int)chance(NAMES);
+    c->must_see = history.acknowledged[c->name];
+    c->epoch = 0;
+    bool routed = scenario.groups && c->name >= ROOT_NAMES;
+    c->node = routed ? groups_route(&c->epoch) : &world.machines[chance(GROUP_NODES)];
+    at(routed ? groups_delay() : 0, NULL, request_arrives, c);
 }
 
 void clients_begin(unsigned count, uint64_t think_us)
@@ -199,11 +204,6 @@ void clients_begin(unsigned count, uint64_t think_us)
 void clients_look(void)
 {
     history.looking = true;
-}
-
-void clients_stop(void)
-{
-    history.stopped = true;
 }
 
 bool clients_satisfied(void)

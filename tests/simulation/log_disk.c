@@ -54,6 +54,18 @@ void log_disk_delay(struct machine *m, uint64_t most_us)
 
 /* --- what is stored --- */
 
+/* Both share the bytes of entries and snapshot, which never change. */
+struct log_disk *log_disk_copy(const struct log_disk *d)
+{
+    struct log_disk *copy = malloc(sizeof *copy);
+    check(copy != NULL && !d->io);
+    *copy = *d;
+    check((copy->entries = calloc(d->count + 1, sizeof *d->entries)) != NULL);
+    for (size_t i = 0; i < d->count; i++)
+        copy->entries[i] = d->entries[i];
+    return copy;
+}
+
 static struct raft_buffer copy_of(const struct raft_buffer *from)
 {
     struct raft_buffer to = { .base = raft_malloc(from->len ? from->len : 1), .len = from->len };

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* simulate [--seeds N] [--from SEED] [--jobs N] [--trace] [--disable-rule BITS]: one world for each
- * seed, each in a process of its own. Prints a line for each seed that fails, and a summary. */
+/* simulate [--seeds N] [--from SEED] [--jobs N] [--trace] [--groups] [--disable-rule BITS] [--no-fence]:
+ * one world for each seed, each in a process of its own. Prints a line for each seed that fails, and a
+ * summary. */
 #include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
@@ -65,14 +66,17 @@ static bool parse(int argc, char **argv)
 {
     static const struct option names[] = { { "seeds", 1, NULL, 'n' },        { "from", 1, NULL, 'f' },
                                            { "jobs", 1, NULL, 'j' },         { "trace", 0, NULL, 't' },
-                                           { "disable-rule", 1, NULL, 'd' }, { NULL, 0, NULL, 0 } };
+                                           { "disable-rule", 1, NULL, 'd' }, { "groups", 0, NULL, 'g' },
+                                           { "no-fence", 0, NULL, 'x' },     { NULL, 0, NULL, 0 } };
     for (int c; (c = getopt_long(argc, argv, "", names, NULL)) != -1;) {
         switch (c) {
         case 'n': options.seeds = strtoull(optarg, NULL, 10); break;
         case 'f': options.from = strtoull(optarg, NULL, 10); break;
         case 'j': options.jobs = (unsigned)strtoul(optarg, NULL, 10); break;
         case 't': options.trace = true; break;
-        case 'd': scenario_disabled_rules = (unsigned)strtoul(optarg, NULL, 0); break;
+        case 'g': scenario.groups = true; break;
+        case 'x': scenario.without_fence = true; break;
+        case 'd': scenario.disabled_rules = (unsigned)strtoul(optarg, NULL, 0); break;
         default: return false;
         }
     }
@@ -86,8 +90,8 @@ int main(int argc, char **argv)
     unsigned running = 0;
     setvbuf(stdout, NULL, _IOLBF, 0);
     if (!parse(argc, argv)) {
-        fprintf(stderr,
-                "usage: simulate [--seeds N] [--from SEED] [--jobs N] [--trace] [--disable-rule BITS]\n");
+        fprintf(stderr, "usage: simulate [--seeds N] [--from SEED] [--jobs N] [--trace] [--groups] "
+                        "[--disable-rule BITS] [--no-fence]\n");
         return 2;
     }
     while (next < options.seeds || running) {

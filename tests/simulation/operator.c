@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The operator: adds and removes members, replaces a lost data folder, installs new versions, and hands
- * leadership over. It repeats a command until the cluster is as wanted, as a controller does. */
+/* The operator: adds and removes members, empties or restores a data folder, installs new versions, and
+ * hands leadership over. It repeats a command until the cluster is as wanted, as a controller does. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/simulation/scenario.h"
 
-enum { LOOK_EVERY = 400 * MS, FEWEST = 3 };
+enum { LOOK_EVERY = 400 * MS };
 
 struct command {
     struct proposal proposal;
@@ -44,7 +44,7 @@ static void propose(void *arg)
 /* The node that leads, or NULL. */
 static struct machine *leader(void)
 {
-    for (unsigned i = 0; i < SIM_NODES; i++) {
+    for (unsigned i = 0; i < GROUP_NODES; i++) {
         struct machine *m = &world.machines[i];
         if (m->runs && m->cluster && m->cluster->running && m->cluster->leader)
             return m;
@@ -84,7 +84,7 @@ static bool as_wanted(struct machine *m, struct cluster *c)
 {
     int role = RAFT_SPARE;
     bool member = node_is_member(c, m->id, &role);
-    if (m->wanted && !member && m->id > FEWEST)
+    if (m->wanted && !member && m->id > FOUNDERS)
         command("cluster.add", m->id);
     else if (m->wanted && !m->runs)
         machine_start(m);
@@ -100,10 +100,13 @@ static void look(void *arg)
 {
     struct machine *l = leader();
     satisfied = l != NULL;
-    for (unsigned i = 0; l && i < SIM_NODES; i++) {
+    for (unsigned i = 0; l && i < GROUP_NODES; i++) {
         struct machine *m = &world.machines[i];
         bool good = as_wanted(m, l->cluster);
+        good = good && !l->cluster->raft.configuration_uncommitted_index &&
+               guard_own_applied(&l->cluster->guard);
         satisfied = satisfied && good;
+        m->member = node_is_member(l->cluster, m->id, NULL) || (m->member && !good);
         if (!m->wanted && good && m->runs) {
             machine_end(m, KILLED);
             machine_wipe(m);
@@ -124,7 +127,7 @@ bool operator_satisfied(void)
 
 void operator_resizes(void)
 {
-    struct machine *m = &world.machines[FEWEST + chance(SIM_NODES - FEWEST)];
+    struct machine *m = &world.machines[FOUNDERS + chance(GROUP_NODES - FOUNDERS)];
     m->wanted = !m->wanted;
     trace("node %d is %s", m->id, m->wanted ? "wanted" : "not wanted any more");
 }
@@ -135,7 +138,7 @@ void operator_resizes(void)
 static bool all_have_all(void)
 {
     const struct machine *l = leader();
-    for (unsigned i = 0; l && i < SIM_NODES; i++) {
+    for (unsigned i = 0; l && i < GROUP_NODES; i++) {
         const struct machine *m = &world.machines[i];
         if (m->wanted && (!m->runs || !m->cluster || !m->cluster->running || m->cluster->diverged ||
                           m->cluster->raft.last_stored != l->cluster->raft.last_stored))
@@ -147,10 +150,12 @@ static bool all_have_all(void)
 void operator_replaces_a_disk(void)
 {
     struct machine *m = scenario_any();
-    if (!all_have_all())
+    if (m->group || !all_have_all())
         return;
     machine_end(m, KILLED);
     machine_wipe(m); /* `look` starts it again */
+    if (m->log_backup && chance(4))
+        machine_restore(m);
 }
 
 void operator_upgrades(struct machine *m)

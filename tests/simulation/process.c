@@ -2,13 +2,15 @@
 /* Machines, and the panterad processes on them: how they start, and the ways in which they end. A
  * process that ends leaves its memory behind; each seed has an operating system process of its own. */
 #include <dirent.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/meta_role.h"
+#include "pantera/meta_setting.h"
 #include "tests/simulation/sim.h"
 
 enum { RESTART_LEAST = 50 * MS, RESTART_MOST = 1500 * MS, STOP_GRACE_MS = 5000 };
@@ -21,6 +23,23 @@ struct machine *machine_of(int id)
 uint64_t machine_mono_us(const struct machine *m)
 {
     return (uint64_t)((double)(world.now_us - m->boot_us) * m->rate) + SECOND;
+}
+
+bool machine_listens(const struct machine *m)
+{
+    return m->runs && m->cluster && m->paused_until_us <= world.now_us;
+}
+
+int machine_read(struct machine *m, const char *setting, int missing)
+{
+    struct why why;
+    if (!m->reader)
+        m->reader = meta_reader_open(m->dir, &why);
+    check(m->reader != NULL);
+    json_t *value = setting_get(m->reader, setting);
+    int number = value ? (int)json_integer_value(value) : missing;
+    json_decref(value);
+    return number;
 }
 
 /* --- running code of a process --- */
@@ -68,15 +87,19 @@ bool in_process(struct machine *m, void (*run)(void *arg), void *arg, bool turn)
 static void start(void *arg)
 {
     struct machine *m = arg;
-    static const struct cluster_peer peers[] = { { 1, "node-1:1" }, { 2, "node-2:1" }, { 3, "node-3:1" } };
+    static const struct cluster_peer peers[SIM_GROUPS][FOUNDERS] = {
+        { { 1, "node-1:1" }, { 2, "node-2:1" }, { 3, "node-3:1" } },
+        { { 6, "node-6:1" }, { 7, "node-7:1" }, { 8, "node-8:1" } },
+        { { 11, "node-11:1" }, { 12, "node-12:1" }, { 13, "node-13:1" } },
+    };
     char address[32];
     snprintf(address, sizeof address, "node-%d:1", m->id);
     struct cluster_options o = { .data_dir = m->dir,
                                  .id = m->id,
                                  .listen = address,
                                  .advertise = strdup(address),
-                                 .peers = peers,
-                                 .peer_count = sizeof peers / sizeof peers[0],
+                                 .peers = peers[m->group],
+                                 .peer_count = FOUNDERS,
                                  .cert_file = "",
                                  .key_file = "",
                                  .ca_file = "" };
@@ -178,4 +201,42 @@ void machine_wipe(struct machine *m)
     check(!m->runs);
     trace("node %d loses its data folder", m->id);
     empty(m->dir);
+}
+
+static void copy_folder(const char *from, const char *to)
+{
+    char source[600], target[600];
+    DIR *d = opendir(from);
+    check(d != NULL);
+    mkdir(to, 0700);
+    empty(to);
+    for (struct dirent *e; (e = readdir(d));) {
+        snprintf(source, sizeof source, "%.300s/%s", from, e->d_name);
+        snprintf(target, sizeof target, "%.300s/%s", to, e->d_name);
+        if (e->d_type == DT_DIR && e->d_name[0] != '.')
+            copy_folder(source, target);
+        if (e->d_type != DT_REG)
+            continue;
+        int in = open(source, O_RDONLY | O_CLOEXEC), out = open(target, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+        check(sendfile(out, in, NULL, 1 << 30) >= 0 && close(in) == 0 && close(out) == 0);
+    }
+    closedir(d);
+}
+
+void machine_back_up(struct machine *m)
+{
+    char backup[300];
+    snprintf(backup, sizeof backup, "%s-backup", m->dir);
+    trace("the data folder of node %d is copied", m->id);
+    copy_folder(m->dir, backup);
+    m->log_backup = log_disk_copy(m->log);
+}
+
+void machine_restore(struct machine *m)
+{
+    char backup[300];
+    snprintf(backup, sizeof backup, "%s-backup", m->dir);
+    trace("node %d gets the old copy of its data folder", m->id);
+    copy_folder(backup, m->dir);
+    m->log = log_disk_copy(m->log_backup);
 }

@@ -26,6 +26,7 @@ struct change { /* to a file, not synced yet */
 struct path {
     struct path *next;
     struct change *newest, *oldest;
+    ino_t inode; /* of the file that the changes belong to */
     char name[];
 };
 
@@ -70,6 +71,15 @@ static void synced(struct path *p)
     p->newest = p->oldest = NULL;
 }
 
+/* Nodes and operators also delete and replace these files without SQLite. */
+static void forget_if_replaced(struct path *p)
+{
+    struct stat now = { 0 };
+    if (stat(p->name, &now) != 0 || now.st_ino != p->inode)
+        synced(p);
+    p->inode = now.st_ino;
+}
+
 static void note(struct file *f, const void *data, size_t size, off_t offset)
 {
     struct change *c = calloc(1, sizeof *c);
@@ -101,6 +111,7 @@ static void note(struct file *f, const void *data, size_t size, off_t offset)
 /* Takes all back, and does a random part again. */
 static void lose_power(struct path *p)
 {
+    forget_if_replaced(p);
     int fd = open(p->name, O_RDWR | O_CLOEXEC);
     for (struct change *c = p->newest; fd >= 0 && c; c = c->older)
         check(pwrite(fd, c->before, c->before_size, c->offset) == (ssize_t)c->before_size &&
@@ -260,6 +271,7 @@ static int vfs_open(sqlite3_vfs *vfs, sqlite3_filename name, sqlite3_file *base,
         return status;
     f->machine = world.at;
     f->path = path_of(name ? name : "");
+    forget_if_replaced(f->path);
     f->base.pMethods = &methods;
     f->next = open_files;
     f->at = &open_files;

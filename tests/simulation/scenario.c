@@ -8,14 +8,13 @@
 #include <sys/stat.h>
 
 enum {
-    FOUNDERS = 3,
     OLDEST_SCHEMA = 11, /* of version 0.1.0 */
     FAULTS_FOR = 20 * SECOND,
     HEALS_WITHIN = 30 * SECOND,
     QUIET = 2 * SECOND,
 };
 
-unsigned scenario_disabled_rules;
+struct scenario scenario;
 
 /* --- faults --- */
 
@@ -34,13 +33,17 @@ static void start_again(void *arg)
     struct machine *m = arg;
     if (chance(2) && !m->runs)
         operator_upgrades(m);
-    if (m->wanted)
+    if (m->wanted || m->member)
         machine_start(m);
 }
 
 static void crash_it(struct machine *m)
 {
+    /* A copy from the founding would lead alone until it meets another node; see docs/reliability.md. */
+    bool copied = m->cluster && m->cluster->running && !m->group && operator_satisfied() && chance(2);
     machine_end(m, chance(2) ? KILLED : POWER_LOST);
+    if (copied)
+        machine_back_up(m);
     at(between(50 * MS, 3 * SECOND), NULL, start_again, m);
 }
 
@@ -92,7 +95,7 @@ static void cut_off(const struct machine *m)
     bool whole = chance(2);
     int other = scenario_any()->id;
     for (int b = 1; b <= SIM_NODES; b++) {
-        if (b == a || (!whole && b != other))
+        if (b == a || machine_of(b)->group != m->group || (!whole && b != other))
             continue;
         trace("cut: node %d %s node %d", a, ways == 0 ? "→" : ways == 1 ? "←" : "↔", b);
         if (ways != 1)
@@ -165,7 +168,7 @@ static void some_fault(void *arg)
         crash_all();
     else
         faults[chance(sizeof faults / sizeof faults[0])]();
-    at(between(10 * MS, 2 * SECOND), NULL, some_fault, NULL);
+    at(between(10 * MS, scenario.groups ? SECOND : 2 * SECOND), NULL, some_fault, NULL);
 }
 
 /* --- a seed --- */
@@ -175,7 +178,24 @@ void __wrap_guard_install(struct guard *g, struct raft *r, const struct guard_ho
 void __wrap_guard_install(struct guard *g, struct raft *r, const struct guard_hooks *hooks)
 {
     __real_guard_install(g, r, hooks);
-    g->disabled_rules = scenario_disabled_rules;
+    g->disabled_rules = scenario.disabled_rules;
+}
+
+/* A seed has about a thousand entries, and real nodes take a snapshot after twenty thousand. */
+static unsigned log_divisor;
+
+void __real_raft_set_snapshot_threshold(struct raft *r, unsigned n);
+void __wrap_raft_set_snapshot_threshold(struct raft *r, unsigned n);
+void __wrap_raft_set_snapshot_threshold(struct raft *r, unsigned n)
+{
+    __real_raft_set_snapshot_threshold(r, n / log_divisor + 1);
+}
+
+void __real_raft_set_snapshot_trailing(struct raft *r, unsigned n);
+void __wrap_raft_set_snapshot_trailing(struct raft *r, unsigned n);
+void __wrap_raft_set_snapshot_trailing(struct raft *r, unsigned n)
+{
+    __real_raft_set_snapshot_trailing(r, n / log_divisor + 2);
 }
 
 static void begin(uint64_t seed, const char *dir)
@@ -185,6 +205,7 @@ static void begin(uint64_t seed, const char *dir)
     world.random[1] = seed ^ 0xbf58476d1ce4e5b9ull;
     for (unsigned i = 0; i < 16; i++)
         chance(2);
+    log_divisor = chance(3) ? (unsigned)between(100, 1000) : 1;
     json_object_seed(1);
     replica_disk_begin();
     network_begin();
@@ -194,11 +215,14 @@ static void begin(uint64_t seed, const char *dir)
         m->rate = 1 + ((double)chance(8001) - 4000) / 1e6; /* leases allow 1 % between two clocks */
         snprintf(m->dir, sizeof m->dir, "%s/%d", dir, m->id);
         check(mkdir(m->dir, 0700) == 0);
-        m->wanted = i < FOUNDERS;
+        m->group = i / GROUP_NODES;
+        m->wanted = i % GROUP_NODES < FOUNDERS && (scenario.groups || !m->group);
         m->schema = (int)between(OLDEST_SCHEMA, (uint64_t)meta_schema_newest());
         at(chance(500 * MS), NULL, start_again, m);
     }
     operator_begins();
+    if (scenario.groups)
+        groups_keep_moving(NULL);
 }
 
 static void heal(void)
@@ -249,7 +273,7 @@ static bool healed(void)
 bool scenario_run(uint64_t seed, const char *dir)
 {
     begin(seed, dir);
-    clients_begin((unsigned)between(1, 20), between(5, 400) * MS);
+    clients_begin((unsigned)between(scenario.groups ? 10 : 1, 20), between(5, 400) * MS);
     at(between(100 * MS, 3 * SECOND), NULL, some_fault, NULL);
     run_until(FAULTS_FOR + 5 * SECOND);
     heal();
@@ -260,10 +284,10 @@ bool scenario_run(uint64_t seed, const char *dir)
         describe();
     if (!healed())
         violated("the cluster does not work, %d s after the last fault", HEALS_WITHIN / SECOND);
-    clients_stop();
+    world.quiet = true;
     run_until(world.now_us + QUIET);
-    if (!*world.violation)
-        check_replicas();
+    for (int group = 0; group < SIM_GROUPS && !*world.violation; group++)
+        check_replicas(group);
     if (*world.violation)
         printf("seed %llu: %s\n", (unsigned long long)seed, world.violation);
     fflush(stdout);

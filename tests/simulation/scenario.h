@@ -5,8 +5,13 @@
 
 #include "tests/simulation/sim.h"
 
-/* Rules of cluster/guard.h that all nodes run without, to see that the simulation finds it. */
-extern unsigned scenario_disabled_rules;
+struct scenario {
+    bool groups; /* also two data groups (groups.c) */
+    /* Planted defects, to see that the simulation finds them. */
+    unsigned disabled_rules; /* of cluster/guard.h */
+    bool without_fence;      /* data groups take writes in any state */
+};
+extern struct scenario scenario;
 
 /* Simulates the seed in the empty folder `dir`. Returns true if no promise was broken; else prints what
  * was. Once in a process. */
@@ -25,5 +30,12 @@ void operator_resizes(void);
 void operator_replaces_a_disk(void);
 void operator_upgrades(struct machine *m); /* when it starts next */
 int meta_schema_newest(void);              /* of this build; nodes may have older versions */
+
+/* groups.c */
+void groups_keep_moving(void *arg);
+struct machine *groups_route(int *ret_epoch); /* a node that has the repository; NULL: 503 */
+uint64_t groups_delay(void);                  /* of a request from one group to another */
+void groups_fence(json_t *args, int epoch);   /* setting.put then ends with CONFLICT after a move */
+bool groups_may_read(struct machine *m, int epoch);
 
 #endif

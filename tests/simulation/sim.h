@@ -15,16 +15,20 @@
 
 #include "cluster/internal.h"
 
-enum { SIM_NODES = 5, SECOND = 1000000, MS = 1000 };
+/* Group 0 is the cluster. The other Raft groups run only for groups.c. */
+enum { FOUNDERS = 3, GROUP_NODES = 5, SIM_GROUPS = 3, SIM_NODES = SIM_GROUPS * GROUP_NODES };
+enum { SECOND = 1000000, MS = 1000 };
 
 struct log_disk;
 
 struct machine {
     int id; /* 1 … SIM_NODES */
+    int group;
     char dir[256];
-    struct log_disk *log;
+    struct log_disk *log, *log_backup;
     int schema;  /* the newest migration that the installed version knows */
     bool wanted; /* as a member */
+    bool member; /* it may be one still, so the operator keeps it running */
     /* its clocks: `boot_us` and the rate belong to the monotonic one */
     uint64_t boot_us;
     double rate;
@@ -49,6 +53,7 @@ struct world {
     struct machine *at; /* whose code runs now; NULL: the simulator's own */
     jmp_buf *end;       /* where to go on when this process ends */
     bool trace;
+    bool quiet; /* nobody begins a new request */
     uint64_t events;
     char violation[1024]; /* "": none so far */
 };
@@ -79,6 +84,11 @@ void machine_wipe(struct machine *m);                         /* an empty data f
 bool in_process(struct machine *m, void (*run)(void *arg), void *arg, bool turn);
 uint64_t machine_mono_us(const struct machine *m);
 struct machine *machine_of(int id);
+bool machine_listens(const struct machine *m);
+int machine_read(struct machine *m, const char *setting, int missing); /* a number from its replica */
+/* Copies the data folder of a machine whose process has ended, and puts the last copy back. */
+void machine_back_up(struct machine *m);
+void machine_restore(struct machine *m);
 
 /* --- network.c --- */
 void network_begin(void);
@@ -88,6 +98,7 @@ void network_process_ended(struct machine *m, enum ending how);
 
 /* --- log_disk.c: raft's files --- */
 void log_disk_crash(struct machine *m); /* unfinished writes: some are there, some are not */
+struct log_disk *log_disk_copy(const struct log_disk *d);
 void log_disk_delay(struct machine *m, uint64_t most_us);
 
 /* --- replica_disk.c: SQLite's files --- */
@@ -95,11 +106,12 @@ void replica_disk_begin(void);
 void replica_disk_closed(struct machine *m, enum ending how);
 
 /* --- clients.c, checks.c --- */
+enum { NAMES = 4, ROOT_NAMES = 1, NOBODY = -1 }; /* the first names never leave group 0; no value */
+void clients_name(int name, char ret[32]);
 void clients_begin(unsigned count, uint64_t think_us); /* between two requests, at most */
 void clients_look(void);                               /* from now on, note on which nodes requests succeed */
 bool clients_satisfied(void);       /* a write and a read have succeeded on each running node since then */
-void clients_stop(void);            /* they begin no new request */
 void check_turn(struct machine *m); /* after each turn of a node */
-void check_replicas(void);          /* when all nodes are healthy and quiet: are they equal? */
+void check_replicas(int group);     /* when all nodes are healthy and quiet: are they equal? */
 
 #endif

@@ -147,8 +147,11 @@ void trace(const char *fmt, ...)
     va_list args;
     if (!world.trace)
         return;
-    printf("%9.4f %s%c ", (double)world.now_us / SECOND, world.at ? "node " : "      ",
-           world.at ? (char)('0' + world.at->id) : ' ');
+    printf("%9.4f ", (double)world.now_us / SECOND);
+    if (world.at)
+        printf("node %d ", world.at->id);
+    else
+        printf("       ");
     va_start(args, fmt);
     vprintf(fmt, args);
     va_end(args);
