@@ -130,7 +130,7 @@ void cooldown_exemptions_delete(struct http_request *req)
     cooldown_exemptions(worker_of(req)->reader, &req->arena, 0, &list, &count);
     while (i < count && list[i].id != id)
         i++;
-    if (!cluster_current(worker_of(req)->cluster))
+    if (!request_current(req))
         reply_fail(req, ERR_NOT_CURRENT, NULL);
     else if (*text < '0' || *text > '9' || *end || i == count || !concerns(req->principal, &list[i]))
         reply_fail_text(req, ERR_NOT_FOUND, "there is no exemption '%.40s'", text);

@@ -34,7 +34,8 @@ static void leave(void *arg)
         uv_timer_stop(&gate->timer);
 }
 
-/* Also lets requests in whose time is over: the lease check of their handler then sends the 503. */
+/* Also lets requests in whose time is over: the lease check of their handler then sends the 503, in the
+ * form of their protocol, even if the lease has come back by then. */
 static void look(uv_timer_t *timer)
 {
     struct worker *worker = timer->data;
@@ -46,6 +47,7 @@ static void look(uv_timer_t *timer)
         struct gate_waiter *w = gate->first;
         leave(w);
         metrics_waited(w->req, current);
+        w->req->began_stale = !current;
         w->enter(w->req);
         current = cluster_current(worker->cluster);
     }
@@ -57,7 +59,8 @@ void gate_enter(struct http_request *req, void (*enter)(struct http_request *req
     struct gate *gate = &worker->gate;
     struct gate_waiter *w;
 
-    if (!worker->config->wait_ms || cluster_current(worker->cluster)) {
+    req->began_stale = !cluster_current(worker->cluster);
+    if (!worker->config->wait_ms || !req->began_stale) {
         enter(req);
         return;
     }

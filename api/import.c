@@ -118,7 +118,7 @@ void import_refuse(struct http_request *req, enum err e, const struct why *why)
 /* Data from the replica is reliable only if this node is still current after reading. */
 static bool current(struct http_request *req)
 {
-    if (cluster_current(worker_of(req)->cluster))
+    if (request_current(req))
         return true;
     import_fail(req, ERR_NOT_CURRENT, NULL, NULL);
     return false;

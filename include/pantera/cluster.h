@@ -89,8 +89,9 @@ struct proposal {
 void cluster_propose(struct cluster *c, struct proposal *p);
 
 /* --- reads --- */
-/* True if this node can prove that everything it read from its replica before this call is
- * current. So read first, then call this, then answer. Cheap: it reads an atomic and a clock. */
+/* True if this node can prove that its replica has every acknowledged write. That covers rows that are read
+ * from now on; the replica may have caught up since earlier ones were read. Requests ask before they read
+ * (api/gate.c) and again before they answer. Cheap: it reads an atomic and a clock. */
 bool cluster_current(const struct cluster *c);
 bool cluster_is_leader(const struct cluster *c);
 /* An operator removes this node. For some seconds it still answers, so that load balancers can turn away. */

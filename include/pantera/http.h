@@ -77,6 +77,7 @@ struct http_request {
     const char *base;      /* the part of `target` up to the repository's name, or NULL */
     void *principal;       /* NULL: not signed in; its whole body has header_timeout_ms */
     const char *user;      /* for the access log */
+    bool began_stale;      /* the node was not current when it began to read for it (request_current) */
     /* Credentials that were in the URL, or NULL (auth_hide_keys). */
     const char *path_key, *signature;
     http_error_form *error_form;     /* of the protocol that handles the request; NULL: the listener's */

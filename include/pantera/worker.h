@@ -42,4 +42,10 @@ static inline struct worker *worker_of(const struct http_request *req)
     return req->listener->context;
 }
 
+/* True if what was read for this request may be its answer. Call it after reading. */
+static inline bool request_current(const struct http_request *req)
+{
+    return !req->began_stale && cluster_current(worker_of(req)->cluster);
+}
+
 #endif

@@ -169,7 +169,7 @@ void account_sign_in(struct http_request *req, const struct account_sign_in *ask
 /* Called after reading, because the data is reliable only if this node still holds its lease. */
 static enum err current(struct http_request *req, json_t **ret, struct why *why)
 {
-    if (cluster_current(worker_of(req)->cluster))
+    if (request_current(req))
         return OK;
     json_decref(*ret);
     *ret = NULL;

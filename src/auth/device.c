@@ -98,7 +98,7 @@ void account_device_ask(struct http_request *req, const char *secret, account_do
     enum err e = device_get(worker_of(req)->reader, &req->arena, NULL, device, &row);
     if (e || row.expires_ms <= clock_wall_ms())
         e = fail(&why, ERR_NOT_FOUND, "the code is unknown or has expired");
-    if (!cluster_current(worker_of(req)->cluster))
+    if (!request_current(req))
         e = ERR_NOT_CURRENT;
     if (e || !row.user)
         done(req, e ? e : ERR_AGAIN, &why);

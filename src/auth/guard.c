@@ -122,8 +122,8 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
         if (!e && !c->has_connected && c->principal.scope && scope_names_repositories(&c->principal))
             http_on_end(req, audit_first_use, req);
     }
-    /* The data that was read is reliable only if this node is still current. */
-    if (!rescue && !cluster_current(a->o.cluster)) {
+    /* The data that was read is reliable only if this node was current and still is. */
+    if (!rescue && (req->began_stale || !cluster_current(a->o.cluster))) {
         req->principal = NULL;
         done(req, ERR_NOT_CURRENT, NULL, arg);
         return;

@@ -140,7 +140,7 @@ static enum err token_check(struct http_request *req, const char *token, struct 
     size_t size, dot = strcspn(token, ".");
     long long expires_ms = token[dot] ? strtoll(token + dot + 1, NULL, 10) : 0;
     const char *right = token_make(req, base64_decode(&req->arena, token, dot, &size), expires_ms, ret);
-    if (!cluster_current(worker_of(req)->cluster))
+    if (!request_current(req))
         return ERR_NOT_CURRENT;
     bool good = right && strlen(right) == strlen(token) && equal_constant_time(right, token, strlen(right));
     return good && expires_ms > clock_wall_ms() ? OK : token_refuse(why);

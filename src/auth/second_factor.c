@@ -27,7 +27,7 @@ static void ask_end(struct http_request *req, enum err e, const struct why *why)
 /* For errors that follow from data in the replica; NOT_CURRENT instead if this node is not current. */
 static void ask_refuse(struct http_request *req, enum err e, const struct why *why)
 {
-    if (cluster_current(worker_of(req)->cluster))
+    if (request_current(req))
         ask_end(req, e, why);
     else
         ask_end(req, ERR_NOT_CURRENT, NULL);

@@ -11,11 +11,6 @@
 #include "pantera/log.h"
 #include "pantera/worker.h"
 
-static bool current(const struct http_request *req)
-{
-    return cluster_current(worker_of(req)->cluster);
-}
-
 /* RFC 9112 §4: a reason phrase is one line. All bytes except printable ASCII become '?'. */
 static const char *reason_phrase(struct arena *a, const char *text)
 {
@@ -75,7 +70,7 @@ void reply_fail_text(struct http_request *req, enum err e, const char *fmt, ...)
 
 void reply_refuse(struct http_request *req, enum err e, const struct why *why)
 {
-    if (current(req))
+    if (request_current(req))
         reply_fail(req, e, why);
     else
         reply_fail(req, ERR_NOT_CURRENT, NULL);
@@ -100,7 +95,7 @@ void reply_done(struct http_request *req, int status, json_t *body)
 void reply_json(struct http_request *req, int status, json_t *body)
 {
     check(body != NULL);
-    if (current(req)) {
+    if (request_current(req)) {
         reply_done(req, status, body);
         return;
     }
@@ -118,7 +113,7 @@ void reply_changed(struct http_request *req, enum err e, const struct why *why)
 
 void reply_empty(struct http_request *req, int status)
 {
-    if (current(req))
+    if (request_current(req))
         reply_done(req, status, NULL);
     else
         reply_fail(req, ERR_NOT_CURRENT, NULL);

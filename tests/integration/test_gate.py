@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a node can't answer at the moment waits until it can, for a while: clients don't see an election. A
 node that stays cut off refuses, as ever, and its probes say so at once (ADR 0007)."""
+import json
 import re
 import socket
 import threading
 
-from pantera import Client, wait_until
+from pantera import PASSWORD, USER, Client, wait_until
 
 
 def metric(node, name):
@@ -101,3 +102,20 @@ def test_not_at_all(make_cluster):
     cluster.cut(victim)
     wait_until("it refuses", lambda: admin.api("GET", "/users").status == 503)
     assert waited(victim, "refused") == waited(victim, "current") == 0
+
+
+def test_a_lease_that_comes_back_proves_nothing_about_before(make_cluster):
+    """Signing in waits for its body, so the test can bring the lease back in the middle of a request."""
+    cluster = make_cluster(config={"cluster": {"wait_ms": 1}})
+    victim, body = cluster.others(cluster.leader())[0], json.dumps({"name": USER, "pass": PASSWORD}).encode()
+    cluster.cut(victim)
+    wait_until("no lease", lambda: not victim.is_ready())
+    before = waited(victim, "refused")
+    with socket.create_connection(("127.0.0.1", victim.api_port), 60) as s:
+        s.sendall(b"POST /api/v1/auth/token HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
+                  b"Content-Length: %d\r\n\r\n" % len(body))
+        wait_until("it has passed the gate", lambda: waited(victim, "refused") > before)
+        cluster.heal()
+        victim.wait_ready()
+        s.sendall(body)
+        assert s.recv(100).startswith(b"HTTP/1.1 503")

@@ -127,7 +127,7 @@ static void read_value(void *arg)
     struct client *c = arg;
     char name[32];
     clients_name(c->name, name);
-    if (meta_schema(c->node->cluster->meta) == 0 /* the cluster is being founded */ ||
+    if (!cluster_current(c->node->cluster) /* as api/gate.c */ ||
         (c->node->group && !groups_may_read(c->node, c->epoch))) {
         c->value = NOBODY;
         think(c);

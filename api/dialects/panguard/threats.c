@@ -291,7 +291,7 @@ static void reply_lines(struct http_request *req, const char *kind, indicator_cb
         page_each(req, &page, (struct indicator_query){ .kind = kind, .status = "blocked" }, line, &text);
     if (page.offset + page.limit < total)
         (void)buf_printf(&text, "# continued on page %lld\n", (long long)page.page + 1);
-    if (cluster_current(worker_of(req)->cluster))
+    if (request_current(req))
         http_reply(req, 200, "text/plain; charset=utf-8", text.data, text.length);
     else
         reply_fail(req, ERR_NOT_CURRENT, NULL);

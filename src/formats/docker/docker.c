@@ -88,7 +88,7 @@ void oci_json(struct http_request *req, const char *type, json_t *body)
 {
     const char *text = json_text(&req->arena, body);
 
-    if (cluster_current(worker_of(req)->cluster))
+    if (request_current(req))
         http_reply(req, 200, type, text, strlen(text));
     else
         reply_fail(req, ERR_NOT_CURRENT, NULL);

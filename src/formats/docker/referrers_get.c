@@ -71,7 +71,7 @@ static void failed(struct http_request *req, enum err e, const struct why *why)
 
     if (e != ERR_NOT_FOUND)
         reply_fail(req, e, why);
-    else if (!cluster_current(worker_of(req)->cluster))
+    else if (!request_current(req))
         reply_fail(req, ERR_NOT_CURRENT, NULL);
     else
         http_reply(req, 200, TYPE_OCI_INDEX, empty, sizeof empty - 1);

@@ -479,7 +479,7 @@ static bool was_closed(struct oci_call *c, const struct repo *repo)
     if (c->req->method != HTTP_M_PUT || c->req->content_length != 0 || !text || !oci_digest_parse(text, &d) ||
         registry_stat(worker_of(c->req)->registry, &c->req->arena, repo,
                       blob_path(&c->req->arena, c->image, &d), &stat) ||
-        !cluster_current(worker_of(c->req)->cluster))
+        !request_current(c->req))
         return false;
     reply_created(c, &d);
     return true;
@@ -509,7 +509,7 @@ void oci_upload(struct oci_call *c, const struct repo *repo)
         session_cancel(worker_of(req), repo, c->reference, on_deleted, step_new(c, NULL));
         return;
     default:
-        if (cluster_current(worker_of(req)->cluster))
+        if (request_current(req))
             reply_upload(c, 204, c->reference, session.size);
         else
             reply_fail(req, ERR_NOT_CURRENT, NULL);

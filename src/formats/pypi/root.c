@@ -95,7 +95,7 @@ static bool read_more(struct root *r)
         r->more = ++r->member < r->member_count;
     }
     arena_release(&a);
-    return cluster_current(worker_of(r->req)->cluster);
+    return request_current(r->req);
 }
 
 static void members_find(struct root *r, const struct repo *repo)
