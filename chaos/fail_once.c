@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A library for LD_PRELOAD that makes one call fail, in our code or in a library. test_fail_once.py shares
- * the file FAIL_ONCE_FILE with it, and says there which call. */
+ * the file FAIL_ONCE_FILE with it, and says there which call. LeakSanitizer is preloaded behind it. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <sanitizer/lsan_interface.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -19,13 +22,26 @@ enum kind { NONE, MEMORY, DISK, NETWORK };
 static struct order {
     atomic_int kind, countdown; /* the call of this kind that counts down to zero fails */
     char failed[24];            /* its name */
+    atomic_int leaks;           /* the test writes -1 to ask; the answer is 0 or 1 */
 } * order;
+
+static void *answer_for_leaks(void *arg)
+{
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, NULL);
+    for (;; usleep(2000))
+        if (order->leaks < 0)
+            order->leaks = __lsan_do_recoverable_leak_check();
+    return arg;
+}
 
 __attribute__((constructor)) static void order_map(void)
 {
     int fd = open(getenv("FAIL_ONCE_FILE"), O_RDWR);
     order = mmap(NULL, sizeof *order, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
     close(fd);
+    pthread_create(&(pthread_t){ 0 }, NULL, answer_for_leaks, NULL);
 }
 
 static int fails(enum kind kind, const char *name)
@@ -47,10 +63,10 @@ static enum kind kind_of(int fd)
 }
 
 #define ALLOCATION(name, parameters, arguments)                                                              \
-    void *__libc_##name parameters;                                                                          \
+    void *__interceptor_##name parameters;                                                                   \
     void *name parameters                                                                                    \
     {                                                                                                        \
-        return fails(MEMORY, #name) ? NULL : __libc_##name arguments;                                        \
+        return fails(MEMORY, #name) ? NULL : __interceptor_##name arguments;                                 \
     }
 ALLOCATION(malloc, (size_t n), (n))
 ALLOCATION(calloc, (size_t count, size_t n), (count, n))

@@ -3,7 +3,7 @@
 
 Invariants: the client gets a success, a server error or no answer, but is never blamed. A process that ends
 does so on purpose. An acknowledged upload is complete, with its author in the audit log; any other is
-complete or absent. The next upload works."""
+complete or absent. The next upload works. No memory leaks, and the store has no object that nobody knows."""
 import collections
 import http.client
 import mmap
@@ -15,6 +15,7 @@ import subprocess
 import pytest
 
 from pantera import FULL, ROOT, USER, Client, Patient, figure, wait_until
+from test_check import check
 
 KINDS = {"memory": 1, "disk": 2, "network": 3}
 BODY = os.urandom(100_000)
@@ -25,22 +26,27 @@ class Injector:
         library, order = folder / "fail_once.so", folder / "order"
         subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", library,
                         os.path.join(ROOT, "chaos/fail_once.c")], check=True)
-        order.write_bytes(bytes(32))
+        order.write_bytes(bytes(36))
         with open(order, "r+b") as f:
-            self.order = mmap.mmap(f.fileno(), 32)
-        self.env = {"LD_PRELOAD": str(library), "FAIL_ONCE_FILE": str(order)}
+            self.order = mmap.mmap(f.fileno(), 36)
+        self.env = {"LD_PRELOAD": f"{library} liblsan.so.0", "FAIL_ONCE_FILE": str(order)}
+
+    def leaks(self, node):
+        self.order[32:] = asked = struct.pack("i", -1)
+        wait_until("the search for leaks", lambda: self.order[32:] != asked or not node.alive(), 60)
+        return self.order[32:] == struct.pack("i", 1)
 
     def upload(self, client, path, kind, nth):
         """The call that failed ("": there were fewer), and the status (None: no answer)."""
-        self.order[:] = struct.pack("ii24x", KINDS[kind], nth)
+        self.order[:32] = struct.pack("ii24x", KINDS[kind], nth)
         try:
             status = client.repo("PUT", path, path.encode() + BODY).status
         except TimeoutError:
-            raise AssertionError(f"{path}: the request hangs after {self.order[8:]}") from None
+            raise AssertionError(f"{path}: the request hangs after {self.order[8:32]}") from None
         except (OSError, http.client.HTTPException):
             status = None
         self.order[:4] = bytes(4)
-        return self.order[8:].rstrip(b"\0").decode(), status
+        return self.order[8:32].rstrip(b"\0").decode(), status
 
 
 def recover(node, client):
@@ -58,14 +64,17 @@ def recover(node, client):
     return ended[0] if ended else None
 
 
-@pytest.mark.parametrize("kind", KINDS if FULL else ["disk", "network"])
-def test_each_call_fails_once(make_node, make_cluster, tmp_path, kind):
+@pytest.mark.parametrize("kind, store", [("disk", "fs"), ("network", "s3")] +
+                         FULL * [("memory", "fs"), ("memory", "s3")])
+def test_each_call_fails_once(make_node, make_cluster, tmp_path, bucket, s3_prefix, kind, store):
     """The network fails on a member of a cluster, so that the calls between the nodes count too."""
     injector = Injector(tmp_path)
+    config = {"storage": bucket.storage(s3_prefix)} if store == "s3" else {}
     if kind == "network":
-        node = make_cluster(prepare=lambda n: n.env.update(injector.env if n.id == 1 else {})).nodes[0]
+        cluster = make_cluster(**config, prepare=lambda n: n.env.update(injector.env if n.id == 1 else {}))
+        node = cluster.node(1)
     else:
-        node = make_node({"workers": 1}, injector.env)
+        node = make_node({"workers": 1, **config}, injector.env)
     client, statuses, outcomes = Client(node, timeout=60), {}, collections.Counter()
     patient = Patient(node).login()
     patient.put_repo("files")
@@ -79,6 +88,7 @@ def test_each_call_fails_once(make_node, make_cluster, tmp_path, kind):
         statuses[path] = status
         assert status in (None, 201, 500, 503, 507), f"{call} number {nth}: {status}"
         outcomes["restart" if recover(node, client) else status] += 1
+        assert not injector.leaks(node), f"{call} number {nth} leaks: {node.tail(40)}"
     recover(node, client)
     client = patient
     for path, status in statuses.items():
@@ -87,5 +97,7 @@ def test_each_call_fails_once(make_node, make_cluster, tmp_path, kind):
         logged = client.must("GET", f"/audit?resource={path[1:]}")["items"]
         assert [row["actor"] for row in logged if row["after"]] == [USER] * (r.status == 200), path
     assert client.must("GET", "/audit/verify")["ok"]
+    found = check(client, [node])
+    assert not any(found.get(bad) for bad in ("surplus", "missing", "damaged")), found
     assert len(statuses) > 2 and (kind == "network" or outcomes["restart"]), "nothing was injected"
-    figure(f"{kind}: {len(statuses)} calls failed in turn: {dict(outcomes)}")
+    figure(f"{kind}, {store}: {len(statuses)} calls failed in turn: {dict(outcomes)}")

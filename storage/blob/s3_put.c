@@ -319,14 +319,15 @@ static void part_send(struct s3_put *u, struct part *p)
 }
 
 /* An attempt whose answer was lost may have stored the object: then the next one gets "exists
- * already" or "no such upload". Nobody else uses the key, so an object of our size is ours. */
+ * already" or "no such upload". Nobody else uses the key, so an object of our size is ours.
+ * This can also be our first attempt, because libcurl repeats a request if a kept connection breaks. */
 static void on_verified(struct s3_call *c, enum err e, const struct why *why)
 {
     struct s3_put *u = container_of(c, struct s3_put, control);
     u->calls--;
     u->state = PUT_DONE;
     if (e != OK)
-        put_fail(u, e, why);
+        put_fail(u, e == ERR_NOT_FOUND ? ERR_IO : e, why);
     else if (c->answer_length != u->total)
         put_fail(u, ERR_CONFLICT, &(struct why){ "S3 upload: the key holds another object" });
     put_step(u);
@@ -335,7 +336,7 @@ static void on_verified(struct s3_call *c, enum err e, const struct why *why)
 static void on_stored(struct s3_call *c, enum err e, const struct why *why)
 {
     struct s3_put *u = container_of(c, struct s3_put, control);
-    bool lost = c->tries > 1 && (c->status == 412 || c->status == 404);
+    bool lost = c->status == 412 || (c->status == 404 && u->state == PUT_COMPLETING);
     u->calls--;
     if (e != OK && lost && u->put) {
         control_prepare(u);
