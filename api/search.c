@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /api/v1/search: reads the query, and answers with pages. pantera/search.h has the query grammar,
  * pantera/meta_search.h the index and pantera/search_job.h the way in which a search runs. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "api/artifacts.h"
@@ -22,6 +23,34 @@ static void sort_read(struct http_request *req, struct search_query *q, const st
             q->sort = (enum search_sort)i;
     if (q->sort == SEARCH_BY_CREATED && !direction)
         q->descending = true; /* newest first by default */
+}
+
+/* A marker is "SORT.DOC.KEY" in base64url. */
+static const char *marker_write(struct search_job *j)
+{
+    const char *text = arena_printf(&j->arena, "%d.%lld.%s", (int)j->query.sort,
+                                    (long long)j->result.last.doc, j->result.last.key);
+
+    return base64url_encode(&j->arena, text, strlen(text));
+}
+
+static enum err marker_read(struct search_job *j, const char *marker)
+{
+    struct search_query *q = &j->query;
+    size_t size = 0;
+    char *text, *key = NULL;
+
+    if (!marker || !*marker)
+        return OK;
+    if (q->sort == SEARCH_BY_RELEVANCE)
+        return fail(&j->why, ERR_BAD_REQUEST, "'marker' needs sort=name, version or created_at");
+    text = base64_decode(&j->arena, marker, strlen(marker), &size);
+    if (text && size > 2 && text[0] == '0' + (int)q->sort && text[1] == '.')
+        q->after.doc = strtoll(text + 2, &key, 10);
+    if (q->after.doc <= 0 || *key != '.')
+        return fail(&j->why, ERR_BAD_REQUEST, "'marker' must come from an answer with the same 'sort'");
+    q->after.key = q->sort == SEARCH_BY_CREATED ? "" : key + 1;
+    return OK;
 }
 
 /* Adds ?repo= and ?type= to the query as "AND repo:…" and "AND type:…". */
@@ -91,6 +120,9 @@ static void search_done(struct search_job *j)
     }
     body = api_page_json(j->arg, items, j->result.total);
     json_object_set_new(body, "total_exact", json_boolean(j->result.exact));
+    json_object_set_new(body, "hasMore", json_boolean(j->result.more)); /* `total` may be too low to tell */
+    if (j->result.more && j->result.count && j->query.sort != SEARCH_BY_RELEVANCE)
+        json_object_set_new(body, "marker", json_string(marker_write(j)));
     if (j->query.facets)
         facets_add(body, j);
     reply_json(j->req, 200, body);
@@ -108,7 +140,9 @@ void search_get(struct http_request *req)
         return;
     }
     if (page.page * page.size > SEARCH_OFFSET) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "page * size is more than %d: narrow the query", SEARCH_OFFSET);
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "page * size is more than %d: narrow the query, or sort it and follow 'marker'",
+                        SEARCH_OFFSET);
         return;
     }
     if (!(j = search_job_new(req, NULL)))
@@ -116,13 +150,15 @@ void search_get(struct http_request *req)
     j->arg = arena_memdup(&j->arena, &page, sizeof page);
     sort_read(req, &j->query, &page);
     j->err = search_parse(&j->arena, page.q, &j->query.root, &j->why);
+    if (!j->err)
+        j->err = marker_read(j, query_get(&req->arena, req->query, "marker"));
     if (j->err) {
         reply_fail(req, j->err, &j->why);
         search_job_free(j);
         return;
     }
     j->query.root = narrowed(req, &j->arena, j->query.root);
-    j->query.facets = page.page == 0 && !(facets && strcmp(facets, "false") == 0);
+    j->query.facets = page.page == 0 && !j->query.after.doc && !(facets && strcmp(facets, "false") == 0);
     j->query.offset = page.page * page.size;
     j->query.limit = page.size;
     search_job_start(j, req, NULL, search_done);

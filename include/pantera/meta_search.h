@@ -21,7 +21,8 @@
 enum {
     SEARCH_OFFSET = 10000,  /* largest offset of a page */
     SEARCH_COUNTED = 10000, /* matches are counted up to this number */
-    SEARCH_RANKED = 1000,   /* more matches than this are not ranked, but sorted newest first */
+    SEARCH_RANKED = 1000,   /* so many recent matches are ranked; the others follow, newest first */
+    SEARCH_RECENT = 100000, /* artifacts. If there are more, counting also ends after some milliseconds */
 };
 
 struct search_repo {
@@ -33,6 +34,11 @@ void search_repos(struct meta_reader *r, struct arena *a, struct search_repo **r
                   bool *ret_whole);
 
 enum search_sort { SEARCH_BY_RELEVANCE, SEARCH_BY_NAME, SEARCH_BY_VERSION, SEARCH_BY_CREATED };
+/* A place in an order other than relevance. It stays valid while artifacts come and go. */
+struct search_place {
+    const char *key; /* the name or version that is sorted by, else "" */
+    int64_t doc;     /* 0: the start */
+};
 struct search_query {
     const struct search_node *root;
     const struct search_repo *repos; /* those that the caller may read */
@@ -41,6 +47,7 @@ struct search_query {
     bool facets;     /* compute ret->repo_counts */
     enum search_sort sort;
     bool descending;
+    struct search_place after; /* only matches behind it are found and counted */
     int64_t offset, limit;
 };
 struct search_hit {
@@ -50,11 +57,13 @@ struct search_hit {
 struct search_result {
     struct search_hit *hits;
     unsigned count;
-    int64_t total;        /* at most SEARCH_COUNTED + 1 */
-    bool exact;           /* false: total is only a lower bound */
-    int64_t *repo_counts; /* matches in each of the query's repositories, or NULL */
+    bool more;                /* there are matches behind the hits */
+    struct search_place last; /* of the last hit */
+    int64_t total;            /* at most SEARCH_COUNTED + 1 */
+    bool exact;               /* false: total is only a lower bound */
+    int64_t *repo_counts;     /* matches in each of the query's repositories, or NULL */
 };
-/* BAD_REQUEST: more than SEARCH_COUNTED matches can't be sorted by name or version. */
+/* BAD_REQUEST: sorting the matches takes more than ten seconds. */
 enum err search_run(struct meta_reader *r, struct arena *a, const struct search_query *q,
                     struct search_result *ret, struct why *why);
 

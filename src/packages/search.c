@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/clock.h"
 #include "pantera/package.h"
 #include "pantera/reply.h"
 #include "pantera/search_job.h"
@@ -114,35 +115,53 @@ const char *const *package_search_words(struct arena *a, const char *query)
 
 /* --- the names --- */
 
+enum { NAMES_MS = 5000 };
+
 struct order {
     struct package_search what;
     struct repo_ref *repos; /* in the order in which a group asks them */
     unsigned repo_count;
     const char **names; /* the page of distinct names that `what` asks for */
     unsigned name_count;
+    const char *last; /* of the names so far */
+    int64_t total;
 };
 
-/* Pool thread. Several artifacts have the same name, so the page cannot be cut by the query. */
+/* Counts the distinct names of the hits, and keeps those of the page. */
+static void names_take(struct order *o, struct arena *a, const struct search_result *result)
+{
+    for (unsigned i = 0; i < result->count; i++) {
+        const char *name = result->hits[i].name;
+        if (o->last && strcmp(o->last, name) == 0)
+            continue;
+        o->last = arena_strdup(a, name);
+        if (o->total++ < o->what.offset || o->name_count == o->what.limit)
+            continue;
+        o->names = arena_grow(a, o->names, o->name_count, sizeof *o->names);
+        o->names[o->name_count++] = o->last;
+    }
+}
+
+/* Pool thread. Several artifacts have the same name, so the page cannot be cut by the query. It reads
+ * until it has a name behind the page, so in a large repository the total is a lower bound. */
 static void names_run(struct search_job *j, struct meta_reader *r)
 {
     struct order *o = j->arg;
-    const char *last = NULL;
-    unsigned n = 0;
+    struct search_result part = { .more = true };
+    uint64_t deadline_ms = clock_mono_ms() + NAMES_MS;
 
-    j->err = search_run(r, &j->arena, &j->query, &j->result, &j->why);
-    if (j->err)
-        return;
-    o->names = arena_alloc(&j->arena, (j->result.count + 1) * sizeof *o->names);
-    for (unsigned i = 0; i < j->result.count; i++) {
-        const char *name = j->result.hits[i].name;
-        if (last && strcmp(last, name) == 0)
-            continue;
-        last = name;
-        if (n >= o->what.offset && o->name_count < o->what.limit)
-            o->names[o->name_count++] = name;
-        n++;
+    while (!j->err && part.more && o->total <= (int64_t)o->what.offset + o->what.limit) {
+        struct arena a;
+        if (clock_mono_ms() > deadline_ms) {
+            j->err = fail(&j->why, ERR_BAD_REQUEST, "this page is too far behind: narrow the search");
+            return;
+        }
+        arena_init(&a);
+        j->err = search_run(r, &a, &j->query, &part, &j->why);
+        names_take(o, &j->arena, &part);
+        j->query.after = (struct search_place){ o->last, part.last.doc };
+        arena_release(&a);
     }
-    j->result.total = n;
 }
 
 static void names_done(struct search_job *j)
@@ -150,7 +169,7 @@ static void names_done(struct search_job *j)
     const struct order *o = j->arg;
     struct search *s;
 
-    if (!cluster_current(worker_of(j->req)->cluster)) {
+    if (!request_current(j->req)) {
         reply_fail(j->req, ERR_NOT_CURRENT, NULL);
         return;
     }
@@ -163,7 +182,7 @@ static void names_done(struct search_job *j)
     s->names = arena_alloc(&s->arena, (o->name_count + 1) * sizeof *s->names);
     for (; s->name_count < o->name_count; s->name_count++)
         s->names[s->name_count] = arena_strdup(&s->arena, o->names[s->name_count]);
-    s->total = j->result.total;
+    s->total = o->total;
     s->found = json_array();
     tether_tie(s, j->req, &s->req);
     search_load(s);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/search.c: turns a parsed query into one FTS5 expression over trigrams (full-text
- * index of migration 0003). The expression includes the repositories that the caller may read, so
- * SQLite only merges lists of documents. search_run.c runs it, search_build.c rebuilds the
- * index. */
+ * index of migration 0003), and judges single rows in the same way. search_run.c runs a query,
+ * search_build.c rebuilds the index. */
 #include "pantera/meta_search.h"
 
 #include <string.h>
@@ -35,6 +34,7 @@ struct compile {
     enum err err;
 };
 
+#define SEPARATORS "/-._ "               /* of words */
 #define START "\xef\xbf\xbc\xef\xbf\xbc" /* U+FFFC twice: before each word in starts_* */
 
 static const char *quote(struct arena *a, const char *text)
@@ -63,7 +63,7 @@ static size_t characters(const char *s)
 /* One or two characters have no trigram: they match the start of a word in a name or version. */
 static struct value short_term(struct compile *c, const struct search_node *n)
 {
-    const char *from = n->text + strspn(n->text, "/-._ "), *columns;
+    const char *from = n->text + strspn(n->text, SEPARATORS), *columns;
     char text[64] = START;
 
     if (!*from) {
@@ -71,7 +71,7 @@ static struct value short_term(struct compile *c, const struct search_node *n)
         return (struct value){ NOTHING, "" };
     }
     for (size_t at = strlen(text); *from && at + 8 < sizeof text; from++) {
-        if (strchr("/-._ ", *from)) {
+        if (strchr(SEPARATORS, *from)) {
             memcpy(text + at, START, sizeof START);
             at += sizeof START - 1;
         } else {
@@ -107,6 +107,12 @@ static bool base_type_begins(const char *type, const char *prefix)
     return m <= n && strncasecmp(type, prefix, m) == 0;
 }
 
+/* `n` is a term with repo: or type:. */
+static bool selects(const struct search_node *n, const struct search_repo *r)
+{
+    return n->field == SEARCH_REPO ? strcmp(r->name, n->text) == 0 : base_type_begins(r->type, n->text);
+}
+
 /* Matches the documents in the caller's repositories that `n` selects; NULL: in all of them. */
 static struct value in_repos(struct compile *c, const struct search_node *n)
 {
@@ -117,8 +123,7 @@ static struct value in_repos(struct compile *c, const struct search_node *n)
     buf_init(&b, MIB(1));
     for (unsigned i = 0; i < q->repo_count; i++) {
         const struct search_repo *r = &q->repos[i];
-        if (n && n->field == SEARCH_REPO ? strcmp(r->name, n->text) != 0
-                                         : n && !base_type_begins(r->type, n->text))
+        if (n && !selects(n, r))
             continue;
         (void)buf_printf(&b, "%s\"%s\"", b.length ? " OR " : "", repo_token(c->arena, r->id));
     }
@@ -186,21 +191,71 @@ static struct value compile_node(struct compile *c, const struct search_node *n)
     return negated(both(c, negated(a), negated(b)));
 }
 
-enum err search_match(struct arena *a, const struct search_query *q, const char **ret_match,
-                      const char **ret_first, struct why *why)
+enum err search_match(struct arena *a, const struct search_query *q, struct search_match *ret,
+                      struct why *why)
 {
     struct compile c = { .arena = a, .query = q, .why = why };
-    struct value v = compile_node(&c, q->root);
+    struct value wide = compile_node(&c, q->root), exact = wide;
 
-    *ret_match = NULL;
-    *ret_first = c.first ? c.first : "";
-    if (c.err || v.kind == NOTHING)
-        return c.err;
-    if (v.kind != MATCHES || !q->everything)
-        v = both(&c, in_repos(&c, NULL), v);
-    if (!c.err && v.kind == MATCHES)
-        *ret_match = v.text;
+    *ret = (struct search_match){ .first = c.first ? c.first : "" };
+    if (wide.kind != MATCHES || !q->everything)
+        exact = both(&c, in_repos(&c, NULL), wide);
+    if (!c.err && exact.kind == MATCHES) {
+        ret->exact = exact.text;
+        ret->wide = wide.kind == MATCHES ? wide.text : exact.text;
+    }
     return c.err;
+}
+
+/* --- the same for one row --- */
+
+static bool is_ascii(const char *s)
+{
+    while (*s && !(*s & 0x80))
+        s++;
+    return !*s;
+}
+
+static enum search_verdict judge_text(const char *text, const char *term, bool at_word_start)
+{
+    for (const char *at = text; (at = strcasestr(at, term)); at++)
+        if (!at_word_start || at == text || strchr(SEPARATORS, at[-1]))
+            return SEARCH_YES;
+    return is_ascii(term) && is_ascii(text) ? SEARCH_NO : SEARCH_MAYBE;
+}
+
+static enum search_verdict either(enum search_verdict a, enum search_verdict b)
+{
+    return a > b ? a : b;
+}
+
+static enum search_verdict judge_term(const struct search_node *n, const struct search_row *row)
+{
+    bool is_short = characters(n->text) < 3;
+    enum search_verdict v = SEARCH_NO;
+
+    if (n->field == SEARCH_REPO || n->field == SEARCH_TYPE)
+        return selects(n, row->repo) ? SEARCH_YES : SEARCH_NO;
+    if (is_short && strpbrk(n->text, SEPARATORS))
+        return SEARCH_MAYBE;
+    if (n->field != SEARCH_VERSION)
+        v = judge_text(row->name, n->text, is_short);
+    if (n->field != SEARCH_NAME)
+        v = either(v, judge_text(row->version, n->text, is_short));
+    if (n->field == SEARCH_ANY && !is_short)
+        v = either(v, judge_text(row->path, n->text, false));
+    return v;
+}
+
+enum search_verdict search_judge(const struct search_node *n, const struct search_row *row)
+{
+    if (n->kind == SEARCH_TERM)
+        return judge_term(n, row);
+    enum search_verdict a = search_judge(n->a, row);
+    if (n->kind == SEARCH_NOT)
+        return SEARCH_YES - a;
+    enum search_verdict b = search_judge(n->b, row);
+    return n->kind == SEARCH_OR ? either(a, b) : a < b ? a : b;
 }
 
 /* --- repositories, locate --- */

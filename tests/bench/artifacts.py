@@ -159,9 +159,23 @@ def queries(rnd, words):
         ("in most paths, page 400", lambda: q("com", page=400)),
         ("nothing", lambda: q("zz" + w() + "zz")),
         ("by name", lambda: q(f"name:{w()}", sort="name")),
+        ("common, by name", lambda: q(common(), sort="name", sort_dir=rnd.choice(("asc", "desc")))),
+        ("in most paths, by name", lambda: q("com", sort="name")),
+        ("by version", lambda: q(f"name:{common()}-{common()}", sort="version")),
         ("locate", lambda: "/search/locate?path=com/google/guava/guava/33.0/guava-33.0.jar"),
         ("stats", lambda: "/search/stats"),
     ]
+
+
+def deep_pages(client, sort):
+    """Follows the markers to page 10,000, or to the last one. The median ms of the first and last 50."""
+    page, times = {"marker": ""}, []
+    while "marker" in page and len(times) < 10000:
+        began = time.perf_counter()
+        page = client.must("GET", f"/search?q=com&sort={sort}&marker={page['marker']}")
+        times.append((time.perf_counter() - began) * 1000)
+    return {"pages": len(times), "first_ms": round(statistics.median(times[:50]), 2),
+            "last_ms": round(statistics.median(times[-50:]), 2)}
 
 
 def cpu_ms(node):

@@ -25,8 +25,7 @@ def seconds_of(step):
 def searches(client):
     """The query with the worst p99, and the median of all queries' p99."""
     made = queries(random.Random(11), vocabulary(random.Random(7)))
-    found = sorted((measure(client, make, 20 if QUICK else 100)["p99_ms"], title) for title, make in made
-                   if title != "by name")  # it is refused for more than 10,000 matches
+    found = sorted((measure(client, make, 20 if QUICK else 100)["p99_ms"], title) for title, make in made)
     return {"median_p99_ms": found[len(found) // 2][0], "worst_p99_ms": found[-1][0], "worst": found[-1][1]}
 
 

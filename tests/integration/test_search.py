@@ -38,6 +38,21 @@ def admin(make_node):
     return client
 
 
+@pytest.mark.parametrize("sort", ["name", "version", "created_at"])
+def test_a_marker_outlasts_its_artifact(admin, sort):
+    whole, seen, page = search(admin, "repo:files", sort=sort)["items"], [], {"marker": ""}
+    while "marker" in page:
+        marker = page["marker"]
+        page = search(admin, "repo:files", sort=sort, size=1, marker=marker)
+        seen += page["items"]
+        assert admin.repo("DELETE", "/files/" + seen[-1]["artifact_path"]).status == 204
+    assert seen == whole and not page["hasMore"]
+    other = "version" if sort == "name" else "name"
+    for query in (f"marker={marker}", f"sort={other}&marker={marker}", f"sort={sort}&marker=MS4u"):
+        r = admin.api("GET", f"/search?q=guava&{query}")
+        assert r.status == 400 and b"marker" in r.body, r
+
+
 def test_queries(admin):
     guava, spring, readme = PATHS[:2], [PATHS[2]], [PATHS[3]]
     secret = ["guava/secret-1.0.txt"]

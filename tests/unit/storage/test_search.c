@@ -283,6 +283,8 @@ static void no_query_scans(void **state)
     assert_non_null(strstr(plans, "local_search_"));
     assert_non_null(strstr(plans, "SEARCH artifact USING INDEX artifact_by_doc"));
     assert_non_null(strstr(plans, "SEARCH a USING COVERING INDEX artifact_by_doc")); /* facets */
+    assert_non_null(strstr(plans, "COVERING INDEX artifact_by_folded_name ((name,doc)<(?,?))"));
+    assert_null(strstr(plans, "TEMP B-TREE FOR ORDER BY"));
     for (const char *line = plans; *line; line = strchr(line, '\n') + 1)
         if (strncmp(line, "SCAN a\n", 7) == 0 || strncmp(line, "SCAN a ", 7) == 0 ||
             strncmp(line, "SCAN artifact", 13) == 0) {
@@ -291,8 +293,8 @@ static void no_query_scans(void **state)
         }
 }
 
-/* More matches than are counted: a lower bound, in the order of their numbers, as far as pages go. */
-static void search_walks_what_is_too_much_to_sort(void **state)
+/* More matches than are counted: the total is a lower bound, but each order is right. */
+static void search_orders_more_than_it_counts(void **state)
 {
     struct search_query q = {
         .root = t(SEARCH_NAME, "many"), .repos = repos, .repo_count = 2, .limit = 5, .facets = true
@@ -317,7 +319,59 @@ static void search_walks_what_is_too_much_to_sort(void **state)
     assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
     assert_string_equal(r.hits[4].path, "m/10005");
     q.sort = SEARCH_BY_NAME;
-    assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), ERR_BAD_REQUEST);
+    assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
+    assert_string_equal(r.hits[4].path, "m/10005");
+    q.offset = 10;
+    q.after = r.last;
+    assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
+    assert_string_equal(r.hits[4].path, "m/10020");
+    assert_false(r.more);
+}
+
+static void add_many(int repo, const char *name, int first_doc)
+{
+    connection_exec(
+        fx.meta->connection.db,
+        arena_printf(&fx.arena,
+                     "WITH RECURSIVE n (i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT 1500) "
+                     "INSERT INTO artifact (repo_id, path, blob_id, size, created_ms, modified_ms, "
+                     "name, version, doc) SELECT %d, 'm/' || i, 1, 1, i, i, '%s', '', %d + i FROM n",
+                     repo, name, first_doc));
+}
+
+/* Behind more matches than are ranked, and more foreign ones than are dropped one by one. */
+static void an_old_exact_name_comes_first(void **state)
+{
+    struct search_query q = { .root = t(SEARCH_NAME, "Guava"), .repos = repos, .repo_count = 2, .limit = 3 };
+    struct search_result r;
+
+    add_many(2, "uses-guava", 1000);
+    add_many(3, "secret-guava", 3000);
+    assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
+    assert_int_equal(r.total, 1502);
+    assert_string_equal(r.hits[0].path, paths[1]);
+    assert_string_equal(r.hits[1].path, paths[0]);
+    assert_string_equal(r.hits[2].path, "m/1499");
+    q.offset = 1501;
+    assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
+    assert_int_equal(r.count, 1);
+    assert_string_equal(r.hits[0].path, "m/0");
+}
+
+/* The hits come from the index of names, the total from the full-text index. */
+static void both_indexes_agree_on_unusual_terms(void **state)
+{
+    static const char *const terms[] = { "ÄRGER", "är", "7.", "-zw", "-z" };
+    struct search_query q = { .repos = repos, .repo_count = 2, .sort = SEARCH_BY_NAME, .limit = 20 };
+    struct search_result r;
+
+    store(1, "Ärger-zwei/7.0/Ärger-zwei-7.0.jar");
+    for (size_t i = 0; i < 2 * sizeof terms / sizeof *terms; i++) {
+        q.root = i % 2 ? op(SEARCH_NOT, q.root, NULL) : t(SEARCH_ANY, terms[i / 2]);
+        assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
+        assert_int_equal(r.count, i % 2 ? 6 : 1);
+        assert_int_equal(r.total, r.count);
+    }
 }
 
 static void names_are_read_from_paths(void **state)
@@ -353,7 +407,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(search_is_built_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(search_is_right_while_building, setup, teardown),
         cmocka_unit_test_setup_teardown(no_query_scans, setup, teardown),
-        cmocka_unit_test_setup_teardown(search_walks_what_is_too_much_to_sort, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_old_exact_name_comes_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(both_indexes_agree_on_unusual_terms, setup, teardown),
+        cmocka_unit_test_setup_teardown(search_orders_more_than_it_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(names_are_read_from_paths, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -259,6 +259,29 @@ static void one_page(struct arena *a, struct fx_meta *fx, struct search_query q,
     assert_true(page.count == q.limit || q.offset + page.count >= whole->count);
 }
 
+/* Each page behind the last hit of the one before: together they are the whole list, which is in order. */
+static void all_pages(struct arena *a, struct fx_meta *fx, struct search_query q,
+                      const struct search_result *whole)
+{
+    struct search_result page = { .more = true };
+    unsigned at = 0;
+
+    for (q.limit = 1 + whole->count / 4; page.more; q.after = page.last) {
+        assert_int_equal(search_run(fx->reader, a, &q, &page, &fx->why), OK);
+        assert_int_equal(page.total, whole->count - at);
+        for (unsigned i = 0; i < page.count; i++)
+            assert_string_equal(page.hits[i].path, whole->hits[at++].path);
+    }
+    assert_int_equal(at, whole->count);
+    for (unsigned i = 1; i < whole->count; i++) {
+        const struct search_hit *x = &whole->hits[i - 1], *y = &whole->hits[i];
+        int order = q.sort == SEARCH_BY_NAME      ? strcasecmp(x->name, y->name)
+                    : q.sort == SEARCH_BY_VERSION ? strcasecmp(x->version, y->version)
+                                                  : 0;
+        assert_int_equal(order ? order > 0 : x->created_ms > y->created_ms, q.descending);
+    }
+}
+
 static void one_query(struct arena *a, struct fx_meta *fx, unsigned long long from)
 {
     const char *text = random_query(a, 3);
@@ -299,6 +322,8 @@ static void one_query(struct arena *a, struct fx_meta *fx, unsigned long long fr
         sum += result.repo_counts[i];
     assert_true(!q.facets || !result.repo_counts || sum == expected);
     one_page(a, fx, q, &result);
+    if (q.sort != SEARCH_BY_RELEVANCE)
+        all_pages(a, fx, q, &result);
 }
 
 static void check_index(struct fx_meta *fx)
