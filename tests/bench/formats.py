@@ -18,7 +18,6 @@ from npm_clients import Verdaccio
 from pantera import Node, free_port, wait_until
 
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
-PUSHES = 200 if QUICK else 1000
 
 
 class Session:
@@ -82,14 +81,10 @@ def push_image(s, image, tag, layers):
 
 def pushes(port, image, headers):
     """Images of one new layer of 64 KiB, eight clients: images a second."""
-    each = PUSHES // 8
-
-    def work(n):
-        s = Session(port, headers)
-        for i in range(each):
-            push_image(s, f"{image}/p{n}", f"t{i}", [push_blob(s, f"{image}/p{n}", os.urandom(65536))])
-    times = in_threads(8, work)
-    return {"per_s": 8 * each / times, "p50_ms": 8000 * times / (8 * each), "p99_ms": 0.0}
+    with open(os.path.join(os.path.dirname(__file__), "push.lua"), encoding="ascii") as f:
+        script = f"image, run = '{image}', '{os.urandom(4).hex()}'\n{f.read()}"
+    rate = wrk(port, 8, script=script, threads=8, headers=[f"{k}: {v}" for k, v in headers.items()])["per_s"]
+    return {"per_s": rate / 5, "p50_ms": 8000 * 5 / rate, "p99_ms": 0.0}
 
 
 REGISTRY = """
