@@ -170,4 +170,7 @@ void blob_metrics(struct buf *b, bool names);
 
 void blob_key_new(char ret_key[48]); /* "blobs/ab/abcd…" */
 
+/* True if each operation is a request over the network. */
+bool blob_is_remote(const struct blob_store *s);
+
 #endif

@@ -170,8 +170,14 @@ static void flight_pump(struct flight *f)
         f->paused = false;
         upstream_resume(&f->request);
     }
-    if (f->state == FLIGHT_SEAL && f->staged && !f->job && !f->fill_size)
+    if (f->state != FLIGHT_SEAL || f->job || f->fill_size)
+        return;
+    if (f->staged) {
         flight_land(f);
+    } else if (f->whole) {
+        f->whole = false;
+        flight_release_early(f);
+    }
 }
 
 static void on_room(struct stage *s, void *arg)
@@ -240,7 +246,7 @@ static void bytes_drop(struct flight *f)
     f->fill = NULL;
     f->fill_size = f->fill_capacity = 0;
     f->scratched = 0;
-    f->ended = f->staged = f->paused = false;
+    f->whole = f->staged = f->paused = false;
     f->page = 0;
     f->next_page = NULL;
 }
@@ -479,6 +485,7 @@ static void on_done(struct upstream_request *r)
         flight_next(f);
     } else if (r->outcome == UPSTREAM_OK && f->good_head) {
         f->state = FLIGHT_SEAL;
+        f->whole = true;
         stage_finish(f->stage, on_staged, f);
         flight_pump(f);
     } else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->known) {

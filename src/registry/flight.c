@@ -115,7 +115,7 @@ bool flight_commits(struct follower *f, struct flight_view *ret)
     struct flight *flight = f->flight;
 
     uv_mutex_lock(&lock);
-    bool good = flight->view.fd >= 0 && (!flight->view.over || flight->view.good);
+    bool good = !f->late && flight->view.fd >= 0 && (!flight->view.over || flight->view.good);
     if (good)
         flight->begun = true;
     *ret = flight->view;
@@ -376,6 +376,7 @@ void flight_join(struct worker *w, const struct repo *repo, const struct flight_
     }
     flight->refs++;
     f->flight = flight;
+    f->late = flight->view.good;
     f->next = flight->followers;
     flight->followers = f;
     if (!fresh)

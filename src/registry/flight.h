@@ -58,6 +58,7 @@ struct follower {
     struct flight *flight;
     struct loop *home;
     struct task task;
+    bool late; /* it came after the policy had judged the digests, so it waits for the stored file */
     bool posted, gone;
     void (*wake)(struct follower *f);
 };

@@ -77,7 +77,8 @@ struct flight {
     size_t before_size;
     /* the bytes */
     struct stage *stage;
-    bool room, ended, staged;
+    bool room, staged;
+    bool whole; /* upstream has sent everything, and flight_release_early has not run */
     struct scratch *scratch;
     struct scratch_job *job;
     char *fill;
@@ -109,7 +110,10 @@ bool resume_write(struct flight *f, void (*on_room)(struct stage *s, void *arg))
 /* After an error: asks the same remote for the whole document. False: it was asked for that. */
 bool resume_not(struct flight *f);
 /* land.c */
-void flight_land(struct flight *f);      /* the stage and the scratch file are complete */
+void flight_land(struct flight *f); /* the stage and the scratch file are complete */
+/* Upstream's answer and the scratch file are complete, but the stage is not. A remote store needs tens of
+ * milliseconds even for a small file, so this verifies the scratch file and lets the clients finish. */
+void flight_release_early(struct flight *f);
 void flight_unchanged(struct flight *f); /* upstream answered 304 */
 void flight_dated(struct flight *f);     /* upstream answered a question for a date */
 /* locate.c */

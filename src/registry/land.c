@@ -3,8 +3,10 @@
  * and what upstream said about the file, both in one operation. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 #include "pantera/clock.h"
+#include "pantera/limits.h"
 #include "pantera/log.h"
 #include "pantera/meta_upstream.h"
 #include "src/registry/flying.h"
@@ -18,15 +20,12 @@ static json_t *upstream_args(const struct flight *f)
                      f->etag, "last_modified", f->last_modified, "released_ms", (json_int_t)f->released_ms);
 }
 
-static void change_good(struct flight *f, void *arg)
+static void change_good(struct flight *f, void *digests)
 {
-    (void)arg;
     f->view.good = true;
-    memcpy(f->view.sha256, stage_digests(f->stage)->sha256, 32);
-    if (f->view.fd >= 0) {
-        f->view.length = stage_size(f->stage);
-        f->view.visible = f->view.length;
-    }
+    memcpy(f->view.sha256, ((struct digest_values *)digests)->sha256, 32);
+    if (f->view.fd >= 0)
+        f->view.visible = f->view.length = f->scratched;
 }
 
 static void on_landed(struct proposal *p)
@@ -61,9 +60,8 @@ static void land_propose(struct flight *f, const char *op, json_t *args)
     cluster_propose(f->worker->cluster, &f->end);
 }
 
-static enum err land_compare(struct flight *f, struct why *why)
+static enum err land_compare(struct flight *f, const struct digest_values *got, struct why *why)
 {
-    const struct digest_values *got = stage_digests(f->stage);
     enum err e = announced_compare(&f->order.expected, got, why);
 
     if (!e)
@@ -86,7 +84,8 @@ void flight_land(struct flight *f)
 {
     json_t *args = NULL;
     struct why why = { "" };
-    enum err e = land_compare(f, &why);
+    struct digest_values digests = *stage_digests(f->stage);
+    enum err e = land_compare(f, &digests, &why);
 
     if (e && resume_not(f))
         return;
@@ -94,12 +93,12 @@ void flight_land(struct flight *f)
         land_wrong(f, &why);
         return;
     }
-    e = digests_judge(f->worker->registry, f->repo.id, stage_digests(f->stage), &why);
+    e = digests_judge(f->worker->registry, f->repo.id, &digests, &why);
     if (e) {
         flight_end(f, e, &why);
         return;
     }
-    flight_changed(f, change_good, NULL);
+    flight_changed(f, change_good, &digests);
     args = stage_args(f->stage, f->order.path, f->content_type);
     if (!args) {
         flight_end(f, ERR_UPSTREAM, &(struct why){ "upstream's headers are not valid text" });
@@ -115,6 +114,67 @@ void flight_land(struct flight *f)
     }
     land_propose(f, "artifact.cache", args);
 }
+
+/* --- before the store has answered --- */
+
+#define EARLY_BYTES MIB(4)   /* a second digest of more takes as long as the store's answer */
+enum { EARLY_FLIGHTS = 64 }; /* with more, clients wait, so that they cannot outrun the store */
+
+struct early {
+    struct work work;
+    struct flight *flight;
+    struct scratch *file;
+    size_t size;
+    unsigned kinds;
+    struct digest_values digests; /* of no kind: the file could not be read */
+};
+
+static void early_digest(struct work *work)
+{
+    struct early *e = container_of(work, struct early, work);
+    void *data = mmap(NULL, e->size, PROT_READ, MAP_SHARED, e->file->fd, 0);
+
+    if (data == MAP_FAILED)
+        return;
+    struct digester *d = digester_new(e->kinds);
+    digester_update(d, data, e->size);
+    digester_final(d, &e->digests);
+    digester_free(d);
+    munmap(data, e->size);
+}
+
+/* Wrong or blocked bytes are left to flight_land. */
+static void on_early_digest(struct work *work)
+{
+    struct early *e = container_of(work, struct early, work);
+    struct flight *f = e->flight;
+    struct why why;
+
+    if (f->state == FLIGHT_SEAL && f->scratch == e->file && e->digests.kinds &&
+        !land_compare(f, &e->digests, &why) &&
+        !digests_judge(f->worker->registry, f->repo.id, &e->digests, &why))
+        flight_changed(f, change_good, &e->digests);
+    scratch_unref(e->file);
+    flight_unref(f);
+    free(e);
+}
+
+void flight_release_early(struct flight *f)
+{
+    const struct stage *s = f->stage;
+
+    if (!f->scratched || f->scratched > (int64_t)EARLY_BYTES || s->err || !s->store ||
+        !blob_is_remote(s->store->blobs) || flights_count() > EARLY_FLIGHTS)
+        return;
+    struct early *e = malloc(sizeof *e);
+    check(e != NULL);
+    *e = (struct early){ .flight = f, .file = f->scratch, .size = (size_t)f->scratched, .kinds = s->kinds };
+    f->scratch->refs++;
+    flight_ref(f);
+    work_submit(&e->work, &f->worker->loop, early_digest, on_early_digest);
+}
+
+/* --- without new bytes --- */
 
 void flight_dated(struct flight *f)
 {

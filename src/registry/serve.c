@@ -372,6 +372,9 @@ static void on_wake(struct follower *f)
     } else if (worth_beginning(s, &v) && judged_now(s, &v) && flight_commits(f, &v)) {
         serve_begin(s, &v);
         serve_pump(s, &v);
+    } else if (v.over && v.err && f->late) { /* the file was not stored, so it needs its own flight */
+        chase_end(s);
+        serve_upstream(s);
     } else if (v.over) { /* good bytes that were not stored, or the flight has just ended */
         if (v.err)
             serve_next(s, v.err, &v.why, v.until_ms);

@@ -327,5 +327,6 @@ const struct blob_ops blob_s3_ops = {
     .is_there = s3_check,
     .delete = s3_delete,
     .list = s3_list,
+    .remote = true,
     .presign = s3_presign,
 };

@@ -243,6 +243,11 @@ void blob_list_free(struct blob_list *l)
     l->count = 0;
 }
 
+bool blob_is_remote(const struct blob_store *s)
+{
+    return s->ops->remote;
+}
+
 enum err blob_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                       char **ret_url)
 {

@@ -33,6 +33,7 @@ struct blob_ops {
     void (*is_there)(struct blob_store *s, struct blob_check *c); /* must call blob_check_end */
     enum err (*delete)(struct blob_store *s, struct blob_delete *d, struct why *why);
     void (*list)(struct blob_store *s, struct blob_list *l); /* calls l->on_done later */
+    bool remote;
     enum err (*presign)(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                         char **ret_url);
 };

@@ -8,7 +8,7 @@ import threading
 
 import pytest
 
-from pantera import figure_of, scale, wait_until
+from pantera import Client, figure_of, scale, wait_until
 from upstream import Upstream
 
 
@@ -30,6 +30,24 @@ def settled(client, path, seconds=20):
         r = client.repo("GET", path)
         return r if r.status != 503 else None
     return wait_until(path, ask, seconds)
+
+
+def test_a_verified_file_does_not_wait_for_s3(make_node, up, s3, s3_prefix, s3_proxy):
+    """Wrong bytes do wait, and so does a client that comes later: the file may be blocked by then."""
+    admin = make_node({"storage": s3.storage(s3_prefix, f"http://127.0.0.1:{s3_proxy.port}")}).admin()
+    put_proxy(admin, "mirror", up.url)
+    up.files.update({name: os.urandom(5000) for name in ("first", "good", "wrong")})
+    up.headers["wrong"] = {"X-Checksum-Sha256": "0" * 64}
+    admin.get("/mirror/first")  # now the node has keys for objects
+    s3_proxy.set_mode("hang")
+    assert admin.get("/mirror/good").body == up.files["good"]
+    for name in ("wrong", "good"):
+        impatient = Client(admin.node, timeout=1)
+        impatient.authorization = admin.authorization
+        with pytest.raises(TimeoutError):
+            impatient.repo("GET", f"/mirror/{name}")
+    s3_proxy.set_mode("pass")
+    assert admin.get("/mirror/good").body == up.files["good"] and up.count("good") == 1
 
 
 def test_cold_once_then_warm(make_node, up):
