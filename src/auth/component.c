@@ -66,7 +66,8 @@ void components_grant_public(struct meta_reader *r, struct grants *g)
 {
     const char *name;
     json_t *component;
-    json_object_foreach ((json_t *)setting_now(r, COMPONENTS_SETTING), name, component)
+    const json_t *all = setting_now(r, COMPONENTS_SETTING);
+    json_object_foreach ((json_t *)all, name, component)
         if (is_public(component))
             grant(name, component, g);
 }

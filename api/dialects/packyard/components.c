@@ -23,7 +23,8 @@ void packyard_components_list(struct http_request *req)
 {
     const char *name;
     json_t *component, *all = json_array();
-    json_object_foreach ((json_t *)setting_now(worker_of(req)->reader, COMPONENTS_SETTING), name, component)
+    const json_t *setting = setting_now(worker_of(req)->reader, COMPONENTS_SETTING);
+    json_object_foreach ((json_t *)setting, name, component)
         json_array_append_new(all, described(name, component));
     reply_json(req, 200, all);
 }
