@@ -5,6 +5,8 @@
  *         the counters first, then the replica, and keep both. The entry may be used while the
  *         counters are the same and the lease is valid (cluster_current). If a counter differs,
  *         read the replica again.
+ *         Readers see a change some time before its commit returns. So the counters are held during the
+ *         commit: each look then gives a new value, and no cache can contradict the replica.
  * Thread: any. */
 #ifndef PANTERA_GEN_H
 #define PANTERA_GEN_H
@@ -31,6 +33,14 @@ enum gen_kind {
 uint64_t gen_get(enum gen_kind kind, uint64_t hash);
 void gen_bump(enum gen_kind kind, uint64_t hash);
 void gen_bump_all(void); /* after the whole replica was replaced */
+
+struct gen_held { /* begins zeroed */
+    unsigned count;
+    uint16_t counters[GEN_KINDS * GEN_BUCKETS];
+};
+void gen_hold(struct gen_held *h, enum gen_kind kind, uint64_t hash); /* before the commit */
+void gen_release(struct gen_held *h);                                 /* after it: bumps all that are held */
+
 uint64_t gen_artifact_hash(int64_t repo_id, const char *path);
 uint64_t gen_block_hash(const char *kind, const char *key);
 

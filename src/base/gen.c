@@ -8,18 +8,41 @@
 #include "pantera/err.h"
 #include "pantera/text.h"
 
-static _Atomic uint64_t counters[GEN_KINDS][GEN_BUCKETS];
+enum { HELD = 1, ONE = 2 }; /* the lowest bit of a counter; the others count */
+
+static _Atomic uint64_t counters[GEN_KINDS * GEN_BUCKETS];
+_Static_assert(sizeof counters / sizeof *counters <= UINT16_MAX,
+               "gen_held has 16 bits for a counter's number");
+
+static uint16_t number_of(enum gen_kind kind, uint64_t hash)
+{
+    check(kind < GEN_KINDS);
+    return (uint16_t)(kind * GEN_BUCKETS + hash % GEN_BUCKETS);
+}
 
 uint64_t gen_get(enum gen_kind kind, uint64_t hash)
 {
-    check(kind < GEN_KINDS);
-    return atomic_load_explicit(&counters[kind][hash % GEN_BUCKETS], memory_order_acquire);
+    _Atomic uint64_t *counter = &counters[number_of(kind, hash)];
+    uint64_t value = atomic_load(counter);
+    return (value & HELD ? atomic_fetch_add(counter, ONE) + ONE : value) / ONE;
 }
 
 void gen_bump(enum gen_kind kind, uint64_t hash)
 {
-    check(kind < GEN_KINDS);
-    atomic_fetch_add_explicit(&counters[kind][hash % GEN_BUCKETS], 1, memory_order_release);
+    atomic_fetch_add(&counters[number_of(kind, hash)], ONE);
+}
+
+void gen_hold(struct gen_held *h, enum gen_kind kind, uint64_t hash)
+{
+    uint16_t number = number_of(kind, hash);
+    if (!(atomic_fetch_or(&counters[number], HELD) & HELD))
+        h->counters[h->count++] = number;
+}
+
+void gen_release(struct gen_held *h)
+{
+    while (h->count)
+        atomic_fetch_add(&counters[h->counters[--h->count]], ONE - HELD);
 }
 
 void gen_bump_all(void)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bumps the generations of everything that a changeset touches, so that caches notice. Every table
+/* Holds the generations of everything that a changeset touches, so that caches notice. Every table
  * that a cache depends on has a row here, with the columns of its primary key that choose the
  * bucket. */
 #include <stdio.h>
@@ -65,7 +65,7 @@ static const char *text_of(sqlite3_value *value)
     return text ? text : "";
 }
 
-static void bump(const struct watched *w, sqlite3_changeset_iter *change, int op)
+static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter *change, int op)
 {
     uint64_t hash = 0;
     sqlite3_value *first = w->shape == WHOLE ? NULL : key_value(change, op, 0);
@@ -77,25 +77,26 @@ static void bump(const struct watched *w, sqlite3_changeset_iter *change, int op
         hash = gen_artifact_hash(sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     else if (w->shape == TWO_TEXTS) {
         hash = gen_block_hash(text_of(first), text_of(key_value(change, op, 1)));
-        gen_bump(w->kind, gen_block_hash(text_of(first), ""));
+        gen_hold(&m->held, w->kind, gen_block_hash(text_of(first), ""));
     }
-    gen_bump(w->kind, hash);
+    gen_hold(&m->held, w->kind, hash);
     if (w->kind == GEN_COOLDOWN)
-        gen_bump(w->kind, gen_artifact_hash(sqlite3_value_int64(first), ""));
+        gen_hold(&m->held, w->kind, gen_artifact_hash(sqlite3_value_int64(first), ""));
 }
 
 /* A role concerns only its users. Those who have just got or lost it have a change in `user_role`. Some roles
  * have their users without such rows (role_list_of_user). */
-static void bump_users(struct connection *c, const char *role)
+static void hold_users(struct meta *m, const char *role)
 {
     if (strcmp(role, ROLE_ANONYMOUS) == 0 || strncmp(role, "default/", 8) == 0) {
-        gen_bump(GEN_POLICY, 0);
+        gen_hold(&m->held, GEN_POLICY, 0);
         return;
     }
-    struct sql *q = sql_txn(&(struct txn){ .connection = c }, "SELECT user FROM user_role WHERE role = ?");
+    struct sql *q =
+        sql_txn(&(struct txn){ .connection = &m->connection }, "SELECT user FROM user_role WHERE role = ?");
     sql_bind(q, "s", role);
     while (sql_row(q))
-        gen_bump(GEN_USER, hash_text(sql_str(q, 0, NULL)));
+        gen_hold(&m->held, GEN_USER, hash_text(sql_str(q, 0, NULL)));
     sql_end(q);
 }
 
@@ -107,13 +108,10 @@ static bool blob_moved(sqlite3_changeset_iter *change, int op)
     return op == SQLITE_UPDATE && sqlite3changeset_new(change, KEY_COLUMN, &key) == SQLITE_OK && key;
 }
 
-void change_bump_generations(struct connection *c, const void *changeset, int size)
+void change_hold_generations(struct meta *m, const void *changeset, int size)
 {
     sqlite3_changeset_iter *change;
-    if (sqlite3changeset_start(&change, size, (void *)(uintptr_t)changeset) != SQLITE_OK) {
-        gen_bump_all(); /* should never happen, but then no cache may survive */
-        return;
-    }
+    check(sqlite3changeset_start(&change, size, (void *)(uintptr_t)changeset) == SQLITE_OK);
     while (sqlite3changeset_next(change) == SQLITE_ROW) {
         const char *table;
         int columns, op, indirect;
@@ -121,10 +119,9 @@ void change_bump_generations(struct connection *c, const void *changeset, int si
             break;
         const struct watched *w = find(table);
         if (w && w->shape == USERS_OF_ROLE)
-            bump_users(c, text_of(key_value(change, op, 0)));
+            hold_users(m, text_of(key_value(change, op, 0)));
         else if (w && (w->kind != GEN_BLOB || blob_moved(change, op)))
-            bump(w, change, op);
+            hold(m, w, change, op);
     }
-    if (sqlite3changeset_finalize(change) != SQLITE_OK)
-        gen_bump_all();
+    check(sqlite3changeset_finalize(change) == SQLITE_OK);
 }

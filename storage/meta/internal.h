@@ -8,6 +8,7 @@
 #define SQLITE_ENABLE_PREUPDATE_HOOK 1
 #include <sqlite3.h>
 
+#include "pantera/gen.h"
 #include "pantera/arena.h"
 #include "pantera/buf.h"
 #include "pantera/meta.h"
@@ -39,6 +40,7 @@ struct meta {
     int schema;
     struct recorder *recorder;   /* of the open batch; NULL: there is none */
     const struct buf *changeset; /* the recorder's, once somebody has asked for it */
+    struct gen_held held;
 };
 
 struct meta_reader {
@@ -63,8 +65,8 @@ void checkpointer_open(struct checkpointer *c, const char *dir);
 void checkpointer_step(struct checkpointer *c);
 void wal_committed(void); /* after each COMMIT of the writer */
 
-/* change.c: bumps the generations of every row that the changeset touches. */
-void change_bump_generations(struct connection *c, const void *changeset, int size);
+/* change.c: holds the generations of every row that the changeset touches, until the commit. */
+void change_hold_generations(struct meta *m, const void *changeset, int size);
 
 /* apply.c: applies to the open transaction. Ends the process if the changeset does not fit the
  * replica. */

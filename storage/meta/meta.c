@@ -273,22 +273,16 @@ static void commit_at(struct meta *m, uint64_t index, bool migration)
     write_state(m, "applied", (int64_t)index);
     write_history(m, index, migration);
     execute(m, "COMMIT");
+    gen_release(&m->held);
     wal_committed();
     m->applied = m->stored_applied = index;
 }
 
-static void tell_caches(struct meta *m, const void *changeset, size_t size)
-{
-    execute(m, "BEGIN"); /* one lock for all queries, and none if there is no query */
-    change_bump_generations(&m->connection, changeset, (int)size);
-    execute(m, "COMMIT");
-}
-
 void meta_batch_commit(struct meta *m, uint64_t index)
 {
-    commit_at(m, index, false);
     if (m->changeset && m->changeset->length)
-        tell_caches(m, m->changeset->data, m->changeset->length);
+        change_hold_generations(m, m->changeset->data, (int)m->changeset->length);
+    commit_at(m, index, false);
     batch_end(m);
 }
 
@@ -307,8 +301,8 @@ void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size
         return;
     execute(m, "BEGIN IMMEDIATE");
     apply_changeset(&m->connection, data, size);
+    change_hold_generations(m, data, (int)size);
     commit_at(m, index, false);
-    tell_caches(m, data, size);
 }
 
 void meta_apply_migration(struct meta *m, uint64_t index, int number)

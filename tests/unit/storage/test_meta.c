@@ -36,6 +36,45 @@ static void migrations_are_applied_once_and_in_order(void **state)
 
 /* --- batches and changesets --- */
 
+static int cached_number(struct meta_reader *r)
+{
+    return (int)json_integer_value(json_object_get(setting_now(r, "prefixes"), "n"));
+}
+
+static int before_it_is_visible(void *reader)
+{
+    assert_int_equal(cached_number(reader), 0);
+    return 0;
+}
+
+static int when_it_is_visible(void *reader, sqlite3 *db, const char *name, int pages)
+{
+    function_called();
+    assert_int_equal(cached_number(reader), 1);
+    return SQLITE_OK;
+}
+
+/* Else one worker would answer with the new row, and then another one with the old row from its cache. */
+static void caches_agree_with_the_replica_during_a_commit(void **state)
+{
+    struct pair *p = *state;
+    struct meta *both[] = { p->leader.meta, p->follower.meta };
+    struct meta_reader *readers[2];
+    struct why why;
+    for (int i = 0; i < 2; i++) {
+        readers[i] = meta_reader_open(both[i]->dir, &why);
+        sqlite3_commit_hook(both[i]->connection.db, before_it_is_visible, readers[i]);
+        sqlite3_wal_hook(both[i]->connection.db, when_it_is_visible, readers[i]);
+    }
+    expect_function_calls(when_it_is_visible, 2);
+    meta_batch_begin(p->leader.meta);
+    assert_int_equal(run(p, "setting.put", setting("prefixes", 1)), OK);
+    commit_both(p);
+    assert_int_equal(gen_get(GEN_POLICY, 0), gen_get(GEN_POLICY, 0));
+    for (int i = 0; i < 2; i++)
+        meta_reader_close(readers[i]);
+}
+
 static void a_batch_reaches_the_other_replica(void **state)
 {
     struct pair *p = *state;
@@ -616,6 +655,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(migrations_are_applied_once_and_in_order),
         T(a_batch_reaches_the_other_replica),
+        T(caches_agree_with_the_replica_during_a_commit),
         T(a_refused_operation_leaves_no_trace),
         T(a_rollback_leaves_nothing),
         T(random_batches_keep_replicas_equal),
