@@ -97,12 +97,13 @@ enum address_source { ADDRESS_SETTINGS, ADDRESS_AGREED, ADDRESS_SAID, ADDRESS_SO
 struct peer {
     int id; /* 0: free slot */
     char addresses[ADDRESS_SOURCES][128];
-    unsigned address_at; /* index of the address to dial; see peer_address */
-    struct link *out;    /* dialled by us */
-    bool up;             /* `out` has completed its TLS handshake: we can send */
-    bool greeted;        /* `hello` is valid: it came on a connection that is still open */
-    unsigned accepted;   /* number of open connections from the peer */
-    int failed_copy;     /* the number of the last of our failed_copies that was asked of it */
+    unsigned address_at;       /* index of the address to dial; see peer_address */
+    struct link *out;          /* dialled by us */
+    bool up;                   /* `out` has completed its TLS handshake: we can send */
+    bool greeted;              /* `hello` is valid: it came on a connection that is still open */
+    unsigned accepted;         /* number of open connections from the peer */
+    int failed_copy;           /* the number of the last of our failed_copies that was asked of it */
+    uint64_t copying_until_us; /* the leader keeps a longer log for it (node.c) */
     struct hello hello;
     /* The leader's view of this member in the current term (lease.c). Times are on our clock. */
     uint64_t lease_until_us;   /* any lease that it holds has ended by then */

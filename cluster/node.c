@@ -19,6 +19,8 @@ enum {
     LOG_BYTES_IN_MEMORY = 8 << 20,
     FEWEST_ENTRIES = 512,
     MOST_ENTRIES = 20000,
+    LONGER_FOR_A_COPY = 16, /* times */
+    RESTART_MS = 10000,     /* of a member, on its copy */
 };
 
 #define MANIFEST_MAGIC 0x5446494e414d4e50ull /* "PNMANIFT" */
@@ -222,13 +224,30 @@ static void publish_figures(struct cluster *c)
     atomic_store(&c->f_reachable, reachable);
 }
 
+/* A copy of a large replica takes minutes. If the log no longer reached back to it by then, the member would
+ * need the next copy, for as long as clients write. True from the fetch until it is `near` entries behind. */
+static bool member_copies(struct cluster *c, unsigned near)
+{
+    uint64_t now = clock_mono_us();
+    bool any = false;
+    for (struct peer *p = c->peers; c->leader && p < c->peers + MOST_MEMBERS; p++) {
+        bool catches_up = now < p->copying_until_us && p->applied + near < c->raft.commit_index;
+        if (p->greeted && node_is_member(c, p->id, NULL) && (!p->hello.member || catches_up))
+            p->copying_until_us = now + RESTART_MS * 1000;
+        else if (p->lease_until_us > now)
+            p->copying_until_us = 0;
+        any = any || now < p->copying_until_us;
+    }
+    return any;
+}
+
 static void bound_log(struct cluster *c)
 {
     double entries = LOG_BYTES_IN_MEMORY / (c->entry_bytes > 64 ? c->entry_bytes : 64);
     unsigned bound = entries < FEWEST_ENTRIES ? FEWEST_ENTRIES
                      : entries > MOST_ENTRIES ? MOST_ENTRIES
                                               : (unsigned)entries;
-    raft_set_snapshot_threshold(&c->raft, bound);
+    raft_set_snapshot_threshold(&c->raft, member_copies(c, bound) ? bound * LONGER_FOR_A_COPY : bound);
     raft_set_snapshot_trailing(&c->raft, bound * 2);
 }
 

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Data folders of different times: restored backups, an older volume."""
+import itertools
 import os
 import shutil
 import subprocess
 
-from pantera import PASSWORD, USER, Client, Patient, binary, wait_until
+from pantera import FULL, PASSWORD, USER, Client, Patient, binary, figure_of, wait_until
 from test_membership import members
 
 
@@ -100,15 +101,32 @@ def test_folder_from_before_the_cluster_grew(make_cluster):
     assert [n for n in cluster.nodes if os.path.exists(f"{n.data}/replica.diverged.db")] == [first]
 
 
-def test_away_for_longer_than_the_log_reaches(cluster):
+def test_the_log_waits_for_a_copy(make_cluster):
+    """The log is cut while a member is away, but not while it asks for a copy: here one that never comes."""
+    cluster = make_cluster(config={"cluster": {"election_ms": 3000}})  # so that the leader stays
     leader = cluster.leader()
-    away, admin = cluster.others(leader)[0], Patient(leader).login()
+    away, admin, count = cluster.others(leader)[0], Patient(leader).login(), itertools.count()
+
+    def write(times):
+        """A snapshot is due after 512 of such large entries. It keeps 1,024."""
+        for n in itertools.islice(count, times):
+            rights = {f"r{n}-{k:050}": ["read"] for k in range(99)}
+            admin.put_role("large", {"adapter_basic_permissions": rights})
+
+    if FULL:
+        away.stop()
+        write(1800)
+        put_roles(leader, "last")
+        assert "last" in roles(away.start())
+        assert "a copy is needed" in away.tail(1000)
     away.stop()
-    for n in range(1800):  # of such large entries, the log keeps 1,536 at most
-        admin.put_role("large", {"adapter_basic_permissions": {f"r{n}-{k:050}": ["read"] for k in range(99)}})
-    put_roles(leader, "last")
-    assert "last" in roles(away.start())
-    assert "a copy is needed" in away.tail(1000)
+    with open(f"{away.data}/resync", "w", encoding="ascii") as f:
+        print(1 << 60, file=f)
+    away.start(wait=False)
+    wait_until("it asks", lambda: "no copy of the replica" in leader.tail(50))
+    before = figure_of(admin, "pantera_cluster_snapshots_total")
+    write(700)
+    assert figure_of(admin, "pantera_cluster_snapshots_total") == before
 
 
 def test_a_copy_needs_no_leader(cluster):

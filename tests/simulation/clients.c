@@ -209,7 +209,8 @@ void clients_look(void)
 bool clients_satisfied(void)
 {
     for (unsigned i = 0; i < SIM_NODES; i++)
-        if (world.machines[i].runs && !(history.wrote[i] && history.read[i]))
+        if (world.machines[i].runs && !(history.wrote[i] && history.read[i] && world.machines[i].cluster &&
+                                        world.machines[i].cluster->running))
             return false;
     return true;
 }
