@@ -64,10 +64,13 @@ class Group:
         return Client(rng.choice(self.cluster.nodes), token=self.admin_token, timeout=5)
 
     def renew(self):
-        """A new file and a new user, who may do all."""
-        rng, name = random.Random(), f"g{self.number}-{self.generation + 1}"
+        """A new file and a new user, who may do all. Each attempt has its own, because the requests of one
+        that has failed are not in the history and may still happen."""
+        rng = random.Random()
 
         def made():
+            self.generation += 1
+            name = self.name
             try:
                 admin = self.admin(rng)
                 admin.put_repo(name)
@@ -78,10 +81,10 @@ class Group:
             except (OSError, http.client.HTTPException, AssertionError):
                 return None
 
-        token = wait_until(f"user {name}", made, 120)
+        token = wait_until("a new user", made, 120)
         now = time.monotonic_ns()
-        self.history.note(now, now, key=f"{name} right", op="write", value=2)
-        self.token, self.requests, self.unanswered, self.generation = token, 0, 0, self.generation + 1
+        self.history.note(now, now, key=f"{self.name} right", op="write", value=2)
+        self.token, self.requests, self.unanswered = token, 0, 0
 
     @property
     def name(self):

@@ -19,12 +19,14 @@ static void as_search(struct arena *a, const char *text)
 {
     static const struct search_repo repos[] = { { 1, "a", "npm" }, { 2, "b", "maven-proxy" } };
     struct search_query query = { .repos = repos, .repo_count = 2 };
-    const char *match, *first;
+    struct search_match match;
     struct why why;
     enum err e = search_parse(a, text, &query.root, &why);
 
-    e = e ? e : search_match(a, &query, &match, &first, &why);
+    e = e ? e : search_match(a, &query, &match, &why);
     check(e == OK || e == ERR_BAD_REQUEST);
+    if (!e)
+        check(search_judge(query.root, &(struct search_row){ 1, repos, text, "1.0", text }) <= SEARCH_YES);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
