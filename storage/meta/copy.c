@@ -18,10 +18,12 @@
 #include "storage/meta/internal.h"
 
 enum {
-    CHECKPOINT_EVERY_MS = 250,
-    WAL_PAGES_TOO_MANY = 20000,
+    CHECKPOINT_EVERY_MS = 100,
+    WAL_PAGES_TOO_MANY = 8000,
     WRITER_WAITS_MS = 100, /* at most, while a restart of the WAL waits for a reader */
     FULL_TRIES = 40,
+    CATCH_UP_ROUNDS = 6,
+    WAL_PAGES_FEW = 300,
 };
 
 /* What all connections of this process to the replica in one data folder share. */
@@ -107,6 +109,35 @@ static sqlite3 *open_plain(const char *dir, int flags)
     return db;
 }
 
+/* --- checkpoints that block the writer --- */
+
+/* SQLite's locks have no queue: who waits, polls. A busy writer takes its lock again at once, so a checkpoint
+ * would rarely get it. The checkpoint holds this mutex, and the writer passes it before each transaction. */
+static pthread_mutex_t turnstile = PTHREAD_MUTEX_INITIALIZER;
+
+void wal_begin(struct connection *c)
+{
+    pthread_mutex_lock(&turnstile);
+    pthread_mutex_unlock(&turnstile);
+    check(!sql_do(&(struct txn){ .connection = c }, "BEGIN IMMEDIATE", ""));
+}
+
+static int poll_each_ms(void *arg, int tries)
+{
+    return tries < WRITER_WAITS_MS && sqlite3_sleep(1);
+}
+
+/* True: all of the WAL is in the main file. */
+static bool checkpoint_blocking(sqlite3 *db, int mode)
+{
+    int pages = 0, done = -1;
+    sqlite3_busy_handler(db, poll_each_ms, NULL);
+    pthread_mutex_lock(&turnstile);
+    int status = sqlite3_wal_checkpoint_v2(db, NULL, mode, &pages, &done);
+    pthread_mutex_unlock(&turnstile);
+    return status == SQLITE_OK && done == pages;
+}
+
 /* --- copies --- */
 
 /* Reads the applied index from the main file alone, without the WAL. */
@@ -136,11 +167,9 @@ static bool checkpoint_all(const char *dir)
     sqlite3 *db = open_plain(dir, SQLITE_OPEN_READWRITE);
     bool all = false;
     if (db && sqlite3_exec(db, "SELECT count(*) FROM sqlite_schema", NULL, NULL, NULL) == SQLITE_OK)
-        sqlite3_busy_timeout(db, WRITER_WAITS_MS);
-    for (unsigned i = 0; db && !all && i < FULL_TRIES; i++) { /* not PASSIVE: see checkpoint() */
-        int pages = 0, done = -1;
-        all = sqlite3_wal_checkpoint_v2(db, NULL, SQLITE_CHECKPOINT_FULL, &pages, &done) == SQLITE_OK &&
-              done == pages;
+        meta_make_durable(dir);                               /* see catch_up */
+    for (unsigned i = 0; db && !all && i < FULL_TRIES; i++) { /* not PASSIVE: see checkpointer_step */
+        all = checkpoint_blocking(db, SQLITE_CHECKPOINT_FULL);
         if (!all)
             nanosleep(&(struct timespec){ .tv_nsec = 5000000 }, NULL);
     }
@@ -195,6 +224,21 @@ void checkpointer_open(struct checkpointer *c, const char *dir)
     connection_exec(c->db, "SELECT count(*) FROM sqlite_schema");
 }
 
+/* A RESTART blocks the writer while it copies the rest of the WAL and syncs the main file. SQLite syncs that
+ * file only in a checkpoint that gets to the end of the WAL, so under load all of the sync would be left for
+ * then. This does most of both beforehand; each round has only what was written during the one before. */
+static void catch_up(struct checkpointer *c, int pages)
+{
+    for (int round = 0, before = 0, done; round < CATCH_UP_ROUNDS; round++) {
+        unsigned long long seen = atomic_load(&commits);
+        meta_make_durable(c->shared->dir);
+        if (pages - before < WAL_PAGES_FEW || atomic_load(&commits) < seen + 2) /* for the race below */
+            return;
+        before = pages;
+        sqlite3_wal_checkpoint_v2(c->db, NULL, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
+    }
+}
+
 /* SQLite before 3.51.3 has a race: if all of the WAL is in the main file when a PASSIVE checkpoint reads
  * the WAL's header, the writer may start the WAL over in this moment. The checkpoint then takes new pages
  * for old ones, and readers see an old state. The writer cannot start over while a page is missing in the
@@ -206,8 +250,10 @@ void checkpointer_step(struct checkpointer *c)
     if (c->shared->copies == 0 && atomic_load(&commits) != c->seen) {
         /* PASSIVE never blocks the writer; RESTART waits for readers so that the WAL starts over. */
         sqlite3_wal_checkpoint_v2(c->db, NULL, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
-        if (pages > WAL_PAGES_TOO_MANY)
-            sqlite3_wal_checkpoint_v2(c->db, NULL, SQLITE_CHECKPOINT_RESTART, &pages, &done);
+        if (pages > WAL_PAGES_TOO_MANY) {
+            catch_up(c, pages);
+            checkpoint_blocking(c->db, SQLITE_CHECKPOINT_RESTART);
+        }
         c->seen = atomic_load(&commits);
     }
     pthread_mutex_unlock(&c->shared->copying);

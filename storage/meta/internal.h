@@ -63,7 +63,8 @@ struct checkpointer {
 };
 void checkpointer_open(struct checkpointer *c, const char *dir);
 void checkpointer_step(struct checkpointer *c);
-void wal_committed(void); /* after each COMMIT of the writer */
+void wal_begin(struct connection *c); /* begins a transaction of the writer, after a waiting checkpoint */
+void wal_committed(void);             /* after each COMMIT of the writer */
 
 /* change.c: holds the generations of every row that the changeset touches, until the commit. */
 void change_hold_generations(struct meta *m, const void *changeset, int size);

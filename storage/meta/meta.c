@@ -208,7 +208,7 @@ int meta_schema_known(void)
 void meta_batch_begin(struct meta *m)
 {
     check(!m->recorder);
-    execute(m, "BEGIN IMMEDIATE");
+    wal_begin(&m->connection);
     m->recorder = recorder_start(&m->connection);
 }
 
@@ -299,7 +299,7 @@ void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size
     check(!m->recorder);
     if (index <= m->applied)
         return;
-    execute(m, "BEGIN IMMEDIATE");
+    wal_begin(&m->connection);
     apply_changeset(&m->connection, data, size);
     change_hold_generations(m, data, (int)size);
     commit_at(m, index, false);
@@ -317,7 +317,7 @@ void meta_apply_migration(struct meta *m, uint64_t index, int number)
     if (!migration)
         log_fatal("storage", "migration %d is not known to this version: upgrade this node", number);
     connection_exec(m->connection.db, "PRAGMA temp_store = FILE"); /* it may sort or rewrite a whole table */
-    execute(m, "BEGIN IMMEDIATE");
+    wal_begin(&m->connection);
     if (number > m->schema) {
         tables_forget(&m->connection);
         connection_exec(m->connection.db, migration->sql);
@@ -349,7 +349,7 @@ void meta_store_applied(struct meta *m)
     check(!m->recorder);
     if (m->stored_applied == m->applied)
         return;
-    execute(m, "BEGIN IMMEDIATE");
+    wal_begin(&m->connection);
     commit_at(m, m->applied, false);
 }
 

@@ -126,7 +126,7 @@ bool search_build_once(struct connection *c)
 
     if (!state_read(&t, &s) || (strcmp(s.phase, "idle") == 0 && s.wanted <= s.generation))
         return false;
-    check(!sql_do(&t, "BEGIN IMMEDIATE", ""));
+    wal_begin(c);
     step(&t, &s);
     check(!sql_do(&t, "COMMIT", ""));
     return true;
