@@ -231,6 +231,8 @@ struct cluster {
     /* replica copies (resync.c) */
     struct resync *resync;
     struct serve *serves;
+    struct task serve_more;
+    bool serve_more_posted;
     int failed_copies; /* how often we asked for a copy and got none */
 
     uv_sem_t started, stopped;
@@ -371,6 +373,8 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size);
 bool resync_refused(struct cluster *c, int from);
 void resync_ask(struct cluster *c); /* asks a member that has a replica */
 void resync_step(struct cluster *c);
+/* If the socket has taken all pieces of a copy, no event would wake the loop for the next ones. This does. */
+void resync_flushed(struct cluster *c);
 bool resync_marked(struct cluster *c);
 void resync_mark(struct cluster *c, uint64_t index); /* the next start fetches a copy with this entry */
 

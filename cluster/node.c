@@ -321,6 +321,7 @@ static void tail(struct cluster *c)
     }
     resync_step(c); /* in every turn, so that a copy is as fast as its connection */
     link_flush_all(c);
+    resync_flushed(c);
 }
 
 static void on_check(uv_check_t *check)

@@ -18,7 +18,8 @@
 
 enum {
     PIECE = 256 << 10,
-    QUEUE_AHEAD = 4 << 20,
+    QUEUE_AHEAD = 1 << 20,
+    WRITEBACK = 8 << 20,
     ASK_AGAIN_MS = 5000,
     REFUSED_MS = 500,
     ROOM_TO_GIVE = 2 * DISK_RESERVE, /* the WAL grows while a copy is read */
@@ -26,7 +27,7 @@ enum {
 
 struct resync { /* the copy that we fetch */
     int from, fd;
-    uint64_t bytes, deadline_us;
+    uint64_t bytes, written_back, deadline_us;
 };
 
 struct serve { /* the copy that a peer fetches from us */
@@ -196,6 +197,21 @@ void resync_step(struct cluster *c)
         give_up(c);
 }
 
+static void on_woken(struct task *task)
+{
+    container_of(task, struct cluster, serve_more)->serve_more_posted = false;
+}
+
+void resync_flushed(struct cluster *c)
+{
+    for (struct serve *s = c->serves; s && !c->serve_more_posted && !c->stopping; s = s->next)
+        if (s->ready && peer_queued(c, s->to) == 0) {
+            c->serve_more_posted = true;
+            c->serve_more.run = on_woken;
+            loop_post(&c->loop, &c->serve_more);
+        }
+}
+
 /* --- taking --- */
 
 /* Chooses a member with a replica: followers first, and after failures each in turn. */
@@ -267,6 +283,9 @@ bool resync_data(struct cluster *c, int from, const void *data, size_t size)
         size -= (size_t)n;
         r->bytes += (uint64_t)n;
     }
+    for (; r->bytes - r->written_back >= WRITEBACK;
+         r->written_back += WRITEBACK) /* so the last sync is short */
+        sync_file_range(r->fd, (off_t)r->written_back, WRITEBACK, SYNC_FILE_RANGE_WRITE);
     r->deadline_us = clock_mono_us() + ASK_AGAIN_MS * 1000;
     return true;
 }
