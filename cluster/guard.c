@@ -215,6 +215,8 @@ static void on_vote_asked(struct guard *g, struct raft_message *m)
 static void on_recv(struct raft_io *io, struct raft_message *m)
 {
     struct guard *g = guard_of(io);
+    if (m->type == RAFT_IO_TIMEOUT_NOW && g->changes_writing && rule(g, GUARD_RULE_MEMBERS))
+        return; /* as in on_tick; the leader's transfer expires */
     if (m->type == RAFT_IO_REQUEST_VOTE)
         on_vote_asked(g, m);
     else

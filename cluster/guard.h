@@ -43,6 +43,7 @@ enum guard_rule {
     GUARD_RULE_VOTE = 1 << 12,    /* 12: a member votes before it knows that it has got a vote */
     GUARD_RULE_TERM = 1 << 13,    /* 13: the only voter too begins a new term when it leads */
     GUARD_RULE_MEMBERS = 1 << 14, /* 14: the last configuration in the log counts, and no other */
+    GUARD_RULE_REPEAT = 1 << 15,  /* 15: entries that a snapshot has replaced are not appended again */
 };
 
 /* Hooks may be NULL where their comment says so. No hook may call raft_close. */

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a leader believes of its followers' logs, and they of its own: rules 3, 4, 5 and 10 of guard.h, and
- * early heartbeats. Numbers such as #336 refer to the issue tracker of canonical/raft. */
+/* What a leader believes of its followers' logs, and they of its own: rules 3, 4, 5, 10 and 15 of guard.h,
+ * and early heartbeats. Numbers such as #336 refer to the issue tracker of canonical/raft. */
 #include "cluster/guard_view.h"
+
+#include "cluster/wire.h"
 
 #if GUARD_RULES
 
@@ -128,6 +130,26 @@ void view_restore_last_stored(struct guard *g, raft_index saved)
         g->raft->last_stored = saved;
 }
 
+/* Rule 15. A leader repeats its whole log to a new member until that answers. If the member has taken a
+ * snapshot meanwhile, libraft misses entry 1, appends everything again, and crashes. So make a heartbeat of
+ * the message, which compares the snapshot's last entry if it has that. */
+static void skip_compacted(struct guard *g, struct raft_message *m)
+{
+    const struct raft_log *log = &g->raft->log;
+    struct raft_message beat = *m;
+    struct raft_append_entries *ae = &beat.append_entries;
+    if (ae->prev_log_index != 0 || ae->n_entries == 0 || log->offset == 0 || !rule(g, GUARD_RULE_REPEAT))
+        return;
+    if (ae->n_entries >= log->snapshot.last_index) {
+        ae->prev_log_index = log->snapshot.last_index;
+        ae->prev_log_term = ae->entries[ae->prev_log_index - 1].term;
+    }
+    ae->entries = NULL;
+    ae->n_entries = 0;
+    wire_message_release(m);
+    *m = beat;
+}
+
 /* Rule 10, for followers. In Raft's figure 2 a follower confirms prevLogIndex and the entries
  * that came with the message, and commits no further than that. libraft 0.15.0 (up to 0.18.1)
  * confirms, and commits up to, the end of its log, where entries of a leader that lost may be
@@ -140,6 +162,8 @@ void view_before_offer(struct guard *g, struct raft_message *m)
     raft_term term = entries ? ae->term : m->install_snapshot.term;
     if (term < g->raft->current_term)
         return;
+    if (entries)
+        skip_compacted(g, m);
     if (g->heard_term != term) {
         g->heard_term = term;
         g->heard = 0;
