@@ -23,6 +23,7 @@
 #include "pantera/text.h"
 #include "pantera/upstream.h"
 #include "src/auth/internal.h"
+#include "support/fx_cluster.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail
@@ -163,7 +164,7 @@ static inline int fx_api_stop(void **state)
 {
     struct fx_api *fx = *state;
     if (fx->cluster)
-        cluster_stop(fx->cluster, 1000);
+        fx_cluster_stop(fx->cluster);
     loop_stop(&fx->worker.loop);
     loop_join(&fx->worker.loop);
     work_pool_stop();

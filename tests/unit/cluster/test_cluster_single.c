@@ -16,6 +16,7 @@
 #include "pantera/log.h"
 #include "pantera/meta.h"
 #include "pantera/meta_setting.h"
+#include "support/fx_cluster.h"
 
 #include <stdarg.h>
 #include <stddef.h>
@@ -60,7 +61,7 @@ static int down(void **state)
 {
     struct fixture *f = *state;
     if (f->cluster)
-        cluster_stop(f->cluster, 1000);
+        fx_cluster_stop(f->cluster);
     work_pool_stop();
     nftw(f->dir, remove_one, 16, FTW_DEPTH | FTW_PHYS);
     free(f);
@@ -69,7 +70,7 @@ static int down(void **state)
 
 static void restart(struct fixture *f)
 {
-    cluster_stop(f->cluster, 1000);
+    fx_cluster_stop(f->cluster);
     f->cluster = open_cluster(f->dir);
 }
 
@@ -425,7 +426,7 @@ static void a_stop_answers_everything(void **state)
         loop_post(&c->loop, &mark.task); /* behind the task that sends them all */
         uv_sem_wait(&mark.reached);
         uv_sem_destroy(&mark.reached);
-        cluster_stop(f->cluster, 1000);
+        fx_cluster_stop(f->cluster);
         uv_sem_wait(&c->complete);
         client_join(c);
         assert_int_equal(c->answered, MOST_WINDOW);

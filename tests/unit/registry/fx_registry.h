@@ -23,6 +23,7 @@
 #include "pantera/upstream.h"
 #include "pantera/worker.h"
 #include "storage/meta/sql.h"
+#include "support/fx_cluster.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail
@@ -289,7 +290,7 @@ static inline void fx_registry_stop(struct fx_registry *fx)
     fx_on_loop(fx, fx_gc_stop);
     (void)fx_propose(fx, "garbage.done", json_pack("{s:[]}", "keys"));
     meta_reader_close(fx->reader);
-    cluster_stop(fx->cluster, 1000);
+    fx_cluster_stop(fx->cluster);
     loop_stop(&fx->worker.loop);
     loop_join(&fx->worker.loop);
     json_decref(fx->config.storage);
