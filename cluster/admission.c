@@ -45,11 +45,14 @@ uint64_t admission_index(const struct cluster *c)
 }
 
 /* Is `id` a member by our own configuration or, before there is one, by our settings? If the
- * settings name no other node, every node with a valid certificate is accepted. */
+ * settings name no other node, every node with a valid certificate is accepted. The settings also
+ * count while the log is behind the replica: its configuration is then one of long ago. */
 static bool known_here(struct cluster *c, int id)
 {
-    if (c->running && c->raft.configuration.n > 0)
-        return node_is_member(c, id, NULL);
+    if (c->running && node_is_member(c, id, NULL))
+        return true;
+    if (c->running && c->raft.configuration.n > 0 && !history_log_is_behind(c))
+        return false;
     return configured(c, id) || !others_configured(c);
 }
 

@@ -18,7 +18,9 @@
  *      the node still stores the log: otherwise a cluster of three with two such nodes would have no
  *      leader, and could not be repaired.
  *   5. A folder from the time when the node was the only member makes it lead alone. It joins again with an
- *      empty folder as soon as it meets the real leader, and the others do not give way to it. */
+ *      empty folder as soon as it meets the real leader, and the others do not give way to it.
+ *   6. The node does not lead while its log ends before its replica. It gets the log from the beginning
+ *      after it has joined, so the first node of a cluster believes for a moment that it is the only one. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -190,6 +192,13 @@ void history_greeted(struct cluster *c, const struct hello *h)
     snprintf(text, sizeof text, "the replica holds entry %llu, but node %d leads and has only applied %llu",
              (unsigned long long)c->applied_at_start, h->id, (unsigned long long)h->claim.applied);
     history_diverged(c, text);
+}
+
+/* --- rule 6 --- */
+
+bool history_log_is_behind(struct cluster *c)
+{
+    return c->raft.last_stored < meta_applied(c->meta);
 }
 
 /* --- rule 2 --- */

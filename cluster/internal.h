@@ -340,6 +340,7 @@ void history_begin(struct cluster *c);
 void history_drop_log(const struct cluster *c); /* deletes raft's files */
 void history_diverged(struct cluster *c, const char *reason) __attribute__((noreturn));
 void history_greeted(struct cluster *c, const struct hello *h); /* before any other frame of the peer */
+bool history_log_is_behind(struct cluster *c);                  /* it ends before the replica's last entry */
 void history_leave(struct cluster *c) __attribute__((noreturn));
 void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id);
 void history_applied(struct cluster *c);

@@ -435,6 +435,7 @@ void node_start_raft(struct cluster *c)
     c->entry_bytes = 512;
     bound_log(c);
     bootstrap_if_founder(c, dir);
+    bool has_others = o->peer_count > 1 && !folder_has(o, "recover");
     recover_if_asked(c);
     c->running = true;
     lease_started(c);
@@ -442,6 +443,8 @@ void node_start_raft(struct cluster *c)
     c->leader_seen_us = clock_mono_us();
     if (c->alone && raft_last_index(&c->raft) < meta_applied(c->meta))
         history_diverged(c, "the log ends before the replica's last change");
+    if (has_others && raft_state(&c->raft) == RAFT_LEADER && history_log_is_behind(c))
+        history_leave(c); /* libraft asks nobody before it elects an only member at the start */
     guard_started(&c->guard);
     link_greet_all(c);
 }

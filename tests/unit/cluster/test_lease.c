@@ -9,8 +9,11 @@
 
 #include "cluster/internal.h"
 #include "pantera/clock.h"
+#include "storage/meta/internal.h"
 
 #include <cmocka.h>
+
+static struct meta replica; /* only its applied index is read */
 
 static struct cluster *cluster_made(unsigned election_ms)
 {
@@ -20,6 +23,7 @@ static struct cluster *cluster_made(unsigned election_ms)
     c->own_options.lease_ms = 500;
     c->own_options.id = 2;
     c->options = &c->own_options;
+    c->meta = &replica;
     return c;
 }
 
@@ -37,6 +41,27 @@ static bool release(struct cluster *c, int from, uint64_t term)
     bool good = lease_released(c, from, b.data, b.length);
     buf_free(&b);
     return good;
+}
+
+/* Node 2 has joined again, and has got only the beginning of the log, in which it was alone. */
+static void old_configuration_neither_elects_nor_excludes(void **state)
+{
+    struct cluster *c = cluster_made(500);
+    c->running = true;
+    c->own_options.peers = &(struct cluster_peer){ 3, "three:1" };
+    c->own_options.peer_count = 1;
+    c->raft.configuration.servers = &(struct raft_server){ .id = 2, .role = RAFT_VOTER };
+    c->raft.configuration.n = 1;
+    replica.applied = 48;
+    c->raft.last_stored = 47;
+    assert_false(lease_may_campaign(c));
+    assert_true(admission_member(c, 3));
+    assert_false(admission_member(c, 4));
+    c->raft.last_stored = 48;
+    assert_true(lease_may_campaign(c));
+    assert_false(admission_member(c, 3));
+    replica.applied = 0;
+    free(c);
 }
 
 /* Who has promised votes for nobody else, whatever the candidate says about the leader. */
@@ -155,6 +180,7 @@ static void fence_waits_for_lease_holders(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(old_configuration_neither_elects_nor_excludes),
         cmocka_unit_test(promise_binds_until_it_ends),
         cmocka_unit_test(start_keeps_a_promise_unseen),
         cmocka_unit_test(release_frees_in_its_own_term_only),
