@@ -93,8 +93,10 @@ def requests_of_all_nodes(cluster):
     wait_until("300 requests counted", all_counted, 10)
     took = time.monotonic() - began
     entries = last_index(cluster.nodes[0]) - before
-    # One operation a node and interval, whatever the number of requests.
-    assert entries <= 3 * (2 * took + 2), (entries, took)
+    # Whatever the number of requests, a node reports its figures every 0.5 s and its downloads every 2 s.
+    # The leader may still be sweeping the repositories that were deleted before.
+    reports, sweeps = (took / 0.5 + 2) + (took / 2 + 1), 20
+    assert entries <= 3 * reports + sweeps, (entries, took)
     seen = [totals(client, p) for client in clients for p in ("1h", "24h", "7d")]
     assert all(300 <= s["requests"] <= 300 + 90 + own for s in seen), seen
     assert all(s["bytes_out"] >= 300_000 and s["bytes_in"] >= 1000 and s["errors"] == 0 for s in seen)
