@@ -10,8 +10,9 @@
 enum err gzip_pack(const void *data, size_t size, struct buf *ret);
 /* The same in the form that Ruby calls Zlib (RFC 1950). */
 enum err zlib_pack(const void *data, size_t size, struct buf *ret);
-/* The same without compression, so the bytes depend on nothing but the text, which has up to 64 KiB. */
-void gzip_store(const char *text, size_t size, struct buf *ret);
+/* The same without compression, so the bytes depend on nothing but the text, which has up to 64 KiB, and the
+ * comment in the member's header ("": none), which readers skip. */
+void gzip_store(const char *text, const char *comment, struct buf *ret);
 /* Unpacks one member that gzip_pack made. False: damaged, or over the limit of `ret`. */
 bool gzip_unpack(const void *data, size_t size, struct buf *ret);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/gzip.c: gzip members in memory, with zlib. */
+/* src/packages/gzip.c: gzip members (RFC 1952) in memory, with zlib. */
 #include "pantera/gzip.h"
 
+#include <string.h>
 #include <zlib.h>
 
 enum { WINDOW = 15, GZIP_WINDOW = WINDOW + 16, MEMORY = 8, STEP = 1 << 16 };
@@ -35,12 +36,17 @@ enum err zlib_pack(const void *data, size_t size, struct buf *ret)
     return pack(data, size, WINDOW, ret);
 }
 
-void gzip_store(const char *text, size_t size, struct buf *ret)
+void gzip_store(const char *text, const char *comment, struct buf *ret)
 {
-    static const char head[] = "\x1f\x8b\x08\0\0\0\0\0\0\xff\x01"; /* RFC 1952 §2.3; one last stored block */
+    enum { FCOMMENT = 0x10, LAST_STORED_BLOCK = 1 };
+    const unsigned char head[] = { 0x1f, 0x8b, 8, *comment ? FCOMMENT : 0, 0, 0, 0, 0, 0, 0xff }; /* §2.3 */
+    size_t size = strlen(text);
 
     check(size <= UINT16_MAX);
-    (void)buf_add(ret, head, sizeof head - 1);
+    (void)buf_add(ret, head, sizeof head);
+    if (*comment)
+        (void)buf_add(ret, comment, strlen(comment) + 1);
+    buf_u8(ret, LAST_STORED_BLOCK);
     buf_u16(ret, (uint16_t)size);
     buf_u16(ret, (uint16_t)~size);
     (void)buf_add(ret, text, size);

@@ -431,34 +431,38 @@ enum err shards_entries(const struct shards *s, struct shard_files *files, struc
 
 /* --- frames --- */
 
-static void frame_set(struct shard_frame *f, struct arena *a, const char *text)
+static void frame_set(struct shard_frame *f, struct arena *a, const char *text, const char *comment)
 {
     struct buf b;
 
-    buf_init(&b, FRAME_MOST + 100);
-    if (*text)
-        gzip_store(text, strlen(text), &b);
+    buf_init(&b, 2 * FRAME_MOST + 100);
+    if (*text || *comment)
+        gzip_store(text, comment, &b);
     *f = (struct shard_frame){ arena_strdup(a, text), arena_strndup(a, b.data ? b.data : "", b.length),
                                b.length };
     buf_free(&b);
 }
 
-void shards_frame(struct shards *s, const char *before, const char *after)
+void shards_frame(struct shards *s, const char *before, const char *after, const char *label)
 {
-    frame_set(&s->before, s->arena, before);
-    frame_set(&s->after, s->arena, after);
+    s->label = arena_strdup(s->arena, label);
+    frame_set(&s->before, s->arena, before, label);
+    frame_set(&s->after, s->arena, after, "");
 }
 
-/* Reads a line "BEFORE AFTER", both in hex. False: it is damaged. */
+/* Reads a line "BEFORE AFTER LABEL", each in hex. Older lists have no label. False: the line is damaged. */
 static bool frame_read(struct shards *s, const char *line)
 {
-    size_t first = strcspn(line, " \n"), second = line[first] == ' ' ? strcspn(line + first + 1, "\n") : 0;
-    char *before = arena_alloc(s->arena, first / 2 + 1), *after = arena_alloc(s->arena, second / 2 + 1);
+    char *texts[3];
 
-    if (line[first] != ' ' || first > 2 * FRAME_MOST || second > 2 * FRAME_MOST ||
-        !hex_decode(line, first, before) || !hex_decode(line + first + 1, second, after))
-        return false;
-    shards_frame(s, before, after);
+    for (unsigned i = 0; i < 3; i++) {
+        size_t n = strcspn(line, " \n");
+        texts[i] = arena_alloc(s->arena, n / 2 + 1);
+        if (n > 2 * FRAME_MOST || !hex_decode(line, n, texts[i]) || (i == 0 && line[n] != ' '))
+            return false;
+        line += n + (line[n] == ' ');
+    }
+    shards_frame(s, texts[0], texts[1], texts[2]);
     return true;
 }
 
@@ -478,7 +482,7 @@ enum err shards_read(struct shards *s, struct arena *a, const char *data, size_t
     uint64_t packed, plain;
 
     *s = (struct shards){ .arena = a };
-    shards_frame(s, "", "");
+    shards_frame(s, "", "", "");
     if (!data)
         return OK;
     char *text = arena_strndup(a, data, size);
@@ -528,6 +532,8 @@ enum err shards_write(const struct shards *s, struct buf *ret)
     frame_write(s->before.text, ret);
     (void)buf_puts(ret, " ");
     frame_write(s->after.text, ret);
+    (void)buf_puts(ret, " ");
+    frame_write(s->label, ret);
     (void)buf_puts(ret, "\n");
     for (unsigned i = 0; i < s->count; i++) {
         const struct shard *d = &s->list[i];

@@ -34,6 +34,7 @@ struct shard_frame {
 struct shards {
     struct arena *arena;
     struct shard_frame before, after;
+    const char *label;  /* a comment in the packed form of `before` */
     struct shard *list; /* in the order of the index */
     unsigned count;
 };
@@ -76,8 +77,9 @@ enum err shard_work_run(struct shard_work *w, bool *ret_changed, struct why *why
 enum err shards_entries(const struct shards *s, struct shard_files *files, struct shard_entry **ret,
                         unsigned *ret_count, struct why *why);
 
-/* Sets the texts around the entries of a new index. They never change afterwards. */
-void shards_frame(struct shards *s, const char *before, const char *after);
+/* Sets the texts around the entries of a new index. They never change afterwards. `label` is no part of the
+ * text, but changes the digest of the packed index: indexes with equal entries then have different names. */
+void shards_frame(struct shards *s, const char *before, const char *after, const char *label);
 /* The list of shards as text. `data` NULL: a new, empty index. INTERNAL: damaged. */
 enum err shards_read(struct shards *s, struct arena *a, const char *data, size_t size, struct why *why);
 enum err shards_write(const struct shards *s, struct buf *ret);

@@ -264,15 +264,14 @@ static enum err list_read(struct suite_make *m, const char *suite, const char *n
                           struct why *why)
 {
     const char *path = json_string_value(json_object_get(index_state(m, suite, name), "file"));
-    const char *before, *after;
+    const char *before = "", *after = "";
     const struct buf *list;
 
     if (!path) {
         enum err e = shards_read(ret, &m->arena, NULL, 0, why);
-        if (!e && m->kind->frame) {
+        if (m->kind->frame)
             m->kind->frame(name, &before, &after);
-            shards_frame(ret, before, after);
-        }
+        shards_frame(ret, before, after, name);
         return e;
     }
     if (!suite_read(m, path, &list))

@@ -209,7 +209,7 @@ static void index_open(struct index *x)
     *x = (struct index){ .store = store_new() };
     buf_init(&x->list, MIB(1));
     assert_int_equal(shards_read(&s, &arena, NULL, 0, NULL), OK);
-    shards_frame(&s, BEFORE, AFTER);
+    shards_frame(&s, BEFORE, AFTER, "label");
     assert_int_equal(shards_write(&s, &x->list), OK);
 }
 
