@@ -156,6 +156,10 @@ void upload_name(struct upload *u, const char *name, const char *content_type);
  * `hidden`: people do not see it in lists. Copies nothing. */
 void upload_add(struct upload *u, const char *name, const char *content_type, const char *data, size_t size,
                 bool hidden);
+/* Adds a file that the client has sent before, to the path `from`, and moves it into the same folder. If it
+ * is not there, any file of the repository with these bytes serves. BAD_REQUEST: there is none. */
+void upload_adopt(struct upload *u, const char *name, const char *from, int64_t size,
+                  const unsigned char sha256[32]);
 /* For formats with a layout of their own: stores a file at any path. Borrows the strings. Equal bytes are
  * stored once, so a file can have several names. */
 void upload_put(struct upload *u, const struct upload_file *file);
@@ -176,6 +180,9 @@ struct package_document { /* static const */
      * AGAIN: it stays as it is, and only the files change. Runs again if another change came first. */
     enum err (*change)(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why);
 };
+
+/* A list of releases in which an upload replaces all others: for files that accompany packages. */
+extern const struct package_document releases_replaced;
 
 struct publish { /* static const: one for each kind of upload */
     enum publish_body body;

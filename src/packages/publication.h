@@ -13,6 +13,7 @@ struct named { /* a name that the commit gives to bytes */
     unsigned char sha256[32];
     bool held;           /* the path has these bytes, or others that stay */
     struct stage *stage; /* of file.data */
+    const char *from;    /* of upload_adopt: a path that has the bytes; else NULL */
 };
 
 struct deleted {

@@ -40,6 +40,12 @@ enum err upload_json(struct upload *u, const char *name, json_t **ret, struct wh
     return fail(why, ERR_BAD_REQUEST, "the upload has no description in JSON");
 }
 
+static void name_add(struct publication *p, const struct named *n)
+{
+    p->names = arena_grow(&p->upload.arena, p->names, p->name_count, sizeof *n);
+    p->names[p->name_count++] = *n;
+}
+
 void upload_put(struct upload *u, const struct upload_file *file)
 {
     struct publication *p = container_of(u, struct publication, upload);
@@ -49,8 +55,7 @@ void upload_put(struct upload *u, const struct upload_file *file)
         sha256(file->data, file->size, n.sha256);
     else
         memcpy(n.sha256, u->digests->sha256, sizeof n.sha256);
-    p->names = arena_grow(&u->arena, p->names, p->name_count, sizeof n);
-    p->names[p->name_count++] = n;
+    name_add(p, &n);
 }
 
 void upload_delete(struct upload *u, const char *path, bool may_miss)
@@ -90,10 +95,15 @@ void upload_take(struct upload *u, const char *path, const unsigned char sha256[
     p->expected[p->expected_count - 1].taken = p->taking = true;
 }
 
+static const char *release_path(struct upload *u, const char *name)
+{
+    return arena_printf(&u->arena, "%s/%s/%s", u->package, u->release.version, name);
+}
+
 static void release_put(struct upload *u, const char *name, struct upload_file file,
                         const struct digest_values *digests)
 {
-    file.path = arena_printf(&u->arena, "%s/%s/%s", u->package, u->release.version, name);
+    file.path = release_path(u, name);
     upload_put(u, &file);
     release_add_file(&u->release, &u->arena,
                      &(struct release_file){ .path = file.path,
@@ -116,6 +126,23 @@ void upload_add(struct upload *u, const char *name, const char *content_type, co
         u, name,
         (struct upload_file){ .content_type = content_type, .data = data, .size = size, .hidden = hidden },
         &digests);
+}
+
+void upload_adopt(struct upload *u, const char *name, const char *from, int64_t size,
+                  const unsigned char sha256[32])
+{
+    struct publication *p = container_of(u, struct publication, upload);
+    struct named n = { .file = { .path = release_path(u, name),
+                                 .content_type = "application/octet-stream",
+                                 .size = (size_t)size },
+                       .from = from };
+    struct release_file file = { .path = n.file.path, .size = size, .digests.kinds = DIGEST_SHA256 };
+
+    memcpy(n.sha256, sha256, sizeof n.sha256);
+    memcpy(file.digests.sha256, sha256, sizeof n.sha256);
+    name_add(p, &n);
+    release_add_file(&u->release, &u->arena, &file);
+    upload_delete(u, from, true);
 }
 
 /* --- the states --- */

@@ -12,7 +12,8 @@
 #include "pantera/text.h"
 #include "src/packages/publication.h"
 
-enum { TRIES = 8 }; /* a client can send a file and its four checksums at once */
+enum { TRIES = 8 };   /* a client can send a file and its four checksums at once */
+enum { PLACES = 64 }; /* files with equal bytes among which one of this repository is sought */
 
 /* --- the list of releases --- */
 
@@ -55,7 +56,45 @@ static const struct package_document releases_document = { .content_type = "appl
                                                            .limit = RELEASES_LIMIT,
                                                            .change = releases_change };
 
+static enum err releases_replace(struct upload *u, const char *data, size_t size, struct buf *ret,
+                                 struct why *why)
+{
+    (void)data, (void)size;
+    return releases_change(u, NULL, 0, ret, why);
+}
+
+const struct package_document releases_replaced = { "application/x-ndjson", RELEASES_LIMIT,
+                                                    releases_replace };
+
 /* --- COMPARE --- */
+
+static bool has_bytes(struct publication *p, const struct repo *repo, const char *path, const struct named *n)
+{
+    struct registry_stat stat;
+
+    return !registry_stat(p->worker->registry, &p->upload.arena, repo, path, &stat) &&
+           stat.size == (int64_t)n->file.size && memcmp(stat.digests.sha256, n->sha256, 32) == 0;
+}
+
+/* Finds the bytes of an adopted file, and notes their path in n->from. */
+static enum err adopted_find(struct publication *p, const struct repo *repo, struct named *n, struct why *why)
+{
+    struct digest_values digest = { .kinds = DIGEST_SHA256 };
+    struct registry_place places[PLACES];
+
+    if (has_bytes(p, repo, n->from, n))
+        return OK;
+    memcpy(digest.sha256, n->sha256, sizeof n->sha256);
+    unsigned count = registry_places(p->worker->registry, &p->upload.arena, repo, &digest, PLACES, places);
+    for (unsigned i = 0; i < count; i++)
+        if (strcmp(places[i].repo, repo->name) == 0 && has_bytes(p, repo, places[i].path, n)) {
+            n->from = places[i].path;
+            return OK;
+        }
+    return fail(why, ERR_BAD_REQUEST,
+                "the repository has no %.120s with that size and digest: upload it first",
+                strrchr(n->file.path, '/') + 1);
+}
 
 static enum err file_compare(struct publication *p, const struct repo *repo, struct named *n, struct why *why)
 {
@@ -123,6 +162,8 @@ void compare_enter(struct publication *p)
     bool held = !p->deleted_count && !p->taking;
     for (unsigned i = 0; !e && !u->already && i < p->name_count; i++) {
         e = file_compare(p, repo, &p->names[i], &p->why);
+        if (!e && p->names[i].from && !p->names[i].held)
+            e = adopted_find(p, repo, &p->names[i], &p->why);
         held = held && p->names[i].held;
     }
     u->already = u->already || (held && !u->document);
@@ -194,6 +235,7 @@ static void file_add(struct publication *p, struct commit *c, const struct named
 {
     const struct upload_file *f = &n->file;
     const struct named *twin = twin_of(p, n);
+    const char *from = twin ? twin->file.path : n->from;
     const struct repo *repo = repo_ref_get(p->worker->registry, &p->repo);
     struct commit_what what = { .content_type = f->content_type,
                                 .name = p->upload.package,
@@ -205,9 +247,9 @@ static void file_add(struct publication *p, struct commit *c, const struct named
     hex_encode(n->sha256, 32, hex);
     if (n->held)
         commit_expect(c, f->path, true, f->rule == FILE_KEEP ? NULL : hex);
-    else if (twin && repo)
-        commit_link(c, f->path, repo, twin->file.path, n->sha256, &what);
-    else if (!twin)
+    else if (from && repo)
+        commit_link(c, f->path, repo, from, n->sha256, &what);
+    else if (!from)
         commit_put(c, f->path, f->data ? n->stage : p->file, &what);
 }
 
@@ -237,7 +279,7 @@ static void on_committed(enum err e, const struct why *why, void *arg)
     struct publication *p = arg;
 
     for (unsigned i = 0; !e && i < p->name_count; i++)
-        if (!p->names[i].held) /* the commit took the stage */
+        if (!p->names[i].held && !p->names[i].from) /* the commit took the stage */
             *(p->names[i].file.data ? &p->names[i].stage : &p->file) = NULL;
     if ((e == ERR_PRECONDITION && ++p->tries < TRIES) || (!e && p->upload.again)) {
         p->deleted_count = p->deleted_before;

@@ -232,29 +232,10 @@ static enum err metadata_inspect(struct upload *u, int fd, struct why *why)
     return OK;
 }
 
-/* Unlike a package, such a file is replaced. */
-static enum err metadata_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                                struct why *why)
-{
-    struct releases all;
-    struct arena a;
-
-    (void)data, (void)size, (void)why;
-    arena_init(&a);
-    releases_init(&all, &a);
-    releases_add(&all, &u->release);
-    enum err e = releases_write(&all, ret);
-    arena_release(&a);
-    return e;
-}
-
-static const struct package_document metadata_document = { "application/x-ndjson", RELEASES_LIMIT,
-                                                           metadata_change };
-
 const struct publish rpm_metadata = {
     .body = PUBLISH_TEXT,
     .text_limit = METADATA_MOST,
     .inspect = metadata_inspect,
-    .document = &metadata_document,
+    .document = &releases_replaced,
     .fail = reply_fail,
 };
