@@ -15,6 +15,8 @@ from damage import damage  # noqa: E402
 from drivers import FORMATS  # noqa: E402
 from pantera import Client, Node  # noqa: E402
 from spread import Spread  # noqa: E402
+from test_format_deb import Apt  # noqa: E402
+from test_format_deb_sources import publish, source_package  # noqa: E402
 
 ROUNDS = int(os.environ.get("PANTERA_TEST_DAMAGE_ROUNDS", "15"))
 SEED = int(os.environ.get("PANTERA_SEED", "1"))
@@ -81,6 +83,20 @@ def test_a_damaged_upload_leaves_the_index_readable(admin, kind):
         for method, path, body, headers in kind.requests(admin, repo, package, f"2.0.{n}"):
             assert admin.repo(method, path, damage(rng, body or b""), headers).status < 500
         assert "1.0.0" in kind.versions(admin, repo, package)
+
+
+def test_damaged_sources_and_translations_leave_the_suite_readable(admin, tmp_path):
+    """The drivers send only binary packages. apt itself must still read the suite."""
+    rng, files = random.Random(SEED), source_package(tmp_path, "1.0-1")
+    publish(admin, files, "/" + repository(admin, "debs", "deb"))
+    apt = Apt(tmp_path / "apt", admin.node).with_sources()
+    for n in range(2 * ROUNDS):
+        dsc = files["demo_1.0-1.dsc"].replace(b"Version: 1.0-1", b"Version: 2.%d" % n)
+        german = b"Package: demo\nDescription-md5: %s\nDescription-de: a\n b\n\n" % (b"0" * 32)
+        for name, data in ("x.dsc", dsc), ("Translation-de", german * 2):
+            assert admin.repo("PUT", f"/debs/{name}", damage(rng, data)).status < 500
+        assert "E:" not in apt.run("-oAcquire::Languages=de", "update")
+        assert "Version: 1.0-1" in apt.run("showsrc", "demo", program="apt-cache")
 
 
 @pytest.mark.parametrize("kind", FORMATS, ids=str)

@@ -75,14 +75,19 @@ class Apt:
             trust = f"signed-by={folder}/key.asc"
         (folder / "sources.list").write_text(f"deb [{trust} arch=amd64] {self.url} {suite} {components}\n")
 
-    def run(self, *args):
+    def with_sources(self):
+        line = (self.dir / "sources.list").read_text()
+        (self.dir / "sources.list").write_text(line + "deb-src" + line[3:])
+        return self
+
+    def run(self, *args, program="apt-get"):
         """Its output, with errors."""
         options = {"Dir::Etc::SourceList": self.dir / "sources.list", "Dir::Etc::SourceParts": "-",
                    "Dir::State::Lists": self.dir / "lists", "Dir::Cache": self.dir / "cache",
                    "Dir::State::status": self.dir / "status", "Dir::Etc::netrc": self.dir / "auth.conf",
                    "Dir::Etc::netrcparts": "-", "APT::Sandbox::User": "root", "Acquire::Languages": "none",
                    "APT::Architecture": "amd64", "APT::Architectures": "amd64"}
-        run = subprocess.run(["apt-get", *(f"-o{k}={v}" for k, v in options.items()), *args],
+        run = subprocess.run([program, *(f"-o{k}={v}" for k, v in options.items()), *args], cwd=self.dir,
                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False, env={
                                  "PATH": os.environ["PATH"], "LC_ALL": "C"})
         output = run.stdout.decode()
@@ -480,8 +485,7 @@ def test_sources_translations_and_contents_are_kept(make_node, tmp_path):
         put_repo(client, "x")
         client.put("/x/main", small_deb("ours", "1"))
         client.must("PUT", "/repositories/all", {"repo": {"type": "deb-group", "members": ["x", "mirror"]}})
-        apt = Apt(tmp_path / "apt", node, "all", "x", key="all")
-        (apt.dir / "sources.list").write_text("deb-src" + (apt.dir / "sources.list").read_text()[3:])
+        apt = Apt(tmp_path / "apt", node, "all", "x", key="all").with_sources()
         apt.update()
         assert "/all/pool/demo_1.dsc" in apt.run("source", "--print-uris", "demo")
         for repo in ("mirror", "all"):

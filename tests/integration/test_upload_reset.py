@@ -20,6 +20,7 @@ import drivers  # noqa: E402
 from oci import OCI_MANIFEST, push_blob, manifest, sha
 from pydist import sdist
 from test_format_cargo import crate, frames
+from test_format_deb import small_deb
 from test_format_go import module_zip
 from test_format_helm import chart, form, prov
 from test_format_npm import document, tgz
@@ -39,6 +40,15 @@ def noise(rng):
 def cargo(_, rng, n):
     data = crate("lib", f"1.0.{n}", {"src/lib.rs": noise(rng)})
     return [("PUT", "/cargo/api/v1/crates/new", frames("lib", f"1.0.{n}", data, description=noise(rng)), {})]
+
+
+def deb(_, rng, n):
+    data, name = NOISE[:rng.randrange(1, len(NOISE))], f"lib_1.{n}.tar.gz"
+    dsc = f"Source: lib\nVersion: 1.{n}\nChecksums-Sha256:\n {sha(data)[7:]} {len(data)} {name}\n"
+    return [("PUT", "/debs/main", small_deb("lib", f"1.{n}", noise(rng)), {}),
+            ("PUT", f"/debs/{name}", data, {}),
+            ("PUT", "/debs/lib.dsc", dsc.encode(), {}),
+            ("PUT", "/debs/Contents-amd64", noise(rng).encode(), {})]
 
 
 def docker(admin, rng, n):
@@ -156,7 +166,7 @@ def test_reset_connections(make_node):
     token = node.admin().must("POST", "/auth/token/generate", {"label": "reset"})["token"]
     admin = node.client(token=token)  # the token of a sign-in expires after an hour
     for kind in FORMATS:
-        name = kind if kind in globals() else f"{kind}s"
+        name = kind if kind in globals() and kind != "deb" else f"{kind}s"  # "deb" is reserved
         admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind, "storage": "default"}})
     seed = int(os.environ.get("PANTERA_SEED") or random.randrange(1 << 32))
     end = time.monotonic() + float(os.environ.get("PANTERA_TEST_RESET_SECONDS", "10"))

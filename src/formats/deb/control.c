@@ -1,17 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/deb/control.c: reads the control file of a package (deb(5), deb-control(5)) and makes its entry
- * for indexes: a line "SUITE COMPONENT ARCHITECTURE", then the control file with the fields that apt needs to
- * get the package. */
+/* src/formats/deb/control.c: reads control files (deb822(5)), and makes the entry of a binary package
+ * (deb(5), deb-control(5)): its control file, with the fields that apt needs to get the package. */
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
 #include "pantera/archive.h"
-#include "pantera/limits.h"
+#include "pantera/reply.h"
 #include "pantera/text.h"
 #include "src/formats/deb/deb.h"
-
-#define CONTROL_MOST KIB(256)
 
 static bool is_control_tar(const char *path, void *arg)
 {
@@ -68,25 +65,16 @@ static bool consists_of(const char *s, const char *more, size_t least)
     return s && !s[n] && n >= least;
 }
 
-static bool is_version(const char *s)
+bool deb_is_name(const char *s)
+{
+    return consists_of(s, "+-.", 2);
+}
+
+bool deb_is_version(const char *s)
 {
     size_t n = s ? strspn(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.+~:-") : 0;
 
     return n && !s[n] && isalnum((unsigned char)*s) && n <= 200;
-}
-
-static enum err control_check(const char *package, const char *version, const char *architecture,
-                              struct why *why)
-{
-    if (!consists_of(package, "+-.", 2))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'%.80s' is not the name of a package: lower-case letters, digits, '+', '-' and '.'",
-                    package ? package : "");
-    if (!is_version(version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version of a package", version ? version : "");
-    if (!consists_of(architecture, "-", 2) || strcmp(architecture, "source") == 0)
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not an architecture", architecture ? architecture : "");
-    return OK;
 }
 
 /* Debian Policy §5.1: a line begins a field or continues one. `seen`: the names so far, in lower case. */
@@ -116,7 +104,7 @@ static enum err line_check(struct arena *a, const char *line, json_t *seen, stru
 
 /* The text goes into an index as it is. So apt must read in it what we read: else one package could make the
  * suite unreadable, or appear under the name of another. */
-static enum err syntax_check(struct arena *a, const char *control, struct why *why)
+enum err deb_stanza_check(struct arena *a, const char *control, struct why *why)
 {
     json_t *seen = json_object();
     enum err e = OK;
@@ -127,37 +115,83 @@ static enum err syntax_check(struct arena *a, const char *control, struct why *w
     return e;
 }
 
-enum err deb_inspect(struct upload *u, int fd, struct why *why)
+enum err deb_control_read(struct upload *u, const char *text, size_t size, const char *name, const char **ret,
+                          struct why *why)
+{
+    const char *control = control_clean(&u->arena, text, size);
+    const char *package = field(&u->arena, control, name), *version = field(&u->arena, control, "Version");
+    enum err e = deb_stanza_check(&u->arena, control, why);
+
+    if (e)
+        return e;
+    if (!deb_is_name(package))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' is not the name of a package: lower-case letters, digits, '+', '-' and '.'",
+                    package ? package : "");
+    if (!deb_is_version(version))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version of a package", version ? version : "");
+    u->package = package;
+    u->release.version = version;
+    *ret = control;
+    return OK;
+}
+
+const char *deb_file_stem(struct upload *u)
+{
+    const char *colon = strchr(u->release.version, ':'); /* file names have no epoch */
+
+    return arena_printf(&u->arena, "%s_%s", u->package, colon ? colon + 1 : u->release.version);
+}
+
+void deb_entry(struct upload *u, const char *kind, const char *text)
+{
+    struct deb_place place = deb_place_of(&u->arena, u->config, u->repo, u->path);
+
+    u->release.variant = arena_printf(&u->arena, "%s %s/%s", kind, place.suite, place.component);
+    u->release.entry = arena_printf(&u->arena, "%s %s %s\n%s", place.suite, place.component, kind, text);
+}
+
+/* --- binary packages --- */
+
+static enum err binary_describe(struct upload *u, const char *control, struct why *why)
+{
+    struct arena *a = &u->arena;
+    const char *architecture = field(a, control, "Architecture");
+    char md5[33], sha256[65];
+
+    if (!consists_of(architecture, "-", 2) || strcmp(architecture, "source") == 0)
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not an architecture", architecture ? architecture : "");
+    upload_name(u, arena_printf(a, "%s_%s.deb", deb_file_stem(u), architecture),
+                "application/vnd.debian.binary-package");
+    hex_encode(u->digests->md5, 16, md5);
+    hex_encode(u->digests->sha256, 32, sha256);
+    deb_entry(u, architecture,
+              arena_printf(a, "%sFilename: %s\nSize: %lld\nMD5sum: %s\nSHA256: %s\n\n", control,
+                           u->release.files[0].path, (long long)u->file_size, md5, sha256));
+    return OK;
+}
+
+static enum err binary_inspect(struct upload *u, int fd, struct why *why)
 {
     const struct archive_place outer = { ARCHIVE_AR, is_control_tar, NULL };
     const struct archive_place inner = { ARCHIVE_TAR, archive_is_exactly, (void *)(uintptr_t) "control" };
-    struct arena *a = &u->arena;
+    const char *control = NULL;
     struct buf text;
 
-    buf_init(&text, CONTROL_MOST);
+    buf_init(&text, DEB_CONTROL_MOST);
     enum err e = archive_find_inside(fd, &outer, &inner, &text, why);
-    const char *control = e ? "" : control_clean(a, text.data, text.length);
+    if (e == ERR_NOT_FOUND)
+        e = fail(why, ERR_BAD_REQUEST, "this is not a Debian package: it has no control file");
+    if (!e)
+        e = deb_control_read(u, text.data, text.length, "Package", &control, why);
     buf_free(&text);
-    if (e)
-        return e == ERR_NOT_FOUND
-                   ? fail(why, ERR_BAD_REQUEST, "this is not a Debian package: it has no control file")
-                   : e;
-    const char *package = field(a, control, "Package"), *version = field(a, control, "Version");
-    const char *architecture = field(a, control, "Architecture");
-    if ((e = syntax_check(a, control, why)) || (e = control_check(package, version, architecture, why)))
-        return e;
-    struct deb_place place = deb_place_of(a, u->config, u->repo, u->path);
-    const char *colon = strchr(version, ':'); /* file names have no epoch */
-    const char *file = arena_printf(a, "%s_%s_%s.deb", package, colon ? colon + 1 : version, architecture);
-    char md5[33], sha256[65];
-    hex_encode(u->digests->md5, 16, md5);
-    hex_encode(u->digests->sha256, 32, sha256);
-    u->package = package;
-    u->release.version = version;
-    u->release.variant = arena_printf(a, "%s %s/%s", architecture, place.suite, place.component);
-    u->release.entry = arena_printf(
-        a, "%s %s %s\n%sFilename: %s/%s/%s\nSize: %lld\nMD5sum: %s\nSHA256: %s\n\n", place.suite,
-        place.component, architecture, control, package, version, file, (long long)u->file_size, md5, sha256);
-    upload_name(u, file, "application/vnd.debian.binary-package");
-    return OK;
+    return e ? e : binary_describe(u, control, why);
 }
+
+const struct publish deb_binary = {
+    .body = PUBLISH_FILE,
+    .file_limit = -1,
+    .digests = DIGEST_MD5,
+    .inspect = binary_inspect,
+    .fail = reply_fail,
+};

@@ -4,6 +4,7 @@
 #include "src/formats/deb/deb.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/reply.h"
@@ -24,27 +25,46 @@ bool deb_word(const char *s)
     return n && !s[n] && n <= 100;
 }
 
+const struct publish *deb_upload_kind(const char *name)
+{
+    static const struct {
+        const char *pattern;
+        const struct publish *kind;
+    } kinds[] = {
+        { "*.deb", &deb_binary },
+        { "*.dsc", &deb_source },
+        { "*_*.tar.*", &deb_source_archive },
+        { "*_*.diff.gz", &deb_source_archive },
+        { "Contents-?*", &deb_list },
+        { "Translation-?*", &deb_list },
+    };
+
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (fnmatch(kinds[i].pattern, name, 0) == 0)
+            return kinds[i].kind;
+    return NULL;
+}
+
+static bool is_folder(const char *word)
+{
+    return deb_word(word) && !deb_upload_kind(word);
+}
+
 struct deb_place deb_place_of(struct arena *a, const json_t *config, const char *repo, const char *path)
 {
     const char *suite = json_string_value(json_object_get(config, "suite"));
-    struct deb_place place = { suite ? suite : repo, "main" };
-    const char *words[3] = { "", "", "" };
+    const char *words[3] = { "", "", "" }, *component;
     char *rest = arena_strdup(a, path);
 
-    for (unsigned i = 0; i < 3 && rest; i++) {
-        words[i] = rest;
-        if ((rest = strchr(rest, '/')))
-            *rest++ = 0;
+    for (unsigned i = 0; i < 3 && rest; i++)
+        words[i] = strsep(&rest, "/");
+    if (strcmp(words[0], "dists") == 0 && deb_word(words[1])) {
+        suite = words[1];
+        component = words[2];
+    } else {
+        component = words[strcmp(words[0], "pool") == 0];
     }
-    size_t n = strlen(words[0]);
-    if (strcmp(words[0], "dists") == 0 && deb_word(words[1]) && deb_word(words[2]))
-        return (struct deb_place){ words[1], words[2] };
-    if (strcmp(words[0], "pool") == 0 && deb_word(words[1]) && !strstr(words[1], ".deb"))
-        place.component = words[1];
-    else if (strcmp(words[0], "pool") != 0 && deb_word(words[0]) &&
-             (n < 4 || strcmp(words[0] + n - 4, ".deb") != 0))
-        place.component = words[0];
-    return place;
+    return (struct deb_place){ suite ? suite : repo, is_folder(component) ? component : "main" };
 }
 
 /* --- requests --- */
@@ -68,13 +88,20 @@ static void deb_get(struct http_request *req, const struct repo *repo, const cha
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 
-static const struct publish deb_publish = {
-    .body = PUBLISH_FILE,
-    .file_limit = -1,
-    .digests = DIGEST_MD5,
-    .inspect = deb_inspect,
-    .fail = reply_fail,
-};
+static const char *file_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash ? slash + 1 : path;
+}
+
+/* A binary package needs no file name: `curl -T FILE URL/COMPONENT` sends none. */
+static const struct publish *kind_of(const char *path)
+{
+    const struct publish *kind = deb_upload_kind(file_of(path));
+
+    return kind ? kind : &deb_binary;
+}
 
 /* `?suite=` and `?component=` are as good as a path. */
 static void deb_put(struct http_request *req, const struct repo *repo, const char *path)
@@ -83,15 +110,15 @@ static void deb_put(struct http_request *req, const struct repo *repo, const cha
     const char *suite = query_get(a, req->query, "suite"), *component = query_get(a, req->query, "component");
     struct deb_place place = deb_place_of(a, json_object_get(repo->config, "repo"), repo->name, path);
 
-    if ((suite && !deb_word(suite)) || (component && !deb_word(component))) {
+    if ((suite && !deb_word(suite)) || (component && !is_folder(component))) {
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "'suite' and 'component' are words of letters, digits, '.', '_', '+' and '-'");
         return;
     }
     package_publish(req, repo,
-                    arena_printf(a, "dists/%s/%s/x.deb", suite ? suite : place.suite,
-                                 component ? component : place.component),
-                    &deb_publish);
+                    arena_printf(a, "dists/%s/%s/%s", suite ? suite : place.suite,
+                                 component ? component : place.component, file_of(path)),
+                    kind_of(path));
 }
 
 static void deb_delete(struct http_request *req, const struct repo *repo, const char *path)
@@ -139,7 +166,7 @@ static enum err deb_check(const json_t *config, struct why *why)
 
 static void deb_import(struct imported *m)
 {
-    package_import(m, &deb_publish);
+    package_import(m, kind_of(m->path));
 }
 
 static const char *const aliases[] = { "debian", NULL };

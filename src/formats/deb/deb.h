@@ -3,7 +3,11 @@
 #ifndef FORMATS_DEB_H
 #define FORMATS_DEB_H
 
+#include "pantera/limits.h"
 #include "pantera/suite.h"
+
+#define DEB_CONTROL_MOST KIB(256)
+#define DEB_SOURCES "source/Sources"
 
 /* Where a package is published. Both are parts of paths (deb_word). */
 struct deb_place {
@@ -15,8 +19,26 @@ bool deb_word(const char *s); /* letters, digits and . _ + -; begins with a lett
  * COMPONENT[/FILE], or nothing: "main" in the default suite. */
 struct deb_place deb_place_of(struct arena *a, const json_t *config, const char *repo, const char *path);
 
-/* control.c: describes an uploaded package (publish.inspect). */
-enum err deb_inspect(struct upload *u, int fd, struct why *why);
+/* The kind of upload that has such a file name; NULL: the name does not say it. */
+const struct publish *deb_upload_kind(const char *name);
+extern const struct publish deb_binary;                     /* control.c */
+extern const struct publish deb_source, deb_source_archive; /* source.c: the .dsc; a file that it names */
+extern const struct publish deb_list;                       /* list.c: Contents and Translation */
+
+/* control.c */
+bool deb_is_name(const char *s); /* Debian Policy §5.6.1; `s` may be NULL */
+bool deb_is_version(const char *s);
+/* BAD_REQUEST unless apt can read the stanza, whose last line has a line feed too. */
+enum err deb_stanza_check(struct arena *a, const char *control, struct why *why);
+/* Checks a control file, and sets u->package (from the field `name`) and u->release.version. *ret: the text
+ * as an index may contain it; the arena's. BAD_REQUEST. */
+enum err deb_control_read(struct upload *u, const char *text, size_t size, const char *name, const char **ret,
+                          struct why *why);
+/* "PACKAGE_VERSION": how the names of the release's files begin. */
+const char *deb_file_stem(struct upload *u);
+/* Sets the release's entry: a line "SUITE COMPONENT KIND", then `text`. `kind`: an architecture, or the path
+ * of another index in the component: DEB_SOURCES, "Contents-amd64", "i18n/Translation-de". */
+void deb_entry(struct upload *u, const char *kind, const char *text);
 
 /* release.c */
 extern const struct suite_kind deb_suite;

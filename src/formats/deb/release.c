@@ -2,7 +2,9 @@
 /* src/formats/deb/release.c: the indexes of apt (Debian wiki, "DebianRepository/Format"). A suite has
  * an index "COMPONENT/binary-ARCHITECTURE" for each component and architecture. Packages of the
  * architecture `all` are in the index of every architecture, as Debian does it, because not all
- * clients read binary-all. */
+ * clients read binary-all. The other indexes (Sources, Contents, Translation) have the names of their
+ * files, and are in Release only while they have entries. */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -15,12 +17,28 @@ enum { RELEASE_MOST = 1 << 20 };
 
 const char *const deb_architectures[] = { "amd64", "arm64", NULL };
 
-static const char *index_name(struct arena *a, const char *component, const char *architecture)
+/* `kind`: see deb_entry. Architectures have only lower-case letters. */
+static const char *index_name(struct arena *a, const char *component, const char *kind)
 {
-    return arena_printf(a, "%s/binary-%s", component, architecture);
+    bool other = strchr(kind, '/') || isupper((unsigned char)*kind);
+
+    return arena_printf(a, other ? "%s/%s" : "%s/binary-%s", component, kind);
 }
 
-/* The first line of an entry says where it belongs (control.c). */
+/* NULL: the index has no binary packages. */
+static const char *architecture_of(const char *index)
+{
+    const char *slash = strchr(index, '/');
+
+    return strncmp(slash, "/binary-", 8) == 0 ? slash + 8 : NULL;
+}
+
+static const char *index_file(struct arena *a, const char *index)
+{
+    return architecture_of(index) ? arena_printf(a, "%s/Packages", index) : index;
+}
+
+/* The first line of an entry says where it belongs (deb_entry). */
 static void deb_place(const struct release *r, const char *package, const json_t *config,
                       struct suite_places *ret)
 {
@@ -33,9 +51,9 @@ static void deb_place(const struct release *r, const char *package, const json_t
     arena_init(&a);
     const char *text = strchr(r->entry, '\n') + 1;
     char *suite = arena_strndup(&a, r->entry, (size_t)(text - r->entry) - 1);
-    char *component = strchr(suite, ' '), *architecture = strrchr(suite, ' ');
-    *component++ = *architecture++ = 0;
-    suite_place(ret, suite, index_name(&a, component, architecture), text);
+    char *component = strchr(suite, ' '), *kind = strrchr(suite, ' ');
+    *component++ = *kind++ = 0;
+    suite_place(ret, suite, index_name(&a, component, kind), text);
     suite_need(ret, suite, index_name(&a, component, "all"));
     json_array_foreach ((json_t *)wanted, i, name)
         suite_need(ret, suite, index_name(&a, component, json_string_value(name)));
@@ -46,16 +64,20 @@ static void deb_place(const struct release *r, const char *package, const json_t
 
 static const char *deb_path(struct arena *a, const char *suite, const char *index, const char *sha256)
 {
-    return sha256 ? arena_printf(a, "dists/%s/%s/by-hash/SHA256/%s", suite, index, sha256)
-                  : arena_printf(a, "dists/%s/%s/Packages.gz", suite, index);
+    const char *file = index_file(a, index);
+    int folder = (int)(strrchr(file, '/') - file);
+
+    return sha256 ? arena_printf(a, "dists/%s/%.*s/by-hash/SHA256/%s", suite, folder, file, sha256)
+                  : arena_printf(a, "dists/%s/%s.gz", suite, file);
 }
 
 static const char *deb_includes(struct arena *a, const char *index)
 {
-    const char *architecture = strrchr(index, '-') + 1;
+    const char *architecture = architecture_of(index);
 
-    return strcmp(architecture, "all") == 0 ? NULL
-                                            : arena_printf(a, "%.*sall", (int)(architecture - index), index);
+    return architecture && strcmp(architecture, "all") != 0
+               ? arena_printf(a, "%.*sall", (int)(architecture - index), index)
+               : NULL;
 }
 
 /* --- Release --- */
@@ -66,22 +88,22 @@ static void add_list(struct buf *b, const struct suite *s, const char *title, bo
     const char *list = " ";
 
     for (unsigned i = 0; i < s->count; i++) {
-        const char *name = s->indexes[i].name, *slash = strchr(name, '/');
+        const char *name = s->indexes[i].name;
         const char *word =
-            components ? arena_strndup(s->arena, name, (size_t)(slash - name)) : slash + strlen("/binary-");
-        if (!strstr(list, arena_printf(s->arena, " %s ", word)))
+            components ? arena_strndup(s->arena, name, strcspn(name, "/")) : architecture_of(name);
+        if (word && !strstr(list, arena_printf(s->arena, " %s ", word)))
             list = arena_printf(s->arena, "%s%s ", list, word);
     }
     (void)buf_printf(b, "%s:%.*s\n", title, (int)strlen(list) - 1, list);
 }
 
-static void add_file(struct buf *b, const unsigned char sha256[32], int64_t size, const char *index,
+static void add_file(struct buf *b, const unsigned char sha256[32], int64_t size, const char *file,
                      const char *suffix)
 {
     char hex[65];
 
     hex_encode(sha256, 32, hex);
-    (void)buf_printf(b, " %s %16lld %s/Packages%s\n", hex, (long long)size, index, suffix);
+    (void)buf_printf(b, " %s %16lld %s%s\n", hex, (long long)size, file, suffix);
 }
 
 /* --- fields and files of other members --- */
@@ -170,21 +192,34 @@ static void add_fields(struct buf *b, const struct suite *s)
                      complete ? "No-Support-for-Architecture-all: Packages\n" : "");
 }
 
-/* Translations, sources and others stay as the first member that has them gives them. */
+/* The name of a file without the suffix of its compression. */
+static const char *unpacked_name(struct arena *a, const char *name)
+{
+    const char *dot = strrchr(name, '.');
+
+    return dot && strstr(".gz.xz.bz2.zst.lzma.lz4.", arena_printf(a, "%s.", dot))
+               ? arena_strndup(a, name, (size_t)(dot - name))
+               : name;
+}
+
+/* Translations, sources and others stay as the first member that has them gives them. All compressions of a
+ * file come from that member, because apt compares the text of one with the digest of another. */
 static void add_others(struct buf *b, const struct suite *s)
 {
-    json_t *seen = json_object();
+    json_t *owners = json_object();
 
     for (unsigned i = 0; i < s->root_count; i++) {
         struct deb_file file;
         for (const char *at = s->roots[i].data; deb_release_next(s->arena, &at, &file);) {
-            if (deb_index_of(s->arena, file.name) || json_object_get(seen, file.name))
+            const char *name = unpacked_name(s->arena, file.name);
+            const json_t *owner = json_object_get(owners, name);
+            if (deb_index_of(s->arena, file.name) || (owner && json_integer_value(owner) != i))
                 continue;
-            json_object_set_new(seen, file.name, json_true());
+            json_object_set_new_nocheck(owners, name, json_integer(i));
             (void)buf_printf(b, " %s %16lld %s\n", file.sha256, file.size, file.name);
         }
     }
-    json_decref(seen);
+    json_decref(owners);
 }
 
 static enum err deb_render(const struct suite *s, struct suite_documents *ret, struct why *why)
@@ -207,8 +242,11 @@ static enum err deb_render(const struct suite *s, struct suite_documents *ret, s
     (void)buf_puts(&b, "SHA256:\n");
     for (unsigned i = 0; i < s->count; i++) {
         const struct suite_index *x = &s->indexes[i];
-        add_file(&b, x->sha256, x->size, x->name, ""); /* apt wants to know it, but never asks for it */
-        add_file(&b, x->packed_sha256, x->packed_size, x->name, ".gz");
+        const char *file = index_file(a, x->name);
+        if (!x->entries && !architecture_of(x->name))
+            continue;
+        add_file(&b, x->sha256, x->size, file, ""); /* apt wants to know it, but never asks for it */
+        add_file(&b, x->packed_sha256, x->packed_size, file, ".gz");
     }
     add_others(&b, s);
     enum err e = buf_err(&b) ? fail(why, ERR_TOO_BIG, "the suite has too many indexes") : OK;

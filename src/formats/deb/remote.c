@@ -3,6 +3,7 @@
  * signed documents pass unchanged, so that clients keep the keys that they have. Then indexes belong to one
  * Release and are cached under their digests. Therefore a client never gets an index that its Release does
  * not name, even if upstream is changing at that moment. */
+#include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/limits.h"
@@ -148,13 +149,9 @@ static bool is_root(const char *name)
 
 static bool is_package(const char *name)
 {
-    static const char *const suffixes[] = { ".deb", ".udeb", ".ddeb", ".dsc" };
-    size_t n = strlen(name);
+    const struct publish *kind = deb_upload_kind(name);
 
-    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
-        if (n > strlen(suffixes[i]) && strcmp(name + n - strlen(suffixes[i]), suffixes[i]) == 0)
-            return true;
-    return false;
+    return (kind && kind != &deb_list) || fnmatch("*.[ud]deb", name, 0) == 0;
 }
 
 static void joint_failed(struct http_request *req, enum err e, const struct why *why);
