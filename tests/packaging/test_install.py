@@ -59,3 +59,11 @@ def test_manual_pages(root, page, words):
     assert not shown.stderr
     for word in words:
         assert word in shown.stdout
+
+
+def test_an_unsafe_libraft_is_refused(tmp_path):
+    """The guard is not compiled for 0.18, which still has the defects that it corrects."""
+    (tmp_path / "raft.pc").write_text("Name: raft\nDescription: raft\nVersion: 0.18.1\nLibs: -lraft\n")
+    done = subprocess.run(["cmake", "-S", ROOT, "-B", tmp_path / "build"], capture_output=True, text=True,
+                          env={**os.environ, "PKG_CONFIG_PATH": str(tmp_path)}, check=False)
+    assert done.returncode != 0 and "libraft 0.18.1 can lose acknowledged writes" in done.stderr
