@@ -12,7 +12,8 @@ STREAM = {"Accept": "text/event-stream"}
 
 
 class Listener(threading.Thread):
-    """A browser's EventSource: when the connection ends, it continues on the next node after the last id."""
+    """A browser's EventSource: when the connection ends, it continues on the next node after the last id.
+    It ends with the nodes, so that it does not disturb later tests."""
 
     def __init__(self, nodes, authorization, first=0, last_id=None):
         super().__init__(daemon=True)
@@ -22,7 +23,7 @@ class Listener(threading.Thread):
         self.start()
 
     def run(self):
-        while not self.over:
+        while not self.over and any(node.alive() for node in self.nodes):
             node = self.nodes[self.turn % len(self.nodes)]
             try:
                 self.listen(node)
@@ -85,7 +86,6 @@ def test_no_event_is_missed_while_a_node_is_killed(cluster):
                lambda: all(len(listener.paths()) >= len(expected) for listener in listeners), 60)
     for listener in listeners:
         assert listener.paths() == expected
-        listener.over = True
     assert any(listener.connected > 1 for listener in listeners)
 
 

@@ -101,7 +101,8 @@ def test_the_leader_is_killed(make_cluster, tmp_path):
     assert_all(cluster, admin.authorization, files)
     leader.start()
     wait_until("an empty folder", lambda: not objects(cluster), 60)
-    assert len([name for _, _, names in os.walk(folder) for name in names]) == len(files)
+    wait_until("the copies that the killed leader left are collected",
+               lambda: sum(len(names) for _, _, names in os.walk(folder)) == len(files), 60)
 
 
 def test_impossible_orders(make_node):
