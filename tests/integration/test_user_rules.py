@@ -82,6 +82,11 @@ def test_cluster_script_makes_the_given_administrator(tmp_path):
         said = run("up", PANTERA_USER_NAME="root", PANTERA_USER_PASS_FILE=str(secret))
         assert said.returncode == 0 and "user root, password securePassword123" in said.stdout, said.stdout
         assert Client(node).login("root", "securePassword123").must("GET", "/auth/me")["name"] == "root"
+        checked = subprocess.run([os.path.join(os.path.dirname(binary()), "pantera"), "check",
+                                  "--user", "root", "--pass", "securePassword123",
+                                  "--url", f"http://127.0.0.1:{node.api_port}"],
+                                 env={"HOME": str(tmp_path)}, capture_output=True, check=False)
+        assert checked.returncode == 0, checked  # it lists the bucket, which not every test server can do
         assert "3" in run("status", PANTERA_USER_PASS="another").stdout
     finally:
         run("down")
