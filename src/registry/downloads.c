@@ -61,6 +61,9 @@ static void on_timer(uv_timer_t *timer)
 {
     struct downloads *d = timer->data;
 
+    /* Also while the process stops: the answer to a report would come after this worker has ended. */
+    if (!cluster_current(d->worker->cluster))
+        return;
     while (json_array_size(d->tallies) && json_array_size(d->files) < DOWNLOAD_NOTES) {
         json_t *tally = json_array_get(d->tallies, 0);
         json_array_append_new(d->files, json_deep_copy(tally));

@@ -164,9 +164,11 @@ static inline int fx_api_stop(void **state)
 {
     struct fx_api *fx = *state;
     if (fx->cluster)
-        fx_cluster_stop(fx->cluster);
+        fx_cluster_retire(fx->cluster);
     loop_stop(&fx->worker.loop);
     loop_join(&fx->worker.loop);
+    if (fx->cluster)
+        cluster_stop(fx->cluster, 0);
     work_pool_stop();
     uv_sem_destroy(&fx->done);
     arena_release(&fx->arena);

@@ -290,9 +290,10 @@ static inline void fx_registry_stop(struct fx_registry *fx)
     fx_on_loop(fx, fx_gc_stop);
     (void)fx_propose(fx, "garbage.done", json_pack("{s:[]}", "keys"));
     meta_reader_close(fx->reader);
-    fx_cluster_stop(fx->cluster);
+    fx_cluster_retire(fx->cluster);
     loop_stop(&fx->worker.loop);
     loop_join(&fx->worker.loop);
+    cluster_stop(fx->cluster, 0);
     json_decref(fx->config.storage);
     nftw(fx->dir, fx_unlink, 8, FTW_DEPTH | FTW_PHYS);
 }
