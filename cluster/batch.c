@@ -106,8 +106,6 @@ static void on_applied(struct raft_apply *req, int status, void *result)
     struct batch *b = req->data;
     struct cluster *c = b->cluster;
     c->in_flight = NULL;
-    if (b->migration)
-        c->migrating = false;
     if (status == 0) {
         histogram_add(&c->commit_times, clock_mono_us() - b->proposed_us);
         pace_committed(c, b->index, b->proposed_us);
@@ -183,14 +181,21 @@ static void run_one(struct cluster *c, struct outcome *o, struct proposal *p, in
         log_debug("cluster", "%s: %s", p->op, why_text(&o->why, o->err));
 }
 
-/* Runs the next batch if operations are waiting and no entry is in flight. A new cluster has no tables
- * until all its members have said which migrations they know. */
-void batch_step(struct cluster *c)
+static void propose_migration(struct cluster *c, int number)
 {
-    if (!c->queue || c->in_flight || c->handing || c->transferring || c->stopping ||
-        !guard_own_applied(&c->guard) || meta_schema(c->meta) == 0 || members_migration_pending(c) ||
-        !lease_leader_valid(c))
-        return; /* a leader that stops leaves waiting operations to the next leader */
+    struct batch *b = calloc(1, sizeof *b);
+    check(b != NULL);
+    b->cluster = c;
+    b->id = random_u64();
+    b->migration = number;
+    unsigned char payload[4] = { (unsigned char)number, (unsigned char)(number >> 8),
+                                 (unsigned char)(number >> 16), (unsigned char)(number >> 24) };
+    if (!propose(c, b, ENTRY_MIGRATE, payload, sizeof payload))
+        free(b);
+}
+
+static void run_waiting(struct cluster *c)
+{
     unsigned most = c->queued < MOST_BATCH_OPS ? c->queued : MOST_BATCH_OPS;
     struct batch *b = calloc(1, sizeof *b + most * sizeof b->outcomes[0]);
     check(b != NULL);
@@ -223,21 +228,17 @@ void batch_step(struct cluster *c)
     }
 }
 
-bool batch_propose_migration(struct cluster *c, int number)
+/* Proposes the next entry if none is in flight. Migrations come first and follow each other without a pause,
+ * because no node serves requests meanwhile. A new cluster has no tables until all its members have said
+ * which migrations they know. */
+void batch_step(struct cluster *c)
 {
-    if (c->in_flight || !guard_own_applied(&c->guard))
-        return false;
-    struct batch *b = calloc(1, sizeof *b);
-    check(b != NULL);
-    b->cluster = c;
-    b->id = random_u64();
-    b->migration = number;
-    unsigned char payload[4] = { (unsigned char)number, (unsigned char)(number >> 8),
-                                 (unsigned char)(number >> 16), (unsigned char)(number >> 24) };
-    if (propose(c, b, ENTRY_MIGRATE, payload, sizeof payload))
-        return true;
-    free(b);
-    return false;
+    if (c->in_flight || c->handing || c->transferring || c->stopping || !guard_own_applied(&c->guard))
+        return; /* a leader that stops leaves waiting operations to the next leader */
+    if (members_migration_pending(c))
+        propose_migration(c, meta_schema(c->meta) + 1);
+    else if (c->queue && meta_schema(c->meta) > 0 && lease_leader_valid(c))
+        run_waiting(c);
 }
 
 /* Operations in the queue never ran: our own stay there for the new leader, those of peers go back

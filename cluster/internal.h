@@ -201,9 +201,8 @@ struct cluster {
     struct raft_change change;
     bool change_busy;
     struct proposal *change_for;
-    uint64_t join_at_us, migrate_at_us, promote_at_us;
+    uint64_t join_at_us, promote_at_us;
     bool joined;
-    bool migrating;
     bool handing;   /* hand leadership over when no batch runs; begin no new one */
     int handing_to; /* 0: any voter */
     bool transferring;
@@ -286,7 +285,6 @@ bool batch_is_ours(struct cluster *c, uint64_t batch_id);
 void batch_fence_step(struct cluster *c);
 void batch_lost_leadership(struct cluster *c);
 void batch_give_up(struct cluster *c); /* raft is closed: the rest gets OUTCOME_UNKNOWN */
-bool batch_propose_migration(struct cluster *c, int number);
 void proposal_finish(struct cluster *c, struct proposal *p, enum err e, const struct why *why, json_t *result,
                      uint64_t index);
 

@@ -12,7 +12,7 @@
 #include "pantera/endpoint.h"
 #include "pantera/log.h"
 
-enum { JOIN_EVERY_MS = 300, MIGRATE_EVERY_MS = 50, PROMOTE_EVERY_MS = 1000 };
+enum { JOIN_EVERY_MS = 300, PROMOTE_EVERY_MS = 1000 };
 
 /* --- changes, one at a time --- */
 
@@ -261,7 +261,6 @@ static void promote_next(struct cluster *c)
 
 void members_step(struct cluster *c)
 {
-    uint64_t now = clock_mono_us();
     const struct raft_configuration *conf = &c->raft.configuration;
     int role;
     for (unsigned i = 0; i < conf->n; i++)
@@ -277,11 +276,6 @@ void members_step(struct cluster *c)
             c->joined = true;
         else
             ask_to_join(c, false);
-    }
-    if (c->leader && !c->migrating && now >= c->migrate_at_us) {
-        c->migrate_at_us = now + MIGRATE_EVERY_MS * 1000;
-        if (members_migration_pending(c))
-            c->migrating = batch_propose_migration(c, meta_schema(c->meta) + 1);
     }
 }
 
