@@ -177,7 +177,8 @@ static int on_send(void *arg, const struct raft_message *m)
 {
     struct cluster *c = arg;
     struct peer *p = peer_find(c, (int)m->server_id);
-    if (!p || !p->up)
+    /* A node that waits for a copy drops these messages, and each of them carries its whole backlog. */
+    if (!p || !p->up || (p->greeted && !p->hello.member))
         return RAFT_NOCONNECTION;
     struct buf b;
     buf_init(&b, WIRE_MESSAGE_MAX);
