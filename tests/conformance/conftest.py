@@ -39,6 +39,8 @@ class Place:
         first = nodes[0].admin()
         self.admin = self.client(token=first.authorization[7:])
         self.api_token = first.must("POST", "/auth/token/generate", {"label": "upstream"})["token"]
+        # Now the daily retention is not due, so it can't delete what a test is still looking at.
+        first.must("POST", "/retention", status=(202,))
 
     def client(self, **identity):
         return Rotating(self.nodes, self.folder, **identity)

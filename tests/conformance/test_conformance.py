@@ -50,7 +50,7 @@ def run_retention(place):
 
     def start():
         started[:] = [place.admin.api("POST", "/retention")]
-        return started[0].status != 409  # the daily one can be running
+        return started[0].status != 409  # the first one (conftest.py) can still be running
 
     wait_until("the retention has started", start)
     path = f"/jobs/{started[0].json()['id']}"

@@ -161,14 +161,19 @@ def test_deleting_ends_what_a_killed_node_has_begun(server):
     killed, alive = key(), key()
     uploads = [spawn(server.storage("p"), "put", k, 4096 * MIB, 1) for k in (killed, alive)]
     wait_for(lambda: unfinished(server) == {f"p/{killed}", f"p/{alive}"})
+
+    def left_after_deleting(*keys):
+        """A part that the server is still storing brings its upload back, so this can take several tries.
+        The garbage collector needs only one, because it comes much later."""
+        assert all(drive(server.storage("p"), "delete", k).ok for k in keys)
+        return unfinished(server)
+
     uploads[0].kill()
     uploads[0].wait()
-    assert drive(server.storage("p"), "delete", killed).ok
-    assert unfinished(server) == {f"p/{alive}"}
+    wait_for(lambda: left_after_deleting(killed) == {f"p/{alive}"})
     uploads[1].kill()
     uploads[1].wait()
-    assert drive(server.storage("p"), "delete", alive).ok
-    assert not unfinished(server)
+    wait_for(lambda: not left_after_deleting(killed, alive))
 
 
 def test_large_upload_in_bounded_memory(server, tmp_path):
