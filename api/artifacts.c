@@ -177,13 +177,6 @@ json_t *artifacts_checksums(const struct digest_values *d)
     return all;
 }
 
-const char *artifacts_file_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash ? slash + 1 : path;
-}
-
 void artifacts_get(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_READ);
@@ -199,7 +192,7 @@ void artifacts_get(struct http_request *req)
     }
     reply_json(req, 200,
                json_pack("{s:s, s:s, s:I, s:s, s:s, s:s?, s:s?, s:o}", "path", path, "name",
-                         artifacts_file_name(path), "size", (json_int_t)row.size, "modified",
+                         path_file_name(path), "size", (json_int_t)row.size, "modified",
                          clock_rfc3339(row.modified_ms, modified), "created",
                          clock_rfc3339(row.created_ms, created), "content_type", row.content_type, "owner",
                          row.owner, "checksums", artifacts_checksums(&row.digests)));

@@ -18,7 +18,6 @@ const char *artifacts_path(struct http_request *req, const char *text, enum arti
 const char *artifacts_query_path(struct http_request *req, enum artifacts_path_kind kind);
 
 void artifacts_missing(struct http_request *req, const char *path); /* 404 */
-const char *artifacts_file_name(const char *path);
 /* {"sha256": hex, ...}; a new reference. */
 json_t *artifacts_checksums(const struct digest_values *d);
 /* The shell commands that install an artifact from `repo`, an array; a new reference. `path` NULL: the

@@ -37,7 +37,7 @@ static void send_file(struct http_request *req, const struct repo *repo, const c
         return;
     }
     as->content_type = "application/octet-stream";
-    as->disposition = disposition(&req->arena, artifacts_file_name(path));
+    as->disposition = disposition(&req->arena, path_file_name(path));
     if (!registry_get_as(req, repo, path, as, reply_fail))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }

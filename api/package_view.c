@@ -132,8 +132,8 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
             json_object_set_new(item, "files", list = json_array());
             json_object_set_new(item, "install", artifacts_install(req, asked, f->path, NULL, NULL));
         }
-        file = json_pack("{s:s, s:s, s:I, s:o}", "path", f->path, "name", artifacts_file_name(f->path),
-                         "size", (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
+        file = json_pack("{s:s, s:s, s:I, s:o}", "path", f->path, "name", path_file_name(f->path), "size",
+                         (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
         set_date(file, "published", f->created_ms);
         json_array_append_new(list, file);
     }

@@ -12,6 +12,7 @@
 #include "pantera/ids.h"
 #include "pantera/limits.h"
 #include "pantera/log.h"
+#include "pantera/text.h"
 
 struct outcome {
     struct proposal *proposal;
@@ -151,8 +152,7 @@ static bool disk_is_full(struct cluster *c)
 /* Deletions stay possible on a full disk, because they free space. */
 static bool frees_space(const char *op)
 {
-    size_t n = strlen(op);
-    return (n > 7 && strcmp(op + n - 7, ".delete") == 0) || strcmp(op, "garbage.done") == 0 ||
+    return text_has_suffix(op, ".delete") || strcmp(op, "garbage.done") == 0 ||
            strcmp(op, "repo.sweep") == 0 || strcmp(op, "token.sweep") == 0;
 }
 

@@ -305,6 +305,25 @@ unsigned query_number(struct arena *a, const char *query, const char *name, unsi
     return n < 0 ? 0 : n > (long)most ? most : (unsigned)n;
 }
 
+bool text_has_suffix(const char *s, const char *suffix)
+{
+    size_t n = strlen(s), m = strlen(suffix);
+
+    return n > m && strcmp(s + n - m, suffix) == 0;
+}
+
+char *text_without_suffix(struct arena *a, const char *s, const char *suffix)
+{
+    return text_has_suffix(s, suffix) ? arena_strndup(a, s, strlen(s) - strlen(suffix)) : NULL;
+}
+
+const char *path_file_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash ? slash + 1 : path;
+}
+
 char *text_lower(struct arena *a, const char *s)
 {
     char *lower = arena_strdup(a, s);

@@ -9,6 +9,7 @@
 #include "pantera/archive.h"
 #include "pantera/json.h"
 #include "pantera/limits.h"
+#include "pantera/text.h"
 #include "src/cli/cli.h"
 
 /* Other writes wait while the leader stores a batch, so it is small. */
@@ -25,7 +26,7 @@ struct feed {
 
 static bool is_record(const char *path)
 {
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path, *dot = strrchr(name, '.');
+    const char *name = path_file_name(path), *dot = strrchr(name, '.');
     return strncmp(name, "MAL-", 4) == 0 && dot && strcmp(dot, ".json") == 0;
 }
 

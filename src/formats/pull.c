@@ -35,13 +35,6 @@ static unsigned segments(struct arena *a, const char *path, const char *ret[SEGM
     return n;
 }
 
-static const char *without(struct arena *a, const char *text, const char *suffix)
-{
-    size_t n = strlen(text), m = strlen(suffix);
-
-    return n > m && strcmp(text + n - m, suffix) == 0 ? arena_strndup(a, text, n - m) : NULL;
-}
-
 static void read_none(struct arena *a, const char *path, struct coordinates *ret)
 {
     (void)a, (void)path, (void)ret;
@@ -76,7 +69,7 @@ static void read_npm(struct arena *a, const char *path, struct coordinates *ret)
     file = strrchr(dash, '/') + 1;
     slash = strrchr(name, '/');
     n = strlen(slash ? slash + 1 : name);
-    stem = without(a, file, ".tgz");
+    stem = text_without_suffix(a, file, ".tgz");
     if (stem && strncmp(stem, slash ? slash + 1 : name, n) == 0 && stem[n] == '-' && stem[n + 1])
         *ret = (struct coordinates){ NULL, name, stem + n + 1 };
 }
@@ -128,10 +121,10 @@ static void read_stem(struct arena *a, const char *path, struct coordinates *ret
 {
     static const char *const suffixes[] = { ".tgz", ".tar.gz", ".tar.bz2", ".conda",
                                             ".tar", ".gem",    ".rpm",     NULL };
-    const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path, *stem = NULL, *dash, *end;
+    const char *file = path_file_name(path), *stem = NULL, *dash, *end;
 
     for (unsigned i = 0; !stem && suffixes[i]; i++)
-        stem = without(a, file, suffixes[i]);
+        stem = text_without_suffix(a, file, suffixes[i]);
     if (!stem)
         return;
     dash = strchr(stem, '-');
@@ -141,11 +134,11 @@ static void read_stem(struct arena *a, const char *path, struct coordinates *ret
         return;
     ret->name = arena_strndup(a, stem, (size_t)(dash - stem));
     ret->version = dash + 1;
-    if (without(a, file, ".conda") || without(a, file, ".tar.bz2")) {
+    if (text_without_suffix(a, file, ".conda") || text_without_suffix(a, file, ".tar.bz2")) {
         end = strrchr(dash + 1, '-'); /* drops the build */
         if (end)
             ret->version = arena_strndup(a, dash + 1, (size_t)(end - dash - 1));
-    } else if (without(a, file, ".rpm") && (end = strrchr(dash + 1, '.'))) {
+    } else if (text_without_suffix(a, file, ".rpm") && (end = strrchr(dash + 1, '.'))) {
         ret->version = arena_strndup(a, dash + 1, (size_t)(end - dash - 1)); /* drops the architecture */
     }
 }
@@ -184,7 +177,7 @@ static void read_composer(struct arena *a, const char *path, struct coordinates 
     if (!second)
         return;
     file = strrchr(path, '/') + 1;
-    stem = without(a, file, ".zip");
+    stem = text_without_suffix(a, file, ".zip");
     read_stem(a, stem ? arena_printf(a, "%s.tgz", stem) : file, &found);
     if (!found.version)
         return;
@@ -195,7 +188,7 @@ static void read_composer(struct arena *a, const char *path, struct coordinates 
 /* any/folder/name_version_arch.deb */
 static void read_deb(struct arena *a, const char *path, struct coordinates *ret)
 {
-    const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
+    const char *file = path_file_name(path);
     const char *first = strchr(file, '_'), *second = first ? strchr(first + 1, '_') : NULL;
 
     if (!second)

@@ -429,13 +429,6 @@ static struct publication *publication_new(struct worker *w, const struct repo *
     return p;
 }
 
-static const char *last_segment(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash ? slash + 1 : path;
-}
-
 void package_publish(struct http_request *req, const struct repo *repo, const char *path,
                      const struct publish *kind)
 {
@@ -457,7 +450,7 @@ void package_publish(struct http_request *req, const struct repo *repo, const ch
     if (kind->begin)
         kind->begin(&p->upload, req, repo);
     if (body == PUBLISH_FILE) {
-        p->upload.file_name = last_segment(p->upload.path);
+        p->upload.file_name = path_file_name(p->upload.path);
         stage_body(req, repo, kind->file_limit, kind->digests, NULL, on_file, p);
         return;
     }
@@ -489,7 +482,7 @@ void package_import(struct imported *m, const struct publish *kind)
     p->upload.user = arena_strdup(&p->upload.arena, m->by);
     p->upload.content_type = m->content_type;
     p->upload.released_ms = m->made_ms;
-    p->upload.file_name = last_segment(p->upload.path);
+    p->upload.file_name = path_file_name(p->upload.path);
     p->file = m->stage;
     m->stage = NULL;
     if (kind->begin)

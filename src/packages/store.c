@@ -107,9 +107,8 @@ static enum err file_compare(struct publication *p, const struct repo *repo, str
     n->held = false;
     if (f->rule == FILE_REPLACE)
         return OK;
-    const char *slash = strrchr(f->path, '/');
     return fail(why, ERR_CONFLICT, "%.150s already exists with other content, and %.80s",
-                slash ? slash + 1 : f->path, f->reason ? f->reason : "a release never changes");
+                path_file_name(f->path), f->reason ? f->reason : "a release never changes");
 }
 
 static void expected_add(struct commit *c, const struct expected *x)

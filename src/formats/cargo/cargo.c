@@ -90,7 +90,7 @@ static void config_get(struct http_request *req, const struct repo *repo, const 
 
 static void index_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    const char *path = *values, *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const char *path = *values, *name = path_file_name(path);
     struct document d;
 
     if (!crate_name_valid(name) || strcmp(index_path(&req->arena, name), path) != 0) {

@@ -88,17 +88,10 @@ static void deb_get(struct http_request *req, const struct repo *repo, const cha
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 
-static const char *file_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-
-    return slash ? slash + 1 : path;
-}
-
 /* A binary package needs no file name: `curl -T FILE URL/COMPONENT` sends none. */
 static const struct publish *kind_of(const char *path)
 {
-    const struct publish *kind = deb_upload_kind(file_of(path));
+    const struct publish *kind = deb_upload_kind(path_file_name(path));
 
     return kind ? kind : &deb_binary;
 }
@@ -117,7 +110,7 @@ static void deb_put(struct http_request *req, const struct repo *repo, const cha
     }
     package_publish(req, repo,
                     arena_printf(a, "dists/%s/%s/%s", suite ? suite : place.suite,
-                                 component ? component : place.component, file_of(path)),
+                                 component ? component : place.component, path_file_name(path)),
                     kind_of(path));
 }
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "pantera/archive.h"
+#include "pantera/text.h"
 #include "src/formats/go/module.h"
 
 enum { NAMES_MOST = 400000 };
@@ -74,7 +75,7 @@ static enum err member_check(struct zip *z, const struct archive_member *m, cons
         return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is no regular file", name);
     if ((e = go_file_check(name, z->why)) || (e = names_add(z, name, folder)))
         return e;
-    base = strrchr(name, '/') ? strrchr(name, '/') + 1 : name;
+    base = path_file_name(name);
     if (!folder && strcasecmp(base, "go.mod") == 0 && strcmp(name, "go.mod") != 0)
         return fail(z->why, ERR_BAD_REQUEST, "'%.150s': go.mod stands at the top only, in lower case", name);
     z->bytes += folder || m->size < 0 ? 0 : m->size;

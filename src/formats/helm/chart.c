@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "pantera/limits.h"
+#include "pantera/text.h"
 #include "pantera/yaml.h"
 #include "src/formats/rfc3339.h"
 #include "src/formats/semver.h"
@@ -94,7 +95,7 @@ int helm_version_compare(const char *a, const char *b)
 
 bool helm_file_read(struct arena *a, const char *path, const char **ret_name, const char **ret_version)
 {
-    const char *base = strrchr(path, '/') ? strrchr(path, '/') + 1 : path, *end = strstr(base, ".tgz");
+    const char *base = path_file_name(path), *end = strstr(base, ".tgz");
     unsigned best = 0;
 
     while (end && strstr(end + 1, ".tgz"))

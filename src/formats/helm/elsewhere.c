@@ -243,15 +243,14 @@ void helm_elsewhere_get(struct http_request *req, const struct repo *repo, const
     const struct document index = {
         .kind = &places_kind, .path = HELM_INDEX, .url_path = "index.yaml", .composed = true
     };
-    const char *base = strrchr(path, '/') ? strrchr(path, '/') + 1 : path, *name, *version;
+    const char *base = path_file_name(path), *name, *version;
     struct file_want want = { .path = arena_printf(a, "charts/%s", base),
                               .index = &index,
                               .locate = chart_locate,
                               .owns = owns_chart };
-    size_t n = strlen(base);
-    bool prov = n > 5 && strcmp(base + n - 5, ".prov") == 0;
+    bool prov = text_has_suffix(base, ".prov");
 
-    if (!helm_file_read(a, base, &name, &version) || (!prov && strcmp(base + n - 4, ".tgz") != 0)) {
+    if (!helm_file_read(a, base, &name, &version) || (!prov && !text_has_suffix(base, ".tgz"))) {
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
         return;
     }

@@ -10,17 +10,11 @@
 
 #include "pantera/reply.h"
 #include "pantera/document.h"
+#include "pantera/text.h"
 #include "src/formats/listing.h"
 #include "src/formats/verbs.h"
 
 /* --- GET --- */
-
-static bool ends_in(const char *text, const char *suffix)
-{
-    size_t n = strlen(text), m = strlen(suffix);
-
-    return n > m && strcmp(text + n - m, suffix) == 0;
-}
 
 static void index_get(struct http_request *req, const struct repo *repo)
 {
@@ -54,7 +48,7 @@ static void helm_get(struct http_request *req, const struct repo *repo, const ch
     } else if (*path == '.' || !registry_get(req, repo, path, reply_fail)) {
         /* Finds a chart under any folder, because name and version are unique. */
         base = arena_printf(&req->arena, "charts/%s", base ? base + 1 : path);
-        if ((!ends_in(path, ".tgz") && !ends_in(path, ".prov")) || strcmp(base, path) == 0 ||
+        if ((!text_has_suffix(path, ".tgz") && !text_has_suffix(path, ".prov")) || strcmp(base, path) == 0 ||
             !registry_get(req, repo, base, reply_fail))
             reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
     }
@@ -66,9 +60,9 @@ static void helm_put(struct http_request *req, const struct repo *repo, const ch
 {
     const char *type = http_header(req, "content-type");
     bool post = req->method == HTTP_M_POST, form = type && strncasecmp(type, "multipart/", 10) == 0;
-    bool chart = (post && (strcmp(path, "api/charts") == 0 || !*path)) || ends_in(path, ".tgz") ||
-                 ends_in(path, ".tar.gz");
-    bool prov = (post && strcmp(path, "api/prov") == 0) || ends_in(path, ".prov");
+    bool chart = (post && (strcmp(path, "api/charts") == 0 || !*path)) || text_has_suffix(path, ".tgz") ||
+                 text_has_suffix(path, ".tar.gz");
+    bool prov = (post && strcmp(path, "api/prov") == 0) || text_has_suffix(path, ".prov");
 
     if (chart || prov)
         package_publish(req, repo, path, chart || form ? &helm_chart : &helm_provenance);
@@ -78,7 +72,7 @@ static void helm_put(struct http_request *req, const struct repo *repo, const ch
 
 static enum err helm_importable(const struct repo *repo, const char *path, struct why *why)
 {
-    if (*path != '.' && (ends_in(path, ".tgz") || ends_in(path, ".tgz.prov")))
+    if (*path != '.' && (text_has_suffix(path, ".tgz") || text_has_suffix(path, ".tgz.prov")))
         return OK;
     return fail(why, ERR_BAD_REQUEST,
                 "'%.200s' is neither a chart (.tgz) nor a chart's provenance (.tgz.prov); "
@@ -88,7 +82,7 @@ static enum err helm_importable(const struct repo *repo, const char *path, struc
 
 static void helm_import(struct imported *m)
 {
-    package_import(m, ends_in(m->path, ".prov") ? &helm_provenance : &helm_chart);
+    package_import(m, text_has_suffix(m->path, ".prov") ? &helm_provenance : &helm_chart);
 }
 
 /* --- DELETE --- */
@@ -96,10 +90,11 @@ static void helm_import(struct imported *m)
 static void helm_delete(struct http_request *req, const struct repo *repo, const char *path)
 {
     size_t n = strlen(path);
-    const char *chart =
-        strncmp(path, "api/charts/", 11) == 0                                                   ? path + 11
-        : strncmp(path, "charts/", 7) == 0 && !ends_in(path, ".tgz") && !ends_in(path, ".prov") ? path + 7
-                                                                                                : NULL;
+    const char *chart = strncmp(path, "api/charts/", 11) == 0 ? path + 11
+                        : strncmp(path, "charts/", 7) == 0 && !text_has_suffix(path, ".tgz") &&
+                                !text_has_suffix(path, ".prov")
+                            ? path + 7
+                            : NULL;
 
     if (repository_kind(repo) != REPO_LOCAL) /* deletes a proxy's cached file */
         registry_delete(req, repo, path, reply_changed);

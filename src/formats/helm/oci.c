@@ -69,8 +69,8 @@ enum err helm_oci_locate(const struct document_source *manifest, const struct fi
                          struct arena *a, struct file_facts *ret, struct why *why)
 {
     json_t *root = json_loadb(manifest->data, manifest->size, 0, NULL), *layer;
-    size_t i, n = strlen(want->path);
-    bool prov = n > 5 && strcmp(want->path + n - 5, ".prov") == 0;
+    size_t i;
+    bool prov = text_has_suffix(want->path, ".prov");
     const char *part = prov ? "provenance." : "content.", *end = strstr(want->index->url_path, "/manifests/");
 
     ret->url = NULL;

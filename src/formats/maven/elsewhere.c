@@ -23,9 +23,7 @@ static enum err sha1_locate(const struct document_source *index, const struct fi
 
 static bool is_signature(const char *name)
 {
-    size_t n = strlen(name);
-
-    return n > 4 && strcmp(name + n - 4, ".asc") == 0;
+    return text_has_suffix(name, ".asc");
 }
 
 /* The digest that an administrator accepts for this file. It replaces upstream's checksum. */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/text.h"
 #include "src/formats/maven/version.h"
 
 static const struct {
@@ -36,13 +37,6 @@ const void *maven_digest(const struct digest_values *d, enum digest_kind kind, s
     case DIGEST_SHA512: *ret_size = sizeof d->sha512; return d->sha512;
     default: *ret_size = sizeof d->sha256; return d->sha256;
     }
-}
-
-const char *maven_base(const char *folder)
-{
-    const char *slash = strrchr(folder, '/');
-
-    return slash ? slash + 1 : folder;
 }
 
 const char *maven_parent(struct arena *a, const char *folder)
@@ -106,10 +100,11 @@ const char *maven_coordinates(struct arena *a, const struct maven_path *p)
     if (p->artifact)
         return arena_printf(a, "%s:%s", p->group, p->artifact);
     if (p->kind == MAVEN_METADATA)
-        folder = maven_version_is_snapshot(maven_base(p->folder)) ? maven_parent(a, p->folder) : p->folder;
+        folder =
+            maven_version_is_snapshot(path_file_name(p->folder)) ? maven_parent(a, p->folder) : p->folder;
     group = folder ? maven_parent(a, folder) : "";
     return *group ? arena_printf(a, "%s:%s", strchr(group, '.') ? group : maven_dots(a, group),
-                                 maven_base(folder))
+                                 path_file_name(folder))
                   : NULL;
 }
 
@@ -180,8 +175,8 @@ static bool read_coordinates(struct arena *a, struct maven_path *p)
     const char *outer = maven_parent(a, p->folder), *group = maven_parent(a, outer);
     size_t n;
 
-    p->version = maven_base(p->folder);
-    p->artifact = maven_base(outer);
+    p->version = path_file_name(p->folder);
+    p->artifact = path_file_name(outer);
     p->group = maven_dots(a, group);
     n = strlen(p->artifact);
     if (!*p->group || !n || strncmp(p->name, p->artifact, n) != 0 || p->name[n] != '-')
@@ -204,7 +199,7 @@ void maven_path_parse(struct arena *a, const char *path, struct maven_path *ret)
         }
     }
     ret->folder = maven_parent(a, ret->file);
-    ret->name = maven_base(ret->file);
+    ret->name = path_file_name(ret->file);
     if (strcmp(ret->name, "maven-metadata.xml") == 0) {
         ret->kind = MAVEN_METADATA;
         return;

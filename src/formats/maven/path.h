@@ -42,8 +42,7 @@ const char *maven_package(struct arena *a, const struct maven_path *p);
  * path is not in a package's folder. If folders contain dots (Ivy's layouts), the group is
  * unchanged: "org.example", "org.example/lib/scala_2.12". */
 const char *maven_coordinates(struct arena *a, const struct maven_path *p);
-/* The last segment of a folder, and the part before it ("" if there is none). */
-const char *maven_base(const char *folder);
+/* The part of a folder before its last segment; "" if there is none. */
 const char *maven_parent(struct arena *a, const char *folder);
 
 /* A digest of that kind and its size; the suffix of its file (".sha1"). */

@@ -10,6 +10,7 @@
 
 #include "pantera/limits.h"
 #include "pantera/stage.h"
+#include "pantera/text.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
 #include "src/formats/maven/version.h"
@@ -177,8 +178,8 @@ static void name_it(struct rows *r)
     if (!r->m.version_count && !r->m.snapshot_count)
         return;
     r->m.group_id = maven_dots(a, maven_parent(a, of));
-    r->m.artifact_id = maven_base(of);
-    r->m.version = r->snapshot ? maven_base(r->folder) : NULL;
+    r->m.artifact_id = path_file_name(of);
+    r->m.version = r->snapshot ? path_file_name(r->folder) : NULL;
 }
 
 static void on_each(const struct repo *repo, const struct registry_entry *entries, unsigned count,
@@ -241,9 +242,9 @@ void maven_rows(struct worker *w, const struct repo *repo, const char *path, con
     r->repo = repo_ref_of(repo);
     maven_path_parse(&r->arena, arena_strdup(&r->arena, path), &p);
     r->folder = p.folder;
-    r->artifact = maven_base(p.folder);
+    r->artifact = path_file_name(p.folder);
     r->snapshot = maven_version_is_snapshot(r->artifact);
     if (r->snapshot)
-        r->artifact = maven_base(maven_parent(&r->arena, p.folder));
+        r->artifact = path_file_name(maven_parent(&r->arena, p.folder));
     registry_load(w, repo, maven_plugins_path(&r->arena, p.folder), MAVEN_METADATA_LIMIT, on_plugins, r);
 }

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "pantera/limits.h"
+#include "pantera/text.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
 
@@ -135,7 +136,7 @@ static bool is_segment(const char *version)
 
 static bool want(struct arena *a, const char *folder, const char *version, struct document_date *ret)
 {
-    ret->path = arena_printf(a, "%s/%s/%s-%s.pom", folder, version, maven_base(folder), version);
+    ret->path = arena_printf(a, "%s/%s/%s-%s.pom", folder, version, path_file_name(folder), version);
     ret->version = version;
     return strlen(ret->path) <= LIMIT_PATH;
 }

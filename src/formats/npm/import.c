@@ -5,23 +5,22 @@
 #include <string.h>
 
 #include "pantera/limits.h"
+#include "pantera/text.h"
 #include "src/formats/npm/npm.h"
 
 #define OMITTED_BYTES KIB(16)
 
 static bool is_document(const char *path)
 {
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const char *name = path_file_name(path);
 
     return strcmp(name, "meta.json") == 0 || strcmp(name, "package.json") == 0;
 }
 
 enum err npm_importable(const struct repo *repo, const char *path, struct why *why)
 {
-    size_t n = strlen(path);
-
     (void)repo;
-    if (*path != '.' && ((n > 4 && strcmp(path + n - 4, ".tgz") == 0) || is_document(path)))
+    if (*path != '.' && (text_has_suffix(path, ".tgz") || is_document(path)))
         return OK;
     return fail(why, ERR_BAD_REQUEST,
                 "'%.200s' is neither a package (.tgz) nor a package's document "

@@ -5,6 +5,7 @@
 
 #include "pantera/document.h"
 #include "pantera/stage.h"
+#include "pantera/text.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
@@ -165,13 +166,6 @@ static bool quarantined(struct http_request *req, const struct repo *repo, const
     return *hosted != NULL;
 }
 
-static const char *without(struct arena *a, const char *name, const char *suffix)
-{
-    size_t n = strlen(name), m = strlen(suffix);
-
-    return n > m && strcmp(name + n - m, suffix) == 0 ? arena_strndup(a, name, n - m) : NULL;
-}
-
 /* The version that policy judges: the one in the file's name. NULL: the path has another
  * version. */
 static const char *version_of(struct arena *a, const char *project, const char *version,
@@ -201,9 +195,9 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
         reply_fail_text(req, ERR_FORBIDDEN, "Project '%.100s' is quarantined", project);
         return;
     }
-    if ((of = without(a, name, ".metadata")))
+    if ((of = text_without_suffix(a, name, ".metadata")))
         want.path = pypi_metadata_path(a, project, of);
-    else if ((of = without(a, name, ".provenance")))
+    else if ((of = text_without_suffix(a, name, ".provenance")))
         want.path = pypi_provenance_path(a, project, of);
     else
         want.path = arena_printf(a, "%s/%s/%s", project, version, name);

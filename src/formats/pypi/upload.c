@@ -7,6 +7,7 @@
 
 #include "pantera/json.h"
 #include "pantera/archive.h"
+#include "pantera/text.h"
 #include "src/formats/pypi/blake2b.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
@@ -182,10 +183,8 @@ const struct publish pypi_upload = {
 
 enum err pypi_importable(const struct repo *repo, const char *path, struct why *why)
 {
-    const char *slash = strrchr(path, '/');
-
     (void)repo;
-    if (*path != '.' && pypi_file_kind(slash ? slash + 1 : path) != PYPI_OTHER)
+    if (*path != '.' && pypi_file_kind(path_file_name(path)) != PYPI_OTHER)
         return OK;
     return fail(why, ERR_BAD_REQUEST,
                 "'%.200s' is neither a wheel nor a source distribution; indexes and "

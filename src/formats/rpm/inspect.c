@@ -163,7 +163,7 @@ static const struct metadata {
 
 static const struct metadata *metadata_of(const char *path)
 {
-    const char *slash = strrchr(path, '/'), *file = slash ? slash + 1 : path;
+    const char *file = path_file_name(path);
 
     for (unsigned i = 0; i < sizeof metadata / sizeof *metadata; i++)
         if (strcmp(file, metadata[i].file) == 0)

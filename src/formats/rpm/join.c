@@ -56,7 +56,7 @@ static void on_close(void *arg, const char *path, const char *text)
     if (strcmp(path, "repomd/data") != 0 || !is_index(l->type) || l->count == l->room ||
         !rpm_digest_read(l->checksum, strlen(l->checksum), &digest))
         return;
-    const char *slash = strrchr(l->href, '/'), *file = slash ? slash + 1 : l->href;
+    const char *file = path_file_name(l->href);
     if (strncmp(file, l->checksum, strlen(l->checksum)) != 0) /* createrepo_c --simple-md-filenames */
         file = arena_printf(l->arena, "%s-%s", l->checksum, file);
     l->list[l->count++] =
@@ -92,8 +92,7 @@ static unsigned joint_parts(const struct document_source *root, const char *path
 
 bool rpm_package_of(struct arena *a, const char *path, const char **ret_package, const char **ret_version)
 {
-    const char *slash = strrchr(path, '/');
-    char *name = arena_strdup(a, slash ? slash + 1 : path), *dot = strrchr(name, '.');
+    char *name = arena_strdup(a, path_file_name(path)), *dot = strrchr(name, '.');
 
     if (!dot || strcmp(dot, ".rpm") != 0)
         return false;

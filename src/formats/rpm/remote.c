@@ -224,7 +224,7 @@ static bool joint_get(struct http_request *req, const struct repo *repo, const c
 void rpm_remote_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct arena *a = &req->arena;
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path, *repodata = rpm_repodata(path);
+    const char *name = path_file_name(path), *repodata = rpm_repodata(path);
     struct wanted *w = arena_alloc(a, sizeof *w);
     struct digest_values digest;
 

@@ -102,13 +102,6 @@ static int64_t revision_of(const struct suite *s)
     return newest;
 }
 
-static bool ends_with(const char *text, const char *end)
-{
-    size_t n = strlen(text), m = strlen(end);
-
-    return n >= m && strcmp(text + n - m, end) == 0;
-}
-
 /* Types of data that are not indexes of ours stay as the first member that has them gives them; but databases
  * and zchunk files contain all packages again. */
 static void add_others(struct buf *b, const struct suite *s)
@@ -122,7 +115,7 @@ static void add_others(struct buf *b, const struct suite *s)
         for (; (at = strstr(at, "<data type=\"")) && (end = strstr(at, "</data>")); at = end) {
             const char *name = at + strlen("<data type=\"");
             const char *type = arena_strndup(s->arena, name, strcspn(name, "\""));
-            if (json_object_get(seen, type) || ends_with(type, "_db") || ends_with(type, "_zck"))
+            if (json_object_get(seen, type) || text_has_suffix(type, "_db") || text_has_suffix(type, "_zck"))
                 continue;
             json_object_set_new(seen, type, json_true());
             (void)buf_printf(b, "%.*s</data>\n", (int)(end - at), at);

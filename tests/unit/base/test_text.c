@@ -452,6 +452,21 @@ static void hashes_differ_and_repeat(void **state)
     assert_int_equal(empty, 0);
 }
 
+static void suffixes_and_file_names_are_found(void **state)
+{
+    struct arena a;
+
+    arena_init(&a);
+    assert_string_equal(text_without_suffix(&a, "a.tgz.tgz", ".tgz"), "a.tgz");
+    assert_null(text_without_suffix(&a, ".tgz", ".tgz"));
+    assert_null(text_without_suffix(&a, "gz", ".tgz"));
+    assert_null(text_without_suffix(&a, "a.tgz.prov", ".tgz"));
+    assert_string_equal(path_file_name("a/b/c"), "c");
+    assert_string_equal(path_file_name("a/"), "");
+    assert_string_equal(path_file_name("a"), "a");
+    arena_release(&a);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, arena_up, arena_down)
@@ -472,6 +487,7 @@ int main(void)
         T(query_values_are_found_and_decoded),
         T(broken_queries_are_refused),
         T(hashes_differ_and_repeat),
+        T(suffixes_and_file_names_are_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
