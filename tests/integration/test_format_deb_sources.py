@@ -144,6 +144,28 @@ def test_apt_reads_translations_and_contents(make_site, tmp_path):
         assert client.repo("PUT", f"{at}/{name}", data).status == 400, name
 
 
+def test_the_policy_covers_source_packages(make_node):
+    """The cooldown and the names of hosted packages hold for every kind of file that a package has."""
+    client, up = make_node().admin(), Upstream()
+    suffixes = ("-1.dsc", ".orig.tar.gz", ".orig-doc.tar.xz", ".orig.tar.gz.asc", "-1.debian.tar.xz",
+                "-1.diff.gz", ".tar.xz", "-1_amd64.ddeb")
+    try:
+        proxy_of(client, "mirror", up.url, cooldown={"duration": "P7D"})
+        put_repo(client)
+        client.put("/debs/main", small_deb("ours", "1"))
+        group = {"type": "deb-group", "members": ["mirror", "debs"]}
+        client.must("PUT", "/repositories/all", {"repo": group})
+        for suffix in suffixes:
+            for name, days in ("old", 30), ("young", 1), ("ours", 30):
+                up.add(f"pool/{name}_1.0{suffix}", b"bytes", days)
+            client.get(f"/all/pool/old_1.0{suffix}")
+            client.get(f"/all/pool/ours_1.0{suffix}", 404)
+            version = "1.0-1" if suffix.startswith("-1") else "1.0"
+            assert f"young {version} is" in client.get(f"/mirror/pool/young_1.0{suffix}", 403).body.decode()
+    finally:
+        up.close()
+
+
 def test_a_group_takes_all_compressions_from_one_member(make_node, tmp_path):
     """apt prefers xz, which only upstream has, and compares it with the digest of the plain text."""
     node, up = make_node(), Upstream()

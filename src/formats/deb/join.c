@@ -75,12 +75,28 @@ static unsigned joint_parts(const struct document_source *root, const char *path
 
 /* --- Packages --- */
 
+/* `rest`: a file's name from its first '_' on. Returns where the version ends; NULL: no package has such a
+ * file. dpkg-source(1), "Source package formats", lists the files of a source package. */
+static const char *version_end(const char *rest)
+{
+    static const char *const source[] = {
+        ".orig.tar.", ".orig-", ".debian.tar.", ".tar.", ".diff.gz", ".dsc"
+    };
+    const char *end = NULL;
+
+    if (text_has_suffix(rest, ".deb") || text_has_suffix(rest, ".udeb") || text_has_suffix(rest, ".ddeb"))
+        return strrchr(rest + 1, '_');
+    for (size_t i = 0; i < sizeof source / sizeof *source && !end; i++)
+        end = strstr(rest, source[i]);
+    return end;
+}
+
 bool deb_package_of(struct arena *a, const char *path, const char **ret_package, const char **ret_version)
 {
-    const char *file = strrchr(path, '/') ? strrchr(path, '/') + 1 : path, *end = strrchr(file, '_');
-    const char *version = strchr(file, '_'), *dot = strrchr(file, '.');
+    const char *file = path_file_name(path), *version = strchr(file, '_');
+    const char *end = version ? version_end(version) : NULL;
 
-    if (!dot || !end || version == end || (strcmp(dot, ".deb") != 0 && strcmp(dot, ".udeb") != 0))
+    if (!end)
         return false;
     char *text = arena_strndup(a, version + 1, (size_t)(end - version) - 1);
     char *escaped = strstr(text, "%3a"); /* some tools keep the epoch */

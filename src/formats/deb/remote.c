@@ -203,7 +203,7 @@ static bool joint_get(struct http_request *req, const struct repo *repo, const c
 void deb_remote_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct arena *a = &req->arena;
-    const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+    const char *slash = strrchr(path, '/'), *name = path_file_name(path);
     const char *hash = strstr(path, "/by-hash/SHA256/");
     struct wanted *w = arena_alloc(a, sizeof *w);
 
