@@ -308,7 +308,10 @@ json_t *members_status(struct cluster *c)
                 m, "lease",
                 json_boolean(self ? lease_leader_valid(c) : p && p->confirmed && p->lease_until_us > now));
         }
-        json_array_append_new(members, m);
+        size_t lower = 0; /* raft has them in the order in which they joined */
+        for (unsigned j = 0; j < i; j++)
+            lower += conf->servers[j].id < conf->servers[i].id;
+        json_array_insert_new(members, lower, m);
     }
     return json_pack("{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o}", "cluster_id", c->cluster_id, "node",
                      c->options->id, "leader", node_leader(c), "term",

@@ -36,10 +36,10 @@ static const char *progress_text(struct cli *cli, const json_t *job)
 /* "backup 7 done: objects 120" */
 static const char *line_of(struct cli *cli, const json_t *job)
 {
-    const char *message = text_of(job, "message");
-    return arena_printf(&cli->arena, "%s %lld %s: %s", text_of(job, "kind"),
+    const char *message = text_of(job, "message"), *detail = *message ? message : progress_text(cli, job);
+    return arena_printf(&cli->arena, "%s %lld %s%s%s", text_of(job, "kind"),
                         (long long)json_integer_value(json_object_get(job, "id")), text_of(job, "state"),
-                        *message ? message : progress_text(cli, job));
+                        *detail ? ": " : "", detail);
 }
 
 static void show(struct cli *cli, const json_t *job)

@@ -386,7 +386,7 @@ def test_cluster(make_cluster, tmp_path):
     assert third.id not in [m["id"] for m in cli.json("cluster", "status")["members"]]
     cli("cluster", "remove", str(third.id), code=NOT_FOUND)
     cli("cluster", "add", str(third.id), address)
-    assert third.id in [m["id"] for m in cli.json("cluster", "status")["members"]]
+    assert [m["id"] for m in cli.json("cluster", "status")["members"]] == [1, 2, 3]
     cli("cluster", "add", str(third.id), address, code=FAILED)
     cli("cluster", "remove", "x", code=USAGE)
     cli("cluster", "transfer", "99", code=FAILED)
