@@ -21,15 +21,18 @@ static char *bio_text(BIO *bio)
     return size > 0 ? strndup(data, (size_t)size) : NULL;
 }
 
-static enum err export(struct key_pair *ret, EVP_PKEY *key, struct why *why) {
+static enum err pair_of(struct key_pair *ret, EVP_PKEY *key, struct why *why)
+{
     BIO *private = BIO_new(BIO_s_mem()), *public = BIO_new(BIO_s_mem());
     if (private && public && PEM_write_bio_PrivateKey(private, key, NULL, NULL, 0, NULL, NULL) == 1 &&
-        PEM_write_bio_PUBKEY(public, key) == 1){ ret->private_pem = bio_text(private);
-                                                 ret->public_pem = bio_text(public); }
-BIO_free(private);
-BIO_free(public);
-random_uuid(ret->kid);
-return ret->private_pem && ret->public_pem ? OK : fail(why, ERR_INTERNAL, "no RSA key pair");
+        PEM_write_bio_PUBKEY(public, key) == 1) {
+        ret->private_pem = bio_text(private);
+        ret->public_pem = bio_text(public);
+    }
+    BIO_free(private);
+    BIO_free(public);
+    random_uuid(ret->kid);
+    return ret->private_pem && ret->public_pem ? OK : fail(why, ERR_INTERNAL, "no RSA key pair");
 }
 
 enum err key_pair_read(struct key_pair *ret, const char *private_path, const char *public_path,
@@ -52,7 +55,7 @@ enum err key_pair_read(struct key_pair *ret, const char *private_path, const cha
             e = fail(why, ERR_BAD_REQUEST, "%.150s: not the public half of the private key", public_path);
     }
     if (!e)
-        e = export(ret, key, why);
+        e = pair_of(ret, key, why);
     EVP_PKEY_free(public);
     EVP_PKEY_free(key);
     return e;
@@ -61,7 +64,7 @@ enum err key_pair_read(struct key_pair *ret, const char *private_path, const cha
 enum err key_pair_make(struct key_pair *ret, struct why *why)
 {
     EVP_PKEY *key = EVP_RSA_gen(RSA_BITS);
-    enum err e = key ? export(ret, key, why) : fail(why, ERR_INTERNAL, "no RSA key pair");
+    enum err e = key ? pair_of(ret, key, why) : fail(why, ERR_INTERNAL, "no RSA key pair");
     EVP_PKEY_free(key);
     return e;
 }
