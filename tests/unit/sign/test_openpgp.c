@@ -63,7 +63,8 @@ static char *pem_text(EVP_PKEY *key)
     char *data;
 
     assert_int_equal(PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL), 1);
-    char *text = arena_strndup(&arena, data, (size_t)BIO_get_mem_data(bio, &data));
+    long size = BIO_get_mem_data(bio, &data);
+    char *text = arena_strndup(&arena, data, (size_t)size);
     BIO_free(bio);
     return text;
 }
