@@ -27,8 +27,13 @@ if(NOT PANTERA_FUZZ)
     else()
       target_link_libraries(${name} PRIVATE ${ALL_LIBS} PkgConfig::cmocka)
     endif()
+    # Most tests of the replica have one thread, and SQLite makes them very slow under ThreadSanitizer.
+    file(STRINGS ${source} threads REGEX "thread|work_pool|loop_")
+    if(PANTERA_TSAN AND area STREQUAL "storage" AND NOT threads)
+      continue()
+    endif()
     add_test(NAME ${area}/${name} COMMAND ${name})
-    set_tests_properties(${area}/${name} PROPERTIES TIMEOUT 120 LABELS ${area})
+    set_tests_properties(${area}/${name} PROPERTIES TIMEOUT 300 LABELS ${area})
   endforeach()
   if(raft_VERSION VERSION_LESS 0.17) # the simulated disk takes the place of libraft 0.15's
     # Its own files come first, so their functions take the place of those in the libraries.
