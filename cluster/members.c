@@ -308,7 +308,7 @@ json_t *members_status(struct cluster *c)
                 m, "lease",
                 json_boolean(self ? lease_leader_valid(c) : p && p->confirmed && p->lease_until_us > now));
         }
-        size_t lower = 0; /* raft has them in the order in which they joined */
+        size_t lower = 0; /* sorts by id, because raft lists members in the order in which they joined */
         for (unsigned j = 0; j < i; j++)
             lower += conf->servers[j].id < conf->servers[i].id;
         json_array_insert_new(members, lower, m);

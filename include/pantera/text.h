@@ -23,9 +23,10 @@ bool equal_constant_time(const void *a, const void *b, size_t size);
 bool utf8_valid(const char *s, size_t length);    /* no overlong forms, no surrogates */
 size_t utf8_sequence(const char *s, size_t left); /* bytes of the character at `s`; 0: not well-formed */
 
-char *text_lower(struct arena *a, const char *s);        /* only ASCII letters change */
-bool text_has_suffix(const char *s, const char *suffix); /* and something before it */
-/* `s` without the suffix; the arena's. NULL: it does not have it. */
+char *text_lower(struct arena *a, const char *s); /* only ASCII letters change */
+/* Returns true if `s` ends with `suffix` and is longer than it. */
+bool text_has_suffix(const char *s, const char *suffix);
+/* Returns a copy of `s` without the suffix, or NULL if text_has_suffix is false. The arena owns the copy. */
 char *text_without_suffix(struct arena *a, const char *s, const char *suffix);
 /* Replaces each `from` by `to`, which is not searched again. */
 const char *text_replace(struct arena *a, const char *s, const char *from, const char *to);
@@ -45,7 +46,8 @@ enum err path_normalise(struct arena *a, const char *raw, size_t length, char **
 enum err path_decode(struct arena *a, const char *raw, size_t length, char **ret_path, struct why *why);
 bool path_has_encoded_slash(const char *raw, size_t length);
 #define PATH_ENCODED_SLASH "path has an encoded slash"
-const char *path_file_name(const char *path); /* what follows the last slash; without a slash, all */
+/* Returns the last segment of a path: "c" for "a/b/c" and for "c". The result points into `path`. */
+const char *path_file_name(const char *path);
 /* The decoded value of `name` in a query string; NULL if it is absent or cannot be decoded. The
  * result is the arena's. */
 char *query_get(struct arena *a, const char *query, const char *name);

@@ -134,11 +134,11 @@ static void read_stem(struct arena *a, const char *path, struct coordinates *ret
         return;
     ret->name = arena_strndup(a, stem, (size_t)(dash - stem));
     ret->version = dash + 1;
-    if (text_without_suffix(a, file, ".conda") || text_without_suffix(a, file, ".tar.bz2")) {
+    if (text_has_suffix(file, ".conda") || text_has_suffix(file, ".tar.bz2")) {
         end = strrchr(dash + 1, '-'); /* drops the build */
         if (end)
             ret->version = arena_strndup(a, dash + 1, (size_t)(end - dash - 1));
-    } else if (text_without_suffix(a, file, ".rpm") && (end = strrchr(dash + 1, '.'))) {
+    } else if (text_has_suffix(file, ".rpm") && (end = strrchr(dash + 1, '.'))) {
         ret->version = arena_strndup(a, dash + 1, (size_t)(end - dash - 1)); /* drops the architecture */
     }
 }

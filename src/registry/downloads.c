@@ -61,7 +61,8 @@ static void on_timer(uv_timer_t *timer)
 {
     struct downloads *d = timer->data;
 
-    /* Also while the process stops: the answer to a report would come after this worker has ended. */
+    /* A node that is stopping is not current. It must not report, because the answer could arrive after this
+     * worker has ended. */
     if (!cluster_current(d->worker->cluster))
         return;
     while (json_array_size(d->tallies) && json_array_size(d->files) < DOWNLOAD_NOTES) {

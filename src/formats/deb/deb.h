@@ -55,8 +55,8 @@ bool deb_release_next(struct arena *a, const char **at, struct deb_file *ret);
 extern const struct suite_joint deb_joint;
 /* "main/binary-amd64" for "main/binary-amd64/Packages.gz"; NULL: the file does not belong to an index. */
 const char *deb_index_of(struct arena *a, const char *file);
-/* What the policy judges, from "NAME_VERSION_ARCH.deb" or a file of a source package. File names have no
- * epoch, and that of an original archive has no revision. False: another file. */
+/* Reads package and version from the file name of a binary or source package, so that the policy can judge
+ * the file. File names have no epoch, and an original archive has no revision. Other files give false. */
 bool deb_package_of(struct arena *a, const char *path, const char **ret_package, const char **ret_version);
 
 /* version.c: <0, 0, >0 in dpkg's order. Takes any text. */

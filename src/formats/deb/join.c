@@ -75,8 +75,8 @@ static unsigned joint_parts(const struct document_source *root, const char *path
 
 /* --- Packages --- */
 
-/* `rest`: a file's name from its first '_' on. Returns where the version ends; NULL: no package has such a
- * file. dpkg-source(1), "Source package formats", lists the files of a source package. */
+/* Returns the end of the version in a file name, or NULL if the file belongs to no package. `rest` begins at
+ * the name's first '_'. dpkg-source(1), "Source package formats", lists the files of a source package. */
 static const char *version_end(const char *rest)
 {
     static const char *const source[] = {

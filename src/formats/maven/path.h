@@ -42,7 +42,7 @@ const char *maven_package(struct arena *a, const struct maven_path *p);
  * path is not in a package's folder. If folders contain dots (Ivy's layouts), the group is
  * unchanged: "org.example", "org.example/lib/scala_2.12". */
 const char *maven_coordinates(struct arena *a, const struct maven_path *p);
-/* The part of a folder before its last segment; "" if there is none. */
+/* Returns the parent folder: "a/b" for "a/b/c", and "" for "a". The arena owns the result. */
 const char *maven_parent(struct arena *a, const char *folder);
 
 /* A digest of that kind and its size; the suffix of its file (".sha1"). */
