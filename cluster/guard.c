@@ -535,6 +535,13 @@ raft_term guard_term_of(const struct guard *g, raft_index index)
         return entry->term;
     if (index != 0 && index == log->snapshot.last_index)
         return log->snapshot.last_term;
+#else
+    const struct raft_trail *trail = &g->raft->trail; /* has the last index of each term, in order */
+    if (index != 0 && index == trail->snapshot.index)
+        return trail->snapshot.term;
+    for (unsigned i = trail->front; index > trail->offset && i != trail->back; i = (i + 1) % trail->size)
+        if (index <= trail->records[i].index)
+            return trail->records[i].term;
 #endif
     return 0;
 }

@@ -7,7 +7,7 @@
  *      leader sends the index of the last entry that changed its own replica, and a hash chain over
  *      all entries up to it. Both are stored in the transaction of the change (storage/meta). The
  *      node compares them when it has applied the same entry.
- *   2. The node votes for no candidate whose log ends before an entry that another member has
+ *   2. The node votes for no candidate whose log ends before an entry that it or another member has
  *      applied. Such an entry is committed, and only voters that have forgotten it could help that
  *      candidate to win.
  *   3. The node gives way if it meets a working leader that has not applied an entry which this node
@@ -203,6 +203,13 @@ bool history_log_is_behind(struct cluster *c)
 
 /* --- rule 2 --- */
 
+/* A copy of the replica can be ahead of the log, so its giver has named the term of its last entry. */
+uint64_t history_term_of(struct cluster *c, uint64_t index)
+{
+    uint64_t term = guard_term_of(&c->guard, index);
+    return !term && index == c->copied.index ? c->copied.term : term;
+}
+
 void history_claim(struct cluster *c, struct claim *ret)
 {
     *ret = (struct claim){ 0 };
@@ -211,8 +218,8 @@ void history_claim(struct cluster *c, struct claim *ret)
     uint64_t replica = meta_applied(c->meta), applied = raft_last_applied(&c->raft);
     ret->term = c->raft.current_term;
     ret->applied = replica;
-    ret->applied_term = guard_term_of(&c->guard, replica);
-    if (!ret->applied_term) { /* a fetched replica is ahead of the log */
+    ret->applied_term = history_term_of(c, replica);
+    if (!ret->applied_term) { /* an older version gave the copy, which is ahead of the log */
         ret->applied = applied;
         ret->applied_term = guard_term_of(&c->guard, applied);
     }
@@ -224,17 +231,26 @@ static bool has_all(const struct raft_request_vote *rv, const struct claim *clai
            (rv->last_log_term == claim->applied_term && rv->last_log_index >= claim->applied);
 }
 
+/* A member that joins has forgotten its old log, and libraft compares the candidate only with the part of
+ * the new log that has arrived. The replica is newer than everything that the member has forgotten. So the
+ * candidate must have the replica's last entry, and a member that cannot check this does not vote. */
+static bool has_our_replica(struct cluster *c, const struct raft_request_vote *rv)
+{
+    int role;
+    struct claim own = { .applied = meta_applied(c->meta) };
+    own.applied_term = history_term_of(c, own.applied);
+    if (own.applied_term)
+        return has_all(rv, &own);
+    return !node_is_member(c, c->options->id, &role) || role == RAFT_VOTER;
+}
+
 /* Rule 2. Also refuses to vote in a term that another member already knew when it connected: this
  * node may have voted in that term and forgotten it. The candidate asks again in the next term. That is
  * why a pre-vote, which binds nobody, is not refused for its term: it repeats the same term for ever, so
  * members that all need each other would never have a leader again. */
 bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv)
 {
-    int role;
-    /* A member that joins has forgotten its old log. Until it has the log up to its replica, a vote
-     * could help a candidate that lacks what the old log had. */
-    if (node_is_member(c, c->options->id, &role) && role != RAFT_VOTER &&
-        !guard_term_of(&c->guard, meta_applied(c->meta)))
+    if (!has_our_replica(c, rv))
         return false;
     for (unsigned i = 0; i < MOST_MEMBERS; i++) {
         const struct peer *p = &c->peers[i];

@@ -36,14 +36,18 @@ void identity_save(struct cluster *c)
         size += (size_t)snprintf(text + size, sizeof text - size, "%s %s\n", k->id, hex);
     }
     identity_write(c, "cluster.key", text);
-    snprintf(text, sizeof text, "{\"cluster_id\": \"%s\", \"id\": %d, \"recoveries\": %u}\n", c->cluster_id,
-             c->options->id, c->recoveries);
+    snprintf(text, sizeof text,
+             "{\"cluster_id\": \"%s\", \"id\": %d, \"recoveries\": %u, "
+             "\"copied_index\": %llu, \"copied_term\": %llu}\n",
+             c->cluster_id, c->options->id, c->recoveries, (unsigned long long)c->copied.index,
+             (unsigned long long)c->copied.term);
     identity_write(c, "node.json", text);
 }
 
 /* The marker lets raft bootstrap once. */
 void identity_found(struct cluster *c)
 {
+    c->copied.index = c->copied.term = 0; /* a new log begins */
     identity_write(c, "founding", "");
     identity_save(c);
 }
@@ -88,6 +92,8 @@ bool identity_load(struct cluster *c)
                   c->options->id);
     snprintf(c->cluster_id, sizeof c->cluster_id, "%s", cluster_id);
     c->recoveries = (unsigned)json_integer_value(json_object_get(node, "recoveries"));
+    c->copied.index = (uint64_t)json_integer_value(json_object_get(node, "copied_index"));
+    c->copied.term = (uint64_t)json_integer_value(json_object_get(node, "copied_term"));
     json_decref(node);
     identity_read_keys(c, "cluster.key");
     return true;

@@ -150,6 +150,9 @@ struct cluster {
     /* state of this node */
     char cluster_id[37];
     unsigned recoveries; /* how often the cluster was recovered with one member (recover.c) */
+    struct {
+        uint64_t index, term; /* 0: not known */
+    } copied;                 /* the last entry of the copy that this node has fetched (resync.c) */
     bool alone, running, raft_closed, stopping, seeking;
     bool diverged; /* replica does not match: store the log, apply and serve nothing */
     char address[128];
@@ -343,6 +346,7 @@ void history_leave(struct cluster *c) __attribute__((noreturn));
 void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id);
 void history_applied(struct cluster *c);
 bool history_matches(struct cluster *c, uint64_t index, uint64_t chain);
+uint64_t history_term_of(struct cluster *c, uint64_t index); /* of an applied entry; 0: not known */
 void history_claim(struct cluster *c, struct claim *ret);
 bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv);
 

@@ -37,6 +37,7 @@ struct serve { /* the copy that a peer fetches from us */
     int to;
     bool ready, failed;
     struct meta_copy copy;
+    uint64_t term; /* of the copy's last entry */
     uint64_t sent_bytes;
 };
 
@@ -80,7 +81,10 @@ static void open_copy(struct work *work)
 
 static void copy_opened(struct work *work)
 {
-    container_of(work, struct serve, work)->ready = true;
+    struct serve *s = container_of(work, struct serve, work);
+    s->ready = true;
+    if (!s->failed && s->cluster->running) /* the log may have dropped the entry when the copy is sent */
+        s->term = history_term_of(s->cluster, s->copy.applied);
 }
 
 static bool has_room(struct cluster *c)
@@ -146,6 +150,7 @@ static void send_end(struct cluster *c, struct serve *s)
     buf_init(&b, 64);
     buf_u64(&b, s->copy.applied);
     buf_u64(&b, s->copy.size_bytes);
+    buf_u64(&b, s->term);
     peer_send(c, s->to, FRAME_FETCH_END, b.data, b.length);
     buf_free(&b);
     log_info("cluster", "sent a copy of the replica at %llu to node %d", (unsigned long long)s->copy.applied,
@@ -295,6 +300,7 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
     struct resync *r = c->resync;
     struct cursor at = cursor_of(data, size);
     uint64_t applied = cursor_u64(&at), expected = cursor_left(&at) ? cursor_u64(&at) : 0;
+    uint64_t term = cursor_left(&at) ? cursor_u64(&at) : 0; /* older versions do not send it */
     char fresh[4096], path[4096];
     if (at.bad)
         return false;
@@ -306,6 +312,8 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
     }
     if (fsync(r->fd))
         log_fatal("cluster", "cannot sync the replica's copy: %s", strerror(errno));
+    c->copied.index = applied;
+    c->copied.term = term;
     identity_save(c);
     folder_drop(c->options, META_FILE "-wal");
     folder_drop(c->options, META_FILE "-shm");

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cluster/internal.h"
 #include "pantera/clock.h"
 #include "pantera/log.h"
 #include "pantera/meta.h"
@@ -290,6 +291,50 @@ static void the_node_becomes_current(void **state)
     assert_int_equal(cluster_node_id(f->cluster), 1);
     assert_string_equal(cluster_data_dir(f->cluster), f->dir);
     assert_int_equal(strlen(cluster_seal_key(f->cluster)->id), 8);
+}
+
+struct term_question {
+    struct task task;
+    struct cluster *cluster;
+    uint64_t index, term;
+    uv_sem_t answered;
+};
+
+static void on_term_asked(struct task *task)
+{
+    struct term_question *q = container_of(task, struct term_question, task);
+    q->term = history_term_of(q->cluster, q->index);
+    uv_sem_post(&q->answered);
+}
+
+static uint64_t term_of(struct cluster *c, uint64_t index)
+{
+    struct term_question q = { .task.run = on_term_asked, .cluster = c, .index = index };
+    uv_sem_init(&q.answered, 0);
+    loop_post(&c->loop, &q.task);
+    uv_sem_wait(&q.answered);
+    uv_sem_destroy(&q.answered);
+    return q.term;
+}
+
+/* The rules of voting need these terms, and each version of libraft keeps them in another structure. */
+static void each_entry_has_the_term_of_its_leader(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t index[2];
+    for (int round = 0; round < 2; round++) {
+        restart(f); /* the only voter begins a new term */
+        struct client *c = client_start(f->cluster, round ? "second" : "first", 3, 1);
+        uv_sem_wait(&c->complete);
+        client_join(c);
+        index[round] = c->last_index;
+        client_free(c);
+    }
+    assert_true(term_of(f->cluster, index[0]) > 0);
+    assert_int_equal(term_of(f->cluster, index[0] - 1), term_of(f->cluster, index[0]));
+    assert_true(term_of(f->cluster, index[0] + 1) > term_of(f->cluster, index[0]));
+    assert_int_equal(term_of(f->cluster, index[1]), term_of(f->cluster, index[0] + 1));
+    assert_int_equal(term_of(f->cluster, index[1] + 100), 0);
 }
 
 static void a_restart_keeps_everything(void **state)
@@ -574,6 +619,7 @@ int main(void)
         T(two_loops_are_answered_once_and_in_order),
         T(the_node_becomes_current),
         T(a_restart_keeps_everything),
+        T(each_entry_has_the_term_of_its_leader),
         T(bad_proposals_fail_alone),
         T(each_of_a_batch_has_its_own_outcome),
         T(a_stop_answers_everything),

@@ -24,6 +24,7 @@ static struct cluster *cluster_made(unsigned election_ms)
     c->own_options.id = 2;
     c->options = &c->own_options;
     c->meta = &replica;
+    c->guard.raft = &c->raft;
     return c;
 }
 
@@ -162,6 +163,32 @@ static void no_vote_against_what_a_member_has_applied(void **state)
     free(c);
 }
 
+/* The leader has made this node a voter and has then lost its leadership. The node's log does not have that
+ * change yet, nor the last entry of the copy that it has just fetched. Seed 687 found this. */
+static void a_copy_ahead_of_the_log_decides_the_vote(void **state)
+{
+    struct raft_server servers[3];
+    struct cluster *c = cluster_of_three(servers);
+    struct claim claim;
+    c->running = true;
+    servers[1].role = RAFT_SPARE;
+    replica.applied = 52;
+    assert_false(may_vote_for_log(c, 4, 3, 54)); /* an older version gave the copy without its term */
+    c->copied.index = 52;
+    c->copied.term = 3;
+    assert_true(may_vote_for_log(c, 4, 3, 54));
+    assert_true(may_vote_for_log(c, 4, 3, 52));
+    assert_false(may_vote_for_log(c, 4, 3, 51));
+    assert_false(may_vote_for_log(c, 4, 2, 90));
+    servers[1].role = RAFT_VOTER; /* the beginning of the log names it as a voter from its earlier life */
+    assert_false(may_vote_for_log(c, 4, 3, 51));
+    history_claim(c, &claim);
+    assert_int_equal(claim.applied, 52);
+    assert_int_equal(claim.applied_term, 3);
+    replica.applied = 0;
+    free(c);
+}
+
 /* An acknowledgement waits for who may still read, and for nobody else. */
 static void fence_waits_for_lease_holders(void **state)
 {
@@ -185,6 +212,7 @@ int main(void)
         cmocka_unit_test(start_keeps_a_promise_unseen),
         cmocka_unit_test(release_frees_in_its_own_term_only),
         cmocka_unit_test(no_vote_against_what_a_member_has_applied),
+        cmocka_unit_test(a_copy_ahead_of_the_log_decides_the_vote),
         cmocka_unit_test(a_pre_vote_has_no_term),
         cmocka_unit_test(fence_waits_for_lease_holders),
     };
