@@ -76,7 +76,7 @@ bool meta_excluded(struct meta *m, int id);
 void meta_drop_signing_keys(struct meta *m);
 
 /* Builds the full-text index of this node for a few milliseconds. Call it while no batch is
- * open. True: there is more to do. */
+ * open. True: there may be more to do. */
 bool meta_idle(struct meta *m);
 
 /* Call it before old log entries are deleted: when it returns, all changes up to meta_applied

@@ -35,6 +35,7 @@ struct meta {
     struct connection connection;
     char *dir, *path;
     uint64_t applied, stored_applied;
+    uint64_t idle_applied; /* `applied` at the last meta_idle */
     uint64_t next_batch_id;
     struct meta_history history;
     int schema;
@@ -80,8 +81,11 @@ void recorder_stop(struct recorder *r);
 
 void tables_forget(struct connection *c); /* table.c: before a new schema, or at the end */
 
-/* search_build.c: called by meta_idle. The search tables exist from this migration on. */
-enum { SEARCH_SCHEMA = 3 };
+/* search_build.c. The search tables exist from the first of these migrations on, and new documents wait for
+ * their group from the second. */
+enum { SEARCH_SCHEMA = 3, SEARCH_GROUPS_SCHEMA = 31 };
+void search_add_group(struct connection *c); /* in the open transaction, if enough documents wait */
+bool search_add_rest(struct connection *c);  /* in a transaction of its own; false: none waited */
 bool search_build_step(struct connection *c);
 bool search_build_once(struct connection *c); /* one transaction */
 

@@ -270,6 +270,8 @@ static void batch_end(struct meta *m)
 
 static void commit_at(struct meta *m, uint64_t index, bool migration)
 {
+    if (m->schema >= SEARCH_GROUPS_SCHEMA)
+        search_add_group(&m->connection);
     write_state(m, "applied", (int64_t)index);
     write_history(m, index, migration);
     execute(m, "COMMIT");
@@ -341,7 +343,10 @@ bool meta_idle(struct meta *m)
     check(!m->recorder);
     if (m->schema < SEARCH_SCHEMA) /* the first migrations are still running */
         return false;
-    return search_build_step(&m->connection);
+    bool quiet = m->idle_applied == m->applied;
+    m->idle_applied = m->applied;
+    bool added = quiet && m->schema >= SEARCH_GROUPS_SCHEMA && search_add_rest(&m->connection);
+    return search_build_step(&m->connection) || added || !quiet;
 }
 
 void meta_store_applied(struct meta *m)

@@ -1,7 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage/meta/search_build.c: rebuilds this node's full-text index. There are two indexes: one
- * answers queries while the other is built, a few milliseconds at a time, on the writing connection
- * between batches.
+/* storage/meta/search_build.c: adds new documents to this node's full-text index, and rebuilds it.
+ *
+ * New documents wait until there are enough for one segment of the index, or until the node has nothing
+ * else to do (ADR 0015).
+ *
+ * For a rebuild there are two indexes: one answers queries while the other is built, a few milliseconds at
+ * a time, on the writing connection between batches.
  *
  *   IDLE ─(generation asked for)→ CLEAR ─(other is empty)→ BUILD ─(no document left)→ DROP → IDLE
  *
@@ -21,13 +25,23 @@
 #include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 
-enum { STEP_MS = 6, STEP_DOCUMENTS = 32, STEP_PAGES = 100 };
+enum { STEP_MS = 6, STEP_DOCUMENTS = 32, STEP_PAGES = 100, GROUP_DOCUMENTS = 64, GROUP_MOST = 4096 };
 
 struct state {
     int active;
     char phase[8];
     int64_t cursor, generation, wanted;
 };
+
+/* The documents that the active index does not have yet. */
+struct waiting {
+    int index;
+    int64_t after, count; /* `count` includes deleted ones */
+};
+
+#define ADD_TO(index)                                                                                        \
+    "INSERT INTO " index " (rowid, name, version, path, starts_name, starts_version, repo) "                 \
+    "SELECT * FROM local_search_text WHERE doc > ? AND doc <= ?"
 
 /* False: this schema has no index yet. */
 static bool state_read(struct txn *t, struct state *ret)
@@ -73,31 +87,79 @@ static bool empty_step(struct txn *t, const struct state *s)
     return true;
 }
 
-/* True: every document is in the new index, and queries use it now. */
-static bool build_step(struct txn *t, const struct state *s)
+/* Adds up to `limit` documents behind `after` to index 0 or 1. Returns the last one; 0: there is none. */
+static int64_t documents_add(struct txn *t, int index, int64_t after, int64_t limit)
 {
     struct sql *q = sql_txn(t, "SELECT max(doc) FROM (SELECT doc FROM artifact WHERE doc > ? "
                                "ORDER BY doc LIMIT ?)");
-    int64_t to = 0;
 
-    sql_bind(q, "ii", s->cursor, (int64_t)STEP_DOCUMENTS);
-    if (sql_row(q))
-        to = sql_int(q, 0);
+    sql_bind(q, "ii", after, limit);
+    int64_t last = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    if (!to) {
-        check(!sql_do(t, "UPDATE local_search_state SET active = 1 - active", ""));
-        return true;
+    if (last)
+        check(!sql_do(t, index ? ADD_TO("local_search_b") : ADD_TO("local_search_a"), "ii", after, last));
+    return last;
+}
+
+/* --- new documents --- */
+
+/* False: no document waits. */
+static bool waiting_read(struct txn *t, struct waiting *ret)
+{
+    struct sql *q = sql_txn(t, "SELECT active, indexed, (SELECT max(doc) FROM artifact) - indexed "
+                               "FROM local_search_state");
+
+    *ret = (struct waiting){ 0 };
+    if (sql_row(q))
+        *ret = (struct waiting){ (int)sql_int(q, 0) & 1, sql_int(q, 1), sql_int(q, 2) };
+    sql_end(q);
+    return ret->count > 0;
+}
+
+static void waiting_add(struct txn *t, const struct waiting *w, int64_t limit)
+{
+    int64_t last = documents_add(t, w->index, w->after, limit);
+
+    check(!sql_do(t, "UPDATE local_search_state SET indexed = ?", "i", last));
+}
+
+void search_add_group(struct connection *c)
+{
+    struct txn t = { .connection = c };
+    struct waiting w;
+
+    if (waiting_read(&t, &w) && w.count >= GROUP_DOCUMENTS)
+        waiting_add(&t, &w, GROUP_MOST);
+}
+
+bool search_add_rest(struct connection *c)
+{
+    struct txn t = { .connection = c };
+    struct waiting w;
+
+    if (!waiting_read(&t, &w))
+        return false;
+    wal_begin(c);
+    waiting_add(&t, &w, GROUP_DOCUMENTS);
+    check(!sql_do(&t, "COMMIT", ""));
+    return true;
+}
+
+/* --- a rebuild --- */
+
+/* True: every document is in the new index, and queries use it now. */
+static bool build_step(struct txn *t, const struct state *s)
+{
+    int64_t last = documents_add(t, !s->active, s->cursor, STEP_DOCUMENTS);
+
+    if (last) {
+        check(!sql_do(t, "UPDATE local_search_state SET cursor = ?", "i", last));
+        return false;
     }
-    check(!sql_do(t,
-                  s->active ? "INSERT INTO local_search_a (rowid, name, version, path, starts_name, "
-                              "starts_version, repo) SELECT * FROM local_search_text "
-                              "WHERE doc > ? AND doc <= ?"
-                            : "INSERT INTO local_search_b (rowid, name, version, path, starts_name, "
-                              "starts_version, repo) SELECT * FROM local_search_text "
-                              "WHERE doc > ? AND doc <= ?",
-                  "ii", s->cursor, to));
-    check(!sql_do(t, "UPDATE local_search_state SET cursor = ?", "i", to));
-    return false;
+    check(!sql_do(t, "UPDATE local_search_state SET active = 1 - active", ""));
+    if (txn_has(t, "local_search_reach"))
+        check(!sql_do(t, "UPDATE local_search_state SET indexed = cursor", ""));
+    return true;
 }
 
 static void step(struct txn *t, const struct state *s)

@@ -21,7 +21,7 @@ struct search_row {
     int64_t doc;
     const struct search_repo *repo; /* one of the query's */
     const char *name, *version;
-    const char *path; /* only from the index of names */
+    const char *path; /* not from the full-text index */
 };
 /* Ordered so that AND is the minimum and OR the maximum. MAYBE: only the full-text index can tell, for
  * example because it folds the case of all Unicode letters. */
@@ -36,6 +36,7 @@ struct search_source {
     struct search_match match;
     /* set by search_source_open */
     int active;                       /* which of the two full-text indexes answers */
+    int64_t indexed;                  /* it does not have documents with a higher number yet */
     const struct search_repo **by_id; /* the query's repositories */
     int64_t recent;                   /* documents with a higher number are recent (SEARCH_RECENT) */
 };
@@ -46,10 +47,12 @@ struct search_scan {
     const struct search_source *source;
     struct sql *rows; /* NULL: ended */
     bool by_name, descending, wide;
+    bool waiting; /* `rows` are the documents that wait for the full-text index */
     int64_t read, matches;
     struct search_row row; /* the last one read; its texts last until the next step */
 };
-/* Reads the full-text index, in the order of the documents, behind `after` (0: from the start). */
+/* Reads the full-text index and the documents that wait for it, in their order, behind `after` (0: from
+ * the start). */
 void search_scan_documents(struct search_scan *ret, const struct search_source *s, bool descending,
                            int64_t after);
 /* Reads all artifacts in the order of their names, behind `after`. False: the schema cannot do that yet. */

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/search_scan.c: reads the matches of a query one row at a time, from the full-text index or
- * from the index of names. Both give the same matches; search_run.c chooses between them. */
+ * from the index of names. Both give the same matches; search_run.c chooses between them. The newest
+ * documents are not in the full-text index yet (ADR 0015), so they are read and judged one by one. */
 #include <stdlib.h>
 
+#include "storage/meta/internal.h"
 #include "storage/meta/search_match.h"
-#include "storage/meta/sql.h"
 
 enum { FOREIGN_ROWS_FREE = 1000, FOREIGN_ROWS_A_MATCH = 4 };
 
@@ -18,6 +19,10 @@ static const struct {
     const char *oldest_first, *newest_first, *one;
 } statements[] = { STATEMENTS_OF("local_search_a"), STATEMENTS_OF("local_search_b") };
 
+#define CREATE_ALONE /* for index_alone; with the options of migration 0003 */                               \
+    "CREATE VIRTUAL TABLE IF NOT EXISTS temp.alone USING fts5 (name, version, path, starts_name, "           \
+    "starts_version, repo, content = '', columnsize = 0, tokenize = 'trigram')"
+#define WAITING COLUMNS "artifact a INDEXED BY artifact_by_doc WHERE doc > ? AND doc < ? ORDER BY doc"
 #define NAMES COLUMNS "artifact a INDEXED BY artifact_by_folded_name WHERE doc IS NOT NULL AND (name, doc) "
 #define BEHIND_ALL_NAMES "\xff" /* no byte of UTF-8 */
 
@@ -37,6 +42,17 @@ static const struct search_repo *repo_of(const struct search_source *s, int64_t 
     return found ? *found : NULL;
 }
 
+static int64_t last_indexed(struct meta_reader *r)
+{
+    if (!reader_has(r, "local_search_reach"))
+        return INT64_MAX - 1; /* the triggers of an older schema add each document at once */
+    struct sql *q = sql_read(r, "SELECT indexed FROM local_search_state");
+    check(sql_row(q));
+    int64_t doc = sql_int(q, 0);
+    sql_end(q);
+    return doc;
+}
+
 enum err search_source_open(struct search_source *s, struct arena *a, struct why *why)
 {
     struct sql *q = sql_read(s->reader, "SELECT active, documents, (SELECT max(doc) FROM artifact) "
@@ -48,6 +64,8 @@ enum err search_source_open(struct search_source *s, struct arena *a, struct why
         s->recent = sql_int(q, 1) > SEARCH_RECENT ? sql_int(q, 2) - SEARCH_RECENT : 0;
     }
     sql_end(q);
+    s->indexed = last_indexed(s->reader);
+    check(!sql_do(&(struct txn){ .connection = &s->reader->connection }, CREATE_ALONE, ""));
     s->by_id = arena_alloc(a, (s->query->repo_count + 1) * sizeof *s->by_id);
     for (unsigned i = 0; i < s->query->repo_count; i++)
         s->by_id[i] = &s->query->repos[i];
@@ -59,6 +77,13 @@ static void documents_open(struct search_scan *scan, int64_t after)
 {
     const struct search_source *s = scan->source;
 
+    scan->waiting = scan->descending ? after - 1 > s->indexed : after >= s->indexed;
+    if (scan->waiting) {
+        scan->rows = sql_read(s->reader, scan->descending ? WAITING " DESC" : WAITING);
+        sql_bind(scan->rows, "ii", scan->descending ? s->indexed : after,
+                 scan->descending ? after : INT64_MAX);
+        return;
+    }
     scan->rows = sql_read(s->reader, scan->descending ? statements[s->active].newest_first
                                                       : statements[s->active].oldest_first);
     sql_bind(scan->rows, "si", scan->wide ? s->match.wide : s->match.exact, after);
@@ -88,13 +113,28 @@ bool search_scan_names(struct search_scan *ret, const struct search_source *s, b
     return true;
 }
 
+/* Puts a document that waits into an index of its own, which only this connection has, in memory. */
+static void index_alone(struct meta_reader *r, int64_t doc)
+{
+    struct txn t = { .connection = &r->connection };
+
+    check(!sql_do(&t, "INSERT INTO alone (alone) VALUES ('delete-all')", ""));
+    check(!sql_do(&t,
+                  "INSERT INTO alone (rowid, name, version, path, starts_name, starts_version, repo) "
+                  "SELECT * FROM local_search_text WHERE doc = ?",
+                  "i", doc));
+}
+
 static bool row_matches(const struct search_source *s, const struct search_row *row)
 {
     enum search_verdict verdict = search_judge(s->query->root, row);
+    bool waits = row->doc > s->indexed;
 
     if (verdict != SEARCH_MAYBE)
         return verdict == SEARCH_YES;
-    struct sql *q = sql_read(s->reader, statements[s->active].one);
+    if (waits)
+        index_alone(s->reader, row->doc);
+    struct sql *q = sql_read(s->reader, waits ? MATCHES("alone") "= ?" : statements[s->active].one);
     sql_bind(q, "si", s->match.wide, row->doc);
     bool found = sql_row(q);
     sql_end(q);
@@ -105,24 +145,36 @@ static bool row_matches(const struct search_source *s, const struct search_row *
  * matches here is cheaper, unless most matches are foreign. */
 static void narrow_if_worth_it(struct search_scan *scan)
 {
-    if (!scan->wide || scan->read - scan->matches < FOREIGN_ROWS_FREE + FOREIGN_ROWS_A_MATCH * scan->matches)
+    if (!scan->wide || scan->waiting ||
+        scan->read - scan->matches < FOREIGN_ROWS_FREE + FOREIGN_ROWS_A_MATCH * scan->matches)
         return;
     search_scan_end(scan);
     scan->wide = false;
     documents_open(scan, scan->row.doc);
 }
 
+/* The full-text index has the older documents, so it comes first or last. False: the scan has ended. */
+static bool next_row(struct search_scan *scan)
+{
+    if (sql_row(scan->rows))
+        return true;
+    search_scan_end(scan);
+    if (scan->by_name || scan->waiting != scan->descending)
+        return false;
+    documents_open(scan, scan->source->indexed + scan->descending);
+    return next_row(scan);
+}
+
 bool search_scan_step(struct search_scan *scan)
 {
     narrow_if_worth_it(scan);
-    struct sql *q = scan->rows;
-    if (!sql_row(q)) {
-        search_scan_end(scan);
+    if (!next_row(scan))
         return false;
-    }
+    struct sql *q = scan->rows;
+    bool judged = scan->by_name || scan->waiting;
     scan->row = (struct search_row){ sql_int(q, 0), repo_of(scan->source, sql_int(q, 1)), sql_str(q, 2, NULL),
-                                     sql_str(q, 3, NULL), scan->by_name ? sql_str(q, 4, NULL) : NULL };
-    bool matches = scan->row.repo && (!scan->by_name || row_matches(scan->source, &scan->row));
+                                     sql_str(q, 3, NULL), judged ? sql_str(q, 4, NULL) : NULL };
+    bool matches = scan->row.repo && (!judged || row_matches(scan->source, &scan->row));
     scan->read++;
     scan->matches += matches;
     return matches;

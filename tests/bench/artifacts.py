@@ -108,6 +108,9 @@ INSERT INTO blob (id, store, sha256, key, size, refs, created_ms)
 INSERT INTO artifact (doc, repo_id, path, blob_id, size, created_ms, modified_ms, owner, name, version)
     SELECT {doc} + rowid, (SELECT id FROM repository r WHERE r.name = repo), path, {blob} + rowid, 1000,
            {now}, {now}, 'bench', name, version FROM new;
+INSERT INTO local_search_a (rowid, name, version, path, starts_name, starts_version, repo)
+    SELECT * FROM local_search_text WHERE doc > (SELECT a FROM local_search_reach);
+UPDATE local_search_state SET indexed = (SELECT max(doc) FROM artifact);
 UPDATE counter SET value = value + (SELECT count(*) FROM new) WHERE name = 'artifact_doc';
 DELETE FROM new;
 """

@@ -10,6 +10,15 @@
 static struct fx_meta fx;
 static struct search_repo repos[3];
 
+/* All tests run twice: with documents that still wait for the full-text index, and with indexed ones. */
+static bool indexing;
+
+static void index_if_wanted(void)
+{
+    while (indexing && search_add_rest(&fx.meta->connection))
+        ;
+}
+
 static void store(int64_t repo, const char *path)
 {
     static unsigned next;
@@ -20,6 +29,7 @@ static void store(int64_t repo, const char *path)
     assert_int_equal(fx_reserve(&fx, "a", "default", key), OK);
     args = fx_put_args(repo, path, "default", key, next);
     assert_int_equal(fx_run(&fx, "artifact.put", args, NULL), OK);
+    index_if_wanted();
 }
 
 static const char *const paths[] = {
@@ -173,6 +183,7 @@ static void search_is_built_anew(void **state)
     struct search_stats s;
     int64_t before;
 
+    built_until_idle();
     search_stats_get(fx.reader, &s);
     before = s.documents;
     assert_false(s.building);
@@ -193,6 +204,23 @@ static void search_is_built_anew(void **state)
                                      "'guava'"),
                          round % 2 ? 0 : 3);
     }
+}
+
+static int64_t documents_waiting(void)
+{
+    return fx_int(&fx, "SELECT count(*) FROM artifact WHERE doc > (SELECT indexed FROM local_search_state)");
+}
+
+/* A search reads each waiting document, so few may wait, also on a node that is never idle. */
+static void few_documents_wait_for_the_index(void **state)
+{
+    for (int i = 0; i < 150; i++) {
+        store(1, arena_printf(&fx.arena, "busy/%d.txt", i));
+        assert_true(documents_waiting() < 64);
+    }
+    assert_int_equal(documents_waiting() == 0, indexing);
+    built_until_idle();
+    assert_int_equal(documents_waiting(), 0);
 }
 
 /* In the middle of a build: documents on both sides of the cursor come, go and change. */
@@ -305,6 +333,7 @@ static void search_orders_more_than_it_counts(void **state)
                     "WITH RECURSIVE n (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 10020) "
                     "INSERT INTO artifact (repo_id, path, blob_id, size, created_ms, modified_ms, name, "
                     "version, doc) SELECT 1, 'm/' || i, 1, 1, i, i, 'many', '', 1000 + i FROM n");
+    index_if_wanted();
     assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
     assert_int_equal(r.total, SEARCH_COUNTED + 1);
     assert_false(r.exact);
@@ -337,6 +366,7 @@ static void add_many(int repo, const char *name, int first_doc)
                      "INSERT INTO artifact (repo_id, path, blob_id, size, created_ms, modified_ms, "
                      "name, version, doc) SELECT %d, 'm/' || i, 1, 1, i, i, '%s', '', %d + i FROM n",
                      repo, name, first_doc));
+    index_if_wanted();
 }
 
 /* Behind more matches than are ranked, and more foreign ones than are dropped one by one. */
@@ -406,11 +436,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(search_follows_deletes, setup, teardown),
         cmocka_unit_test_setup_teardown(search_is_built_anew, setup, teardown),
         cmocka_unit_test_setup_teardown(search_is_right_while_building, setup, teardown),
+        cmocka_unit_test_setup_teardown(few_documents_wait_for_the_index, setup, teardown),
         cmocka_unit_test_setup_teardown(no_query_scans, setup, teardown),
         cmocka_unit_test_setup_teardown(an_old_exact_name_comes_first, setup, teardown),
         cmocka_unit_test_setup_teardown(both_indexes_agree_on_unusual_terms, setup, teardown),
         cmocka_unit_test_setup_teardown(search_orders_more_than_it_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(names_are_read_from_paths, setup, teardown),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    indexing = true;
+    return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

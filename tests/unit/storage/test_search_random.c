@@ -23,21 +23,30 @@ static unsigned rnd(unsigned n)
 
 /* --- the leader runs it, the follower gets the changeset --- */
 
-static enum err run(const char *op, json_t *args)
+/* A batch has one operation or several. The follower gets only their sum, so for it a file that was deleted
+ * and stored again is one row that changes. */
+static void commit(void)
 {
-    json_t *result = NULL;
     const void *changeset;
     size_t size;
-    enum err e;
 
-    assert_non_null(args);
-    meta_batch_begin(leader.meta);
-    e = meta_batch_run(leader.meta, op, args, ++leader.now_ms, &leader.key, &result, &leader.why);
+    if (!meta_batch_open(leader.meta))
+        return;
     meta_batch_changeset(leader.meta, &changeset, &size);
     for (int n = 1; n < NODES; n++)
         if (size)
             meta_apply_changeset(nodes[n].meta, leader.index + 1, changeset, size);
     meta_batch_commit(leader.meta, ++leader.index);
+}
+
+static enum err run(const char *op, json_t *args)
+{
+    json_t *result = NULL;
+
+    assert_non_null(args);
+    if (!meta_batch_open(leader.meta))
+        meta_batch_begin(leader.meta);
+    enum err e = meta_batch_run(leader.meta, op, args, ++leader.now_ms, &leader.key, &result, &leader.why);
     json_decref(result);
     return e;
 }
@@ -98,6 +107,17 @@ static void make_repo(unsigned n)
                               "default", "config", "repo", "type", type, "storage", "default"));
 }
 
+static void delete_and_store_again(struct arena *a, int64_t repo)
+{
+    struct sql *q = sql_read(leader.reader, "SELECT path FROM artifact WHERE repo_id = ? LIMIT 1 OFFSET ?");
+
+    sql_bind(q, "ii", repo, (int64_t)rnd(5));
+    const char *path = sql_row(q) ? sql_str(q, 0, a) : random_path(a);
+    sql_end(q);
+    run("artifact.delete", json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo, "path", path));
+    put(repo, path, NULL, NULL);
+}
+
 static void random_op(struct arena *a)
 {
     struct search_repo *repos;
@@ -131,6 +151,7 @@ static void random_op(struct arena *a)
         return;
     case 9:
     case 10: put(repo, random_path(a), word(), version()); return;
+    case 11: delete_and_store_again(a, repo); return;
     default: put(repo, random_path(a), NULL, NULL);
     }
 }
@@ -343,13 +364,18 @@ static void index_is_what_the_rows_are(void **state)
     seed = from;
     for (unsigned n = 0; n < 5; n++)
         make_repo(n);
+    commit();
     for (unsigned round = 0; round < ROUNDS; round++) {
         struct arena a;
         arena_init(&a);
         for (unsigned i = 0; i < OPS; i++) {
             random_op(&a);
-            for (int n = 0; n < NODES; n++) /* each at its own pace */
+            commit();
+            for (int n = 0; n < NODES; n++) { /* each at its own pace */
                 builds += rnd(3) && search_build_once(&nodes[n].meta->connection);
+                if (!rnd(OPS))
+                    search_add_rest(&nodes[n].meta->connection);
+            }
         }
         for (int n = 0; n < NODES; n++) {
             rows_read(&a, &nodes[n]);
@@ -361,6 +387,8 @@ static void index_is_what_the_rows_are(void **state)
     }
     assert_true(builds > 50 && row_count > 30);
     for (int n = 0; n < NODES; n++) {
+        while (meta_idle(nodes[n].meta)) /* an index that is being emptied is not consistent */
+            ;
         connection_exec(nodes[n].meta->connection.db,
                         "INSERT INTO local_search_a (local_search_a) VALUES ('integrity-check')");
         connection_exec(nodes[n].meta->connection.db,
