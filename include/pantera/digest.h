@@ -22,6 +22,8 @@ struct digester;
 struct digester *digester_new(unsigned kinds);
 void digester_free(struct digester *d); /* NULL is fine */
 void digester_update(struct digester *d, const void *data, size_t size);
+/* The SHA-256 of the bytes so far; more may follow. The digester must have that kind. */
+void digester_sha256_so_far(const struct digester *d, unsigned char ret[32]);
 void digester_final(struct digester *d, struct digest_values *ret); /* call it only once */
 
 /* A SHA-256 that can be stored, and continued later by any node: the digest of a long document that

@@ -62,6 +62,16 @@ void digester_update(struct digester *d, const void *data, size_t size)
             check(EVP_DigestUpdate(d->contexts[i], data, size) == 1);
 }
 
+void digester_sha256_so_far(const struct digester *d, unsigned char ret[32])
+{
+    EVP_MD_CTX *copy = EVP_MD_CTX_new();
+    check(d->contexts[0] != NULL);
+    if (!copy || !EVP_MD_CTX_copy_ex(copy, d->contexts[0]))
+        log_fatal("base", "out of memory: digester");
+    check(EVP_DigestFinal_ex(copy, ret, NULL) == 1);
+    EVP_MD_CTX_free(copy);
+}
+
 void digester_final(struct digester *d, struct digest_values *ret)
 {
     unsigned char *const out[KINDS] = { ret->sha256, ret->sha1, ret->md5, ret->sha512 };

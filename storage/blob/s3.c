@@ -21,7 +21,7 @@ static const struct blob_config_key s3_keys[] = {
     { "multipart", JSON_OBJECT, false },  { "http", JSON_OBJECT, false },
     { NULL, JSON_NULL, false },
 }, multipart_keys[] = {
-    { "part-size", JSON_INTEGER, false }, { NULL, JSON_NULL, false },
+    { "part-size", JSON_INTEGER, false }, { "sign-parts", JSON_TRUE, false }, { NULL, JSON_NULL, false },
 }, http_keys[] = { /* milliseconds */
     { "connect-timeout", JSON_INTEGER, false }, { "stall-timeout", JSON_INTEGER, false },
     { "retry-timeout", JSON_INTEGER, false },   { NULL, JSON_NULL, false },
@@ -186,6 +186,7 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     const char *ca = text_of(config, "ca-file", NULL);
     s->ca_file = ca ? strdup(ca) : NULL;
     s->part_bytes = number_of(json_object_get(config, "multipart"), "part-size", S3_PART_BYTES);
+    s->sign_parts = !json_is_false(json_object_get(json_object_get(config, "multipart"), "sign-parts"));
     s->connect_ms = number_of(http, "connect-timeout", S3_CONNECT_MS);
     s->stall_ms = number_of(http, "stall-timeout", S3_STALL_MS);
     s->retry_ms = number_of(http, "retry-timeout", S3_RETRY_MS);

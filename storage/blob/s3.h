@@ -38,7 +38,7 @@ struct s3_store {
     struct blob_cache *cache; /* or NULL */
     char *bucket, *region, *prefix, *ca_file;
     char *origin, *host; /* "https://host[:port]"; "host[:port]" as the Host header has it */
-    bool path_style;
+    bool path_style, sign_parts;
     bool unconditional; /* the server answered 501 to If-None-Match once: not sent again */
     bool unlisted;      /* the server does not list unfinished uploads for us */
     size_t part_bytes, buffered;

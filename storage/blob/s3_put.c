@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writing to the `s3` store. Bytes are copied into part buffers on the loop and digested on the
- * pool (the whole object's digests and each part's SHA-256 in one pass). An object that fits one
- * part is sent with one PUT, a larger one as a multipart upload with up to three parts in memory:
- * one is filled while two are sent.
+ * pool. An object that fits one part is sent with one PUT, a larger one as a multipart upload with up
+ * to three parts in memory: one is filled while two are sent.
  *
- *   part:  FREE ─> FILLING ──full or finish──> CLOSED ──hashed──> READY ─> SENDING ──200──> FREE
+ * The signature of a request covers the SHA-256 of its body (Signature Version 4, x-amz-content-sha256).
+ * The object's digest gives that of the first part. Each later part is hashed again, by another thread.
+ *
+ *   part:  FREE ─> FILLING ──full or finish──> CLOSED ──digested──> READY ──has its hash──> SENDING ─> FREE
  *   put:   PLAIN ──second part needed──> CREATING ──upload id──> PARTS ──all sent──> COMPLETING
  *            └──finish with one part──> SINGLE
  *   A put that fails or is aborted waits for its calls, then deletes the upload (ABORTING). */
@@ -34,6 +36,8 @@ enum put_state {
 struct s3_put;
 struct part {
     struct s3_call call;
+    struct work work;
+    enum { HASH_MISSING, HASH_RUNNING, HASH_KNOWN } hash_state; /* of `hash` */
     struct s3_put *put;
     enum part_state state;
     unsigned number; /* from 1 */
@@ -58,13 +62,13 @@ struct s3_put {
     struct s3_call control; /* create, single, complete, verify, abort */
     struct buf xml;
     char xml_hash[65], query[400];
-    unsigned calls; /* running, of all kinds */
+    unsigned calls; /* running, of all kinds, and hashes of parts */
     /* used by the pool while `hashing` */
-    struct digester *whole, *part_digester;
+    struct digester *whole;
     struct part *hash_part;
     const char *hash_at;
     size_t hash_size;
-    bool hash_first, hash_last;
+    bool hash_last;
     /* used by the loop */
     const char *pending;
     size_t pending_size;
@@ -166,6 +170,7 @@ static struct part *part_to_fill(struct s3_put *u)
     p->state = PART_FILLING;
     p->number = ++u->last_number;
     p->size = p->hashed = 0;
+    p->hash_state = HASH_MISSING;
     return p;
 }
 
@@ -192,16 +197,11 @@ static void take_pending(struct s3_put *u)
 static void hash_run(struct work *work)
 {
     struct s3_put *u = container_of(work, struct s3_put, work);
-    if (u->hash_first)
-        u->part_digester = digester_new(DIGEST_SHA256);
+    unsigned char digest[32];
     digester_update(u->whole, u->hash_at, u->hash_size);
-    digester_update(u->part_digester, u->hash_at, u->hash_size);
-    if (u->hash_last) {
-        struct digest_values values;
-        digester_final(u->part_digester, &values);
-        hex_encode(values.sha256, sizeof values.sha256, u->hash_part->hash);
-        digester_free(u->part_digester);
-        u->part_digester = NULL;
+    if (u->hash_last && u->hash_part->number == 1) {
+        digester_sha256_so_far(u->whole, digest);
+        hex_encode(digest, sizeof digest, u->hash_part->hash);
     }
 }
 
@@ -213,7 +213,41 @@ static void on_hashed(struct work *work)
     p->hashed += u->hash_size;
     if (u->hash_last)
         p->state = PART_READY;
+    if (u->hash_last && p->number == 1)
+        p->hash_state = HASH_KNOWN;
     put_step(u);
+}
+
+static void part_hash_run(struct work *work)
+{
+    struct part *p = container_of(work, struct part, work);
+    unsigned char digest[32];
+    sha256(p->data, p->size, digest);
+    hex_encode(digest, sizeof digest, p->hash);
+}
+
+static void on_part_hashed(struct work *work)
+{
+    struct part *p = container_of(work, struct part, work);
+    p->hash_state = HASH_KNOWN;
+    p->put->calls--;
+    put_step(p->put);
+}
+
+static void part_hash_step(struct s3_put *u)
+{
+    for (struct part *p = u->parts; p < u->parts + BUFFERS; p++) {
+        if (p->state != PART_CLOSED || p->number == 1 || p->hash_state != HASH_MISSING)
+            continue;
+        if (u->store->sign_parts) {
+            p->hash_state = HASH_RUNNING;
+            u->calls++;
+            work_submit(&p->work, u->store->base.loop, part_hash_run, on_part_hashed);
+        } else {
+            p->hash_state = HASH_KNOWN;
+            snprintf(p->hash, sizeof p->hash, "UNSIGNED-PAYLOAD");
+        }
+    }
 }
 
 /* Hashes parts in their order: CLOSED ones (lower numbers) first, then the one being filled. */
@@ -227,7 +261,6 @@ static void hash_step(struct s3_put *u)
     u->hash_part = p;
     u->hash_at = p->data + p->hashed;
     u->hash_size = p->size - p->hashed;
-    u->hash_first = p->hashed == 0;
     u->hash_last = p->state == PART_CLOSED;
     u->hashing = true;
     work_submit(&u->work, u->store->base.loop, hash_run, on_hashed);
@@ -400,7 +433,6 @@ static void put_free(struct s3_put *u)
     free(u->upload_id);
     buf_free(&u->xml);
     digester_free(u->whole);
-    digester_free(u->part_digester);
     s3_unref(u->store);
     free(u);
 }
@@ -484,7 +516,8 @@ static void send_step(struct s3_put *u)
         control_prepare(u);
         control_start(u, PUT_CREATING, "POST", "uploads=", on_created);
     }
-    while (u->state == PUT_PARTS && u->err == OK && (p = part_in(u, PART_READY)))
+    while (u->state == PUT_PARTS && u->err == OK && (p = part_in(u, PART_READY)) &&
+           p->hash_state == HASH_KNOWN)
         part_send(u, p);
     if (!u->finishing || u->pending_size)
         return;
@@ -507,6 +540,7 @@ static void put_step(struct s3_put *u)
     }
     if (u->err == OK) {
         hash_step(u);
+        part_hash_step(u);
         send_step(u);
     }
     if (u->on_written && (u->err != OK || u->pending_size == 0))
@@ -530,7 +564,7 @@ enum err s3_put_begin(struct blob_store *store, struct blob_put *p, const char *
     u->put = p;
     snprintf(u->key, sizeof u->key, "%s", key);
     u->expected = expected;
-    u->whole = digester_new(digest_kinds);
+    u->whole = digester_new(digest_kinds | DIGEST_SHA256);
     buf_init(&u->xml, XML_BYTES);
     p->impl = u;
     return OK;

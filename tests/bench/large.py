@@ -34,10 +34,10 @@ def large():
     with open(path, "wb") as f:
         f.writelines(os.urandom(1 << 20) for _ in range(MEBIBYTES))
 
-    def push():
+    def push(repo):
         with open(path, "r+b") as f:
             f.write(os.urandom(16))  # a new layer each time
-        url = f"http://127.0.0.1:{node.port}/v2/images/app/blobs/uploads?digest=sha256:{digest_of(path)}"
+        url = f"http://127.0.0.1:{node.port}/v2/{repo}/app/blobs/uploads?digest=sha256:{digest_of(path)}"
         authorization, began = node.admin().authorization, time.monotonic()
         curl("-X", "POST", "-T", path, "-H", f"Authorization: {authorization}", url)
         return rate_since(began)
@@ -51,9 +51,13 @@ def large():
         return rate_since(began)
 
     try:
+        unsigned = {**s3.storage("unsigned"), "multipart": {"sign-parts": False}}
+        node.admin().must("PUT", "/storages/unsigned", unsigned)
         put_repo(node, "images", type="docker")
+        put_repo(node, "unsigned", type="docker", storage="unsigned")
         say(f"a layer of {MEBIBYTES} MiB to S3")
-        return {"oci_push_s3_mib": beside("hash+upload", push, raw)}
+        return {"oci_push_s3_mib": beside("hash+upload", lambda: push("images"), raw),
+                "oci_push_s3_unsigned_mib": beside("hash+upload", lambda: push("unsigned"), raw)}
     finally:
         node.stop()
         s3.stop()

@@ -73,6 +73,9 @@ class Listener:
         self.deaf()
         self.drop_connections()
 
+    def passed(self, source, data):
+        """A subclass can watch what passes."""
+
     def pump(self, source, target, gate):
         """Bytes one way until the end; `gate()` blocks while they may not pass."""
         try:
@@ -81,6 +84,7 @@ class Listener:
                 gate()
                 if not data:
                     break
+                self.passed(source, data)
                 target.sendall(data)
         except OSError:
             gate()
@@ -127,14 +131,19 @@ class Relay(Listener):
 
 class FaultProxy(Listener):
     """In front of an S3 server. mode: pass, error (500 to all), hang (accepts, answers nothing), dead
-    (refuses). A change of mode ends what runs."""
+    (refuses), record (passes, and keeps the bytes of each socket in `recorded`). A change of mode ends what
+    runs."""
 
     BODY = b'<?xml version="1.0"?><Error><Code>InternalError</Code><Message>injected</Message></Error>'
 
     def __init__(self, target_port):
         self.target_port, self.mode = target_port, "pass"
-        self.requests = 0
+        self.requests, self.recorded = 0, {}
         super().__init__()
+
+    def passed(self, source, data):
+        if self.mode == "record":
+            self.recorded.setdefault(source, bytearray()).extend(data)
 
     def set_mode(self, mode):
         before, self.mode = self.mode, mode

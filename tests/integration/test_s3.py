@@ -99,6 +99,21 @@ def test_roundtrip_of_every_size(server, tmp_path):
     assert (tmp_path / "part").read_bytes() == out.read_bytes()[9 * MIB:9 * MIB + 1000]
 
 
+@pytest.mark.parametrize("sign_parts", [None, False])
+def test_parts_are_signed_unless_the_operator_says_no(server, proxy, sign_parts, tmp_path):
+    config, k, size = behind(server, proxy), key(), 20 * MIB
+    if sign_parts is not None:
+        config["multipart"] = {"sign-parts": sign_parts}
+    proxy.set_mode("record")
+    put, got = drive(config, "put", k, size, 1, ",", "get", k, size, 0, size, tmp_path / "out")
+    assert put.ok and got.ok, (put.text, got.text)
+    data = (tmp_path / "out").read_bytes()
+    parts = [hashlib.sha256(data[at:at + 8 * MIB]).hexdigest().encode() for at in range(0, size, 8 * MIB)]
+    sent = b"".join(list(proxy.recorded.values()))
+    assert [part in sent for part in parts] == [True, sign_parts is None, sign_parts is None]
+    assert (b"UNSIGNED-PAYLOAD" in sent) == (sign_parts is False)
+
+
 def test_delete_and_missing(server, tmp_path):
     k = key()
     lines = drive(server.storage(), "put", k, 10, 1, ",", "delete", k, ",", "delete", k, ",",
