@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/digest.h"
+#include "pantera/text.h"
 #include "src/auth/internal.h"
 
 struct credential *credential_new(const char *user, const char *context, const char *token_id,
@@ -30,6 +32,24 @@ void credential_unref(struct credential *c)
     identity_unref(c->identity);
     free(c->encoded);
     free(c);
+}
+
+/* Without SHA instructions in the processor, hashing a token is a seventh of a small download. A client sends
+ * the same token again and again, so this remembers the last ones. The end of the signature chooses the
+ * place. */
+void credential_key(struct auth *a, const char *token, size_t length, unsigned char ret[32])
+{
+    if (length < 2 || length > RECENT_TOKEN_BYTES) {
+        sha256(token, length, ret);
+        return;
+    }
+    struct recent_token *r = &a->recent[(unsigned char)token[length - 2] % RECENT_TOKENS];
+    if (r->length != length || !equal_constant_time(r->text, token, length)) {
+        r->length = length;
+        memcpy(r->text, token, length);
+        sha256(token, length, r->key);
+    }
+    memcpy(ret, r->key, sizeof r->key);
 }
 
 static struct credential **set_of(struct auth *a, const unsigned char key[32])

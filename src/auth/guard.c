@@ -44,6 +44,7 @@ void auth_free(struct auth *a)
     keyring_free(&a->keyring);
     sso_free(a->sso);
     explicit_bzero(a->secret, sizeof a->secret);
+    explicit_bzero(a->recent, sizeof a->recent);
     free(a);
 }
 
@@ -196,7 +197,7 @@ static enum err token_check(struct auth *a, struct http_request *req, const char
     enum err e = OK;
     if (length > LIMIT_TOKEN)
         return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
-    sha256(text, length, key);
+    credential_key(a, text, length, key);
     struct credential *c = credential_find(a, key);
     if (!c) {
         if ((e = token_prove(a, req, text, length, key, &c, why)))

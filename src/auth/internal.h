@@ -129,6 +129,14 @@ struct credential *credential_new(const char *user, const char *context, const c
                                   const char *scope);
 void credential_unref(struct credential *c);
 enum { CREDENTIAL_SETS = 2048, CREDENTIAL_WAYS = 4, IDENTITY_SETS = 1024, IDENTITY_WAYS = 4 };
+enum { RECENT_TOKENS = 32, RECENT_TOKEN_BYTES = 1024 };
+struct recent_token {
+    size_t length; /* 0: the place is empty */
+    unsigned char key[32];
+    char text[RECENT_TOKEN_BYTES];
+};
+/* The SHA-256 of a signed token, under which its credential is cached. */
+void credential_key(struct auth *a, const char *token, size_t length, unsigned char ret[32]);
 struct credential *credential_find(struct auth *a, const unsigned char key[32]);
 void credential_keep(struct auth *a, struct credential *c); /* adds a reference of its own */
 void credential_drop(struct auth *a, struct credential *c);
@@ -170,6 +178,7 @@ struct auth {
     struct auth_options o;
     struct keyring keyring;
     struct credential *credentials[CREDENTIAL_SETS][CREDENTIAL_WAYS];
+    struct recent_token recent[RECENT_TOKENS];
     struct identity *identities[IDENTITY_SETS][IDENTITY_WAYS];
     uint64_t clock;               /* counts uses of the caches, for eviction */
     struct credential *anonymous; /* for requests without credentials; NULL before the first one */

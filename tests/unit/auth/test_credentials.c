@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/digest.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
 #include "src/auth/internal.h"
@@ -172,6 +173,32 @@ static void key_leaves_the_path(void **state)
     req.path_key = NULL;
 }
 
+static void key_is_checked(struct auth *a, const char *token, size_t length)
+{
+    unsigned char key[32], expected[32];
+    credential_key(a, token, length, key);
+    sha256(token, length, expected);
+    assert_memory_equal(key, expected, sizeof key);
+}
+
+/* A token that differs from a remembered one in any byte, or in its length, must not get its credential. */
+static void only_the_same_token_has_the_same_key(void **state)
+{
+    struct auth *a = calloc(1, sizeof *a);
+    char token[RECENT_TOKEN_BYTES + 8];
+    memset(token, 'a', sizeof token);
+    for (size_t length = 0; length <= sizeof token; length++)
+        key_is_checked(a, token, sizeof token - length);
+    for (size_t i = 0; i < 700; i++) {
+        key_is_checked(a, token, 700);
+        key_is_checked(a, token, 700);
+        token[i] = 'b';
+        key_is_checked(a, token, 700);
+        token[i] = 'a';
+    }
+    free(a);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +206,7 @@ int main(void)
         cmocka_unit_test(malformed_authorization_is_refused),
         cmocka_unit_test(keys_are_found_where_clients_send_them),
         cmocka_unit_test(standard_credentials_precede_keys),
+        cmocka_unit_test(only_the_same_token_has_the_same_key),
         cmocka_unit_test(key_leaves_the_path),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
