@@ -151,6 +151,16 @@ void entry_upstream(struct registry *r, struct warm_entry *e)
     arena_release(&a);
 }
 
+/* A reply from memory saves a system call. The limit on descriptors also limits this memory. */
+static void entry_keep_bytes(struct warm_entry *e)
+{
+    size_t size = (size_t)e->row.size;
+    char *bytes = size <= KIB(4) ? arena_alloc(&e->arena, size) : NULL;
+
+    if (bytes && pread(e->fd, bytes, size, 0) == (ssize_t)size)
+        e->bytes = bytes;
+}
+
 void entry_open(struct registry *r, struct warm_entry *e)
 {
     struct store *s;
@@ -163,8 +173,10 @@ void entry_open(struct registry *r, struct warm_entry *e)
     store_unref(r, s);
     if (fd < 0)
         return;
-    if (fstat(fd, &st) == 0 && st.st_size == e->row.size)
-        warm_set_fd(r->warm, e, fd);
-    else
+    if (fstat(fd, &st) != 0 || st.st_size != e->row.size) {
         close(fd); /* damaged: blob_get_open will report it */
+        return;
+    }
+    warm_set_fd(r->warm, e, fd);
+    entry_keep_bytes(e);
 }

@@ -450,7 +450,11 @@ bool get_or_otherwise(struct http_request *req, const struct repo *repo, const c
     if (!as && entry->fd >= 0 && entry->head && request_is_plain(req) &&
         http_modified(entry->row.modified_ms) == entry->row.modified_ms) {
         http_on_end(req, release_entry, entry);
-        http_reply_prepared(req, 200, entry->head, entry->head_size, entry->fd, 0, entry->row.size);
+        if (entry->bytes)
+            http_reply_prepared_bytes(req, 200, entry->head, entry->head_size, entry->bytes,
+                                      (size_t)entry->row.size);
+        else
+            http_reply_prepared(req, 200, entry->head, entry->head_size, entry->fd, 0, entry->row.size);
         return true;
     }
     g = arena_alloc(&req->arena, sizeof *g);

@@ -127,7 +127,8 @@ struct warm_entry {
     /* The row and values derived from it; `arena` owns the strings. */
     struct artifact_row row;
     struct arena arena;
-    int fd; /* of the stored object, or -1 */
+    int fd;            /* of the stored object, or -1 */
+    const char *bytes; /* all of a small object, from `fd`; or NULL */
     const char *etag, *content_type, *last_modified;
     int64_t released_ms; /* for proxies, from entry_upstream; 0: not known */
     const char *url;     /* the upstream URL, or NULL */
