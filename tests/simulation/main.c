@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* simulate [--seeds N] [--from SEED] [--jobs N] [--trace] [--groups] [--disable-rule BITS] [--no-fence]:
  * one world for each seed, each in a process of its own. Prints a line for each seed that fails, and a
- * summary. */
+ * summary. After SIGINT or SIGTERM it finishes the running seeds, so the summary tells where to continue. */
 #include <getopt.h>
 #include <signal.h>
 #include <stdio.h>
@@ -19,6 +19,13 @@ static struct {
     unsigned jobs;
     bool trace;
 } options = { .from = 1, .seeds = 100, .jobs = 2 };
+
+static volatile sig_atomic_t stopping;
+
+static void on_signal(int number)
+{
+    stopping = 1;
+}
 
 struct job {
     pid_t pid;
@@ -46,6 +53,7 @@ static void begin(struct job *job, uint64_t seed)
     fflush(stdout);
     job->pid = fork();
     if (job->pid == 0) {
+        signal(SIGTERM, SIG_DFL);
         world.trace = options.trace;
         _exit(scenario_run(seed, job->dir) ? 0 : 1);
     }
@@ -94,8 +102,10 @@ int main(int argc, char **argv)
                         "[--disable-rule BITS] [--no-fence]\n");
         return 2;
     }
-    while (next < options.seeds || running) {
-        for (unsigned i = 0; i < options.jobs && next < options.seeds; i++)
+    signal(SIGINT, on_signal);
+    signal(SIGTERM, on_signal);
+    while ((next < options.seeds && !stopping) || running) {
+        for (unsigned i = 0; i < options.jobs && next < options.seeds && !stopping; i++)
             if (!jobs[i].pid) {
                 begin(&jobs[i], options.from + next++);
                 running++;
@@ -113,6 +123,6 @@ int main(int argc, char **argv)
     }
     printf("simulation: %llu passed, %llu failed, seeds %llu to %llu\n", (unsigned long long)good,
            (unsigned long long)bad, (unsigned long long)options.from,
-           (unsigned long long)(options.from + options.seeds - 1));
-    return bad ? 1 : 0;
+           (unsigned long long)(options.from + next - 1));
+    return bad || next < options.seeds ? 1 : 0;
 }
