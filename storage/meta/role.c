@@ -8,6 +8,7 @@
 
 #include "pantera/text.h"
 #include "storage/meta/admin.h"
+#include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
@@ -98,18 +99,25 @@ void role_list(struct meta_reader *r, struct arena *a, const struct role_query *
 /* --- operations --- */
 
 /* Two forms of permissions grant everything: {"all_permission": …} and {"*": [… "*" …]}. */
+#define ADMIN_ROLES                                                                                          \
+    "SELECT 1 FROM role r WHERE r.enabled"                                                                   \
+    " AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"                                         \
+    "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"                 \
+    " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND (r.name = 'default/' || u.provider"               \
+    "  OR EXISTS (SELECT 1 FROM user_role x WHERE x.role = r.name AND x.user = u.name)))"
+
 bool admin_remains(struct txn *t)
 {
-    struct sql *q =
-        sql_txn(t, "SELECT 1 FROM role r WHERE r.enabled"
-                   " AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"
-                   "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"
-                   " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND (r.name = 'default/' || u.provider"
-                   "  OR EXISTS (SELECT 1 FROM user_role x WHERE x.role = r.name AND x.user = u.name)))"
-                   " LIMIT 1");
+    struct sql *q = sql_txn(t, ADMIN_ROLES " LIMIT 1");
     bool remains = sql_row(q);
     sql_end(q);
     return remains;
+}
+
+/* Only a change of such a role can remove the last administrator, so other changes need not read them all. */
+static bool makes_an_admin(struct txn *t, const char *role)
+{
+    return sql_exists(t, ADMIN_ROLES " AND r.name = ?", "s", role, NULL);
 }
 
 static enum err name_arg(const json_t *args, const char **ret, struct why *why)
@@ -146,7 +154,7 @@ enum err op_role_put(struct txn *t, const json_t *args, json_t **ret_result, str
         return fail(why, ERR_FORBIDDEN,
                     "no permission: your roles don't grant '%s' in 'api_role_permissions'",
                     found ? "update" : "create");
-    bool had_admin = admin_remains(t);
+    bool had_admin = makes_an_admin(t, name);
     char *dumped = json_dumps(permissions, JSON_COMPACT);
     check(dumped != NULL);
     const char *text = arena_strdup(txn_arena(t), dumped);
@@ -168,7 +176,7 @@ enum err op_role_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     enum err e = name_arg(args, &name, why);
     if (e)
         return e;
-    bool had_admin = admin_remains(t);
+    bool had_admin = makes_an_admin(t, name);
     if ((e = sql_do(t, "DELETE FROM role WHERE name = ?", "s", name)))
         return e;
     if (sql_changes(t) == 0)
@@ -184,7 +192,7 @@ enum err op_role_enable(struct txn *t, const json_t *args, json_t **ret_result, 
     enum err e = name_arg(args, &name, why);
     if (e)
         return e;
-    bool had_admin = admin_remains(t);
+    bool had_admin = makes_an_admin(t, name);
     if ((e = sql_do(t, "UPDATE role SET enabled = ?, updated_ms = ? WHERE name = ?", "iis",
                     (int64_t)json_is_true(json_object_get(args, "enabled")), txn_now(t), name)))
         return e;
