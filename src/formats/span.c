@@ -315,7 +315,42 @@ struct span span_get(struct span object, const char *key)
     return found;
 }
 
+/* --- trees --- */
+
+/* jansson's parser was most of the time of composing an index. The text is valid already, so this builds
+ * objects and plain strings directly. Each level scans its text again, so deeper ones are left to jansson. */
+enum { TREE_LEVELS = 3 };
+
+static json_t *tree_of(struct span value, unsigned levels);
+
+/* NULL: a member needs jansson's parser, or is beyond it. */
+static json_t *object_of(struct span value, unsigned levels)
+{
+    struct span_walk w = span_walk(value);
+    struct span key, member;
+    json_t *object = json_object();
+
+    while (span_next(&w, &key, &member))
+        if (memchr(key.at, '\\', key.size) ||
+            json_object_setn_new_nocheck(object, key.at, key.size, tree_of(member, levels - 1))) {
+            json_decref(object);
+            return NULL;
+        }
+    return object;
+}
+
+static json_t *tree_of(struct span value, unsigned levels)
+{
+    json_t *tree = NULL;
+
+    if (*value.at == '"' && !memchr(value.at, '\\', value.size))
+        tree = json_stringn_nocheck(value.at + 1, value.size - 2);
+    else if (levels && span_object(value))
+        tree = object_of(value, levels);
+    return tree ? tree : json_loadb(value.at, value.size, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+}
+
 json_t *span_json(struct span value)
 {
-    return value.at ? json_loadb(value.at, value.size, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL) : NULL;
+    return value.at ? tree_of(value, TREE_LEVELS) : NULL;
 }

@@ -37,6 +37,7 @@ bool span_next_item(struct span_walk *w, struct span *ret_value);
 bool span_is(struct span key, const char *text);
 bool span_object(struct span value);
 struct span span_get(struct span object, const char *key); /* the last member of that name */
-json_t *span_json(struct span value);                      /* a new reference, or NULL */
+/* The tree of a value that span_read has validated, as a new reference. NULL: jansson cannot hold it. */
+json_t *span_json(struct span value);
 
 #endif

@@ -56,6 +56,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     tree = json_loadb(text, size, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
     check(!tree || good);
     check(!good || tree || is_beyond(&error));
+    json_t *ours = good ? span_json(root) : NULL;
+    check(tree ? json_equal(ours, tree) : !ours);
+    json_decref(ours);
     if (good && tree)
         same(root, tree);
     json_decref(tree);
