@@ -77,7 +77,7 @@ static void documents_open(struct search_scan *scan, int64_t after)
 {
     const struct search_source *s = scan->source;
 
-    scan->waiting = scan->descending ? after - 1 > s->indexed : after >= s->indexed;
+    scan->waiting = scan->descending ? after > s->indexed + 1 : after >= s->indexed;
     if (scan->waiting) {
         scan->rows = sql_read(s->reader, scan->descending ? WAITING " DESC" : WAITING);
         sql_bind(scan->rows, "ii", scan->descending ? s->indexed : after,
