@@ -246,6 +246,17 @@ static int guarded_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tic
     return rv;
 }
 
+/* Rule 16. libraft (also 0.18.1) answers a pre-vote with the term of the request, even if it refuses because
+ * its own term is higher. The candidate then never learns that term (Raft, figure 2: "currentTerm, for
+ * candidate to update itself"). If only this candidate has a complete log, nobody is ever elected. */
+static void tell_higher_term(const struct guard *g, struct raft_message *m)
+{
+    struct raft_request_vote_result *result = &m->request_vote_result;
+    if (m->type == RAFT_IO_REQUEST_VOTE_RESULT && !result->vote_granted && result->term < current_term(g) &&
+        rule(g, GUARD_RULE_REFUSAL))
+        result->term = current_term(g);
+}
+
 static int guarded_send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message,
                         raft_io_send_cb cb)
 {
@@ -254,6 +265,7 @@ static int guarded_send(struct raft_io *io, struct raft_io_send *req, const stru
     if (g->closing)
         return RAFT_CANCELED;
     view_limit_answer(g, &m);
+    tell_higher_term(g, &m);
     if (g->hooks.send == NULL)
         return g->inner.send(io, req, &m, cb);
     int status = g->hooks.send(g->hooks.arg, &m);

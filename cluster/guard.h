@@ -44,6 +44,7 @@ enum guard_rule {
     GUARD_RULE_TERM = 1 << 13,    /* 13: the only voter too begins a new term when it leads */
     GUARD_RULE_MEMBERS = 1 << 14, /* 14: the last configuration in the log counts, and no other */
     GUARD_RULE_REPEAT = 1 << 15,  /* 15: entries that a snapshot has replaced are not appended again */
+    GUARD_RULE_REFUSAL = 1 << 16, /* 16: a refused pre-vote tells the candidate of a higher term */
 };
 
 /* Hooks may be NULL where their comment says so. No hook may call raft_close. */

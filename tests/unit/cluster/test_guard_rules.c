@@ -583,6 +583,32 @@ static void only_voter_begins_a_term(void **state)
     assert_false(histories_are_one(GUARD_RULE_TERM));
 }
 
+/* ---- rule 16 ---- */
+
+/* S2 has the longer log, S3 the higher term, and the third server is gone. Seed 1011 found this. */
+static bool longer_log_is_elected(unsigned disabled)
+{
+    struct fx_raft fx;
+    start(&fx, disabled);
+    fx_raft_elect(&fx, S1);
+    fx_raft_isolate(&fx, S3, true);
+    assert_int_equal(fx_raft_propose(&fx, S1, 1), 0);
+    fx_raft_run(&fx, 500);
+    assert_true(raft_last_index(fx_raft_get(&fx, S2)) > raft_last_index(fx_raft_get(&fx, S3)));
+    raft_fixture_kill(&fx.f, S1);
+    fx_raft_get(&fx, S3)->current_term += 3; /* as after a failed transfer, whose candidate skips pre-votes */
+    fx_raft_link(&fx, S2, S3, true);
+    bool elected = fx_raft_run_until_leader(&fx, S2, 60000);
+    fx_raft_stop(&fx);
+    return elected;
+}
+
+static void refused_pre_vote_tells_the_higher_term(void **state)
+{
+    assert_true(longer_log_is_elected(0));
+    assert_false(longer_log_is_elected(GUARD_RULE_REFUSAL));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -605,6 +631,7 @@ int main(void)
         cmocka_unit_test(refused_change_is_an_answer),
         cmocka_unit_test(new_voter_votes_before_it_knows),
         cmocka_unit_test(only_voter_begins_a_term),
+        cmocka_unit_test(refused_pre_vote_tells_the_higher_term),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
