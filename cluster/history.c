@@ -203,7 +203,8 @@ bool history_log_is_behind(struct cluster *c)
 
 /* --- rule 2 --- */
 
-/* A copy of the replica can be ahead of the log, so its giver has named the term of its last entry. */
+/* The log may not have the last entry of a fetched replica yet. The node that sent the replica has also sent
+ * the term of that entry. */
 uint64_t history_term_of(struct cluster *c, uint64_t index)
 {
     uint64_t term = guard_term_of(&c->guard, index);

@@ -346,7 +346,8 @@ void history_leave(struct cluster *c) __attribute__((noreturn));
 void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id);
 void history_applied(struct cluster *c);
 bool history_matches(struct cluster *c, uint64_t index, uint64_t chain);
-uint64_t history_term_of(struct cluster *c, uint64_t index); /* of an applied entry; 0: not known */
+/* The result is the term of an applied entry, or 0 if this node does not know it. */
+uint64_t history_term_of(struct cluster *c, uint64_t index);
 void history_claim(struct cluster *c, struct claim *ret);
 bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv);
 

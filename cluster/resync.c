@@ -83,7 +83,8 @@ static void copy_opened(struct work *work)
 {
     struct serve *s = container_of(work, struct serve, work);
     s->ready = true;
-    if (!s->failed && s->cluster->running) /* the log may have dropped the entry when the copy is sent */
+    /* The term is read now, because a snapshot may remove the entry from the log while the copy is sent. */
+    if (!s->failed && s->cluster->running)
         s->term = history_term_of(s->cluster, s->copy.applied);
 }
 

@@ -1,7 +1,9 @@
--- A full-text index writes a segment of its own for each statement, which was a quarter of an upload's SQL.
+-- A full-text index writes a segment of its own for each statement, which was a fifth of an upload's SQL.
 -- So new artifacts are now added in groups (storage/meta/search_build.c), and a search reads the few that
 -- wait directly (ADR 0015). The triggers only maintain documents that an index already has.
-ALTER TABLE local_search_state ADD COLUMN indexed INTEGER NOT NULL DEFAULT 0; -- as cursor, for the active one
+
+-- The active index has the documents up to the number `indexed`.
+ALTER TABLE local_search_state ADD COLUMN indexed INTEGER NOT NULL DEFAULT 0;
 UPDATE local_search_state SET indexed = (SELECT coalesce(max(doc), 0) FROM artifact);
 
 -- Each index has the documents up to this number.
@@ -20,6 +22,7 @@ DROP TRIGGER local_search_b_before;
 DROP TRIGGER local_search_b_after;
 
 -- `doc` changes on a follower if one batch deletes a file and stores it again. The old triggers missed that.
+-- Each index has its own three triggers, because a trigger cannot choose its table while it runs.
 CREATE TRIGGER local_search_a_delete BEFORE DELETE ON artifact
 WHEN old.doc <= (SELECT a FROM local_search_reach) BEGIN
     INSERT INTO local_search_a (local_search_a, rowid, name, version, path, starts_name, starts_version, repo)

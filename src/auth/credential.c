@@ -34,9 +34,9 @@ void credential_unref(struct credential *c)
     free(c);
 }
 
-/* Without SHA instructions in the processor, hashing a token is a seventh of a small download. A client sends
- * the same token again and again, so this remembers the last ones. The end of the signature chooses the
- * place. */
+/* Hashing the token takes a seventh of a small download's time on a processor without SHA instructions.
+ * Clients repeat their tokens, so each worker remembers the hashes of recent ones. A character of the
+ * signature selects the slot. */
 void credential_key(struct auth *a, const char *token, size_t length, unsigned char ret[32])
 {
     if (length < 2 || length > RECENT_TOKEN_BYTES) {

@@ -131,11 +131,11 @@ void credential_unref(struct credential *c);
 enum { CREDENTIAL_SETS = 2048, CREDENTIAL_WAYS = 4, IDENTITY_SETS = 1024, IDENTITY_WAYS = 4 };
 enum { RECENT_TOKENS = 32, RECENT_TOKEN_BYTES = 1024 };
 struct recent_token {
-    size_t length; /* 0: the place is empty */
+    size_t length; /* an empty slot has the length 0 */
     unsigned char key[32];
     char text[RECENT_TOKEN_BYTES];
 };
-/* The SHA-256 of a signed token, under which its credential is cached. */
+/* This function computes the SHA-256 of a signed token, which is the key of its cached credential. */
 void credential_key(struct auth *a, const char *token, size_t length, unsigned char ret[32]);
 struct credential *credential_find(struct auth *a, const unsigned char key[32]);
 void credential_keep(struct auth *a, struct credential *c); /* adds a reference of its own */

@@ -323,7 +323,7 @@ enum { TREE_LEVELS = 3 };
 
 static json_t *tree_of(struct span value, unsigned levels);
 
-/* NULL: a member needs jansson's parser, or is beyond it. */
+/* The result is NULL if a key has an escape or a value cannot be built. The caller then asks jansson. */
 static json_t *object_of(struct span value, unsigned levels)
 {
     struct span_walk w = span_walk(value);

@@ -37,7 +37,7 @@ struct s3_put;
 struct part {
     struct s3_call call;
     struct work work;
-    enum { HASH_MISSING, HASH_RUNNING, HASH_KNOWN } hash_state; /* of `hash` */
+    enum { HASH_MISSING, HASH_RUNNING, HASH_KNOWN } hash_state; /* tells whether `hash` is ready */
     struct s3_put *put;
     enum part_state state;
     unsigned number; /* from 1 */
@@ -62,7 +62,7 @@ struct s3_put {
     struct s3_call control; /* create, single, complete, verify, abort */
     struct buf xml;
     char xml_hash[65], query[400];
-    unsigned calls; /* running, of all kinds, and hashes of parts */
+    unsigned calls; /* counts the running S3 calls and the running hashes of parts */
     /* used by the pool while `hashing` */
     struct digester *whole;
     struct part *hash_part;

@@ -81,11 +81,13 @@ void recorder_stop(struct recorder *r);
 
 void tables_forget(struct connection *c); /* table.c: before a new schema, or at the end */
 
-/* search_build.c. The search tables exist from the first of these migrations on, and new documents wait for
- * their group from the second. */
+/* search_build.c maintains the full-text index. The index exists from SEARCH_SCHEMA on, and gets new
+ * documents in groups from SEARCH_GROUPS_SCHEMA on. */
 enum { SEARCH_SCHEMA = 3, SEARCH_GROUPS_SCHEMA = 31 };
-void search_add_group(struct connection *c); /* in the open transaction, if enough documents wait */
-bool search_add_rest(struct connection *c);  /* in a transaction of its own; false: none waited */
+/* This function indexes the waiting documents if they fill a group. The caller has a transaction open. */
+void search_add_group(struct connection *c);
+/* This function indexes some waiting documents in its own transaction. It returns false if none waited. */
+bool search_add_rest(struct connection *c);
 bool search_build_step(struct connection *c);
 bool search_build_once(struct connection *c); /* one transaction */
 

@@ -33,10 +33,10 @@ struct state {
     int64_t cursor, generation, wanted;
 };
 
-/* The documents that the active index does not have yet. */
+/* This struct describes the documents that the active index does not have yet. */
 struct waiting {
     int index;
-    int64_t after, count; /* `count` includes deleted ones */
+    int64_t after, count; /* their numbers begin above `after`; `count` includes deleted documents */
 };
 
 #define ADD_TO(index)                                                                                        \
@@ -87,7 +87,9 @@ static bool empty_step(struct txn *t, const struct state *s)
     return true;
 }
 
-/* Adds up to `limit` documents behind `after` to index 0 or 1. Returns the last one; 0: there is none. */
+/* This function adds at most `limit` documents whose numbers are higher than `after` to a full-text index.
+ * `index` is 0 for local_search_a and 1 for local_search_b. The result is the number of the last added
+ * document, or 0 if no document was added. */
 static int64_t documents_add(struct txn *t, int index, int64_t after, int64_t limit)
 {
     struct sql *q = sql_txn(t, "SELECT max(doc) FROM (SELECT doc FROM artifact WHERE doc > ? "
@@ -103,7 +105,7 @@ static int64_t documents_add(struct txn *t, int index, int64_t after, int64_t li
 
 /* --- new documents --- */
 
-/* False: no document waits. */
+/* The result is false if the active index has all documents. */
 static bool waiting_read(struct txn *t, struct waiting *ret)
 {
     struct sql *q = sql_txn(t, "SELECT active, indexed, (SELECT max(doc) FROM artifact) - indexed "

@@ -21,7 +21,7 @@ struct search_row {
     int64_t doc;
     const struct search_repo *repo; /* one of the query's */
     const char *name, *version;
-    const char *path; /* not from the full-text index */
+    const char *path; /* NULL if the row comes from the full-text index */
 };
 /* Ordered so that AND is the minimum and OR the maximum. MAYBE: only the full-text index can tell, for
  * example because it folds the case of all Unicode letters. */
@@ -36,7 +36,7 @@ struct search_source {
     struct search_match match;
     /* set by search_source_open */
     int active;                       /* which of the two full-text indexes answers */
-    int64_t indexed;                  /* it does not have documents with a higher number yet */
+    int64_t indexed;                  /* the active index has the documents up to this number */
     const struct search_repo **by_id; /* the query's repositories */
     int64_t recent;                   /* documents with a higher number are recent (SEARCH_RECENT) */
 };

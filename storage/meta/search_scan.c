@@ -19,7 +19,8 @@ static const struct {
     const char *oldest_first, *newest_first, *one;
 } statements[] = { STATEMENTS_OF("local_search_a"), STATEMENTS_OF("local_search_b") };
 
-#define CREATE_ALONE /* for index_alone; with the options of migration 0003 */                               \
+/* index_alone uses this table. Its columns and options must equal those in migration 0003. */
+#define CREATE_ALONE                                                                                         \
     "CREATE VIRTUAL TABLE IF NOT EXISTS temp.alone USING fts5 (name, version, path, starts_name, "           \
     "starts_version, repo, content = '', columnsize = 0, tokenize = 'trigram')"
 #define WAITING COLUMNS "artifact a INDEXED BY artifact_by_doc WHERE doc > ? AND doc < ? ORDER BY doc"
@@ -113,7 +114,8 @@ bool search_scan_names(struct search_scan *ret, const struct search_source *s, b
     return true;
 }
 
-/* Puts a document that waits into an index of its own, which only this connection has, in memory. */
+/* FTS5 can only judge a document that is in an index. So this function puts one waiting document into a
+ * temporary index in memory, which belongs to this connection. */
 static void index_alone(struct meta_reader *r, int64_t doc)
 {
     struct txn t = { .connection = &r->connection };
@@ -153,7 +155,8 @@ static void narrow_if_worth_it(struct search_scan *scan)
     documents_open(scan, scan->row.doc);
 }
 
-/* The full-text index has the older documents, so it comes first or last. False: the scan has ended. */
+/* A scan reads the full-text index and the waiting documents one after the other. The index has the older
+ * documents, so a descending scan reads it last. The result is false if no row is left. */
 static bool next_row(struct search_scan *scan)
 {
     if (sql_row(scan->rows))

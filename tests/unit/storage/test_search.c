@@ -40,7 +40,7 @@ static const char *const paths[] = {
     "tools/go/readme.txt",
 };
 
-/* *state: the schema, if it is not the newest. */
+/* A test that needs an older schema passes its number in *state. */
 static int setup(void **state)
 {
     fx_meta_open_at(&fx, *state ? *(int *)*state : meta_schema_known());
