@@ -4,8 +4,8 @@
  * Ticks, messages and finished writes reach libraft between enter() and leave(), so the guard knows
  * when libraft is running. Whatever must not run inside libraft (the barrier of a new term, an
  * early heartbeat, the caller's hooks) runs in leave(). Most rules read and write members of
- * `struct raft`, so the structure's size and the library's soname are checked. Those rules are
- * compiled for 0.15.0 only. Numbers such as #336 refer to the issue tracker of canonical/raft. */
+ * `struct raft`, so guard_view.h has one implementation for each version of libraft. Numbers such as
+ * #336 refer to the issue tracker of canonical/raft. */
 #include "cluster/guard.h"
 #include "pantera/clock.h"
 
@@ -37,7 +37,7 @@ static void fatal_status(struct guard *g, const char *what, int status)
 
 static raft_term current_term(const struct guard *g)
 {
-#if GUARD_RULES
+#if GUARD_FOR_0_15
     return g->raft->current_term;
 #else
     return raft_current_term(g->raft);
@@ -120,11 +120,8 @@ static void enter(struct guard *g)
 static void beat(struct guard *g)
 {
     g->beat_due = false;
-    if (!is_leader(g))
-        return;
-    view_hurry_heartbeats(g);
-    view_rearm_probes(g);
-    g->tick(g->raft->io);
+    if (is_leader(g))
+        view_send_heartbeats(g);
 }
 
 /* At the end of the outermost call, runs what had to wait. `depth` stays above 0 meanwhile, because
@@ -164,11 +161,14 @@ static void on_message(struct guard *g, struct raft_message *m)
     raft_id from = m->server_id;
     bool is_result = m->type == RAFT_IO_APPEND_ENTRIES_RESULT;
     bool rejected = is_result && m->append_entries_result.rejected != 0;
+    bool is_offer = m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT;
+    if (is_offer && !view_before_offer(g, m)) {
+        wire_message_release(m);
+        return;
+    }
     enter(g);
     view_rearm_probes(g);
     raft_index saved = is_result ? view_before_result(g, m) : 0;
-    if (m->type == RAFT_IO_APPEND_ENTRIES || m->type == RAFT_IO_INSTALL_SNAPSHOT)
-        view_before_offer(g, m);
     bool replaces = m->type == RAFT_IO_APPEND_ENTRIES && view_replaces_members(g, &m->append_entries);
     g->recv(g->raft->io, m);
     if (replaces)
@@ -264,7 +264,7 @@ static int guarded_send(struct raft_io *io, struct raft_io_send *req, const stru
     struct raft_message m = *message;
     if (g->closing)
         return RAFT_CANCELED;
-    view_limit_answer(g, &m);
+    view_before_send(g, &m);
     tell_higher_term(g, &m);
     if (g->hooks.send == NULL)
         return g->inner.send(io, req, &m, cb);
@@ -341,8 +341,6 @@ static void guarded_close(struct raft_io *io, raft_io_close_cb cb)
     g->inner.close(io, on_io_closed);
 }
 
-#if GUARD_RULES
-
 struct guarded_append {
     struct raft_io_append req;
     struct raft_io_append *outer;
@@ -385,7 +383,7 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
         fatal(g, "out of memory");
         return RAFT_NOMEM;
     }
-    view_offer_taken(g);
+    view_before_append(g, entries, n);
     *a = (struct guarded_append){ .outer = req, .cb = cb, .guard = g, .began_us = clock_mono_us() };
     a->req.data = a;
     for (unsigned i = 0; i < n; i++)
@@ -400,6 +398,8 @@ static int guarded_append(struct raft_io *io, struct raft_io_append *req, const 
         fatal_status(g, "writing the log failed", rv);
     return rv;
 }
+
+#if GUARD_FOR_0_15
 
 /* Rule 6. The disk code of 0.15.0 loses the second of two barriers. A truncation while a snapshot
  * is being stored is lost with it, and the next start finds segments that contradict the snapshot
@@ -470,7 +470,6 @@ static void interpose_disk(struct guard *g, struct raft_io *io)
     if (!known)
         fatal(g, "the libraft loaded is not libraft.so.2, which this program was built for");
     io->load = guarded_load;
-    io->append = guarded_append;
     io->truncate = guarded_truncate;
     io->snapshot_put = guarded_put;
 }
@@ -501,6 +500,7 @@ void guard_install(struct guard *g, struct raft *r, const struct guard_hooks *ho
     r->io->start = guarded_start;
     r->io->close = guarded_close;
     r->io->send = guarded_send;
+    r->io->append = guarded_append;
     interpose_disk(g, r->io);
 }
 
@@ -528,7 +528,7 @@ void guard_heartbeat_now(struct guard *g)
 
 raft_index guard_match_index(const struct guard *g, unsigned i)
 {
-#if GUARD_RULES
+#if GUARD_FOR_0_15
     const struct raft *r = g->raft;
     return is_leader(g) && i < r->configuration.n ? r->leader_state.progress[i].match_index : 0;
 #else
@@ -540,7 +540,7 @@ raft_index guard_match_index(const struct guard *g, unsigned i)
 
 raft_term guard_term_of(const struct guard *g, raft_index index)
 {
-#if GUARD_RULES
+#if GUARD_FOR_0_15
     const struct raft_log *log = &g->raft->log;
     const struct raft_entry *entry = view_entry(g, index);
     if (entry)
@@ -571,12 +571,14 @@ bool guard_own_applied(const struct guard *g)
 
 bool guard_snapshot_allowed(const struct guard *g)
 {
-#if GUARD_RULES
-    /* libraft puts its current configuration into a snapshot, committed or not (#250). */
-    if (rule(g, GUARD_RULE_CONFIG))
-        return g->raft->configuration_uncommitted_index == 0;
+    /* libraft 0.15 puts its current configuration into a snapshot, committed or not (#250). libraft 0.22 puts
+     * the committed one there, which can be older or newer than the snapshot. */
+    const struct raft *r = g->raft;
+#if !GUARD_FOR_0_15
+    if (r->configuration_committed_index > r->last_applied && rule(g, GUARD_RULE_CONFIG))
+        return false;
 #endif
-    return true;
+    return r->configuration_uncommitted_index == 0 || !rule(g, GUARD_RULE_CONFIG);
 }
 
 /* Rule 9. libraft returns these errors before it changes anything. After any other error 0.15.0

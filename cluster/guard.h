@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster/guard.h: corrects the defects of Debian's libraft 0.15.0 without changing the library.
+/* cluster/guard.h: corrects the defects of Debian's libraft without changing the library.
  * What:      an interposer of `struct raft_io`, libraft's interface to disk and network. libraft
  *            0.15.0 commits entries of old terms by counting copies, commits nothing under steady
- *            load, continues after a failed disk write, and sends needless snapshots. Each numbered
- *            rule below prevents one of these defects and has a test that fails without the rule
- *            (docs/adr/0002).
+ *            load, continues after a failed disk write, and sends needless snapshots. libraft 0.22.1
+ *            loses changes of the members, and crashes on some snapshots. Each numbered rule below
+ *            prevents one defect; docs/adr/0002 names its test.
  * Not here:  sockets (link.c), encoding (wire.h), leases, the meaning of an entry.
  * Threads:   only the thread of raft's loop.
  * Ownership: the caller provides `struct guard`, guard_install zeroes it, and it must outlive
@@ -45,6 +45,13 @@ enum guard_rule {
     GUARD_RULE_MEMBERS = 1 << 14, /* 14: the last configuration in the log counts, and no other */
     GUARD_RULE_REPEAT = 1 << 15,  /* 15: entries that a snapshot has replaced are not appended again */
     GUARD_RULE_REFUSAL = 1 << 16, /* 16: a refused pre-vote tells the candidate of a higher term */
+    /* Only libraft 0.22 needs the following rules. */
+    GUARD_RULE_INDEX = 1 << 17,   /* 17: a configuration has the index of its own entry */
+    GUARD_RULE_BUSY = 1 << 18,    /* 18: a server ignores the leader's snapshot while it stores another one */
+    GUARD_RULE_FORWARD = 1 << 19, /* 19: the commit index never goes back */
+    GUARD_RULE_LABEL = 1 << 20,   /* 20: a snapshot is sent with the term of its own last entry */
+    GUARD_RULE_RESUME = 1 << 21,  /* 21: a follower that answers a probe gets new entries at once */
+    GUARD_RULE_RESEND = 1 << 22,  /* 22: a follower that has lost entries gets them again */
 };
 
 /* Hooks may be NULL where their comment says so. No hook may call raft_close. */

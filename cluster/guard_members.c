@@ -6,9 +6,7 @@
 #include "cluster/guard_view.h"
 #include "pantera/buf.h"
 
-#if GUARD_RULES
-
-static void copy(struct raft_configuration *to, const struct raft_configuration *from)
+void view_copy_members(struct raft_configuration *to, const struct raft_configuration *from)
 {
     raft_configuration_close(to);
     raft_configuration_init(to);
@@ -20,7 +18,7 @@ static void copy(struct raft_configuration *to, const struct raft_configuration 
 
 /* The reverse of raft_configuration_encode, which libraft does not export: a version and a count, then for
  * each server its id, its address with a NUL, and its role. */
-static void decode(struct raft_configuration *to, const struct raft_buffer *from)
+void view_decode_members(struct raft_configuration *to, const struct raft_buffer *from)
 {
     struct cursor at = cursor_of(from->base, from->len);
     raft_configuration_close(to);
@@ -35,6 +33,8 @@ static void decode(struct raft_configuration *to, const struct raft_buffer *from
         check(!at.bad && raft_configuration_add(to, id, address, role) == 0);
     }
 }
+
+#if GUARD_FOR_0_15
 
 const struct raft_entry *view_entry(const struct guard *g, raft_index index)
 {
@@ -56,7 +56,7 @@ static raft_index last_change(const struct guard *g, raft_index index)
 
 void view_note_snapshot(struct guard *g, const struct raft_snapshot *s)
 {
-    copy(&g->snapshot_members, &s->configuration);
+    view_copy_members(&g->snapshot_members, &s->configuration);
     g->snapshot_members_index = s->configuration_index;
 }
 
@@ -68,9 +68,9 @@ void view_settle_members(struct guard *g)
     if (!rule(g, GUARD_RULE_MEMBERS) || r->state == RAFT_LEADER || r->state == RAFT_CANDIDATE)
         return; /* these have arrays with one place for each member */
     if (entry && entry->type == RAFT_CHANGE)
-        decode(&r->configuration, &entry->buf);
+        view_decode_members(&r->configuration, &entry->buf);
     else
-        copy(&r->configuration, &g->snapshot_members);
+        view_copy_members(&r->configuration, &g->snapshot_members);
     r->configuration_index = last_change(g, r->last_applied);
     r->configuration_uncommitted_index = last > r->last_applied ? last : 0;
 }
@@ -88,17 +88,6 @@ bool view_replaces_members(struct guard *g, const struct raft_append_entries *ae
             return true;
         }
     }
-    return false;
-}
-
-#else /* libraft 0.17 and later */
-
-void view_settle_members(struct guard *g)
-{
-}
-
-bool view_replaces_members(struct guard *g, const struct raft_append_entries *ae)
-{
     return false;
 }
 

@@ -5,7 +5,26 @@
 
 #include "cluster/wire.h"
 
-#if GUARD_RULES
+/* Rule 15. A leader repeats its whole log to a new member until that answers. If the member has taken a
+ * snapshot meanwhile, libraft misses entry 1, appends everything again, and crashes. So make a heartbeat of
+ * the message, which compares the snapshot's last entry if it has that. */
+void view_skip_compacted(struct guard *g, struct raft_message *m, raft_index compacted, raft_index snapshot)
+{
+    struct raft_message beat = *m;
+    struct raft_append_entries *ae = &beat.append_entries;
+    if (ae->prev_log_index != 0 || ae->n_entries == 0 || compacted == 0 || !rule(g, GUARD_RULE_REPEAT))
+        return;
+    if (ae->n_entries >= snapshot) {
+        ae->prev_log_index = snapshot;
+        ae->prev_log_term = ae->entries[ae->prev_log_index - 1].term;
+    }
+    ae->entries = NULL;
+    ae->n_entries = 0;
+    wire_message_release(m);
+    *m = beat;
+}
+
+#if GUARD_FOR_0_15
 
 enum { PROBE, PIPELINE }; /* values of raft_progress.state, from libraft's src/progress.h */
 
@@ -130,40 +149,20 @@ void view_restore_last_stored(struct guard *g, raft_index saved)
         g->raft->last_stored = saved;
 }
 
-/* Rule 15. A leader repeats its whole log to a new member until that answers. If the member has taken a
- * snapshot meanwhile, libraft misses entry 1, appends everything again, and crashes. So make a heartbeat of
- * the message, which compares the snapshot's last entry if it has that. */
-static void skip_compacted(struct guard *g, struct raft_message *m)
-{
-    const struct raft_log *log = &g->raft->log;
-    struct raft_message beat = *m;
-    struct raft_append_entries *ae = &beat.append_entries;
-    if (ae->prev_log_index != 0 || ae->n_entries == 0 || log->offset == 0 || !rule(g, GUARD_RULE_REPEAT))
-        return;
-    if (ae->n_entries >= log->snapshot.last_index) {
-        ae->prev_log_index = log->snapshot.last_index;
-        ae->prev_log_term = ae->entries[ae->prev_log_index - 1].term;
-    }
-    ae->entries = NULL;
-    ae->n_entries = 0;
-    wire_message_release(m);
-    *m = beat;
-}
-
 /* Rule 10, for followers. In Raft's figure 2 a follower confirms prevLogIndex and the entries
  * that came with the message, and commits no further than that. libraft 0.15.0 (up to 0.18.1)
  * confirms, and commits up to, the end of its log, where entries of a leader that lost may be
  * left. The new leader then takes them for its own entries, never replaces them, and counts
  * them when it commits. */
-void view_before_offer(struct guard *g, struct raft_message *m)
+bool view_before_offer(struct guard *g, struct raft_message *m)
 {
     bool entries = m->type == RAFT_IO_APPEND_ENTRIES;
     struct raft_append_entries *ae = &m->append_entries;
     raft_term term = entries ? ae->term : m->install_snapshot.term;
     if (term < g->raft->current_term)
-        return;
+        return true;
     if (entries)
-        skip_compacted(g, m);
+        view_skip_compacted(g, m, g->raft->log.offset, g->raft->log.snapshot.last_index);
     if (g->heard_term != term) {
         g->heard_term = term;
         g->heard = 0;
@@ -172,6 +171,7 @@ void view_before_offer(struct guard *g, struct raft_message *m)
     raft_index known = g->heard > g->offered ? g->heard : g->offered;
     if (entries && ae->leader_commit > known && rule(g, GUARD_RULE_HEARD))
         ae->leader_commit = known;
+    return true;
 }
 
 /* libraft has accepted the message: it confirms it, or begins to write. */
@@ -181,7 +181,12 @@ void view_offer_taken(struct guard *g)
         g->heard = g->offered;
 }
 
-void view_limit_answer(struct guard *g, struct raft_message *m)
+void view_before_append(struct guard *g, const struct raft_entry entries[], unsigned count)
+{
+    view_offer_taken(g);
+}
+
+void view_before_send(struct guard *g, struct raft_message *m)
 {
     struct raft_append_entries_result *res = &m->append_entries_result;
     if (m->type != RAFT_IO_APPEND_ENTRIES_RESULT || res->rejected != 0)
@@ -208,7 +213,7 @@ void view_ask_again(struct guard *g)
  * PIPELINE state get only entries that they have not been sent yet. A probe repeats everything from
  * next_index, so hurry it only if there is nothing to repeat. The tick's other duties (check-quorum
  * every election timeout, promotions) depend on time, so one more tick does no harm. */
-void view_hurry_heartbeats(struct guard *g)
+void view_send_heartbeats(struct guard *g)
 {
     struct raft *r = g->raft;
     for (unsigned i = 0; i < r->configuration.n; i++) {
@@ -216,34 +221,8 @@ void view_hurry_heartbeats(struct guard *g)
         if (p->state == PIPELINE || (p->state == PROBE && p->next_index == raft_last_index(r) + 1))
             p->last_send = 0;
     }
-}
-
-#else /* libraft 0.17 and later */
-
-void view_rearm_probes(struct guard *g)
-{
-}
-void view_note_rejection(struct guard *g, raft_id id)
-{
-}
-raft_index view_before_result(struct guard *g, struct raft_message *m)
-{
-    return 0;
-}
-void view_restore_last_stored(struct guard *g, raft_index saved)
-{
-}
-void view_before_offer(struct guard *g, struct raft_message *m)
-{
-}
-void view_limit_answer(struct guard *g, struct raft_message *m)
-{
-}
-void view_ask_again(struct guard *g)
-{
-}
-void view_hurry_heartbeats(struct guard *g)
-{
+    view_rearm_probes(g);
+    g->tick(r->io);
 }
 
 #endif

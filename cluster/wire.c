@@ -271,6 +271,8 @@ static void pre_vote_from_wire(struct raft_request_vote_result *ret, uint8_t v)
 #ifndef RAFT_VERSION_MINOR
     ret->pre_vote = (raft_tribool)v;
 #else
+    /* Below version 2 libraft ignores pre_vote, and would count a late pre-vote as a real vote. */
+    ret->version = v == PRE_VOTE_UNKNOWN ? 1 : 2;
     ret->pre_vote = v == PRE_VOTE_YES;
 #endif
 }

@@ -51,6 +51,32 @@ static void check_leaders(int group)
     world.at = outer;
 }
 
+/* votes[term][machine] has one bit for each candidate. A machine that has lost its disk can vote twice. */
+enum { MOST_TERMS = 4096 };
+static unsigned votes[MOST_TERMS][SIM_NODES];
+
+void check_note_vote(const struct machine *m, raft_term term, raft_id candidate)
+{
+    check(term < MOST_TERMS && candidate <= SIM_NODES);
+    votes[term][m->id - 1] |= 1u << candidate;
+}
+
+/* A majority of the voters must have stored its vote for a new leader. */
+static void check_election(const struct machine *m)
+{
+    const struct raft *r = &m->cluster->raft;
+    unsigned voters = 0, granted = 0;
+    check(r->current_term < MOST_TERMS);
+    for (unsigned i = 0; i < r->configuration.n; i++) {
+        const struct raft_server *s = &r->configuration.servers[i];
+        voters += s->role == RAFT_VOTER;
+        granted +=
+            s->role == RAFT_VOTER && (s->id == r->id || votes[r->current_term][s->id - 1] >> m->id & 1);
+    }
+    if (granted <= voters / 2)
+        violated("node %d leads with %u of %u votes", m->id, granted, voters);
+}
+
 void check_turn(struct machine *m)
 {
     if (m->cluster->meta && !m->cluster->diverged)
@@ -60,6 +86,7 @@ void check_turn(struct machine *m)
     check_leaders(m->group);
     if (m->led_term != m->cluster->raft.current_term) {
         m->led_term = m->cluster->raft.current_term;
+        check_election(m);
         scenario_elected(m);
     }
 }

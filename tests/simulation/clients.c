@@ -8,6 +8,7 @@
 #include "tests/simulation/scenario.h"
 
 enum { MOST_VALUES = 100000, ENTRIES_AN_EPOCH = 1000000 };
+enum { TIMED_WRITES = 20, SLOW_WRITES_ALLOWED = 6, SLOW_WRITE = 20 * MS, LONGEST_BREAK = 200 * MS };
 
 enum fate { NEVER_RUN, UNKNOWN, ACKNOWLEDGED };
 
@@ -90,6 +91,14 @@ static void write_value(void *arg)
     cluster_propose(c->node->cluster, &c->proposal);
 }
 
+static void write_begins(struct client *c)
+{
+    c->value = history.count++;
+    history.fate[c->value] = UNKNOWN;
+    history.name[c->value] = c->name;
+    at_thread(0, c->node, write_value, c);
+}
+
 /* --- reads --- */
 
 struct answer {
@@ -166,11 +175,8 @@ static void request_arrives(void *arg)
         return;
     }
     c->life = c->node->life;
-    if (chance(2) && history.count < MOST_VALUES) {
-        c->value = history.count++;
-        history.fate[c->value] = UNKNOWN;
-        history.name[c->value] = c->name;
-        at_thread(0, c->node, write_value, c);
+    if (chance(2) && history.count < MOST_VALUES - TIMED_WRITES) {
+        write_begins(c);
     } else {
         c->value = MOST_VALUES;
         at_thread(0, c->node, read_value, c);
@@ -213,4 +219,25 @@ bool clients_satisfied(void)
                                         world.machines[i].cluster->running))
             return false;
     return true;
+}
+
+/* A write that waits for a timer is correct, so no other check notices it. Some slow writes are allowed,
+ * because a healthy disk stalls now and then. */
+void clients_check_speed(void)
+{
+    unsigned slow = 0;
+    for (int i = 0; i < TIMED_WRITES; i++) {
+        struct client *c = calloc(1, sizeof *c);
+        check(c != NULL);
+        run_until(world.now_us + chance(LONGEST_BREAK));
+        c->node = &world.machines[chance(FOUNDERS)];
+        if (!machine_listens(c->node))
+            continue;
+        write_begins(c);
+        run_until(world.now_us + SLOW_WRITE);
+        slow += c->value != NOBODY;
+    }
+    if (slow > SLOW_WRITES_ALLOWED)
+        violated("%u of %d writes to the healthy cluster take more than %d ms", slow, TIMED_WRITES,
+                 SLOW_WRITE / MS);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* raft's files on a simulated disk, instead of libraft's own (raft_uv). Writes end later, in order. When
  * the process ends, some of the unfinished ones are on the disk, the last of them perhaps in part. */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -280,6 +281,7 @@ static int io_set_term(struct raft_io *io, raft_term term)
 static int io_set_vote(struct raft_io *io, raft_id vote)
 {
     disk_of(io)->vote = vote;
+    check_note_vote(disk_of(io)->machine, disk_of(io)->term, vote);
     return 0;
 }
 
@@ -302,7 +304,10 @@ static int io_append(struct raft_io *io, struct raft_io_append *req, const struc
 
 static int io_truncate(struct raft_io *io, raft_index index)
 {
-    struct write *w = begin(disk_of(io));
+    struct log_disk *d = disk_of(io);
+    if (!d->writes && index >= d->first + d->count)
+        return 0; /* libraft 0.22 asks for this before every append */
+    struct write *w = begin(d);
     w->kind = TRUNCATE;
     w->from = index;
     return 0;
@@ -353,6 +358,12 @@ static int io_random(struct raft_io *io, int min, int max)
     return min + (int)chance((uint64_t)(max - min + 1));
 }
 
+#ifndef RAFT_VERSION_MINOR /* libraft 0.15 */
+
+void log_disk_turn(struct machine *m)
+{
+}
+
 static void on_worked(void *arg)
 {
     struct raft_io_async_work *req = arg;
@@ -372,6 +383,31 @@ static int io_async_work(struct raft_io *io, struct raft_io_async_work *req, raf
     at_thread(between(10, 20 * MS), disk_of(io)->machine, on_work, req);
     return 0;
 }
+
+#else
+
+/* libraft 0.22 queues its finished requests. Its own disk code runs their callbacks twice in each turn of the
+ * loop, with a function that the library does not export. So the simulated disk empties that queue. */
+void log_disk_turn(struct machine *m)
+{
+    void **head = m->log && m->log->io ? ((struct raft *)m->log->io->data)->legacy.requests : NULL;
+
+    while (head && head[0] != head) {
+        void **first = head[0], **second = first[0]; /* a link is { next, previous } */
+        head[0] = second;
+        second[1] = head;
+        void *request = (char *)first - offsetof(struct raft_apply, queue);
+        struct raft_apply *any = request; /* all kinds of requests begin with the same members */
+        switch (any->type) {
+        case RAFT_COMMAND: any->cb(any, any->status, any->result); break;
+        case RAFT_BARRIER: ((struct raft_barrier *)request)->cb(request, any->status); break;
+        case RAFT_CHANGE: ((struct raft_change *)request)->cb(request, any->status); break;
+        default: ((struct raft_transfer *)request)->cb(request);
+        }
+    }
+}
+
+#endif
 
 /* --- in place of libraft's functions --- */
 
@@ -411,8 +447,12 @@ int raft_uv_init(struct raft_io *io, struct uv_loop_s *loop, const char *dir,
                             .snapshot_put = io_snapshot_put,
                             .snapshot_get = io_snapshot_get,
                             .time = io_time,
-                            .random = io_random,
-                            .async_work = io_async_work };
+                            .random = io_random };
+#ifndef RAFT_VERSION_MINOR
+    io->async_work = io_async_work;
+#else
+    io->capacity = USHRT_MAX; /* KiB of free space */
+#endif
     return 0;
 }
 

@@ -55,6 +55,7 @@ static void turn_ends(struct machine *m)
 {
     if (m->check && m->check->check_cb)
         m->check->check_cb(m->check);
+    log_disk_turn(m);
     if (m->prepare && m->prepare->prepare_cb)
         m->prepare->prepare_cb(m->prepare);
 }

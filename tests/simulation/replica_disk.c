@@ -325,8 +325,9 @@ static int vfs_error(sqlite3_vfs *vfs, int size, char *ret)
 void replica_disk_begin(void)
 {
     static sqlite3_vfs vfs;
-    check(sqlite3_config(SQLITE_CONFIG_SINGLETHREAD) == SQLITE_OK && sqlite3_initialize() == SQLITE_OK);
-    below = sqlite3_vfs_find(NULL);
+    check(sqlite3_config(SQLITE_CONFIG_SINGLETHREAD) == SQLITE_OK);
+    check(sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0) == SQLITE_OK && sqlite3_initialize() == SQLITE_OK);
+    below = sqlite3_vfs_find("unix-excl"); /* all nodes are one process, so locks need no system calls */
     vfs = (sqlite3_vfs){ .iVersion = 2,
                          .szOsFile = (int)sizeof(struct file) + below->szOsFile,
                          .mxPathname = below->mxPathname,

@@ -285,6 +285,8 @@ bool scenario_run(uint64_t seed, const char *dir)
     if (!healed())
         violated("the cluster does not work, %d s after the last fault", HEALS_WITHIN / SECOND);
     world.quiet = true;
+    if (!*world.violation)
+        clients_check_speed();
     run_until(world.now_us + QUIET);
     for (int group = 0; group < SIM_GROUPS && !*world.violation; group++)
         check_replicas(group);

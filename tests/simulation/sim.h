@@ -97,6 +97,8 @@ void network_delay(uint64_t least_us, uint64_t most_us);
 void network_process_ended(struct machine *m, enum ending how);
 
 /* --- log_disk.c: raft's files --- */
+/* The process calls log_disk_turn where libraft's own disk code would run in a turn of the loop. */
+void log_disk_turn(struct machine *m);
 void log_disk_crash(struct machine *m); /* unfinished writes: some are there, some are not */
 struct log_disk *log_disk_copy(const struct log_disk *d);
 void log_disk_delay(struct machine *m, uint64_t most_us);
@@ -110,7 +112,10 @@ enum { NAMES = 4, ROOT_NAMES = 1, NOBODY = -1 }; /* the first names never leave 
 void clients_name(int name, char ret[32]);
 void clients_begin(unsigned count, uint64_t think_us); /* between two requests, at most */
 void clients_look(void);                               /* from now on, note on which nodes requests succeed */
-bool clients_satisfied(void);       /* a write and a read have succeeded on each running node since then */
+/* This function makes single writes and checks their duration. The other clients must have stopped. */
+void clients_check_speed(void);
+bool clients_satisfied(void); /* a write and a read have succeeded on each running node since then */
+void check_note_vote(const struct machine *m, raft_term term, raft_id candidate);
 void check_turn(struct machine *m); /* after each turn of a node */
 void check_replicas(int group);     /* when all nodes are healthy and quiet: are they equal? */
 
