@@ -163,6 +163,8 @@ static struct value both(struct compile *c, struct value a, struct value b)
         return a;
     if (b.kind == NOTHING || a.kind == EVERYTHING)
         return b;
+    if (a.kind != b.kind && strcmp(a.text, b.text) == 0) /* "x NOT x" would read every document with x */
+        return (struct value){ NOTHING, "" };
     if (a.kind == EXCEPT && b.kind == EXCEPT)
         return join(c, EXCEPT, a, "OR", b);
     if (a.kind == EXCEPT)
@@ -191,13 +193,27 @@ static struct value compile_node(struct compile *c, const struct search_node *n)
     return negated(both(c, negated(a), negated(b)));
 }
 
+/* Returns the part of the query that the index of distinct names can answer. That index finds a superset of
+ * the matches. The result is NULL if an artifact with any name could match. */
+static const char *compile_names(struct arena *arena, const struct search_node *n)
+{
+    if (n->kind == SEARCH_TERM)
+        return n->field == SEARCH_NAME && characters(n->text) >= 3 ? quote(arena, n->text) : NULL;
+    if (n->kind == SEARCH_NOT)
+        return NULL;
+    const char *a = compile_names(arena, n->a), *b = compile_names(arena, n->b);
+    if (a && b)
+        return arena_printf(arena, "(%s %s %s)", a, n->kind == SEARCH_AND ? "AND" : "OR", b);
+    return n->kind == SEARCH_OR ? NULL : a ? a : b;
+}
+
 enum err search_match(struct arena *a, const struct search_query *q, struct search_match *ret,
                       struct why *why)
 {
     struct compile c = { .arena = a, .query = q, .why = why };
     struct value wide = compile_node(&c, q->root), exact = wide;
 
-    *ret = (struct search_match){ .first = c.first ? c.first : "" };
+    *ret = (struct search_match){ .names = compile_names(a, q->root), .first = c.first ? c.first : "" };
     if (wide.kind != MATCHES || !q->everything)
         exact = both(&c, in_repos(&c, NULL), wide);
     if (!c.err && exact.kind == MATCHES) {

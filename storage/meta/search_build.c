@@ -88,6 +88,7 @@ static bool empty_step(struct txn *t, const struct state *s)
 }
 
 /* This function adds at most `limit` documents whose numbers are higher than `after` to a full-text index.
+ * It also adds their names to local_search_name.
  * `index` is 0 for local_search_a and 1 for local_search_b. The result is the number of the last added
  * document, or 0 if no document was added. */
 static int64_t documents_add(struct txn *t, int index, int64_t after, int64_t limit)
@@ -98,8 +99,14 @@ static int64_t documents_add(struct txn *t, int index, int64_t after, int64_t li
     sql_bind(q, "ii", after, limit);
     int64_t last = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    if (last)
-        check(!sql_do(t, index ? ADD_TO("local_search_b") : ADD_TO("local_search_a"), "ii", after, last));
+    if (!last)
+        return 0;
+    check(!sql_do(t, index ? ADD_TO("local_search_b") : ADD_TO("local_search_a"), "ii", after, last));
+    if (txn_has(t, "local_search_name"))
+        check(!sql_do(t,
+                      "INSERT INTO local_search_name (name) SELECT name FROM artifact "
+                      "WHERE doc > ? AND doc <= ? ON CONFLICT DO NOTHING",
+                      "ii", after, last));
     return last;
 }
 

@@ -11,6 +11,7 @@
 struct search_match {
     const char *exact; /* the FTS5 expression; NULL: nothing can match */
     const char *wide;  /* the same, but it may also match in other repositories than the caller's */
+    const char *names; /* The name of every match fits this FTS5 expression. With NULL, any name can match. */
     const char *first; /* the first term that can rank results, or "" */
 };
 /* Error: BAD_REQUEST. */
@@ -39,6 +40,9 @@ struct search_source {
     int64_t indexed;                  /* the active index has the documents up to this number */
     const struct search_repo **by_id; /* the query's repositories */
     int64_t recent;                   /* documents with a higher number are recent (SEARCH_RECENT) */
+    /* If few names fit match.names, this JSON array has their ids in local_search_name. Else it is NULL. */
+    const char *name_ids;
+    bool few_artifacts; /* These names have so few artifacts that a scan can sort them. */
 };
 /* Error: UNAVAILABLE, if the schema has no index yet. */
 enum err search_source_open(struct search_source *s, struct arena *a, struct why *why);
@@ -46,8 +50,9 @@ enum err search_source_open(struct search_source *s, struct arena *a, struct why
 struct search_scan {
     const struct search_source *source;
     struct sql *rows; /* NULL: ended */
-    bool by_name, descending, wide;
+    bool descending, wide;
     bool waiting; /* `rows` are the documents that wait for the full-text index */
+    bool whole;   /* `rows` come from an index of names, which has the waiting documents too. */
     int64_t read, matches;
     struct search_row row; /* the last one read; its texts last until the next step */
 };
@@ -58,6 +63,9 @@ void search_scan_documents(struct search_scan *ret, const struct search_source *
 /* Reads all artifacts in the order of their names, behind `after`. False: the schema cannot do that yet. */
 bool search_scan_names(struct search_scan *ret, const struct search_source *s, bool descending,
                        struct search_place after);
+/* This function works like search_scan_names, but it skips the names that cannot match if it knows them. */
+bool search_scan_matching_names(struct search_scan *ret, const struct search_source *s, bool descending,
+                                struct search_place after);
 /* Reads one row. True: it is a match. */
 bool search_scan_step(struct search_scan *scan);
 void search_scan_end(struct search_scan *scan);

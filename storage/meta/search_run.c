@@ -211,12 +211,19 @@ static void find_relevant(struct run *r)
 
 /* --- by name or version --- */
 
+static void names_step(struct search_scan *names, struct best *best)
+{
+    if (search_scan_step(names))
+        best_offer(best, UNRANKED, names->row.name, names->row.doc);
+}
+
 /* True: `best` is complete. */
 static bool names_turn(struct search_scan *names, struct best *best, uint64_t us)
 {
+    if (!names->read)
+        names_step(names, best); /* The first step prepares the scan, so it does not count as a turn. */
     for (uint64_t end = clock_mono_us() + us; names->rows && !best_full(best) && clock_mono_us() < end;)
-        if (search_scan_step(names))
-            best_offer(best, UNRANKED, names->row.name, names->row.doc);
+        names_step(names, best);
     return !names->rows || best_full(best);
 }
 
@@ -237,7 +244,8 @@ static enum err find_sorted(struct run *r, struct why *why)
     const struct search_query *q = r->query;
     struct search_scan names = { 0 };
     struct best in_order = best_new(r->arena, q);
-    bool racing = q->sort == SEARCH_BY_NAME && search_scan_names(&names, &r->source, q->descending, q->after);
+    bool racing =
+        q->sort == SEARCH_BY_NAME && search_scan_matching_names(&names, &r->source, q->descending, q->after);
     bool names_won = false;
 
     for (uint64_t us = TURN_US; r->scan.rows && clock_mono_us() - r->began_us < GIVE_UP_S * 1000000;) {

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/search_scan.c: reads the matches of a query one row at a time, from the full-text index or
  * from the index of names. Both give the same matches; search_run.c chooses between them. The newest
- * documents are not in the full-text index yet (ADR 0015), so they are read and judged one by one. */
+ * documents are not in the full-text index yet (ADR 0015), so they are read and judged one by one. If a query
+ * allows only few names, a scan reads only the artifacts with these names (ADR 0016). */
 #include <stdlib.h>
 
 #include "storage/meta/internal.h"
 #include "storage/meta/search_match.h"
 
 enum { FOREIGN_ROWS_FREE = 1000, FOREIGN_ROWS_A_MATCH = 4 };
+/* With up to FEW_NAMES names, a scan reads and sorts all their artifacts. To sort by name, a scan reads only
+ * the first ones, so it can afford more names. */
+enum { FEW_NAMES = 1000, FEW_NAMES_IN_ORDER = 8000 };
 
 #define COLUMNS "SELECT a.doc, a.repo_id, a.name, a.version, a.path FROM "
 #define MATCHES(t) COLUMNS t " f CROSS JOIN artifact a ON a.doc = f.rowid WHERE " t " MATCH ? AND f.rowid "
@@ -25,6 +29,13 @@ static const struct {
     "starts_version, repo, content = '', columnsize = 0, tokenize = 'trigram')"
 #define WAITING COLUMNS "artifact a INDEXED BY artifact_by_doc WHERE doc > ? AND doc < ? ORDER BY doc"
 #define NAMES COLUMNS "artifact a INDEXED BY artifact_by_folded_name WHERE doc IS NOT NULL AND (name, doc) "
+#define UPWARDS "> (?1 COLLATE NOCASE, ?2) ORDER BY name COLLATE NOCASE, doc"
+#define DOWNWARDS "< (?1 COLLATE NOCASE, ?2) ORDER BY name COLLATE NOCASE DESC, doc DESC"
+/* These are the artifacts with a name from source->name_ids (?3), or with the name of a waiting one (?4). */
+#define WITH_FEW_NAMES                                                                                       \
+    "artifact a INDEXED BY artifact_by_folded_name WHERE doc IS NOT NULL AND name COLLATE NOCASE IN ("       \
+    "SELECT name FROM json_each(?3) j CROSS JOIN local_search_name n ON n.id = j.value "                     \
+    "UNION ALL SELECT name FROM artifact WHERE doc > ?4) "
 #define BEHIND_ALL_NAMES "\xff" /* no byte of UTF-8 */
 
 static int by_id(const void *left, const void *right)
@@ -54,6 +65,27 @@ static int64_t last_indexed(struct meta_reader *r)
     return doc;
 }
 
+/* The full-text index of all artifacts is slow if the matches are few but their trigrams are common. The
+ * index of the distinct names finds such matches much faster (ADR 0016). */
+static void find_few_names(struct search_source *s, struct arena *a)
+{
+    int64_t most = s->query->sort == SEARCH_BY_NAME ? FEW_NAMES_IN_ORDER : FEW_NAMES;
+    struct sql *q = sql_read(s->reader, "SELECT count(*), json_group_array(rowid) FROM (SELECT rowid FROM "
+                                        "local_search_name_text WHERE name MATCH ? LIMIT ?)");
+
+    sql_bind(q, "si", s->match.names, most + 1);
+    check(sql_row(q));
+    int64_t names = sql_int(q, 0);
+    s->name_ids = names <= most ? sql_str(q, 1, a) : NULL;
+    sql_end(q);
+    if (names > FEW_NAMES)
+        return;
+    q = sql_read(s->reader, "SELECT 1 FROM " WITH_FEW_NAMES "LIMIT 1 OFFSET ?1");
+    sql_bind(q, "insi", (int64_t)SEARCH_COUNTED, s->name_ids, s->indexed);
+    s->few_artifacts = !sql_row(q);
+    sql_end(q);
+}
+
 enum err search_source_open(struct search_source *s, struct arena *a, struct why *why)
 {
     struct sql *q = sql_read(s->reader, "SELECT active, documents, (SELECT max(doc) FROM artifact) "
@@ -71,6 +103,8 @@ enum err search_source_open(struct search_source *s, struct arena *a, struct why
     for (unsigned i = 0; i < s->query->repo_count; i++)
         s->by_id[i] = &s->query->repos[i];
     qsort(s->by_id, s->query->repo_count, sizeof *s->by_id, by_id);
+    if (found && s->match.names && reader_has(s->reader, "local_search_name"))
+        find_few_names(s, a);
     return found ? OK : schema_too_old(why);
 }
 
@@ -93,24 +127,43 @@ static void documents_open(struct search_scan *scan, int64_t after)
 void search_scan_documents(struct search_scan *ret, const struct search_source *s, bool descending,
                            int64_t after)
 {
-    *ret = (struct search_scan){ .source = s, .descending = descending, .wide = true };
-    documents_open(ret, descending && !after ? INT64_MAX : after);
+    *ret = (struct search_scan){ .source = s, .descending = descending, .whole = s->few_artifacts };
+    after = descending && !after ? INT64_MAX : after;
+    if (!s->few_artifacts) {
+        ret->wide = true;
+        documents_open(ret, after);
+        return;
+    }
+    ret->rows = sql_read(s->reader, descending ? COLUMNS WITH_FEW_NAMES "AND doc < ?1 ORDER BY doc DESC"
+                                               : COLUMNS WITH_FEW_NAMES "AND doc > ?1 ORDER BY doc");
+    sql_bind(ret->rows, "insi", after, s->name_ids, s->indexed);
+}
+
+static const char *key_to_start_behind(struct search_place after, bool descending)
+{
+    return after.doc ? after.key : descending ? BEHIND_ALL_NAMES : "";
 }
 
 bool search_scan_names(struct search_scan *ret, const struct search_source *s, bool descending,
                        struct search_place after)
 {
-    *ret = (struct search_scan){ .source = s, .by_name = true, .descending = descending };
+    *ret = (struct search_scan){ .source = s, .whole = true, .descending = descending };
     if (!reader_has(s->reader, "artifact_by_folded_name"))
         return false;
-    if (!after.doc)
-        after.key = descending ? BEHIND_ALL_NAMES : "";
-    if (descending)
-        ret->rows =
-            sql_read(s->reader, NAMES "< (? COLLATE NOCASE, ?) ORDER BY name COLLATE NOCASE DESC, doc DESC");
-    else
-        ret->rows = sql_read(s->reader, NAMES "> (? COLLATE NOCASE, ?) ORDER BY name COLLATE NOCASE, doc");
-    sql_bind(ret->rows, "si", after.key, after.doc);
+    ret->rows = sql_read(s->reader, descending ? NAMES DOWNWARDS : NAMES UPWARDS);
+    sql_bind(ret->rows, "si", key_to_start_behind(after, descending), after.doc);
+    return true;
+}
+
+bool search_scan_matching_names(struct search_scan *ret, const struct search_source *s, bool descending,
+                                struct search_place after)
+{
+    if (!s->name_ids)
+        return search_scan_names(ret, s, descending, after);
+    *ret = (struct search_scan){ .source = s, .whole = true, .descending = descending };
+    ret->rows = sql_read(s->reader, descending ? COLUMNS WITH_FEW_NAMES "AND (+name, doc) " DOWNWARDS
+                                               : COLUMNS WITH_FEW_NAMES "AND (+name, doc) " UPWARDS);
+    sql_bind(ret->rows, "sisi", key_to_start_behind(after, descending), after.doc, s->name_ids, s->indexed);
     return true;
 }
 
@@ -162,7 +215,7 @@ static bool next_row(struct search_scan *scan)
     if (sql_row(scan->rows))
         return true;
     search_scan_end(scan);
-    if (scan->by_name || scan->waiting != scan->descending)
+    if (scan->whole || scan->waiting != scan->descending)
         return false;
     documents_open(scan, scan->source->indexed + scan->descending);
     return next_row(scan);
@@ -174,7 +227,7 @@ bool search_scan_step(struct search_scan *scan)
     if (!next_row(scan))
         return false;
     struct sql *q = scan->rows;
-    bool judged = scan->by_name || scan->waiting;
+    bool judged = scan->whole || scan->waiting;
     scan->row = (struct search_row){ sql_int(q, 0), repo_of(scan->source, sql_int(q, 1)), sql_str(q, 2, NULL),
                                      sql_str(q, 3, NULL), judged ? sql_str(q, 4, NULL) : NULL };
     bool matches = scan->row.repo && (!judged || row_matches(scan->source, &scan->row));

@@ -110,6 +110,7 @@ INSERT INTO artifact (doc, repo_id, path, blob_id, size, created_ms, modified_ms
            {now}, {now}, 'bench', name, version FROM new;
 INSERT INTO local_search_a (rowid, name, version, path, starts_name, starts_version, repo)
     SELECT * FROM local_search_text WHERE doc > (SELECT a FROM local_search_reach);
+INSERT OR IGNORE INTO local_search_name (name) SELECT name FROM new;
 UPDATE local_search_state SET indexed = (SELECT max(doc) FROM artifact);
 UPDATE counter SET value = value + (SELECT count(*) FROM new) WHERE name = 'artifact_doc';
 DELETE FROM new;

@@ -186,7 +186,8 @@ static inline char *dump(const char *dir)
     sqlite3_exec(db, "BEGIN", NULL, NULL, NULL);
     assert_int_equal(sqlite3_prepare_v2(db,
                                         "SELECT name FROM sqlite_schema WHERE type = 'table' AND "
-                                        "name <> 'local_state' ORDER BY name",
+                                        "name <> 'local_state' AND sql NOT LIKE 'CREATE VIRTUAL%' "
+                                        "ORDER BY name",
                                         -1, &q, NULL),
                      SQLITE_OK);
     for (; sqlite3_step(q) == SQLITE_ROW; tables++)

@@ -291,7 +291,7 @@ static int on_trace(unsigned type, void *context, void *stmt, void *text)
 
 static void no_query_scans(void **state)
 {
-    struct search_query q = { .root = t(SEARCH_NAME, "guava"), .repos = repos, .repo_count = 2, .limit = 20 };
+    struct search_query q = { .root = t(SEARCH_ANY, "guava"), .repos = repos, .repo_count = 2, .limit = 20 };
     struct search_result r;
     struct search_stats s;
     struct search_repo *all;
@@ -335,6 +335,48 @@ static void no_query_scans(void **state)
             fprintf(stderr, "a scan: %.*s\n", (int)strcspn(line, "\n"), line);
             assert_true(false);
         }
+}
+
+static void name_query_reads_only_its_names(void **state)
+{
+    struct search_query q = { .root = t(SEARCH_NAME, "guava"), .repos = repos, .repo_count = 2, .limit = 20 };
+    struct search_result r;
+
+    for (q.sort = SEARCH_BY_RELEVANCE; q.sort <= SEARCH_BY_CREATED; q.sort++) {
+        plans[0] = 0;
+        sqlite3_trace_v2(fx.reader->connection.db, SQLITE_TRACE_PROFILE, on_trace, fx.reader->connection.db);
+        assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
+        sqlite3_trace_v2(fx.reader->connection.db, 0, NULL, NULL);
+        assert_int_equal(r.total, 2);
+        assert_non_null(strstr(plans, "artifact_by_folded_name (name=?"));
+        assert_null(strstr(plans, "SCAN f VIRTUAL TABLE")); /* the full-text index of all artifacts */
+        assert_null(strstr(plans, "SCAN a"));
+    }
+}
+
+/* The search uses other indexes above 1,000 and above 8,000 matching names. */
+static void any_number_of_names_gives_the_same_page(void **state)
+{
+    static const int counts[] = { 1000, 1001, 8000, 8001 };
+    struct search_query q = { .root = t(SEARCH_NAME, "many"), .repos = repos, .repo_count = 2, .limit = 2 };
+    struct search_result r;
+
+    for (int i = 0; i < 4; i++) {
+        connection_exec(
+            fx.meta->connection.db,
+            arena_printf(&fx.arena,
+                         "WITH RECURSIVE n (i) AS (SELECT %d UNION ALL SELECT i + 1 FROM n WHERE i < %d) "
+                         "INSERT INTO artifact (repo_id, path, blob_id, size, created_ms, modified_ms, name, "
+                         "version, doc) SELECT 1, 'm/' || i, 1, 1, i, i, 'many' || (10000 + i), 10000 + i, "
+                         "1000 + i FROM n",
+                         i ? counts[i - 1] + 1 : 1, counts[i]));
+        index_if_wanted();
+        for (q.sort = SEARCH_BY_NAME, q.descending = true; q.sort <= SEARCH_BY_CREATED; q.sort++) {
+            assert_int_equal(search_run(fx.reader, &fx.arena, &q, &r, &fx.why), OK);
+            assert_int_equal(r.total, counts[i]);
+            assert_string_equal(r.hits[0].path, arena_printf(&fx.arena, "m/%d", counts[i]));
+        }
+    }
 }
 
 /* More matches than are counted: the total is a lower bound, but each order is right. */
@@ -457,6 +499,8 @@ int main(void)
         cmocka_unit_test_prestate_setup_teardown(search_is_right_before_and_after_the_upgrade, setup,
                                                  teardown, &older),
         cmocka_unit_test_setup_teardown(no_query_scans, setup, teardown),
+        cmocka_unit_test_setup_teardown(name_query_reads_only_its_names, setup, teardown),
+        cmocka_unit_test_setup_teardown(any_number_of_names_gives_the_same_page, setup, teardown),
         cmocka_unit_test_setup_teardown(an_old_exact_name_comes_first, setup, teardown),
         cmocka_unit_test_setup_teardown(both_indexes_agree_on_unusual_terms, setup, teardown),
         cmocka_unit_test_setup_teardown(search_orders_more_than_it_counts, setup, teardown),

@@ -86,6 +86,12 @@ static const char *version(void)
     return versions[rnd(sizeof versions / sizeof *versions)];
 }
 
+/* Many of these names belong to one artifact only, so they come and go with it. */
+static const char *random_name(struct arena *a)
+{
+    return rnd(2) ? word() : arena_printf(a, "%s-%s", word(), word());
+}
+
 static const char *random_path(struct arena *a)
 {
     const char *name = word(), *v = version();
@@ -150,7 +156,7 @@ static void random_op(struct arena *a)
         run("artifact.delete", json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo, "path", random_path(a)));
         return;
     case 9:
-    case 10: put(repo, random_path(a), word(), version()); return;
+    case 10: put(repo, rnd(2) ? random_path(a) : "renamed", random_name(a), version()); return;
     case 11: delete_and_store_again(a, repo); return;
     default: put(repo, random_path(a), NULL, NULL);
     }
@@ -353,6 +359,12 @@ static void check_index(struct fx_meta *fx)
 
     search_stats_get(fx->reader, &s);
     assert_int_equal(s.documents, row_count);
+    assert_int_equal(fx_int(fx, "SELECT count(*) FROM local_search_name WHERE name NOT IN "
+                                "(SELECT name FROM artifact)"),
+                     0);
+    assert_int_equal(fx_int(fx, "SELECT count(*) FROM artifact, local_search_state WHERE doc <= indexed "
+                                "AND name COLLATE NOCASE NOT IN (SELECT name FROM local_search_name)"),
+                     0);
 }
 
 static void index_is_what_the_rows_are(void **state)
@@ -393,6 +405,9 @@ static void index_is_what_the_rows_are(void **state)
                         "INSERT INTO local_search_a (local_search_a) VALUES ('integrity-check')");
         connection_exec(nodes[n].meta->connection.db,
                         "INSERT INTO local_search_b (local_search_b) VALUES ('integrity-check')");
+        connection_exec(nodes[n].meta->connection.db,
+                        "INSERT INTO local_search_name_text (local_search_name_text, rank) "
+                        "VALUES ('integrity-check', 1)");
     }
 }
 
