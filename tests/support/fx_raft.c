@@ -9,8 +9,6 @@
 #include "cluster/wire.h"
 #include "pantera/err.h"
 
-#ifndef RAFT_VERSION_MINOR
-
 static struct fx_raft *current;
 
 static unsigned index_of(const struct raft_io *io)
@@ -582,5 +580,3 @@ bool fx_raft_any_unavailable(struct fx_raft *fx)
     }
     return false;
 }
-
-#endif

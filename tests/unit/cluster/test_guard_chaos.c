@@ -13,8 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#ifndef RAFT_VERSION_MINOR
-
 enum { SEEDS = 20, CHAOS_MS = 25000, SERVERS = 3 };
 enum { PARTITION, CRASH, LATENCY, SENDS, PROPOSE, HURRY, TRANSFER, TIMERS };
 
@@ -183,11 +181,3 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = { cmocka_unit_test(servers_agree_whatever_happens) };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-
-#else
-int main(void)
-{
-    printf("libraft is newer than the guard's rules: nothing to test\n");
-    return 0;
-}
-#endif

@@ -17,8 +17,6 @@
 #include <unistd.h>
 #include <uv.h>
 
-#ifndef RAFT_VERSION_MINOR
-
 /* A truncation that libraft loses, it also leaks, and what it had read of a log that it refuses. */
 const char *__lsan_default_suppressions(void);
 const char *__lsan_default_suppressions(void)
@@ -351,11 +349,3 @@ int main(void)
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-
-#else
-int main(void)
-{
-    printf("libraft is newer than the guard's rules: nothing to test\n");
-    return 0;
-}
-#endif

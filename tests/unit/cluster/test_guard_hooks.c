@@ -13,8 +13,6 @@
 
 #include "cluster/wire.h"
 
-#ifndef RAFT_VERSION_MINOR
-
 enum { S1, S2, S3 };
 
 static void start(struct fx_raft *fx, unsigned heartbeat_ms)
@@ -465,11 +463,3 @@ int main(void)
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-
-#else
-int main(void)
-{
-    printf("libraft is newer than the guard's rules: nothing to test\n");
-    return 0;
-}
-#endif

@@ -9,8 +9,6 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#ifndef RAFT_VERSION_MINOR
-
 enum { S1, S2, S3 };
 
 static void on_changed(struct raft_change *req, int status)
@@ -124,11 +122,3 @@ int main(void)
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-
-#else
-int main(void)
-{
-    printf("libraft is newer than the guard's rules: nothing to test\n");
-    return 0;
-}
-#endif

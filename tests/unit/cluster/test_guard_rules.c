@@ -11,8 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#ifndef RAFT_VERSION_MINOR
-
 enum { S1, S2, S3 };
 
 static void start(struct fx_raft *fx, unsigned disabled)
@@ -635,11 +633,3 @@ int main(void)
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
-
-#else
-int main(void)
-{
-    printf("libraft is newer than the guard's rules: nothing to test\n");
-    return 0;
-}
-#endif
