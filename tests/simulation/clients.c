@@ -236,6 +236,8 @@ void clients_check_speed(void)
         write_begins(c);
         run_until(world.now_us + SLOW_WRITE);
         slow += c->value != NOBODY;
+        for (uint64_t end = world.now_us + SECOND; c->value != NOBODY && world.now_us < end;)
+            run_until(world.now_us + MS); /* One stall must not delay the next writes too. */
     }
     if (slow > SLOW_WRITES_ALLOWED)
         violated("%u of %d writes to the healthy cluster take more than %d ms", slow, TIMED_WRITES,
