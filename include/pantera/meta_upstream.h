@@ -4,8 +4,8 @@
  * Ops:     artifact.cache {as artifact.put, upstream: {remote, url?, etag?, last_modified?,
  *            released_ms}, token?}: stores the artifact and its upstream row, and releases the
  *            claim `token`.
- *          upstream.seen {repo_id, path, upstream: {…}, token?}: updates only the row, because the
- *            file has not changed upstream.
+ *          upstream.seen {repo_id, path, upstream: {…}, token?, name?, version?}: updates only the row,
+ *            because the file has not changed upstream. `name` and `version` correct those of the artifact.
  *          upstream.purge {repo_id, path, tree, limit?} → {deleted, more}: deletes the artifact and
  *            the row of `path`, with `tree` also everything below it ("": everything), and makes
  *            nodes forget which paths are missing upstream. Repeat it while there is more.

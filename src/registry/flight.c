@@ -303,6 +303,10 @@ static void order_copy(struct flight *f, const struct flight_order *o)
     f->order.content_type = copied(a, o->content_type);
     f->order.package = copied(a, o->package);
     f->order.version = copied(a, o->version);
+    if (o->facts) {
+        f->facts = file_facts_copy(a, o->facts);
+        f->order.facts = &f->facts;
+    }
     if (!o->index)
         return;
     f->index = *o->index;

@@ -35,6 +35,8 @@ struct flight_order {
     enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why);
     bool index_optional;
+    const struct file_facts *facts; /* instead of `index`: the caller has read it */
+    bool unnamed;                   /* no index names the file, so `package` and `version` are a guess */
 };
 
 struct flight_view {

@@ -118,11 +118,13 @@ void flight_unchanged(struct flight *f); /* upstream answered 304 */
 void flight_dated(struct flight *f);     /* upstream answered a question for a date */
 /* locate.c */
 void flight_locate(struct flight *f);
-/* Looks a file up in a proxy's index. `done` runs once, maybe inside the call, and borrows the
+/* Looks a file up in a proxy's indexes. `done` runs once, maybe inside the call, and borrows the
  * facts. Their url is absolute or NULL. */
-typedef void located_cb(enum err e, const struct why *why, const struct file_facts *facts, void *arg);
-void index_locate(struct worker *w, const struct repo *repo, const struct flight_order *o, located_cb *done,
+typedef void located_cb(enum err e, const struct why *why, const struct file_facts *facts,
+                        const struct index_trail *trail, void *arg);
+void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, located_cb *done,
                   void *arg);
+struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts);
 /* FORBIDDEN: the policy blocks the flight's version. */
 enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why);
 

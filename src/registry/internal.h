@@ -116,6 +116,12 @@ void keys_forget(const char *store); /* drops the reserved keys: they are not va
  * Sends abandoned keys. */
 void keys_tick(struct loop *home);
 
+/* The documents that led to an index entry. The entry holds while they stay the same (locate.c). */
+struct index_trail {
+    uint64_t hashes[LOCATE_DEPTH], stamps[LOCATE_DEPTH]; /* for GEN_ARTIFACT */
+    unsigned count;
+};
+
 /* --- the warm path: warm.c --- */
 struct warm_entry {
     struct warm_entry *next;          /* in its bucket */
@@ -134,6 +140,9 @@ struct warm_entry {
     const char *url;     /* the upstream URL, or NULL */
     const char *remote;  /* the remote that gave the copy, or NULL */
     uint64_t upstream_stamp;
+    /* identity.c: the index entry that agrees with the row, and when it was read (monotonic clock) */
+    struct index_trail trail;
+    uint64_t confirmed_ms;
     /* block.c: the hashes of what can block the artifact, and the stamp at which nothing did; or 0 */
     uint64_t block_hash, digest_hash, decided_hash, allowed_stamp;
     int64_t downloaded; /* the last day that downloads_note has noted */

@@ -66,6 +66,9 @@ static enum err land_compare(struct flight *f, const struct digest_values *got, 
 
     if (!e)
         e = announced_compare(&f->facts.digests, got, why);
+    if (!e && f->facts.size > 0 && f->facts.size != f->scratched)
+        e = fail(why, ERR_DIGEST_MISMATCH, "the index says %lld bytes, but %lld came",
+                 (long long)f->facts.size, (long long)f->scratched);
     return e ? e : announced_compare(&f->announced, got, why);
 }
 

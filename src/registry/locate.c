@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/registry/locate.c: finds a file's URL and release date in an index and judges the date,
- * before the file is fetched. */
+/* src/registry/locate.c: finds what a proxy's indexes say about a file, and judges the file before it is
+ * fetched. Indexes can point to further ones, so the search goes depth first until an entry names the file. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/budget.h"
 #include "pantera/clock.h"
+#include "pantera/gen.h"
+#include "pantera/text.h"
 #include "src/registry/flying.h"
 #include "src/registry/compose.h"
 
@@ -25,16 +27,19 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
     struct policy_view *v;
     int64_t until_ms = 0;
     uint64_t stamp;
-    enum err e;
+    enum err e = OK;
 
-    if (!repo || !f->order.package || !f->order.version)
-        return OK;
-    v = policy_view_get(f->worker->registry, repo, f->order.package);
-    stamp = policy_view_stamp(v); /* before judging */
-    policy_view_release(v);
-    flight_changed(f, change_judged, &stamp);
-    e = policy_enforce(f->worker, repo, f->order.package, f->order.version, released_ms, !f->order.peek, why,
-                       &until_ms);
+    if (repo && f->order.package && f->order.version) {
+        v = policy_view_get(f->worker->registry, repo, f->order.package);
+        stamp = policy_view_stamp(v); /* before judging */
+        policy_view_release(v);
+        flight_changed(f, change_judged, &stamp);
+        e = policy_enforce(f->worker, repo, f->order.package, f->order.version, released_ms, !f->order.peek,
+                           why, &until_ms);
+    }
+    if (!e && repo && f->order.unnamed)
+        e = policy_enforce_unnamed(f->worker, repo, f->order.path, released_ms, !f->order.peek, why,
+                                   &until_ms);
     if (e)
         flight_changed(f, change_until, &until_ms);
     return e;
@@ -42,16 +47,22 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
 
 /* --- asking an index --- */
 
+/* The documents that may lead to the file at one depth of the search. */
+struct candidates {
+    const struct document *list;
+    unsigned count, tried;
+    struct file_facts facts; /* what the documents above have said */
+};
+
 struct locating {
     struct work work;
     struct worker *worker;
     struct arena arena;
     struct repo_ref repo;
-    struct document index;
+    struct document index; /* the one that is being read */
     struct file_want want;
-    enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
-                       struct file_facts *ret, struct why *why);
-    bool optional;
+    struct candidates levels[LOCATE_DEPTH];
+    struct index_trail trail; /* its count is the number of levels in use */
     struct source *source;
     struct document_source part; /* what `locate` reads */
     bool stale;                  /* upstream does not answer and may have a newer index */
@@ -60,19 +71,25 @@ struct locating {
     struct composed *making;   /* set if we have to make the composed index */
     struct composed *composed; /* the composed index; NULL: `source` has the bytes */
     struct file_facts facts;
-    bool second; /* `index` is the second one, from facts.next */
-    enum err err;
-    struct why why;
+    enum err err, failure; /* of this document; of the search, if no other document names the file */
+    struct why why, failure_why;
     located_cb *done;
     void *arg;
 };
 
-static void locating_end(struct locating *l)
+static void index_close(struct locating *l)
 {
-    l->done(l->err, &l->why, &l->facts, l->arg);
     if (l->composed)
         composed_release(l->composed);
     source_free(l->source);
+    l->composed = NULL;
+    l->source = NULL;
+}
+
+static void locating_end(struct locating *l, enum err e, const struct why *why)
+{
+    l->done(e, why, &l->facts, &l->trail, l->arg);
+    index_close(l);
     arena_release(&l->arena);
     free(l);
 }
@@ -83,7 +100,7 @@ static void locate_run(struct work *work)
 
     budget_begin(0);
     source_add_to_budget(&l->part);
-    enum err e = l->locate(&l->part, &l->want, &l->arena, &l->facts, &l->why);
+    enum err e = l->want.locate(&l->part, &l->want, &l->arena, &l->facts, &l->why);
     l->err = source_blame(&l->part, budget_end(e, "the index", &l->why));
     if (l->err == ERR_NOT_FOUND && l->stale) /* a newer index may have the file */
         l->err = fail(&l->why, ERR_UPSTREAM,
@@ -96,38 +113,63 @@ static void locate_run(struct work *work)
 
 static void on_index_opened(struct source *s, void *arg);
 
-/* The first index names a second one, which knows where the file is. */
-static void locate_next(struct locating *l, const struct repo *repo)
+/* Opens the next candidate: the deepest one that has not been tried. */
+static void locate_next(struct locating *l)
 {
-    if (l->composed)
-        composed_release(l->composed);
-    source_free(l->source);
-    l->composed = NULL;
-    l->source = NULL;
-    l->second = true;
-    l->optional = false;
-    l->index = *l->facts.next;
-    l->want.index = &l->index;
-    l->facts.next = NULL;
+    const struct repo *repo = repo_ref_get(l->worker->registry, &l->repo);
+    struct candidates *level = &l->levels[l->trail.count - 1];
+
+    index_close(l);
+    while (level->tried == level->count && level > l->levels)
+        level--;
+    if (level->tried == level->count || !repo) {
+        locating_end(l, l->failure ? l->failure : ERR_NOT_FOUND, &l->failure_why);
+        return;
+    }
+    l->trail.count = (unsigned)(level - l->levels) + 1;
+    l->index = level->list[level->tried++];
+    l->facts = level->facts;
     (void)source_open(l->worker, repo, &l->index, on_index_opened, l);
+}
+
+/* This document does not lead to the file. An index that cannot be read outweighs one without the file. */
+static void locate_failed(struct locating *l, enum err e, const struct why *why)
+{
+    if (!l->failure || (l->failure == ERR_NOT_FOUND && e != ERR_NOT_FOUND)) {
+        l->failure = e;
+        l->failure_why = *why;
+    }
+    locate_next(l);
+}
+
+static void locate_among(struct locating *l, const struct document *list, unsigned count)
+{
+    check(l->trail.count < LOCATE_DEPTH);
+    l->facts.next = NULL;
+    l->facts.next_count = 0;
+    l->levels[l->trail.count++] = (struct candidates){ .list = list, .count = count, .facts = l->facts };
+    locate_next(l);
 }
 
 static void on_located(struct work *work)
 {
     struct locating *l = container_of(work, struct locating, work);
-    const struct repo *repo = repo_ref_get(l->worker->registry, &l->repo);
 
-    if (l->err || !l->facts.next || l->second || !repo)
-        locating_end(l);
+    if (l->err)
+        locate_failed(l, l->err, &l->why);
+    else if (l->facts.next && l->trail.count < LOCATE_DEPTH)
+        locate_among(l, l->facts.next, l->facts.next_count ? l->facts.next_count : 1);
     else
-        locate_next(l, repo);
+        locating_end(l, OK, &l->why);
 }
 
+/* There is no such document, or it cannot be read. */
 static void locate_none(struct locating *l, enum err e, const struct why *why)
 {
-    l->err = e == ERR_NOT_FOUND && l->optional ? OK : e;
-    l->why = *why;
-    locating_end(l);
+    if (e == ERR_NOT_FOUND && l->want.index_optional && !l->want.indexes && l->trail.count == 1)
+        locating_end(l, OK, why);
+    else
+        locate_failed(l, e, why);
 }
 
 /* --- a composed index --- */
@@ -212,8 +254,11 @@ static void on_index_opened(struct source *s, void *arg)
 {
     struct locating *l = arg;
     struct composed *c = NULL;
+    unsigned depth = l->trail.count - 1;
 
     l->source = s;
+    l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, l->index.path);
+    l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);
     if (!s->err && l->index.composed) {
         part_keep(l);
         locating_key(l);
@@ -233,69 +278,106 @@ static const char *copied(struct arena *a, const char *s)
     return s ? arena_strdup(a, s) : NULL;
 }
 
-void index_locate(struct worker *w, const struct repo *repo, const struct flight_order *o, located_cb *done,
+struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts)
+{
+    struct file_facts copy = *facts;
+
+    copy.url = copied(a, facts->url);
+    copy.package = copied(a, facts->package);
+    copy.version = copied(a, facts->version);
+    return copy;
+}
+
+static struct document document_copy(struct arena *a, const struct document *d)
+{
+    struct document copy = *d;
+
+    copy.path = arena_strdup(a, d->path);
+    copy.package = copied(a, d->package);
+    copy.url_path = copied(a, d->url_path);
+    copy.accept = copied(a, d->accept);
+    copy.variant = copied(a, d->variant);
+    copy.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
+    return copy;
+}
+
+void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, located_cb *done,
                   void *arg)
 {
     struct locating *l = calloc(1, sizeof *l);
     struct arena *a = &l->arena;
+    unsigned count = want->indexes ? LOCATE_INDEXES : 1;
 
     check(l != NULL);
     arena_init(a);
     l->worker = w;
     l->repo = repo_ref_of(repo);
-    l->locate = o->locate;
-    l->optional = o->index_optional;
     l->done = done;
     l->arg = arg;
-    l->index = *o->index;
-    l->index.path = arena_strdup(a, o->index->path);
-    l->index.package = copied(a, o->index->package);
-    l->index.url_path = copied(a, o->index->url_path);
-    l->index.accept = copied(a, o->index->accept);
-    l->index.variant = copied(a, o->index->variant);
-    l->want = (struct file_want){
-        .path = arena_strdup(a, o->path),
-        .package = copied(a, o->package),
-        .version = copied(a, o->version),
-        .url_path = copied(a, o->url_path),
-        .expected = o->expected,
-        .digest_kinds = o->kinds,
-        .index = &l->index,
-    };
-    (void)source_open(w, repo, &l->index, on_index_opened, l);
+    l->want = *want;
+    l->want.path = arena_strdup(a, want->path);
+    l->want.package = copied(a, want->package);
+    l->want.version = copied(a, want->version);
+    l->want.url_path = want->url_path ? arena_strdup(a, want->url_path) : percent_encode(a, want->path, true);
+    l->want.accept = l->want.content_type = NULL; /* they do not outlive the request */
+    l->want.index = &l->index;
+    struct document *list = arena_alloc(a, count * sizeof *list);
+    if (want->indexes)
+        count = want->indexes(w->registry, a, repo, &l->want, list, count);
+    else
+        *list = document_copy(a, want->index);
+    locate_among(l, list, count);
 }
 
 /* --- for flights --- */
 
-static void on_facts(enum err e, const struct why *why, const struct file_facts *facts, void *arg)
+static void fetch_located(struct flight *f)
+{
+    struct why why = { "" };
+    enum err e = f->facts.released_ms ? flight_judge(f, f->facts.released_ms, &why) : OK;
+
+    if (e)
+        flight_end(f, e, &why);
+    else
+        flight_fetch(f);
+}
+
+static void on_facts(enum err e, const struct why *why, const struct file_facts *facts,
+                     const struct index_trail *trail, void *arg)
 {
     struct flight *f = arg;
-    struct why text = { "" };
 
+    (void)trail;
     if (f->state == FLIGHT_OVER) {
         /* the node is stopping */
     } else if (e) {
         flight_end(f, e, why);
     } else {
-        f->facts = *facts;
-        f->facts.url = copied(&f->arena, facts->url);
-        if (facts->released_ms && (e = flight_judge(f, facts->released_ms, &text)))
-            flight_end(f, e, &text);
-        else
-            flight_fetch(f);
+        f->facts = file_facts_copy(&f->arena, facts);
+        fetch_located(f);
     }
     flight_unref(f);
 }
 
 void flight_locate(struct flight *f)
 {
+    const struct flight_order *o = &f->order;
     const struct repo *repo = flight_repo(f);
+    const struct file_want want = { .path = o->path,
+                                    .package = o->package,
+                                    .version = o->version,
+                                    .url_path = o->url_path,
+                                    .expected = o->expected,
+                                    .digest_kinds = o->kinds,
+                                    .index = o->index,
+                                    .locate = o->locate,
+                                    .index_optional = o->index_optional };
 
-    if (!f->order.index || !f->order.locate || !repo) {
-        flight_fetch(f);
+    if (o->facts || !o->index || !o->locate || !repo) {
+        fetch_located(f);
         return;
     }
     f->state = FLIGHT_LOCATE;
     flight_ref(f);
-    index_locate(f->worker, repo, &f->order, on_facts, f);
+    index_locate(f->worker, repo, &want, on_facts, f);
 }

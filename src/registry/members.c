@@ -22,8 +22,9 @@ static void flatten(struct registry *r, struct arena *a, const struct repo *repo
 
     if (rules->kind != REPO_GROUP) {
         if (ret->count < MEMBERS_MOST && !is_listed(ret, repo->id))
-            ret->list[ret->count++] =
-                (struct member){ repo->id, arena_strdup(a, repo->name), rules->kind == REPO_PROXY };
+            ret->list[ret->count++] = (struct member){ .id = repo->id,
+                                                       .name = arena_strdup(a, repo->name),
+                                                       .proxy = rules->kind == REPO_PROXY };
         return;
     }
     for (unsigned i = 0; depth < DEPTH_MOST && i < rules->member_count; i++) {

@@ -10,6 +10,7 @@ struct member {
     int64_t id;
     const char *name;
     bool proxy;
+    bool withheld; /* serve.c has refused its copy of a file, so its upstream is not asked either */
 };
 struct members {
     struct member *list;

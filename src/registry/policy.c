@@ -290,6 +290,19 @@ enum err policy_enforce(struct worker *w, const struct repo *repo, const char *p
     return e;
 }
 
+enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,
+                                int64_t modified_ms, bool record, struct why *why, int64_t *ret_until_ms)
+{
+    struct why reason;
+    enum err e = OK;
+
+    if (modified_ms > 0)
+        e = policy_enforce(w, repo, path, "unknown", modified_ms, record, &reason, ret_until_ms);
+    if (!e)
+        e = policy_enforce(w, repo, path, "unknown", 0, record, &reason, ret_until_ms);
+    return e ? fail(why, e, "no index names this file: %s", reason.text) : OK;
+}
+
 /* Judges a file that is requested by its path alone, as the management API does. Requests through a format
  * are judged in serve.c and get.c, and in the format's `compose`. */
 enum err registry_allowed(struct registry *r, const struct repo *repo, const char *path, struct why *why)

@@ -12,8 +12,8 @@
 #include "pantera/explain.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
-#include "src/registry/age.h"
-#include "src/registry/flight.h"
+#include "src/registry/flying.h"
+#include "src/registry/identity.h"
 #include "src/registry/members.h"
 #include "src/registry/policy_view.h"
 
@@ -26,24 +26,32 @@ struct chase { /* links a flight to the request; flight_leave frees it */
     struct serve *serve;
 };
 
-struct aging {           /* a question to the index: how old is a cached file? */
+struct question {        /* to the index of the current member */
     struct serve *serve; /* NULL: the request is gone */
-    int64_t repo_id;
+    void (*resume)(struct serve *s);
+};
+
+struct index_answer {
+    bool asked;
+    enum err err; /* NOT_FOUND: no index names the file */
+    struct why why;
+    struct file_facts facts;
 };
 
 struct serve { /* the request's memory */
     struct http_request *req;
     struct worker *worker;
-    const char *repo_name;
-    struct file_want want;
+    struct repo_ref repo;
+    struct file_want want; /* with named_by_index, serve_identify sets its identity for each member */
+    const char *guessed_package, *guessed_version;
     registry_fail_cb *failed;
     struct members members;
     unsigned at;
     struct chase *chase;
-    struct aging *aging;
-    struct get_otherwise lost; /* fetches a copy without object again, once */
+    struct question *question;
+    struct index_answer *answers; /* one for each member; NULL: the file has no index */
+    struct get_otherwise lost;    /* fetches a copy without object again, once */
     bool lost_once;
-    int64_t age_of, aged_ms; /* the member whose index was asked, and the answer */
     /* the error to reply with: serve_note */
     enum err err;
     struct why why;
@@ -161,20 +169,6 @@ static enum cached get_cached(struct http_request *req, const struct repo *repo,
 
 static void serve_cached(struct serve *s);
 
-static void on_age(int64_t released_ms, void *arg)
-{
-    struct aging *aging = arg;
-    struct serve *s = aging->serve;
-
-    if (s) {
-        s->aging = NULL;
-        s->age_of = aging->repo_id;
-        s->aged_ms = released_ms > 0 ? released_ms : -1; /* the index has no date */
-        serve_cached(s);
-    }
-    free(aging);
-}
-
 static void on_lost(struct http_request *req, void *arg)
 {
     struct serve *s = arg;
@@ -184,12 +178,101 @@ static void on_lost(struct http_request *req, void *arg)
     serve_cached(s);
 }
 
-static void serve_age(struct serve *s, const struct repo *repo)
+/* --- what the index says --- */
+
+static void on_index_answer(enum err e, const struct why *why, const struct file_facts *facts, void *arg)
 {
-    s->aging = calloc(1, sizeof *s->aging);
-    check(s->aging != NULL);
-    *s->aging = (struct aging){ s, repo->id };
-    age_learn(s->worker, repo, &s->want, on_age, s->aging);
+    struct question q = *(struct question *)arg;
+    struct serve *s = q.serve;
+
+    free(arg);
+    if (!s)
+        return;
+    s->question = NULL;
+    s->answers[s->at] = (struct index_answer){ .asked = true, .err = e, .why = *why };
+    if (!e)
+        s->answers[s->at].facts = file_facts_copy(&s->req->arena, facts);
+    q.resume(s);
+}
+
+static void serve_ask_index(struct serve *s, const struct repo *repo, void (*resume)(struct serve *s))
+{
+    s->question = calloc(1, sizeof *s->question);
+    check(s->question != NULL);
+    *s->question = (struct question){ s, resume };
+    s->want.package = s->guessed_package;
+    s->want.version = s->guessed_version;
+    identity_learn(s->worker, repo, &s->want, on_index_answer, s->question);
+}
+
+/* The release date from the index of the current member, as judge_cached takes it. */
+static int64_t told_date(const struct serve *s)
+{
+    const struct index_answer *answer = s->answers ? &s->answers[s->at] : NULL;
+
+    if (!answer || !answer->asked)
+        return s->want.named_by_index ? -1 : 0;
+    return answer->facts.released_ms > 0 ? answer->facts.released_ms : -1;
+}
+
+/* Gives the file that identity. False: the name is ours, so the current member must not answer for it. */
+static bool serve_as(struct serve *s, const char *package, const char *version)
+{
+    struct registry *r = s->worker->registry;
+    const struct repo *repo = repo_ref_get(r, &s->repo);
+
+    s->want.package = package;
+    s->want.version = version;
+    if (s->req->explanation) {
+        s->req->explanation->package = package;
+        s->req->explanation->version = version;
+    }
+    if (repo && (!package || repository_kind(repo) != REPO_GROUP ||
+                 group_asks_upstream(r, &s->req->arena, repo, &s->members, package, s->want.owns)))
+        return true;
+    explain(s->req, "ownership", s->members.list[s->at].name, EXPLAIN_SKIPPED,
+            "'%.100s' is a name of yours, so upstream's file is not served", package ? package : "");
+    return false;
+}
+
+/* serve_as with what the index of the current member has said. */
+static bool serve_identify(struct serve *s)
+{
+    const struct index_answer *answer = &s->answers[s->at];
+
+    return answer->err ? serve_as(s, s->guessed_package, s->guessed_version)
+                       : serve_as(s, answer->facts.package, answer->facts.version);
+}
+
+/* For file_want.named_by_index: finds out what a proxy's copy is. CACHED_ANSWERED: get_cached may answer. */
+static enum cached identify_cached(struct serve *s, const struct repo *repo, struct why *why,
+                                   int64_t *ret_until_ms)
+{
+    const struct index_answer *answer = &s->answers[s->at];
+    struct registry *r = s->worker->registry;
+    struct arena *a = &s->req->arena;
+    struct warm_entry *entry;
+    enum cached what = CACHED_ANSWERED;
+
+    if (entry_get(r, repo->id, s->want.path, &entry))
+        return CACHED_NONE;
+    const char *package = entry->row.name ? arena_strdup(a, entry->row.name) : NULL;
+    const char *version = entry->row.version ? arena_strdup(a, entry->row.version) : NULL;
+    entry_upstream(r, entry);
+    if (!answer->asked && !identity_confirmed(repo, entry))
+        what = CACHED_ASK;
+    else if ((!answer->asked || answer->err) && !serve_as(s, package, version))
+        what = CACHED_NONE; /* the row of an unnamed file may be from an earlier index, so it counts too */
+    else if (answer->asked && !serve_identify(s))
+        what = CACHED_NONE;
+    else if (answer->asked && answer->err &&
+             policy_enforce_unnamed(s->worker, repo, s->want.path, entry->released_ms, !s->req->explanation,
+                                    why, ret_until_ms))
+        what = CACHED_BLOCKED;
+    warm_release(entry);
+    if (what == CACHED_NONE)
+        s->members.list[s->at].withheld = true;
+    return what;
 }
 
 /* Replies with the file of the first member, from `at` on, that has it. If none has it, asks
@@ -200,14 +283,19 @@ static void serve_cached(struct serve *s)
         const struct repo *repo = member_repo(s->worker->registry, &s->members.list[s->at]);
         struct why why = { "" };
         int64_t until_ms = 0;
+        enum cached what = CACHED_ANSWERED;
         if (!repo)
             continue;
-        switch (get_cached(s->req, repo, &s->want, s->age_of == repo->id ? s->aged_ms : 0,
-                           s->lost_once ? NULL : &s->lost, s->failed, &why, &until_ms)) {
+        if (s->want.named_by_index && s->members.list[s->at].proxy)
+            what = identify_cached(s, repo, &why, &until_ms);
+        if (what == CACHED_ANSWERED)
+            what = get_cached(s->req, repo, &s->want, told_date(s), s->lost_once ? NULL : &s->lost, s->failed,
+                              &why, &until_ms);
+        switch (what) {
         case CACHED_ANSWERED: return;
-        case CACHED_ASK: serve_age(s, repo); return;
+        case CACHED_ASK: serve_ask_index(s, repo, serve_cached); return;
         case CACHED_BLOCKED:
-            s->members.list[s->at].proxy = false; /* so don't ask its upstream */
+            s->members.list[s->at].withheld = true;
             serve_note(s, ERR_FORBIDDEN, &why, until_ms);
             explain(s->req, "policy", repo->name, EXPLAIN_REFUSED, "%s", why.text);
             break;
@@ -237,8 +325,8 @@ static void on_request_end(void *arg)
     struct serve *s = arg;
 
     chase_end(s);
-    if (s->aging)
-        s->aging->serve = NULL;
+    if (s->question)
+        s->question->serve = NULL;
 }
 
 static void serve_pump(struct serve *s, const struct flight_view *v);
@@ -310,7 +398,8 @@ static void serve_landed(struct serve *s)
 
     chase_end(s);
     if (repo)
-        what = get_cached(s->req, repo, &s->want, 0, NULL, s->failed, &why, &until_ms);
+        what = get_cached(s->req, repo, &s->want, s->want.named_by_index ? told_date(s) : 0, NULL, s->failed,
+                          &why, &until_ms);
     if (what == CACHED_ANSWERED)
         return;
     if (what == CACHED_NONE)
@@ -404,6 +493,8 @@ static void serve_join(struct serve *s, const struct repo *repo)
         .index = s->want.index,
         .locate = s->want.locate,
         .index_optional = s->want.index_optional,
+        .facts = s->want.named_by_index ? &s->answers[s->at].facts : NULL,
+        .unnamed = s->want.named_by_index && s->answers[s->at].err,
         .peek = s->peeks,
     };
 
@@ -440,12 +531,25 @@ static bool serve_blocked(struct serve *s, const struct repo *repo)
     return !verdict.allowed && strcmp(verdict.reason, "UNKNOWN_AGE") != 0;
 }
 
+/* Without the index, a file is not fetched: an outage must not turn a blocked package into an unknown one. */
+static bool index_failed(struct serve *s)
+{
+    const struct index_answer *answer = &s->answers[s->at];
+
+    if (!answer->err || answer->err == ERR_NOT_FOUND)
+        return false;
+    serve_note(s, answer->err, &answer->why, 0);
+    explain(s->req, "index", s->members.list[s->at].name, EXPLAIN_REFUSED, "%s",
+            why_text(&answer->why, answer->err));
+    return true;
+}
+
 /* Fetches from the first proxy, from `at` on, whose upstream may have the file. */
 static void serve_upstream(struct serve *s)
 {
     for (; s->at < s->members.count; s->at++) {
         const struct member *m = &s->members.list[s->at];
-        const struct repo *repo = m->proxy ? member_repo(s->worker->registry, m) : NULL;
+        const struct repo *repo = m->proxy && !m->withheld ? member_repo(s->worker->registry, m) : NULL;
         if (!repo)
             continue;
         if (missing_known(repo->id, s->want.path)) {
@@ -454,6 +558,12 @@ static void serve_upstream(struct serve *s)
                     "upstream did not have the file a short while ago, and is not asked again yet");
             continue;
         }
+        if (s->want.named_by_index && !s->answers[s->at].asked) {
+            serve_ask_index(s, repo, serve_upstream);
+            return;
+        }
+        if (s->want.named_by_index && (!serve_identify(s) || index_failed(s)))
+            continue;
         if (serve_blocked(s, repo))
             continue;
         serve_join(s, repo);
@@ -472,7 +582,7 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
 
     *s = (struct serve){ .req = req, .worker = worker_of(req), .want = *want, .failed = failed };
     s->lost = (struct get_otherwise){ on_lost, s };
-    s->repo_name = arena_strdup(a, repo->name);
+    s->repo = repo_ref_of(repo);
     s->want.path = arena_strdup(a, want->path);
     if (want->package)
         s->want.package = arena_strdup(a, want->package);
@@ -484,9 +594,13 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
         s->want.content_type = arena_strdup(a, want->content_type);
     if (want->index)
         s->want.index = arena_memdup(a, want->index, sizeof *want->index);
-    members_of(s->worker->registry, a, repo, s->want.package ? s->want.package : NULL, want->owns,
-               &s->members);
-    members_explain(req, repo, &s->members, s->want.package);
+    s->guessed_package = s->want.package;
+    s->guessed_version = s->want.version;
+    const char *package = want->named_by_index ? NULL : s->want.package;
+    members_of(s->worker->registry, a, repo, package, want->owns, &s->members);
+    members_explain(req, repo, &s->members, package);
+    if (want->locate)
+        s->answers = arena_alloc(a, (s->members.count + 1) * sizeof *s->answers);
     /* A file that the format reads itself (`here`) decides about the answer, so it must be fetched. */
     s->peeks = req->explanation && !want->here;
     http_on_end(req, on_request_end, s);
@@ -523,7 +637,8 @@ void registry_file(struct http_request *req, const struct repo *repo, const stru
         req->explanation->version = want->version ? arena_strdup(&req->arena, want->version) : NULL;
     }
     /* The fast path copies nothing. */
-    if (repository_kind(repo) != REPO_GROUP && at_hand(req, repo, want->path) &&
+    if (repository_kind(repo) != REPO_GROUP &&
+        !(want->named_by_index && repository_kind(repo) == REPO_PROXY) && at_hand(req, repo, want->path) &&
         get_cached(req, repo, want, 0, NULL, failed, &why, &until_ms) == CACHED_ANSWERED)
         return;
     serve_cached(serve_new(req, repo, want, failed));

@@ -87,6 +87,10 @@ enum err op_upstream_seen(struct txn *t, const json_t *args, json_t **ret_result
     if (!sql_exists(t, "SELECT 1 FROM repository WHERE id = ?", "s",
                     arena_printf(txn_arena(t), "%lld", (long long)arg_int(args, "repo_id", 0)), NULL))
         return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+    if (arg_text(args, "name") && arg_text(args, "version"))
+        check(!sql_do(t, "UPDATE artifact SET name = ?, version = ? WHERE repo_id = ? AND path = ?", "ssis",
+                      arg_text(args, "name"), arg_text(args, "version"), arg_int(args, "repo_id", 0),
+                      arg_text(args, "path")));
     return row_put(t, args, why);
 }
 

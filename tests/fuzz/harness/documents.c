@@ -192,12 +192,13 @@ STAND_IN(void, registry_file, struct http_request *req, const struct repo *repo,
     struct why why = { "" };
     enum err e = want->index ? locate(req, want, &facts, &why) : OK;
 
-    if (!e && facts.next) {
-        struct file_want second = *want;
-        second.index = facts.next;
-        e = locate(req, &second, &facts, &why);
+    for (unsigned depth = 1; !e && facts.next && depth < LOCATE_DEPTH; depth++) {
+        struct file_want deeper = *want;
+        deeper.index = facts.next;
+        facts.next = NULL;
+        e = locate(req, &deeper, &facts, &why);
     }
-    if (e)
+    if (e && !(e == ERR_NOT_FOUND && want->named_by_index))
         failed(req, e, &why);
     else
         http_reply(req, 200, NULL, NULL, 0);

@@ -110,6 +110,32 @@ static enum err lines_locate(const struct document_source *index, const struct f
 static const struct document_kind lines = { .name = "lines", .limit = 1 << 20, .compose = lines_compose };
 static const struct document index_of_lib = { .kind = &lines, .path = "lib.idx", .package = "lib" };
 
+/* Files below pool/ do not tell what they are. Their lines are "VERSION RELEASED_MS URL SHA256 PACKAGE PATH". */
+static enum err pool_locate(const struct document_source *index, const struct file_want *want,
+                            struct arena *a, struct file_facts *ret, struct why *why)
+{
+    for (const char *at = index->data; *at; at += strcspn(at, "\n") + (at[strcspn(at, "\n")] != 0)) {
+        if (strcmp(field(a, at, 5), want->path) != 0)
+            continue;
+        *ret = (struct file_facts){ .version = field(a, at, 0),
+                                    .released_ms = atoll(field(a, at, 1)),
+                                    .url = field(a, at, 2),
+                                    .package = field(a, at, 4) };
+        if (strlen(field(a, at, 3)) == 64 && hex_decode(field(a, at, 3), 64, ret->digests.sha256))
+            ret->digests.kinds = DIGEST_SHA256;
+        return OK;
+    }
+    return fail(why, ERR_NOT_FOUND, "no file %s", want->path);
+}
+
+static unsigned pool_indexes(struct registry *r, struct arena *a, const struct repo *proxy,
+                             const struct file_want *want, struct document *ret, unsigned room)
+{
+    ret[0] = (struct document){ .kind = &lines, .path = "missing.idx" };
+    ret[1] = (struct document){ .kind = &lines, .path = "lib.idx" };
+    return 2;
+}
+
 static const struct repo *repo_asked(struct http_request *req)
 {
     const char *t = req->target, *slash = strchr(t + 1, '/');
@@ -145,6 +171,15 @@ static void on_request(struct http_request *req)
         registry_put(req, repo, slash + 1, NULL, 0, fx_put_done);
     } else if (strstr(t, ".idx")) {
         registry_document(req, repo, &index_of_lib, fx_failed);
+    } else if (strncmp(slash, "/pool/", 6) == 0) {
+        struct file_want want = { .path = slash + 1,
+                                  .url_path = "bytes/unlisted",
+                                  .package = "guess",
+                                  .version = "0",
+                                  .indexes = pool_indexes,
+                                  .locate = pool_locate,
+                                  .named_by_index = true };
+        registry_file(req, repo, &want, fx_failed);
     } else {
         struct file_want want = { .path = slash + 1,
                                   .package = "lib",
@@ -367,6 +402,77 @@ static void age_of_a_cached_file_is_learned_when_it_matters(void **state)
     assert_int_equal(asked, before);
 }
 
+/* Upstream's index names pool/a as tool 1:2.0 with these bytes. */
+static void pool_set(const char *bytes, int64_t released_ms)
+{
+    char text[256], hex[65];
+    unsigned char digest[32];
+
+    sha256(bytes, strlen(bytes), digest);
+    hex_encode(digest, 32, hex);
+    snprintf(text, sizeof text, "1:2.0 %lld bytes/%s %s tool pool/a\n", (long long)released_ms, bytes, hex);
+    up_set(text);
+}
+
+static void cooldown_begin(void)
+{
+    json_t *args = json_pack("{s:{s:b, s:s}}", "patch", "enabled", 1, "minimum_allowed_age", "7d");
+
+    assert_int_equal(fx_propose(&fx, "cooldown.config", args), OK);
+}
+
+static void file_is_what_the_index_says(void **state)
+{
+    (void)state;
+    proxy_put("mirror", "1h");
+    repo_put("deny", "file-group", "{\"members\": [\"mirror\"], \"deny_upstream\": [\"tool\"]}");
+    repo_put("other", "file-group", "{\"members\": [\"mirror\"], \"deny_upstream\": [\"guess\"]}");
+    pool_set("one", 1000);
+    cooldown_begin();
+    for (int i = 0; i < 3; i++) { /* not cached, cached, confirmed */
+        expect("deny/pool/a", 404, NULL);
+        expect("other/pool/a", 200, "one");
+        fx_await(&fx, "SELECT count(*) FROM artifact WHERE name = 'tool' AND version = '1:2.0'", 1);
+    }
+}
+
+static void file_that_no_index_names_is_unknown(void **state)
+{
+    (void)state;
+    proxy_put("mirror", "1h");
+    repo_put("deny", "file-group", "{\"members\": [\"mirror\"], \"deny_upstream\": [\"guess\"]}");
+    pool_set("one", 1000);
+    expect("deny/pool/b", 404, NULL);
+    expect("mirror/pool/b", 200, "unlisted");
+    fx_await(&fx, "SELECT count(*) FROM artifact WHERE path = 'pool/b'", 1);
+    cooldown_begin();
+    json_t *args = json_pack("{s:s, s:s, s:s}", "repo", "mirror", "package", "guess", "version", "0");
+    assert_int_equal(fx_propose(&fx, "cooldown.unblock", args), OK);
+    expect("mirror/pool/b", 403, NULL);
+    expect("mirror/pool/c", 403, NULL);
+    down = true;
+    proxy_put("never", "1h");
+    expect("never/pool/a", 502, NULL);
+}
+
+static void cached_file_follows_the_index(void **state)
+{
+    (void)state;
+    proxy_put("mirror", "0s");
+    expect("mirror/pool/a", 200, "unlisted");
+    fx_await(&fx, "SELECT count(*) FROM artifact WHERE name = 'guess'", 1);
+    pool_set("unlisted", 1000);
+    expect("mirror/pool/a", 200, "unlisted");
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM artifact WHERE name = 'tool' AND version = '1:2.0'"),
+                     1);
+    pool_set("rebuilt", 1000);
+    expect("mirror/pool/a", 200, "rebuilt");
+    fx_await(&fx, "SELECT count(*) FROM artifact WHERE path = 'pool/a' AND size = 7", 1);
+    cooldown_begin();
+    pool_set("rebuilt", clock_wall_ms());
+    expect("mirror/pool/a", 403, NULL);
+}
+
 static void forward_passes_an_answer_on(void **state)
 {
     struct fx_answer a;
@@ -462,6 +568,9 @@ int main(void)
         TEST(file_is_where_the_index_says),
         TEST(cooldown_holds_at_the_index_and_at_the_bytes),
         TEST(age_of_a_cached_file_is_learned_when_it_matters),
+        TEST(file_is_what_the_index_says),
+        TEST(file_that_no_index_names_is_unknown),
+        TEST(cached_file_follows_the_index),
         TEST(forward_passes_an_answer_on),
         cmocka_unit_test(url_resolve_follows_the_rfc),
         cmocka_unit_test(a_link_names_the_next_page),
