@@ -263,7 +263,8 @@ struct file_facts {
     struct digest_values digests; /* checked before the file is cached; kinds 0: none known */
     int64_t size;                 /* checked like the digests; 0: unknown */
     int64_t released_ms;          /* 0: unknown; upstream's Last-Modified counts instead */
-    /* The identity of the file, in the format's canonical spelling. Read only with file_want.named_by_index. */
+    /* The identity of the file, in the format's canonical spelling. Read only with
+     * file_want.named_by_index. */
     const char *package, *version;
     /* Further documents to read, if this one only points to them; or NULL. `locate` is called with each in
      * turn, until one call adds to the facts and does not return NOT_FOUND. file_want.index tells the calls
@@ -292,18 +293,19 @@ struct file_want {
                        struct file_facts *ret, struct why *why); /* NOT_FOUND: it has no such file */
     bool index_optional; /* a missing index is not an error; the facts are then unknown */
     /* Instead of `index`, if the path does not tell which index names the file: writes the candidates of one
-     * proxy to `ret`, at most `room`, the most likely first. The first that names the file counts. Runs on the
-     * loop and only reads rows (registry_stat, registry_list). Needs `named_by_index`. */
+     * proxy to `ret`, at most `room`, the most likely first. The first that names the file counts. Runs on
+     * the loop and only reads rows (registry_stat, registry_list). Needs `named_by_index`. */
     unsigned (*indexes)(struct registry *r, struct arena *a, const struct repo *proxy,
                         const struct file_want *want, struct document *ret, unsigned room);
     /* Only the index knows the package and version of a proxy's file. What `locate` finds is then the file's
      * identity for blocks, the cooldown, a group's ownership of names, and the stored row.
      *  - A cached file is looked up too, and again when a document that led to it has changed or its TTL has
-     *    passed. Its row is corrected. If its digest or size differs from the index, it is fetched again.
-     *    So let `locate` read a large index through document.composed, as a table that is quick to search.
-     *  - A file that no index names is unknown: the cooldown's setting for unknown dates decides. `package` and
-     *    `version` above (or NULL) are only a guess, which can refuse such a file but cannot let it pass.
-     *  - If an index cannot be read and no other names the file, the download fails, unless the file is cached. */
+     *    passed. Its row is corrected. If its digest or size differs from the index, it is fetched again. So
+     *    let `locate` read a large index through document.composed, as a table that is quick to search.
+     *  - A file that no index names is unknown: the cooldown's setting for unknown dates decides. `package`
+     *    and `version` above (or NULL) are only a guess, which can refuse such a file but cannot let it pass.
+     *  - If an index cannot be read and no other names the file, the download fails, unless the file is
+     *    cached. */
     bool named_by_index;
     package_owns *owns; /* NULL: the default, see package_owns */
     /* If set, it is called instead of answering, when the bytes are stored in `repo` (the

@@ -7,8 +7,9 @@
 #include "src/registry/internal.h"
 
 /* Looks the file up with want->locate. If the file is cached, its row then has the index's date. With
- * want->named_by_index the row also has the index's package and version, or the copy is gone because its bytes
- * differ. NOT_FOUND: no index names the file. `done` runs once, maybe inside the call, and borrows `facts`. */
+ * want->named_by_index the row also has the index's package and version, or the copy is gone because its
+ * bytes differ. NOT_FOUND: no index names the file. `done` runs once, maybe inside the call, and borrows
+ * `facts`. */
 typedef void identity_cb(enum err e, const struct why *why, const struct file_facts *facts, void *arg);
 void identity_learn(struct worker *w, const struct repo *proxy, const struct file_want *want,
                     identity_cb *done, void *arg);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/registry/locate.c: finds what a proxy's indexes say about a file, and judges the file before it is
- * fetched. Indexes can point to further ones, so the search goes depth first until an entry names the file. */
+ * fetched. Indexes can point to further ones, so the search goes depth first until an entry names the
+ * file. */
 #include <stdlib.h>
 #include <string.h>
 

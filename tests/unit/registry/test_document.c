@@ -110,7 +110,8 @@ static enum err lines_locate(const struct document_source *index, const struct f
 static const struct document_kind lines = { .name = "lines", .limit = 1 << 20, .compose = lines_compose };
 static const struct document index_of_lib = { .kind = &lines, .path = "lib.idx", .package = "lib" };
 
-/* Files below pool/ do not tell what they are. Their lines are "VERSION RELEASED_MS URL SHA256 PACKAGE PATH". */
+/* Files below pool/ do not tell what they are. Their lines are "VERSION RELEASED_MS URL SHA256 PACKAGE
+ * PATH". */
 static enum err pool_locate(const struct document_source *index, const struct file_want *want,
                             struct arena *a, struct file_facts *ret, struct why *why)
 {
