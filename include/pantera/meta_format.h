@@ -9,6 +9,8 @@
 #include "pantera/arena.h"
 #include "pantera/err.h"
 
+struct notation;
+
 struct meta_format {
     /* Formats with the same family use the same paths, so a group can have members of all of them.
      * NULL: the format is alone. */
@@ -18,6 +20,10 @@ struct meta_format {
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
      * from upstream. NULL: versions have no order. */
     int (*version_compare)(const char *a, const char *b);
+    /* The grammar of versions. NULL: the notation's characters are the only rule. */
+    bool (*version_valid)(const char *version);
+    /* How people write names and ranges of versions (notation.h). NULL: they are taken literally. */
+    const struct notation *notation;
     /* Retention deletes only versions whose path contains this, because the others belong to them or are
      * parts of several: "/_tags/". NULL: all. */
     const char *versions;
@@ -39,11 +45,9 @@ const char *package_key(struct arena *a, const char *type, const char *package);
 /* What repositories with the same packages have in common: the family, or the format. */
 const char *type_family(struct arena *a, const char *type);
 
-/* Ranges of versions: "*" is all versions. Otherwise alternatives between "||", and in each of them
+/* Plain ranges of versions: "*" is all versions. Otherwise alternatives between "||", and in each of them
  * conditions between blanks that must all hold: ">=1.2 <1.4.7 || 2.0.1". The operators are <, <=, >, >=
- * and =, which may be missing. version_range.c. */
+ * and =, which may be missing. notation.h translates what people write into this form. */
 bool version_in_range(const char *type, const char *version, const char *range);
-/* BAD_REQUEST says what is wrong with a range. */
-enum err version_range_check(const char *type, const char *range, struct why *why);
 
 #endif

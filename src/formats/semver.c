@@ -129,6 +129,8 @@ int semver_compare(const char *a, const char *b)
 {
     const char *a_end = a + strlen(a), *b_end = b + strlen(b);
 
+    a += *a == 'v' && isdigit((unsigned char)a[1]);
+    b += *b == 'v' && isdigit((unsigned char)b[1]);
     for (int i = 0; i < 3; i++) {
         int order = semver_digits_compare(&a, a_end, &b, b_end);
         if (order)
@@ -136,6 +138,8 @@ int semver_compare(const char *a, const char *b)
         a += i < 2 && *a == '.';
         b += i < 2 && *b == '.';
     }
+    if (!strchr("-+", *a) || !strchr("-+", *b)) /* text outside the grammar equals only the same text */
+        return strcmp(strchr("-+", *a) ? "" : a, strchr("-+", *b) ? "" : b);
     return semver_prerelease_compare(*a == '-' ? a + 1 : NULL, *b == '-' ? b + 1 : NULL);
 }
 

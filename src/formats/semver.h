@@ -8,7 +8,8 @@
 
 bool semver_valid(const char *version);
 bool semver_is_prerelease(const char *version); /* of a valid version */
-/* The precedence of two versions: <0, 0, >0. Build metadata does not count. Missing numbers are 0. */
+/* The precedence of two versions: <0, 0, >0. Build metadata and a leading 'v' do not count. Missing
+ * numbers are 0. */
 int semver_compare(const char *a, const char *b);
 /* Equal for versions that differ only in their build metadata (section 10). */
 const char *semver_key(struct arena *a, const char *version);

@@ -9,7 +9,7 @@
 #include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/meta_cooldown.h"
-#include "pantera/meta_format.h"
+#include "pantera/notation.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "storage/meta/objects.h"
@@ -140,22 +140,34 @@ static enum err upstream_read(const char *url, struct block_subject *ret, struct
     return OK;
 }
 
-static enum err package_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why)
+static enum err format_check(const char *format, struct why *why)
+{
+    if (!format || !type_exists(format) || format[type_format_length(format)])
+        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages, such as npm, pypi or maven",
+                    format ? format : "");
+    return OK;
+}
+
+/* `plain`: the name and the range come from a feed, which does not use the notation of a client. */
+static enum err named_read(struct arena *a, const json_t *args, bool plain, struct block_subject *ret,
+                           struct why *why)
 {
     const char *format = arg_text(args, "format"), *package = arg_text(args, "package");
     const char *versions = arg_text(args, "versions");
+    struct written w = { package, versions ? versions : "*" };
+    enum err e = format_check(format, why);
 
-    if (!format || !type_exists(format) || format[type_format_length(format)])
-        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages", format ? format : "");
+    if (e)
+        return e;
     if (!package || !*package || strlen(package) > LIMIT_PATH)
         return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
     if (versions && strlen(versions) > RANGE_MOST)
         return fail(why, ERR_BAD_REQUEST, "'versions' is longer than %d bytes", RANGE_MOST);
-    ret->kind = type_family(a, format);
-    ret->key = package_key(a, format, package);
-    ret->package = package;
-    ret->versions = versions ? versions : "*";
-    return version_range_check(format, ret->versions, why);
+    if (!plain && (e = package_read(a, format, package, versions, &w, why)))
+        return e;
+    *ret =
+        (struct block_subject){ type_family(a, format), package_key(a, format, w.name), w.name, w.versions };
+    return OK;
 }
 
 enum err block_subject_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why)
@@ -167,7 +179,7 @@ enum err block_subject_read(struct arena *a, const json_t *args, struct block_su
         return fail(why, ERR_BAD_REQUEST, "exactly one of 'package', 'digest' and 'upstream' is required");
     return digest     ? digest_read(a, digest, ret, why)
            : upstream ? upstream_read(upstream, ret, why)
-                      : package_read(a, args, ret, why);
+                      : named_read(a, args, false, ret, why);
 }
 
 static enum err reason_check(const char *reason, struct why *why)
@@ -326,7 +338,7 @@ enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, s
         if (!id || reason_check(reason, NULL))
             return fail(why, ERR_BAD_REQUEST, "block.feed: each record needs an id and a reason");
         json_array_foreach (blocks, k, block)
-            count += block_subject_read(a, block, &subjects[count], NULL) == OK;
+            count += named_read(a, block, true, &subjects[count], NULL) == OK;
         invalid += (int)(json_array_size(blocks) - count);
         blocks_replace(t, arena_printf(a, FEED "%s", id), reason, subjects, count, &changes);
     }

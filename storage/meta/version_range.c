@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage/meta/version_range.c: ranges of versions (meta_format.h), which are read anew for each version:
- * they are short, and so need no memory of their own. */
+/* storage/meta/version_range.c: plain ranges of versions (meta_format.h), which are read anew for each
+ * version: they are short, and so need no memory of their own. range_read.c makes them. */
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/meta_format.h"
+#include "pantera/notation.h"
 #include "storage/meta/objects.h"
 
 enum { VERSION_MOST = 255 };
 
 struct condition {
-    char operator[3]; /* "<", "<=", ">", ">=", "=" */
+    char sign[3]; /* "<", "<=", ">", ">=", "=" */
     char version[VERSION_MOST + 1];
 };
 
@@ -20,7 +20,7 @@ enum piece { PIECE_END, PIECE_OR, PIECE_CONDITION, PIECE_BAD };
 static enum piece piece_next(const char **at, struct condition *ret)
 {
     const char *s = *at + strspn(*at, " ");
-    size_t sign = strspn(s, "<>="), n;
+    size_t signs = strspn(s, "<>="), n;
 
     if (!*s)
         return PIECE_END;
@@ -28,26 +28,55 @@ static enum piece piece_next(const char **at, struct condition *ret)
         *at = s + 2;
         return PIECE_OR;
     }
-    snprintf(ret->operator, sizeof ret->operator, "%.*s", (int)(sign ? sign : 1), sign ? s : "=");
-    s += sign + strspn(s + sign, " ");
+    snprintf(ret->sign, sizeof ret->sign, "%.*s", (int)(signs ? signs : 1), signs ? s : "=");
+    s += signs + strspn(s + signs, " ");
     n = strcspn(s, " |");
     snprintf(ret->version, sizeof ret->version, "%.*s", (int)n, s);
     *at = s + n;
-    return sign <= 2 && n && n <= VERSION_MOST ? PIECE_CONDITION : PIECE_BAD;
+    return signs <= 2 && n && n <= VERSION_MOST ? PIECE_CONDITION : PIECE_BAD;
 }
 
-static bool holds(const char *type, const char *version, const struct condition *c)
+static int compare(const struct meta_format *rules, const char *a, const char *b)
 {
-    const struct meta_format *f = type_rules(type);
-    int order = strcmp(version, c->version);
+    int order = strcmp(a, b);
 
-    if (order && f && f->version_compare)
-        order = f->version_compare(version, c->version);
-
-    return order == 0 ? strchr(c->operator, '=') != NULL : *c->operator==(order < 0 ? '<' : '>');
+    return order && rules && rules->version_compare ? rules->version_compare(a, b) : order;
 }
 
-bool version_in_range(const char *type, const char *version, const char *range)
+/* True if `version` is `wanted` with a detail added: Debian's revision, or Python's local part. */
+static bool adds_detail(const struct meta_format *rules, const char *version, const char *wanted)
+{
+    int mark = rules && rules->notation ? rules->notation->detail_mark : 0;
+    const char *detail = mark ? strrchr(version, mark) : NULL;
+    char base[VERSION_MOST + 1];
+
+    if (!detail || strchr(wanted, mark))
+        return false;
+    snprintf(base, sizeof base, "%.*s", (int)(detail - version), version);
+    return compare(rules, base, wanted) == 0;
+}
+
+/* File names and advisories leave the epoch out, so people often do not know it. */
+bool version_is(const struct meta_format *rules, const char *version, const char *wanted)
+{
+    int mark = rules && rules->notation ? rules->notation->epoch_mark : 0;
+
+    if (mark && strchr(version, mark) && !strchr(wanted, mark))
+        version = strchr(version, mark) + 1;
+    return compare(rules, version, wanted) == 0 || adds_detail(rules, version, wanted);
+}
+
+static bool holds(const struct meta_format *rules, const char *version, const struct condition *c)
+{
+    if (*c->sign == '=')
+        return version_is(rules, version, c->version);
+    int order = compare(rules, version, c->version);
+    if (order == 0 || (strcmp(c->sign, "<=") == 0 && adds_detail(rules, version, c->version)))
+        return strchr(c->sign, '=') != NULL;
+    return *c->sign == (order < 0 ? '<' : '>');
+}
+
+bool range_contains(const struct meta_format *rules, const char *range, const char *version)
 {
     enum piece piece = PIECE_OR;
     struct condition c;
@@ -57,47 +86,68 @@ bool version_in_range(const char *type, const char *version, const char *range)
     while (piece == PIECE_OR) {
         bool all = true;
         while ((piece = piece_next(&range, &c)) == PIECE_CONDITION)
-            all = all && holds(type, version, &c);
+            all = all && holds(rules, version, &c);
         if (all)
             return true;
     }
     return false;
 }
 
-static enum err condition_check(const char *type, const struct condition *c, struct why *why)
+bool version_in_range(const char *type, const char *version, const char *range)
 {
-    static const char *const operators[] = { "<", "<=", ">", ">=", "=" };
-    const struct meta_format *f = type_rules(type);
-    bool known = false;
-
-    for (size_t i = 0; i < sizeof operators / sizeof *operators; i++)
-        known = known || strcmp(c->operator, operators[i]) == 0;
-    if (!known)
-        return fail(why, ERR_BAD_REQUEST, "'%s' is not an operator of a range of versions", c->operator);
-    if (*c->operator!= '=' && !(f && f->version_compare))
-        return fail(why, ERR_BAD_REQUEST,
-                    "the versions of %.40s have no order: name them one by one, as in \"1.0 || 1.1\"", type);
-    return OK;
+    return range_contains(type_rules(type), range, version);
 }
 
-enum err version_range_check(const char *type, const char *range, struct why *why)
+/* --- checking --- */
+
+/* True if no version satisfies both conditions. */
+static bool conflict(const struct meta_format *rules, const struct condition *a, const struct condition *b)
+{
+    if (*a->sign == '=')
+        return !holds(rules, a->version, b);
+    if (*b->sign == '=')
+        return !holds(rules, b->version, a);
+    return *a->sign != *b->sign && !(holds(rules, a->version, b) && holds(rules, b->version, a));
+}
+
+enum err range_check(struct arena *a, const struct meta_format *rules, const char *range, struct why *why)
 {
     enum piece piece = PIECE_OR;
     const char *at = range;
-    struct condition c;
-    enum err e = OK;
+    bool possible = strcmp(range, "*") == 0;
 
-    if (strcmp(range, "*") == 0)
+    if (possible)
         return OK;
-    while (!e && piece == PIECE_OR) {
-        unsigned count = 0;
-        while (!e && (piece = piece_next(&at, &c)) == PIECE_CONDITION) {
-            e = condition_check(type, &c, why);
-            count++;
+    while (piece == PIECE_OR) {
+        struct condition c, previous = { "", "" };
+        bool consistent = true;
+        for (; (piece = piece_next(&at, &c)) == PIECE_CONDITION; previous = c) {
+            if (!version_read(a, rules, c.version))
+                return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version", c.version);
+            consistent = consistent && !(*previous.version && conflict(rules, &previous, &c));
         }
-        if (!e && (!count || piece == PIECE_BAD))
-            e = fail(why, ERR_BAD_REQUEST,
-                     "'%.100s' is not a range of versions; write \">=1.2 <1.4.7 || 2.0.1\"", range);
+        possible = possible || (consistent && *previous.version);
     }
-    return e;
+    return possible ? OK : fail(why, ERR_BAD_REQUEST, "no version can satisfy '%.80s'", range);
+}
+
+/* --- the latest version --- */
+
+/* In every format a pre-release is lower than the numbers that it begins with. */
+static bool is_prerelease(const struct meta_format *rules, const char *version)
+{
+    size_t length = strspn(version, "v0123456789.:!");
+    char numbers[VERSION_MOST + 1];
+
+    while (length && version[length - 1] == '.')
+        length--;
+    snprintf(numbers, sizeof numbers, "%.*s", (int)length, version);
+    return !length || compare(rules, version, numbers) < 0;
+}
+
+int version_latest_compare(const struct meta_format *rules, const char *a, const char *b)
+{
+    int order = is_prerelease(rules, b) - is_prerelease(rules, a);
+
+    return order ? order : compare(rules, a, b);
 }

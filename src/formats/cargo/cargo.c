@@ -14,6 +14,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 #define CRATE_BYTES MIB(256)
 #define API "api/v1/crates"
@@ -326,6 +327,8 @@ static const struct account_route account_routes[] = {
 
 const struct format cargo_format = {
     .name = "cargo",
+    .rules.notation = &cargo_notation,
+    .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .rules.package_key = crate_key,

@@ -12,6 +12,7 @@
 #include "pantera/text.h"
 #include "src/formats/account_routes.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 #define CONANS "v2/conans/"
 enum { WORDS_SHOWN = 1000 };
@@ -292,6 +293,7 @@ static const struct account_route account_routes[] = {
 
 const struct format conan_format = {
     .name = "conan",
+    .rules.notation = &conan_notation,
     .error = reply_error_text,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = conan_handle,

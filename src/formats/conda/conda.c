@@ -9,6 +9,7 @@
 #include "pantera/reply.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 static void package_get(struct http_request *req, const struct repo *repo, const char *subdir,
                         const char *file)
@@ -93,6 +94,8 @@ static void conda_import(struct imported *m)
 
 const struct format conda_format = {
     .name = "conda",
+    .rules.notation = &conda_notation,
+    .rules.package_key = lower_case_key,
     .rules.version_compare = conda_version_compare,
     .error = reply_error_reason,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

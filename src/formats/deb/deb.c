@@ -11,6 +11,7 @@
 #include "pantera/format.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 #define KEY_FILE "key.asc"
 
@@ -166,6 +167,8 @@ static const char *const aliases[] = { "debian", NULL };
 
 const struct format deb_format = {
     .name = "deb",
+    .rules.notation = &deb_notation,
+    .rules.package_key = lower_case_key,
     .component = "deb",
     .rules.version_compare = deb_version_compare,
     .error = reply_error_reason, /* apt shows only the reason phrase */

@@ -12,6 +12,7 @@
 #include "pantera/text.h"
 #include "pantera/worker.h"
 #include "src/formats/account_routes.h"
+#include "src/formats/notations.h"
 
 /* --- answers --- */
 
@@ -264,6 +265,8 @@ static const struct account_route account_routes[] = {
 
 const struct format docker_format = {
     .name = "docker",
+    .rules.notation = &docker_notation,
+    .rules.package_key = lower_case_key,
     .aliases = docker_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = oci_error,

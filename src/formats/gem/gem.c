@@ -12,6 +12,7 @@
 #include "pantera/text.h"
 #include "src/formats/account_routes.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 enum { FORM_MOST = 1 << 16, NAMES = 8 };
 #define API "api/v1/"
@@ -360,6 +361,8 @@ static const struct account_route account_routes[] = {
 
 const struct format gem_format = {
     .name = "gem",
+    .rules.notation = &gem_notation,
+    .rules.version_valid = gem_version_valid,
     .rules.version_compare = gem_version_compare,
     .aliases = gem_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -8,6 +8,8 @@
 #include "pantera/reply.h"
 #include "src/formats/listing.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
+#include "src/formats/semver.h"
 
 static bool is_version_file(const struct go_path *p)
 {
@@ -135,7 +137,8 @@ static const char *const go_aliases[] = { "go", NULL };
 
 const struct format go_format = {
     .name = "go",
-    .rules.version_compare = go_version_compare,
+    .rules.notation = &go_notation,
+    .rules.version_compare = semver_compare,
     .aliases = go_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = reply_error_text,

@@ -13,6 +13,8 @@
 #include "pantera/text.h"
 #include "src/formats/listing.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
+#include "src/formats/semver.h"
 
 /* --- GET --- */
 
@@ -130,7 +132,9 @@ static const char *const helm_aliases[] = { "helm", NULL };
 
 const struct format helm_format = {
     .name = "helm",
-    .rules.version_compare = helm_version_compare,
+    .rules.notation = &helm_notation,
+    .rules.version_valid = helm_version_good,
+    .rules.version_compare = semver_compare,
     .aliases = helm_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = reply_error_json, /* like ChartMuseum */

@@ -13,6 +13,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 #define TERMS_TYPE "application/vnd.hex+erlang"
 #define API "api/packages"
@@ -426,6 +427,9 @@ static const struct account_route account_routes[] = {
 
 const struct format hexpm_format = {
     .name = "hexpm",
+    .rules.notation = &hexpm_notation,
+    .rules.version_valid = semver_valid,
+    .rules.package_key = lower_case_key,
     .rules.version_compare = semver_compare,
     .aliases = aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -12,6 +12,7 @@
 #include "src/formats/listing.h"
 #include "src/formats/maven/version.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 /* --- configuration --- */
 
@@ -151,7 +152,8 @@ static int any_version_compare(const char *left, const char *right)
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP, .error = reply_error_reason, .handle = maven_handle, \
     .fields = maven_fields, .check = maven_check, .importable = maven_importable, .import = maven_import,    \
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
-    .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare
+    .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
+    .rules.notation = &maven_notation
 
 const struct format maven_format = { .name = "maven", MAVEN_LAYOUT };
 /* The name that Gradle's users expect. */

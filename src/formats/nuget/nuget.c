@@ -10,6 +10,7 @@
 #include "pantera/reply.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 static void missing(struct http_request *req, const char *path)
 {
@@ -284,8 +285,20 @@ static int any_version_compare(const char *left, const char *right)
     return order;
 }
 
+static bool any_version_valid(const char *version)
+{
+    struct arena a;
+
+    arena_init(&a);
+    bool valid = nuget_version_key(&a, version) != NULL;
+    arena_release(&a);
+    return valid;
+}
+
 const struct format nuget_format = {
     .name = "nuget",
+    .rules.notation = &nuget_notation,
+    .rules.version_valid = any_version_valid,
     .rules.version_compare = any_version_compare,
     .error = reply_error_reason, /* NuGet shows only the reason phrase */
     .rules.package_key = nuget_package_key,

@@ -12,6 +12,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 #define API "api/v1/"
 #define BUNDLE_BYTES MIB(50)
@@ -558,6 +559,7 @@ static const struct account_route account_routes[] = {
 
 const struct format pakx_format = {
     .name = "pakx",
+    .rules.notation = &pakx_notation,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys =
         KEY_IN_PATH, /* the client installs without credentials, but accepts a path in the registry's URL */

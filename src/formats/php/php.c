@@ -10,6 +10,7 @@
 #include "pantera/text.h"
 #include "src/formats/span.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 /* Composer shows the reason phrase, and the "warning" of a JSON body. */
 static void php_error(struct http_request *req, struct reply_error *e)
@@ -231,8 +232,21 @@ static void php_import(struct imported *m)
 
 static const char *const php_aliases[] = { "composer", NULL };
 
+static bool any_version_valid(const char *version)
+{
+    struct arena a;
+
+    arena_init(&a);
+    bool valid = php_version_normal(&a, version) != NULL;
+    arena_release(&a);
+    return valid;
+}
+
 const struct format php_format = {
     .name = "php",
+    .rules.notation = &php_notation,
+    .rules.version_valid = any_version_valid,
+    .rules.package_key = lower_case_key,
     .rules.version_compare = php_version_compare,
     .aliases = php_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

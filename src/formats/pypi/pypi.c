@@ -16,6 +16,7 @@
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 /* --- errors --- */
 
@@ -193,8 +194,20 @@ static int any_version_compare(const char *left, const char *right)
 
 static const char *const pypi_aliases[] = { "pypi", NULL };
 
+static bool any_version_valid(const char *version)
+{
+    struct arena a;
+
+    arena_init(&a);
+    bool valid = pypi_version_parse(&a, version, &(struct pypi_version){ 0 });
+    arena_release(&a);
+    return valid;
+}
+
 const struct format pypi_format = {
     .name = "pypi",
+    .rules.notation = &pypi_notation,
+    .rules.version_valid = any_version_valid,
     .rules.version_compare = any_version_compare,
     .aliases = pypi_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

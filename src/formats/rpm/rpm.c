@@ -8,6 +8,7 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 enum { DEPTH_MOST = 8 };
 
@@ -83,6 +84,7 @@ static void rpm_import(struct imported *m)
 
 const struct format rpm_format = {
     .name = "rpm",
+    .rules.notation = &rpm_notation,
     .component = "rpm",
     .rules.version_compare = rpm_version_compare,
     .error = reply_error_reason, /* dnf shows only the status line */

@@ -13,6 +13,7 @@
 #include "pantera/text.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
+#include "src/formats/notations.h"
 
 enum { URL_SECONDS = 3600 }; /* a client can load other providers before it comes to this one */
 
@@ -394,6 +395,9 @@ static const struct repo_field terraform_fields[] = {
 
 const struct format terraform_format = {
     .name = "terraform",
+    .rules.notation = &terraform_notation,
+    .rules.version_valid = semver_valid,
+    .rules.package_key = lower_case_key,
     .rules.version_compare = semver_compare,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = reply_error_text,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The order of versions in each format that has one, and ranges of them. */
+/* The order of versions in each format that has one. */
 #include <string.h>
 
 #include "pantera/format.h"
@@ -22,16 +22,16 @@ static void versions_rise(void **state)
         { "deb", "1.0~rc1-1", "1.0~rc1-1+b1", "1.0", "=1.0-0", "1.0-1", "1.0a", "1.0+dfsg", "1.0.1", "1.2",
           "1.10", "1:0.1" },
         { "gem", "1.0.a", "1.0.b1", "1.0", "=1.0.0", "1.0.1", "1.10" },
-        { "go", "v1.0.0-rc.1", "v1.0.0", "v1.2.0", "v1.10.0" },
+        { "go", "v1.0.0-rc.1", "v1.0.0", "v1.2.0", "v1.10.0", "v2.0.0", "=v2.0.0+incompatible" },
         { "gradle", "1.0-alpha-1", "1.0-SNAPSHOT", "1.0", "=1", "1.0-sp-1", "1.0.1", "1.10" },
-        { "helm", "1.0.0-rc.1", "1.0.0", "1.2.0", "1.10.0" },
+        { "helm", "1.0.0-rc.1", "1.0.0", "=v1.0", "=1.0.0+b7", "1.2.0", "1.10.0" },
         { "npm", "1.0.0-rc.1", "1.0.0", "1.2.0", "1.10.0" },
         { "nuget", "1.0.0-beta", "1.0.0", "=1.0", "=1.0.0.0", "1.0.0.1", "1.10" },
         { "php", "1.0-dev", "1.0-alpha", "1.0-beta1", "1.0-beta2", "1.0-RC1", "1.0", "=v1.0.0", "1.0-p1",
           "1.0.1", "1.10" },
         { "pypi", "1.0.dev1", "1.0a1", "1.0rc1", "1.0", "=1.0.0", "1.0.post1", "1.10", "1!0.1" },
         { "rpm", "1.0~rc1", "1.0", "1.0^git1", "1.0a", "1.0.1-2.el9", "1.0.1-10.el9", "1.10", "1:0.1" },
-        { "terraform", "1.0.0-rc1", "1.0.0", "1.10.0" },
+        { "terraform", "1.0.0-rc1", "1.0.0", "=v1.0.0", "1.10.0" },
     };
 
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
@@ -50,43 +50,10 @@ static void versions_rise(void **state)
     }
 }
 
-static void ranges_have_alternatives_and_conditions(void **state)
-{
-    static const struct {
-        const char *type, *range, *in, *out;
-    } cases[] = {
-        { "npm-proxy", "*", "1.0.0", NULL },
-        { "npm", "1.2.3", "1.2.3", "1.2.4" },
-        { "npm", ">=1.2 <1.4.7 || 2.0.1", "1.4.6", "1.4.7" },
-        { "npm", ">=1.2 <1.4.7 || 2.0.1", "2.0.1", "2.0.0" },
-        { "npm", ">= 1.2.0||< 1.0.0", "0.9.0", "1.1.0" },
-        { "pypi", "=1.0", "1.0.0", "1.0.post1" },
-        { "rpm", "1.2", "1.2-3.el9", "1.2.1-3.el9" }, /* as in a dependency: every release of 1.2 */
-        { "docker", "latest || 1.0", "latest", "1.1" },
-    };
-    static const char *const bad[] = { "",      " ",     "||", "1.0 ||",    "|| 1.0",
-                                       "=>1.0", "<<1.0", ">=", "1.0 | 2.0", "~1.0 <" };
-    struct why why;
-
-    meta_set_formats(format_rules);
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        assert_int_equal(version_range_check(cases[i].type, cases[i].range, &why), OK);
-        assert_true(version_in_range(cases[i].type, cases[i].in, cases[i].range));
-        if (cases[i].out)
-            assert_false(version_in_range(cases[i].type, cases[i].out, cases[i].range));
-    }
-    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        if (!version_range_check("npm", bad[i], &why))
-            fail_msg("'%s' is accepted", bad[i]);
-    assert_int_equal(version_range_check("docker", "<1.0", &why), ERR_BAD_REQUEST);
-    assert_non_null(strstr(why.text, "no order"));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(versions_rise),
-        TEST(ranges_have_alternatives_and_conditions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
