@@ -157,6 +157,15 @@ static bool takes_key(struct http_request *req, const struct principal *p, enum 
     return format && (format->keys & form);
 }
 
+/* Answers 404 instead of 401 for format.absent_path, whatever the repository is. False: nothing was sent. */
+static bool absent_answered(struct http_request *req, enum err e)
+{
+    if (e != ERR_UNAUTHORIZED || http_header(req, "authorization") || !format_path_is_absent(req->target))
+        return false;
+    reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", req->target);
+    return true;
+}
+
 /* `whole`: the path without its leading slash and the common prefix. */
 static void to_repository(struct http_request *req, const char *whole)
 {
@@ -165,6 +174,8 @@ static void to_repository(struct http_request *req, const char *whole)
     if (!repo) {
         struct why why;
         enum err e = refusal_repo(req->principal, name, false, REPO_READ, &why);
+        if (absent_answered(req, e))
+            return;
         format_refused(req, e);
         reply_refuse(req, e, &why);
         return;
@@ -187,6 +198,8 @@ static void to_repository(struct http_request *req, const char *whole)
 static void guarded(struct http_request *req, enum err e, const struct why *why, void *arg)
 {
     const char *path, *base, *whole = arg;
+    if (absent_answered(req, e))
+        return;
     if (e) {
         format_refused(req, e);
         reply_fail(req, e, why);

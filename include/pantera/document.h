@@ -38,6 +38,11 @@ typedef bool package_owns(struct registry *r, struct arena *a, const struct repo
 unsigned registry_private_names(struct registry *r, const struct repo *repo, const char *const *names,
                                 unsigned count, bool *ret);
 
+/* For formats that ignore the case of names but keep it in paths: how `repo` spells the package. NULL: it has
+ * no such package. On the loop; the text is the arena's. */
+const char *registry_spelling(struct registry *r, struct arena *a, const struct repo *repo,
+                              const char *package);
+
 /* The rules by which a group decides which packages it asks upstream about, as one line of text.
  * Needed for a document that lists many packages (a catalog): put the rules into its `variant`,
  * and let `compose` call name_rules_allow for each package. On the loop; the text is the
@@ -130,6 +135,7 @@ struct document_source {
     unsigned date_count;
     const struct document_source *parts; /* the documents that `parts` named, in that order */
     unsigned part_count;
+    const struct document_kind *kind; /* of these bytes, which document_kind.instead may have chosen */
 };
 struct document_request {
     const struct document_kind *kind;
@@ -155,7 +161,11 @@ struct document_answer {
     int64_t valid_until_ms;    /* when the next block ends, which changes the result; 0: never */
     const struct document_file *files;
     unsigned file_count;
+    const char *left_out; /* see document_leave_out */
 };
+/* For `compose`: tells the client in the header X-Pantera-Partial that an unreadable source is left out. */
+void document_leave_out(const struct document_request *q, const struct document_source *s,
+                        struct document_answer *answer);
 
 struct document;
 struct document_kind { /* static const; one for each kind of index */
@@ -199,6 +209,10 @@ struct document_kind { /* static const; one for each kind of index */
      * page is never combined with a new index. Parts can have parts. On a pool thread. */
     unsigned (*parts)(const struct document_source *s, const struct document *d, struct arena *a,
                       struct document *ret, unsigned room);
+    /* For indexes that upstreams offer in different forms: writes the document to read if upstream lacks or
+     * refuses `d`. Its kind can name a further one. False: there is no other form. Not for parts. On the
+     * loop. */
+    bool (*instead)(const struct document *d, struct arena *a, struct document *ret);
 };
 
 /* For upstreams that say in one document where the others are, such as NuGet's service index. */
@@ -231,6 +245,7 @@ struct document {
     const char *file;
     package_owns *owns; /* NULL: the default, see package_owns */
     bool composed;      /* `locate` reads the result of compose; false: upstream's bytes */
+    bool optional;      /* a part that the repository lacks is empty; false: it fails the whole source */
     bool forever;       /* its bytes never change, so a cached copy is never revalidated */
     /* upstream splits it into pages (Link, RFC 8288); a proxy's source is all pages together, at most
      * DOCUMENT_PAGES */

@@ -63,6 +63,9 @@ struct format {
      * this format, adds the headers that the clients expect. The answer must not depend on the repository, or
      * strangers would learn that it exists. NULL: the clients expect nothing. */
     void (*refused)(struct http_request *req, enum err e);
+    /* A path that no repository of this format has, and that its clients ask for without their credentials.
+     * They get 404, because 401 would make them ask the user to sign in. NULL: there is no such path. */
+    const char *absent_path;
     /* Deletes the file `path` for the management API and for retention, or with `tree` also
      * everything below it, and updates the format's indexes. NULL: the format has no indexes, so
      * registry_delete and registry_delete_tree do. Call it through format_remove. */
@@ -125,6 +128,7 @@ void format_serve(struct http_request *req, const struct format *format, const s
 void format_serve_root(struct http_request *req, const struct format *format, const char *base,
                        const char *path);
 void format_refused(struct http_request *req, enum err e); /* calls each format's refused */
+bool format_path_is_absent(const char *target);            /* ends with the absent_path of a format */
 void format_hide_secrets(struct http_request *req);        /* the same for hide_secrets */
 const char *format_types(struct arena *a);                 /* "docker, file, ..." */
 void format_each_type(void (*each)(const char *type, void *arg),

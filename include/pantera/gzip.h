@@ -15,5 +15,6 @@ enum err zlib_pack(const void *data, size_t size, struct buf *ret);
 void gzip_store(const char *text, const char *comment, struct buf *ret);
 /* Unpacks one member that gzip_pack made. False: damaged, or over the limit of `ret`. */
 bool gzip_unpack(const void *data, size_t size, struct buf *ret);
+bool zlib_unpack(const void *data, size_t size, struct buf *ret); /* the same for zlib_pack */
 
 #endif

@@ -29,6 +29,8 @@ struct meta_format {
     const char *versions;
     /* No document lists the files of a repository, so a deleted file is restored by its row alone. */
     bool is_its_files;
+    /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
+    bool bare_tokens;
 };
 
 /* `find` gives the rules for a repository's type; NULL: there is no such type. Call it once, before the
@@ -41,6 +43,7 @@ bool type_exists(const char *type);
 bool types_fit(const char *type, const char *other); /* a group can have members of both */
 const char *type_versions(const char *type);         /* or "" */
 bool type_is_its_files(const char *type);
+bool type_has_bare_tokens(const char *type);
 const char *package_key(struct arena *a, const char *type, const char *package);
 /* What repositories with the same packages have in common: the family, or the format. */
 const char *type_family(struct arena *a, const char *type);

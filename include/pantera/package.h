@@ -325,6 +325,10 @@ enum err package_compose(const struct document_request *q, const struct document
  * are left out. Updates answer->valid_until_ms. */
 bool package_allowed(const struct document_source *s, const char *package, const char *version,
                      int64_t released_ms, struct document_answer *answer);
+/* The same for one of several files of a version, if downloads are judged by the catalog's date too. The
+ * refusal of a younger file then does not count against this one. */
+bool package_file_allowed(const struct document_source *s, const char *package, const char *version,
+                          int64_t released_ms, struct document_answer *answer);
 /* For file_want.locate: finds the file's URL, digests and date in the index. */
 enum err package_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                         struct file_facts *ret, struct why *why);

@@ -97,6 +97,9 @@ MUST_USE bool suite_get(struct http_request *req, const struct repo *repo, const
 unsigned suite_index_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room);
 enum err suite_index_read(const struct document_source *s, struct arena *a, struct buf *ret, struct why *why);
+/* The suites that have `index`, from the document at suite_log_path. The list ends with NULL and is the
+ * arena's. Pure. */
+const char **suites_with(const struct document_source *state, const char *index, struct arena *a);
 /* Answers a GET with the public keys that sign a repository: all of them for OpenPGP, or the newest in PEM,
  * for clients of plain signatures. Makes the first one if necessary. */
 enum suite_key_form { SUITE_KEY_OPENPGP, SUITE_KEY_PEM };

@@ -8,6 +8,7 @@
 
 #define FORMAT(name) extern const struct format name##_format;
 #include "pantera/strbuf.h"
+#include "pantera/text.h"
 #include "src/formats/formats.def"
 #undef FORMAT
 
@@ -92,6 +93,14 @@ void format_refused(struct http_request *req, enum err e)
     for (size_t i = 0; i < FORMATS; i++)
         if (formats[i]->refused)
             formats[i]->refused(req, e);
+}
+
+bool format_path_is_absent(const char *target)
+{
+    for (size_t i = 0; i < FORMATS; i++)
+        if (formats[i]->absent_path && text_has_suffix(target, formats[i]->absent_path))
+            return true;
+    return false;
 }
 
 void format_hide_secrets(struct http_request *req)

@@ -89,17 +89,18 @@ bool format_path_fits(struct arena *a, const char *form, const char *path,
     }
 }
 
-/* No route has the path, or only for other methods. */
+/* No route has the path, or only for other methods. A route that takes every path for uploads or deletions
+ * says nothing about whether a file exists, so a download gets 404 there. */
 static void refuse_route(struct http_request *req, const struct repo *repo, const char *path,
                          const struct format_route *routes)
 {
     struct format_verb verbs[32];
     const char *values[FORMAT_PATH_VALUES];
     unsigned n = 0;
-    bool known = false;
+    bool known = false, download = req->method & (HTTP_M_GET | HTTP_M_HEAD);
 
     for (; routes->methods; routes++)
-        if (n + 1 < sizeof verbs / sizeof *verbs &&
+        if (n + 1 < sizeof verbs / sizeof *verbs && !(download && strcmp(routes->path, "...") == 0) &&
             format_path_fits(&req->arena, routes->path, path, values)) {
             verbs[n++] = (struct format_verb){ routes->methods, routes->action, NULL };
             known = known || routes->methods & req->method;

@@ -55,13 +55,13 @@ void gzip_store(const char *text, const char *comment, struct buf *ret)
     buf_u32(ret, (uint32_t)size);
 }
 
-bool gzip_unpack(const void *data, size_t size, struct buf *ret)
+static bool unpack(const void *data, size_t size, int window, struct buf *ret)
 {
     z_stream z = { .next_in = (Bytef *)(uintptr_t)data, .avail_in = (uInt)size };
     int status = Z_OK;
     char *at;
 
-    check(inflateInit2(&z, GZIP_WINDOW) == Z_OK);
+    check(inflateInit2(&z, window) == Z_OK);
     while (status == Z_OK && !buf_reserve(ret, STEP, &at)) {
         z.next_out = (Bytef *)at;
         z.avail_out = STEP;
@@ -71,4 +71,14 @@ bool gzip_unpack(const void *data, size_t size, struct buf *ret)
     }
     inflateEnd(&z);
     return status == Z_STREAM_END && z.avail_in == 0;
+}
+
+bool gzip_unpack(const void *data, size_t size, struct buf *ret)
+{
+    return unpack(data, size, GZIP_WINDOW, ret);
+}
+
+bool zlib_unpack(const void *data, size_t size, struct buf *ret)
+{
+    return unpack(data, size, WINDOW, ret);
 }

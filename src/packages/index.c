@@ -63,7 +63,9 @@ enum err package_compose(const struct document_request *q, const struct document
             e = source_read(&sources[i], q, &one, why);
             if (e && q->whole)
                 return e;
-            if (!e) {
+            if (e) {
+                document_leave_out(q, &sources[i], answer);
+            } else {
                 merge(&all, &sources[i], &one, answer);
                 read++;
             }
@@ -122,4 +124,18 @@ bool package_allowed(const struct document_source *s, const char *package, const
     if (!v.allowed && v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
         answer->valid_until_ms = v.until_ms;
     return v.allowed;
+}
+
+bool package_file_allowed(const struct document_source *s, const char *package, const char *version,
+                          int64_t released_ms, struct document_answer *answer)
+{
+    struct arena a;
+
+    if (!s->policy || released_ms <= 0)
+        return package_allowed(s, package, version, released_ms, answer);
+    arena_init(&a);
+    struct release r = { .version = arena_printf(&a, "%s %s", package, version), .released_ms = released_ms };
+    bool allowed = is_allowed(s, &r, answer);
+    arena_release(&a);
+    return allowed;
 }

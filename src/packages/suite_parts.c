@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/gzip.h"
+#include "pantera/json.h"
 #include "pantera/limits.h"
 #include "src/packages/suite_build.h"
 
@@ -43,4 +44,17 @@ enum err suite_index_read(const struct document_source *s, struct arena *a, stru
         buf_free(&text);
     }
     return e;
+}
+
+const char **suites_with(const struct document_source *state, const char *index, struct arena *a)
+{
+    json_t *suites = json_object_get(json_in(a, json_read(state->data, state->size, 0, NULL)), "suites");
+    const char **list = arena_alloc(a, (json_object_size(suites) + 1) * sizeof *list), *name;
+    unsigned count = 0;
+    json_t *indexes;
+
+    json_object_foreach (suites, name, indexes)
+        if (json_object_get(indexes, index))
+            list[count++] = name;
+    return list;
 }

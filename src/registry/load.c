@@ -23,6 +23,12 @@ enum err registry_stat(struct registry *r, struct arena *a, const struct repo *r
     return OK;
 }
 
+const char *registry_spelling(struct registry *r, struct arena *a, const struct repo *repo,
+                              const char *package)
+{
+    return artifact_spelling(r->worker->reader, a, repo->id, package);
+}
+
 /* Reads one whole object. Pieces from the store go to memory, or to an unlinked file for a
  * descriptor. */
 struct load {

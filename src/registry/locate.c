@@ -258,7 +258,7 @@ static void on_index_opened(struct source *s, void *arg)
     unsigned depth = l->trail.count - 1;
 
     l->source = s;
-    l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, l->index.path);
+    l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->document->path);
     l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);
     if (!s->err && l->index.composed) {
         part_keep(l);

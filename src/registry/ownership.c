@@ -71,9 +71,10 @@ static bool is_hosted(struct registry *r, struct arena *a, const struct members 
         const struct repo *repo = m->list[i].proxy ? NULL : member_repo(r, &m->list[i]);
         if (!repo)
             continue;
-        if (owns ? owns(r, a, repo, package) || artifact_retired(r->worker->reader, repo->id, name)
-                 : has_folder(r, a, repo, package) ||
-                       artifact_retired_folder(r->worker->reader, a, repo->id, package))
+        if (artifact_retired(r->worker->reader, repo->id, name) ||
+            (owns ? owns(r, a, repo, package)
+                  : has_folder(r, a, repo, package) ||
+                        artifact_retired_folder(r->worker->reader, a, repo->id, package)))
             return true;
     }
     return false;

@@ -47,7 +47,7 @@ static void on_read(struct source *part, void *arg)
 {
     struct parts *p = arg;
 
-    if (part->err && !p->err) {
+    if (part->err && !p->err && !(part->err == ERR_NOT_FOUND && part->document->optional)) {
         p->err = part->err == ERR_NOT_FOUND ? ERR_UPSTREAM : part->err;
         p->why = part->why;
     }

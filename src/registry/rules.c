@@ -50,6 +50,8 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
         log_error("registry", "the remotes of repository '%s' are unreadable: %s", e->pub.name, why.text);
         rules->remote_count = 0;
     }
+    for (unsigned i = 0; i < rules->remote_count; i++)
+        rules->remotes[i].bare_token = type_has_bare_tokens(e->pub.type);
 }
 
 static const char **strings(struct arena *a, const json_t *list, unsigned *ret_count)

@@ -512,6 +512,7 @@ static bool serve_blocked(struct serve *s, const struct repo *repo)
     bool versioned = s->want.package && s->want.version;
     const char *package = versioned ? s->want.package : s->want.path;
     const char *version = versioned ? s->want.version : "";
+    int64_t told_ms = told_date(s); /* another file of the version may be younger than this one */
     struct cooldown_verdict verdict;
     struct policy_view *v;
     struct why why;
@@ -522,7 +523,7 @@ static bool serve_blocked(struct serve *s, const struct repo *repo)
     verdict = policy_block_verdict(v, version, clock_wall_ms());
     for (unsigned i = 0; i < v->count && verdict.allowed; i++)
         if (!v->rows[i].seen_ms && strcmp(v->rows[i].version, version) == 0)
-            verdict = policy_verdict_of(v, version, 0, clock_wall_ms());
+            verdict = policy_verdict_of(v, version, told_ms > 0 ? told_ms : 0, clock_wall_ms());
     if (!verdict.allowed && strcmp(verdict.reason, "UNKNOWN_AGE") != 0) {
         serve_note(s, policy_refuse(&why, v, package, version, &verdict), &why, verdict.until_ms);
         explain(s->req, "policy", repo->name, EXPLAIN_REFUSED, "%s", why.text);

@@ -180,6 +180,26 @@ static void open_cached(struct source *s, const struct repo *repo)
     source_done(s, e, &why);
 }
 
+static void open_proxy(struct source *s, const struct repo *repo);
+
+/* Upstream does not give the document: opens the next form of it, or fails with `e`. Object stores refuse a
+ * file that they lack. */
+static void open_instead(struct source *s, const struct repo *repo, enum err e, const struct why *why)
+{
+    const struct document *d = s->document;
+    struct document other;
+
+    if ((e != ERR_NOT_FOUND && e != ERR_UPSTREAM_REFUSED) || !d->kind->instead ||
+        !d->kind->instead(d, &s->arena, &other)) {
+        source_done(s, e, why);
+        return;
+    }
+    s->document = arena_memdup(&s->arena, &other, sizeof other);
+    s->url_path = other.url_path;
+    s->pub.kind = other.kind;
+    open_proxy(s, repo);
+}
+
 static void on_wake(struct follower *f)
 {
     struct source *s = ((struct source_chase *)f)->source;
@@ -198,7 +218,7 @@ static void on_wake(struct follower *f)
         open_cached(s, repo);
     } else if (v.err == ERR_NOT_FOUND ||
                entry_get(s->worker->registry, s->repo.id, s->document->path, &entry)) {
-        source_done(s, v.err, &v.why);
+        open_instead(s, repo, v.err, &v.why);
     } else {
         int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms;
         warm_release(entry);
@@ -298,7 +318,7 @@ static void open_proxy(struct source *s, const struct repo *repo)
         open_cached(s, repo);
     } else if (missing_known(repo->id, s->document->path)) {
         figure_add(repo, FIGURE_NEGATIVE, 1);
-        source_done(s, ERR_NOT_FOUND, NULL);
+        open_instead(s, repo, ERR_NOT_FOUND, NULL);
     } else {
         ask_upstream(s, repo);
     }
@@ -320,6 +340,7 @@ struct source *source_open(struct worker *w, const struct repo *repo, const stru
     s->arg = arg;
     s->pub.repo = s->repo.name;
     s->pub.data = "";
+    s->pub.kind = d->kind;
     if (repository_kind(repo) == REPO_PROXY) {
         open_proxy(s, repo);
         return s;

@@ -45,6 +45,7 @@ struct upstream_private {
     const char *hint;          /* key in tokens.c of the challenge for this path */
     const char *bearer;        /* token from a token service */
     const char *username;
+    bool bare, other_form; /* `token` is sent without Bearer; the other form is still to be tried */
     struct challenge challenge;
     struct buf answer;       /* of the token service */
     struct decoder *decoder; /* of a packed body */

@@ -392,7 +392,9 @@ void request_hop(struct upstream_private *p)
         list[n++] = *h;
     list[n++] = "User-Agent: pantera/" PANTERA_VERSION;
     if (strcmp(p->url.origin, p->asked_origin) == 0) { /* no other server gets credentials */
-        if (p->token || p->bearer)
+        if (p->token && p->bare)
+            list[n] = arena_printf(&p->arena, "Authorization: %s", p->token);
+        else if (p->token || p->bearer)
             list[n] = arena_printf(&p->arena, "Authorization: Bearer %s", p->token ? p->token : p->bearer);
         else
             list[n] = p->basic;

@@ -25,6 +25,12 @@ static const char *place_of(struct arena *a, const char *path)
     return arena_strndup(a, path, n);
 }
 
+/* The key under which tokens.c remembers that the remote has refused the configured token after Bearer. */
+static const char *bare_key(struct upstream_private *p)
+{
+    return arena_printf(&p->arena, "bare\n%s", p->identity);
+}
+
 void signin_prepare(struct upstream_private *p)
 {
     const struct upstream_request *r = p->request;
@@ -44,6 +50,9 @@ void signin_prepare(struct upstream_private *p)
     p->hint = r->scope ? arena_printf(a, "hint\n%s\nscope %s", p->identity, r->scope)
                        : arena_printf(a, "hint\n%s\n%s", p->identity, place_of(a, r->path));
     p->challenge.scope = r->scope ? arena_strdup(a, r->scope) : NULL;
+    const char *unused;
+    p->other_form = p->token && remote->bare_token;
+    p->bare = p->other_form && tokens_get(a, bare_key(p), &unused);
 }
 
 static const char *token_key(struct upstream_private *p)
@@ -213,6 +222,8 @@ bool signin_challenged(struct upstream_private *p)
     struct challenge found;
     const char *value;
     size_t at = 0;
+    if (p->other_form && strcmp(p->url.origin, p->asked_origin) == 0)
+        return p->call.status == 401 || p->call.status == 403;
     if (p->call.status != 401 || p->token || strcmp(p->url.origin, p->asked_origin) != 0)
         return false;
     if ((p->token_fetched && p->sign_ins > 0) || p->sign_ins >= SIGN_INS)
@@ -225,10 +236,24 @@ bool signin_challenged(struct upstream_private *p)
     return false;
 }
 
+/* Sends the configured token in its other form. Later requests begin with that form. */
+static void token_form_change(struct upstream_private *p)
+{
+    p->other_form = false;
+    p->bare = !p->bare;
+    if (p->bare)
+        tokens_put(bare_key(p), "yes", HINT_LIFE_MS);
+    else
+        tokens_drop(bare_key(p));
+    request_hop(p);
+}
+
 void signin_answer(struct upstream_private *p)
 {
     p->sign_ins++;
-    if (token_find(p)) {
+    if (p->other_form) {
+        token_form_change(p);
+    } else if (token_find(p)) {
         challenge_keep(p);
         request_hop(p);
     }

@@ -168,3 +168,15 @@ bool artifact_has_releases(struct meta_reader *r, struct arena *a, int64_t repo_
     sql_end(q);
     return found;
 }
+
+const char *artifact_spelling(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name)
+{
+    struct sql *q = sql_read(r, "SELECT name FROM artifact INDEXED BY artifact_by_folded_name "
+                                "WHERE name = ?1 COLLATE NOCASE AND doc IS NOT NULL AND repo_id = ?2 "
+                                "ORDER BY name = ?1 DESC LIMIT 1");
+
+    sql_bind(q, "si", name, repo_id);
+    const char *found = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return found;
+}

@@ -66,6 +66,12 @@ STAND_IN(enum err, registry_stat, struct registry *r, struct arena *a, const str
     return ERR_NOT_FOUND;
 }
 
+STAND_IN(const char *, registry_spelling, struct registry *r, struct arena *a, const struct repo *repo,
+         const char *package)
+{
+    return NULL;
+}
+
 /* --- the HTTP server and the pool --- */
 
 STAND_IN(void, http_on_end, struct http_request *req, void (*fn)(void *arg), void *arg)
