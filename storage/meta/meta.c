@@ -240,7 +240,7 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     int64_t before = repo_id ? quota_used(&t, repo_id) : 0;
     e = changes_artifacts(&trace) ? read_only_refuses(&t, repo_id, why) : OK;
     e = e ? e : run(&t, args, &result, why);
-    e = e || !repo_id ? e : quota_refuses(&t, repo_id, before, why);
+    e = e || !repo_id ? e : quota_refuses(&t, repo_id, args, before, why);
     audit_end(&t, args, result, !e && sqlite3_total_changes64(m->connection.db) != changes, &trace);
     if (e) {
         sql_do(&t, "ROLLBACK TO op", "");

@@ -84,7 +84,7 @@ void project_repo_renamed(struct txn *t, const char *name, const char *new_name)
 /* quota.c. NO_SPACE: the operation has made the repository larger than it may be. `before`: what
  * quota_used gave before the operation. */
 int64_t quota_used(struct txn *t, int64_t repo_id);
-enum err quota_refuses(struct txn *t, int64_t repo_id, int64_t before, struct why *why);
+enum err quota_refuses(struct txn *t, int64_t repo_id, const json_t *args, int64_t before, struct why *why);
 enum err read_only_refuses(struct txn *t, int64_t repo_id, struct why *why);
 /* caller.c: the first of these repositories that the caller (`by` in args) may not read. NULL:
  * there is none, or the server itself asks (no `by`). */
