@@ -101,6 +101,7 @@ struct view {
     const char *package, *version; /* version NULL: all */
     struct package_file_row *files;
     unsigned file_count;
+    bool has_more;    /* there are older files than `files` */
     json_t *versions; /* by name */
 };
 
@@ -307,6 +308,7 @@ static void on_about(struct http_request *req, const struct package_about *about
         json_t *body =
             json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository",
                       member->name, "versions", versions_sort(&req->arena, v->versions));
+        json_object_set_new(body, "hasMore", json_boolean(v->has_more));
         set_text(body, "summary", about->summary);
         set_text(body, "readme", v->version ? NULL : about->readme);
         reply_with_contents(req, member, v, body);
@@ -328,10 +330,13 @@ static const struct repo *member_find(struct http_request *req, const struct rep
     struct worker *w = worker_of(req);
     struct arena *a = &req->arena;
 
-    v->files = arena_alloc(a, FILES_MOST * sizeof *v->files);
+    v->files = arena_alloc(a, (FILES_MOST + 1) * sizeof *v->files);
     for (const struct repo **m = registry_members(w->registry, a, repo, REPO_GROUP); *m; m++) {
         bool known = false;
-        v->file_count = package_files(w->reader, a, (*m)->id, v->package, v->version, FILES_MOST, v->files);
+        v->file_count =
+            package_files(w->reader, a, (*m)->id, v->package, v->version, FILES_MOST + 1, v->files);
+        v->has_more = v->file_count > FILES_MOST;
+        v->file_count -= v->has_more;
         if (!v->file_count && v->version) /* a proxy's index also has versions that are not cached */
             known = repository_kind(*m) == REPO_PROXY &&
                     package_files(w->reader, a, (*m)->id, v->package, NULL, 1, v->files);

@@ -139,6 +139,7 @@ export async function packagePage([repository, name], query, reader) {
               article,
               ),
           h('aside', null, versionList(repository, name, about.versions, shown),
+            about.hasMore && h('p', {class: 'quiet'}, t('older versions')),
             version.dependencies &&
                 section(
                     t('dependencies'), rows(version.dependencies.map(dependencyRow), t('none.dependencies'))),

@@ -142,7 +142,7 @@ static const char *expected(const struct repo_field *f, const json_t *v)
     case FIELD_BYTES: return n > 0 ? NULL : "a number of bytes";
     case FIELD_DURATION: return is_duration(text) ? NULL : "a duration like \"1h\", \"10m\" or \"PT1H\"";
     case FIELD_LIST: return is_list(v, 0) ? NULL : "a list of at most 256 strings";
-    case FIELD_MEMBERS: return is_list(v, 1) ? NULL : "a list of repositories, and not empty";
+    case FIELD_MEMBERS: return is_list(v, 1) ? NULL : "a list of 1 to 256 repositories";
     case FIELD_STORAGE: return text ? NULL : "the name of a storage alias";
     case FIELD_OBJECT: return json_is_object(v) ? NULL : "an object";
     default: return NULL; /* repository_check calls their own checks */
