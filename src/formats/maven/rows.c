@@ -66,7 +66,7 @@ static void keep_newest(struct rows *r, const struct maven_path *p, const char *
             strcmp(m->snapshots[i].extension, s.extension) == 0)
             known = &m->snapshots[i];
     if (known && (strcmp(known->updated, updated) > 0 ||
-                  (strcmp(known->updated, updated) == 0 && strcmp(known->value, s.value) >= 0)))
+                  (strcmp(known->updated, updated) == 0 && strverscmp(known->value, s.value) >= 0)))
         return;
     s.value = arena_strdup(&r->arena, s.value);
     s.updated = arena_strdup(&r->arena, s.updated);
