@@ -13,6 +13,8 @@
 
 struct account_route;
 struct package_about_kind;
+struct package_restore_kind;
+struct retention_kind;
 struct suite_kind;
 
 enum format_caps { FORMAT_LOCAL = 1, FORMAT_PROXY = 2, FORMAT_GROUP = 4 };
@@ -79,6 +81,14 @@ struct format {
     /* For retention, if versions are names of files that share parts (meta_format.versions): what the visible
      * part `path` with these bytes needs. Pure. */
     void (*needs)(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
+    /* What retention must not delete (format_retention.h). NULL: the rules alone decide. */
+    const struct retention_kind *retention;
+    /* How deleted files get back into a document of the format's own (package_restore.h), or NULL. */
+    const struct package_restore_kind *restore;
+    /* The rows of these deleted files are back (meta_format.is_its_files): restores what they need, and their
+     * entries in other files. `paths` lives as long as the request. NULL: the rows are enough. */
+    void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
+                     unsigned count, registry_done_cb *done);
     /* For the management API: marks a version of a hosted package so that clients no longer choose it by
      * themselves, or takes that back; sets the status of a package. The caller has checked the permission.
      * `reason` may be NULL. NOT_FOUND, BAD_REQUEST. NULL: the format has nothing like that. */

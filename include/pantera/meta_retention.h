@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pantera/meta_retention.h: which versions the retention rules of a repository delete.
+/* pantera/meta_retention.h: the retention rules of a repository, and the rows that they judge.
  * What:  `retention` in a repository's configuration is a list of {match?, older_than?, unused_for?,
  *        keep_versions?}. A version goes if one rule fits it in every point.
+ * Not:   what stays although a rule fits it (src/jobs/verdict.c).
  * Words: a version is what the files of a package with the same version have in common. A file without a
  *        version is one by itself. It is as old as its last change.
  * Cost:  retention_changed finds the packages in which a rule can fit since a time, by indexes. A run costs
@@ -27,18 +28,25 @@ struct retention_rule {
 
 struct retention {
     int64_t repo_id;
-    const char *repo, *type, *text; /* text: the rules as JSON */
+    const char *repo, *type, *text; /* text: differs if the rules do */
     int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
     const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
     struct retention_rule rules[RETENTION_RULES];
     unsigned count;
 };
 
-struct retention_victim {
-    const char *package, *version, *folder, *path; /* path: one of its files */
-    int64_t files, bytes, changed_ms;
+struct retention_file {
+    const char *path, *version; /* version "": none */
+    const char *folder;         /* tells packages of the same name apart; without a version it is `path` */
+    int64_t size, created_ms, changed_ms;
     int64_t downloaded_ms; /* the day; 0: not known */
-    const struct retention_rule *rule;
+};
+
+/* What the rules ask about a version, a build or a part. */
+struct retention_facts {
+    const char *path; /* the first of its files */
+    int64_t newer;    /* how many versions of the package, or builds of the version, are newer */
+    int64_t changed_ms, downloaded_ms;
 };
 
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
@@ -51,28 +59,48 @@ int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t
 /* The first `limit` packages after the name `after` (""): all of them, page by page. */
 unsigned retention_packages(struct meta_reader *r, struct arena *a, const struct retention *t,
                             const char *after, unsigned limit, const char **ret);
-/* The packages in which a rule can fit now that did not fit at `since_ms`. */
+/* The packages in which a rule can fit now that did not fit at `since_ms`, and those with marks. */
 const char **retention_changed(struct meta_reader *r, struct arena *a, const struct retention *t,
                                int64_t since_ms, int64_t now_ms, unsigned *ret_count);
-/* The versions of a package that go, oldest last. */
-struct retention_victim *retention_judge(struct meta_reader *r, struct arena *a, const struct retention *t,
-                                         const char *package, int64_t now_ms, unsigned *ret_count);
-/* Their files, in the order of publication. None if the version has changed since. */
-const char **retention_files(struct meta_reader *r, struct arena *a, const struct retention *t,
-                             const struct retention_victim *v, unsigned *ret_count);
+/* The files of a package's versions, by folder and version, and then in the order of publication. */
+struct retention_file *retention_files(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                       const char *package, unsigned *ret_count);
+/* The files below a folder, in the order of publication. */
+struct retention_file *retention_below(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                       const char *folder, unsigned *ret_count);
+/* When a file of the version that has `file` was changed last. */
+int64_t retention_last_change(struct meta_reader *r, const struct retention *t, const char *package,
+                              const struct retention_file *file);
+/* A place in the list of a repository's files by their last change. Zeroed: before the first file. */
+struct retention_cursor {
+    int64_t changed_ms;
+    const char *path;
+};
+/* Moves the cursor to the next file whose path ends in `suffix`. False: there is no such file. */
+bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *suffix,
+                    struct retention_cursor *at);
+/* The first rule that fits in every point, or NULL. */
+const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
+                                                int64_t now_ms);
+/* Why no rule fits: "among the newest 5". */
+const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
+                                int64_t now_ms);
+
+/* Before retention deletes a version that consists of parts, it gives the version's bytes a hidden second
+ * path, RETENTION_MARKS PACKAGE/_released/SHA256, with the package's name. The mark stays until the parts are
+ * gone too. */
+#define RETENTION_MARKS ".retention/"
 /* A file that can belong to several versions, such as a layer of an image, or a version's name. */
 struct retention_part {
     const char *path, *store, *key;
     int64_t size, changed_ms, blob; /* blob: equal for equal bytes */
     bool hidden, version;
-    bool ripe;   /* a rule fits it, if no version needs it. A part of today or used today is never ripe */
-    bool needed; /* the caller's */
+    bool rested; /* neither changed nor downloaded for a day, so no push or pull is under way */
+    bool ripe;   /* it has rested and a rule fits it: it goes if no version needs it */
 };
 /* The parts and versions of a package, by path. */
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
                          const char *package, int64_t now_ms, struct retention_part **ret);
-bool retention_ripe(const struct retention *t, const char *path, int64_t changed_ms, int64_t downloaded_ms,
-                    int64_t now_ms);
 /* "older than 90d, not among the newest 5" */
 const char *retention_reason(struct arena *a, const struct retention_rule *rule);
 bool retention_wanted(struct meta_reader *r); /* a repository has rules */

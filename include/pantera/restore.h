@@ -12,6 +12,9 @@ struct restore_way {  /* of a format; must outlive the request */
     unsigned digests; /* that `import` needs */
     enum err (*importable)(const struct repo *repo, const char *path, struct why *why); /* NULL: all are */
     void (*import)(struct imported *m); /* NULL: the rows are enough */
+    /* Runs after the rows are back, as format.restored; or NULL. */
+    void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
+                     unsigned count, registry_done_cb *done);
 };
 struct restored {
     unsigned files;
@@ -24,6 +27,8 @@ typedef void registry_restored_cb(struct http_request *req, enum err e, const st
 void registry_restore(struct http_request *req, const struct repo *repo, const char *path,
                       const struct restore_way *way, registry_restored_cb *done);
 
+/* When the file was deleted last. 0: the repository keeps no deleted file with this path. */
+int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path);
 /* In a commit (stage.h): gives a deleted file its row back, if the path does not exist. */
 void commit_restore(struct commit *c, const char *path);
 /* As stage_look, for the bytes of a deleted file. */

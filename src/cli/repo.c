@@ -145,8 +145,9 @@ int cli_read_only_off(struct cli *cli, int argc, char **argv)
     return cli_do(cli, "DELETE", read_only_path(cli, argc, argv), NULL);
 }
 
-/* All pages of a list whose answers have a marker. */
-static json_t *marked_pages(struct cli *cli, const char *path, int *ret_code)
+/* The items of all pages of a list whose answers have a marker. `kept` gets the member of that name, unless
+ * it is NULL. */
+static json_t *marked_pages(struct cli *cli, const char *path, json_t *kept, int *ret_code)
 {
     json_t *all = json_array(), *answer;
     const char *from = path, *mark = strchr(path, '?') ? "&" : "?";
@@ -156,6 +157,7 @@ static json_t *marked_pages(struct cli *cli, const char *path, int *ret_code)
             return NULL;
         }
         json_array_extend(all, json_object_get(answer, "items"));
+        json_array_extend(kept, json_object_get(answer, "kept"));
         const char *marker = json_string_value(json_object_get(answer, "marker"));
         more = marker && json_is_true(json_object_get(answer, "hasMore"));
         if (more)
@@ -167,13 +169,25 @@ static json_t *marked_pages(struct cli *cli, const char *path, int *ret_code)
 
 int cli_retention_show(struct cli *cli, int argc, char **argv)
 {
+    static const char *const columns[] = { "PACKAGE:package", "VERSION:version",
+                                           "PATH:path",       "SIZE:size",
+                                           "CHANGED:changed", "DOWNLOADED:downloaded",
+                                           "REASON:reason",   NULL };
+    bool only_kept = cli_option(cli, "kept") != NULL;
+    const char *path =
+        arena_printf(&cli->arena, "%s/retention%s", path_of(cli, argv[0]), only_kept ? "?kept=all" : "");
     int code;
-    json_t *rows = marked_pages(cli, arena_printf(&cli->arena, "%s/retention", path_of(cli, argv[0])), &code);
-    return rows ? cli_show(cli, rows,
-                           (const char *const[]){ "PACKAGE:package", "VERSION:version", "PATH:path",
-                                                  "SIZE:size", "CHANGED:changed", "DOWNLOADED:downloaded",
-                                                  "REASON:reason", NULL })
-                : code;
+    json_t *kept = json_array(), *going = marked_pages(cli, path, kept, &code);
+
+    if (going)
+        code = cli_show(cli, json_incref(only_kept ? kept : going), columns);
+    if (going && !only_kept && !cli->json && json_array_size(kept)) {
+        printf("\nThese stay, although a rule fits them:\n");
+        cli_table(kept, columns);
+    }
+    json_decref(going);
+    json_decref(kept);
+    return code;
 }
 
 int cli_retention_run(struct cli *cli, int argc, char **argv)
@@ -187,7 +201,7 @@ int cli_repo_deleted(struct cli *cli, int argc, char **argv)
     json_t *rows = marked_pages(cli,
                                 arena_printf(&cli->arena, "%s/deleted?path=%s", path_of(cli, argv[0]),
                                              argc > 1 ? cli_escape(cli, argv[1]) : ""),
-                                &code);
+                                NULL, &code);
     return rows ? cli_show(cli, rows,
                            (const char *const[]){ "PATH:path", "SIZE:size", "DELETED:deleted", "UNTIL:until",
                                                   NULL })

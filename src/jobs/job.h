@@ -120,8 +120,15 @@ enum err store_read(struct job *j, struct blob_store *s, const char *key, int64_
 /* A file of this node's data folder that vanishes when it is closed. -1: `why` says the reason. */
 int scratch_file(struct job *j, struct why *why);
 
+/* --- preview.c --- */
+bool previews_idle(void); /* any thread */
+
 /* --- parts.c: deletes what no version of a package needs, if the rules allow it --- */
 struct retention;
+/* Call it before the version at `path` is deleted: lets parts_sweep delete the parts that only this version
+ * needs, whatever the rules say about their paths. Does nothing if versions have no parts. */
+enum err parts_release(struct job *j, const struct retention *t, const char *package, const char *path,
+                       struct why *why);
 enum err parts_sweep(struct job *j, const struct retention *t, const char *package, int64_t now_ms,
                      struct why *why);
 

@@ -47,7 +47,7 @@ bool jobs_idle(void)
     for (unsigned i = 0; i < KINDS; i++)
         if (atomic_load(&jobs.running[i]))
             return false;
-    return true;
+    return previews_idle();
 }
 
 /* --- proposals --- */

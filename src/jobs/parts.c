@@ -4,14 +4,21 @@
  *
  *   list the parts → read what can name others → mark what is needed → one commit deletes the rest
  *
+ * A part can go if a rule fits it, or if it belonged to a version that retention has deleted
+ * (RETENTION_MARKS). A companion with a name of its own, such as the tag of a signature, goes with the part
+ * that it belongs to.
+ *
  * The commit fails if somebody has published or deleted a version meanwhile. The next run tries again. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/format.h"
+#include "pantera/format_retention.h"
 #include "pantera/log.h"
+#include "pantera/meta_artifact.h"
 #include "pantera/meta_retention.h"
 #include "pantera/registry.h"
+#include "pantera/text.h"
 #include "src/jobs/job.h"
 
 enum { DELETED_AT_ONCE = 4000, CONTENT_MOST = 4 << 20 };
@@ -22,6 +29,9 @@ struct sweep {
     struct retention_part *parts; /* in the order of their paths */
     struct format_needs *needs;   /* of each part */
     unsigned count;
+    struct retention_part *marks;
+    unsigned mark_count;
+    bool *needed; /* of each part */
 };
 
 /* --- what is needed --- */
@@ -31,44 +41,91 @@ static int by_path(const void *path, const void *part)
     return strcmp(path, ((const struct retention_part *)part)->path);
 }
 
-static struct retention_part *part_at(const struct sweep *s, const char *path)
+static const struct retention_part *part_at(const struct sweep *s, const char *path)
 {
     return path ? bsearch(path, s->parts, s->count, sizeof *s->parts, by_path) : NULL;
 }
 
-/* True: it was not marked before. */
-static bool mark(struct retention_part *p)
+/* True: the part exists, and was not in the set before. */
+static bool set_add(const struct sweep *s, bool *set, const struct retention_part *p)
 {
-    bool is_new = p && !p->needed;
+    bool is_new = p && !set[p - s->parts];
 
     if (is_new)
-        p->needed = true;
+        set[p - s->parts] = true;
     return is_new;
 }
 
-/* A version is a name of a part with the same bytes. What the rules keep stays, with all that it needs. */
-static void mark_first(struct sweep *s)
-{
-    for (unsigned i = 0; i < s->count; i++)
-        s->parts[i].needed = !s->parts[i].ripe;
-    for (unsigned v = 0; v < s->count; v++)
-        for (unsigned i = 0; s->parts[v].version && i < s->count; i++)
-            s->parts[i].needed = s->parts[i].needed || s->parts[i].blob == s->parts[v].blob;
-}
-
-static void mark_rest(struct sweep *s)
+/* Adds all parts that the set's parts need, and all that belong to them. */
+static void set_complete(const struct sweep *s, bool *set)
 {
     for (bool more = true; more;) {
         more = false;
         for (unsigned i = 0; i < s->count; i++) {
             const struct format_needs *n = &s->needs[i];
             const struct retention_part *whole = part_at(s, n->belongs_to);
-            if (whole && whole->needed)
-                more = mark(&s->parts[i]) || more;
-            for (unsigned k = 0; s->parts[i].needed && k < n->count; k++)
-                more = mark(part_at(s, n->paths[k])) || more;
+            if (whole && set[whole - s->parts])
+                more = set_add(s, set, &s->parts[i]) || more;
+            for (unsigned k = 0; set[i] && k < n->count; k++)
+                more = set_add(s, set, part_at(s, n->paths[k])) || more;
         }
     }
+}
+
+static void need_add(struct sweep *s, struct format_needs *n, const char *path)
+{
+    n->paths = arena_grow(&s->arena, n->paths, n->count, sizeof *n->paths);
+    n->paths[n->count++] = path;
+}
+
+/* A version is a name of the part with the same bytes. */
+static void versions_link(struct sweep *s, const struct retention_kind *kind)
+{
+    for (unsigned v = 0; v < s->count; v++) {
+        struct retention_part *version = &s->parts[v];
+        struct retention_role role = { 0 };
+        if (!version->version)
+            continue;
+        for (unsigned i = 0; i < s->count; i++)
+            if (!s->parts[i].version && s->parts[i].blob == version->blob)
+                need_add(s, &s->needs[v], s->parts[i].path);
+        if (kind && kind->role)
+            kind->role(&s->arena, version->path, &role);
+        if (!part_at(s, role.belongs_to))
+            continue;
+        s->needs[v].belongs_to = role.belongs_to;
+        need_add(s, &s->needs[v], role.belongs_to);
+        version->ripe = version->rested;
+    }
+}
+
+static void needed_find(struct sweep *s)
+{
+    bool *released = arena_alloc(&s->arena, s->count * sizeof *released);
+
+    for (unsigned m = 0; m < s->mark_count; m++)
+        for (unsigned i = 0; i < s->count; i++)
+            released[i] = released[i] || (!s->parts[i].version && s->parts[i].blob == s->marks[m].blob);
+    set_complete(s, released);
+    s->needed = arena_alloc(&s->arena, s->count * sizeof *s->needed);
+    for (unsigned i = 0; i < s->count; i++)
+        s->needed[i] = !s->parts[i].ripe && !(released[i] && s->parts[i].rested);
+    set_complete(s, s->needed);
+}
+
+/* A mark has done its work when its part goes, or when another version names the part. */
+static bool mark_is_spent(const struct sweep *s, const struct retention_part *mark)
+{
+    bool stays = false;
+
+    for (unsigned i = 0; i < s->count; i++) {
+        if (s->parts[i].blob != mark->blob || !s->needed[i])
+            continue;
+        if (s->parts[i].version)
+            return true;
+        stays = true;
+    }
+    return !stays;
 }
 
 /* --- reading --- */
@@ -103,6 +160,13 @@ static enum err needs_read(struct sweep *s, const struct format *f, struct why *
 
 /* --- deleting --- */
 
+static void deletion_add(json_t *items, const char *path)
+{
+    if (path)
+        json_array_append_new(items,
+                              json_pack("{s:s, s:s, s:b}", "do", "delete", "path", path, "may_miss", 1));
+}
+
 static enum err delete_rest(struct sweep *s, int64_t repo_id, const char *package, struct why *why)
 {
     json_t *items = json_array();
@@ -116,19 +180,22 @@ static enum err delete_rest(struct sweep *s, int64_t repo_id, const char *packag
                                            "files", (json_int_t)files, "stamp", (json_int_t)stamp));
 
     for (unsigned i = 0; i < s->count && json_array_size(items) < DELETED_AT_ONCE; i++) {
-        const char *const paths[] = { s->parts[i].path, s->needs[i].list };
-        for (unsigned k = 0; k < 2 && !s->parts[i].needed; k++)
-            if (paths[k])
-                json_array_append_new(
-                    items, json_pack("{s:s, s:s, s:b}", "do", "delete", "path", paths[k], "may_miss", 1));
-        parts += !s->parts[i].needed;
-        bytes += s->parts[i].needed ? 0 : s->parts[i].size;
+        if (s->needed[i])
+            continue;
+        deletion_add(items, s->parts[i].path);
+        deletion_add(items, s->needs[i].list);
+        parts++;
+        bytes += s->parts[i].size;
     }
-    enum err e = parts ? job_propose(s->job, "artifact.commit",
-                                     json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)repo_id, "store", "",
-                                               "items", items),
-                                     NULL, why)
-                       : OK;
+    for (unsigned m = 0; m < s->mark_count && json_array_size(items) < DELETED_AT_ONCE; m++)
+        if (mark_is_spent(s, &s->marks[m]))
+            deletion_add(items, s->marks[m].path);
+    enum err e = json_array_size(items) > 1
+                     ? job_propose(s->job, "artifact.commit",
+                                   json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)repo_id, "store", "",
+                                             "items", items),
+                                   NULL, why)
+                     : OK;
     json_decref(items);
     if (e || !parts)
         return e;
@@ -136,6 +203,30 @@ static enum err delete_rest(struct sweep *s, int64_t repo_id, const char *packag
     job_add(s->job, "parts", parts);
     job_add(s->job, "bytes", bytes);
     return OK;
+}
+
+enum err parts_release(struct job *j, const struct retention *t, const char *package, const char *path,
+                       struct why *why)
+{
+    struct artifact_row row;
+    struct arena a;
+    char sha256[65];
+    enum err e = OK;
+
+    arena_init(&a);
+    if (*t->folder && artifact_get(j->worker.reader, &a, t->repo_id, path, &row) == OK) {
+        hex_encode(row.digests.sha256, sizeof row.digests.sha256, sha256);
+        json_t *link = json_pack("{s:s, s:s, s:I, s:s, s:s, s:s, s:b}", "do", "link", "path",
+                                 arena_printf(&a, RETENTION_MARKS "%s/_released/%s", package, sha256),
+                                 "from_repo", (json_int_t)t->repo_id, "from_path", path, "sha256", sha256,
+                                 "name", package, "hidden", 1);
+        e = job_propose(j, "artifact.commit",
+                        json_pack("{s:I, s:s, s:[o]}", "repo_id", (json_int_t)t->repo_id, "store", row.store,
+                                  "items", link),
+                        NULL, why);
+    }
+    arena_release(&a);
+    return e;
 }
 
 enum err parts_sweep(struct job *j, const struct retention *t, const char *package, int64_t now_ms,
@@ -152,9 +243,11 @@ enum err parts_sweep(struct job *j, const struct retention *t, const char *packa
     s.count = retention_parts(j->worker.reader, &s.arena, t, package, now_ms, &s.parts);
     for (unsigned i = 0; i < s.count; i++)
         ripe = ripe || s.parts[i].ripe;
-    if (ripe && !(e = needs_read(&s, f, why))) {
-        mark_first(&s);
-        mark_rest(&s);
+    s.mark_count = retention_parts(j->worker.reader, &s.arena, t,
+                                   arena_printf(&s.arena, RETENTION_MARKS "%s", package), now_ms, &s.marks);
+    if ((ripe || s.mark_count) && !(e = needs_read(&s, f, why))) {
+        versions_link(&s, f->retention);
+        needed_find(&s);
         e = delete_rest(&s, t->repo_id, package, why);
     }
     arena_release(&s.arena);

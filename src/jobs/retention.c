@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Deletes the versions that the retention rules of the repositories name (pantera/meta_retention.h).
+/* Deletes the versions that the retention rules of the repositories name, unless they are in use (verdict.h).
  *
  * This thread decides what goes. A worker deletes it, with the code of a client's DELETE, so that the indexes
  * of every format stay right:  errand → begin (worker) → format_remove → removed → over (worker) → back */
@@ -12,7 +12,7 @@
 #include "pantera/meta_repository.h"
 #include "pantera/meta_retention.h"
 #include "pantera/meta_time.h"
-#include "src/jobs/job.h"
+#include "src/jobs/verdict.h"
 
 enum { PACKAGES_AT_ONCE = 1000 };
 
@@ -94,6 +94,8 @@ struct run {
     struct job *job;
     const struct retention *rules;
     int64_t now_ms;
+    struct judge judge;
+    bool waiting; /* a version stays for a reason that can end without a change of its files */
     unsigned failed;
     struct why why; /* of the last failure */
     bool stopped;   /* the repository has other rules now, or is read-only */
@@ -110,43 +112,54 @@ static bool may_continue(const struct run *r, struct arena *a)
            !read_only_check(reader, r->rules->repo_id, &ignored);
 }
 
-/* The first file takes the others of its release along, if the format has an index of releases. */
-static void delete_version(struct run *r, struct arena *a, const struct retention_victim *v)
+static void failure_note(struct run *r, const char *what, enum err e, const struct why *why)
 {
-    unsigned count;
-    const char **files = retention_files(r->job->worker.reader, a, r->rules, v, &count);
+    log_warn("jobs", "retention can't delete '%s' of repository '%s': %s", what, r->rules->repo,
+             why_text(why, e));
+    fail(&r->why, e, "%s", why_text(why, e));
+    r->failed++;
+}
 
-    if (!count)
+/* The first file takes the others of its release along, if the format has an index of releases. */
+static void delete_version(struct run *r, const struct verdict *v)
+{
+    struct why why = { "" };
+    bool holds = false;
+    enum err e = verdict_confirm(&r->judge, v, &holds, &why);
+
+    r->waiting = r->waiting || !holds;
+    if (!e && !holds)
         return;
-    for (unsigned i = 0; i < count; i++) {
-        struct why why = { "" };
-        enum err e = delete_file(r->job, r->rules, files[i], &why);
-        if (!e || e == ERR_NOT_FOUND)
-            continue;
-        log_warn("jobs", "retention can't delete '%s' of repository '%s': %s", files[i], r->rules->repo,
-                 why_text(&why, e));
-        fail(&r->why, e, "%s", why_text(&why, e));
-        r->failed++;
+    if (!e)
+        e = parts_release(r->job, r->rules, v->package, v->facts.path, &why);
+    for (unsigned i = 0; i < v->file_count && !e; i++) {
+        e = delete_file(r->job, r->rules, v->files[i]->path, &why);
+        e = e == ERR_NOT_FOUND ? OK : e;
+    }
+    if (e) {
+        failure_note(r, v->facts.path, e, &why);
         return;
     }
-    job_add(r->job, "versions", 1);
+    job_add(r->job, v->build ? "builds" : "versions", 1);
     job_add(r->job, "bytes", v->bytes);
 }
 
 static enum err apply_to(struct run *r, const char *package, struct why *why)
 {
-    struct retention_victim *list = NULL;
-    unsigned count = 0;
+    struct verdicts all = { 0 };
+    struct why doubt = { "" };
     struct arena a;
     enum err e = OK;
 
     arena_init(&a);
     r->stopped = r->stopped || !may_continue(r, &a);
-    if (!r->stopped)
-        list = retention_judge(r->job->worker.reader, &a, r->rules, package, r->now_ms, &count);
-    for (unsigned i = 0; i < count && !e; i++)
-        if (!(e = job_step(r->job, why)))
-            delete_version(r, &a, &list[i]);
+    enum err unsure = r->stopped ? OK : verdicts_of(&r->judge, &a, package, &all, &doubt);
+    if (unsure && unsure != ERR_CANCELED)
+        failure_note(r, package, unsure, &doubt);
+    r->waiting = r->waiting || all.waiting;
+    for (unsigned i = 0; i < all.count && !e; i++)
+        if (all.list[i].goes && !(e = job_step(r->job, why)))
+            delete_version(r, &all.list[i]);
     arena_release(&a);
     if (!e && !r->stopped)
         e = parts_sweep(r->job, r->rules, package, r->now_ms, why);
@@ -195,14 +208,16 @@ static enum err repository_run(struct run *r, struct why *why)
     struct why refusal;
     enum err e;
 
-    r->stopped = false;
+    r->stopped = r->waiting = false;
     if (read_only_check(reader, r->rules->repo_id, &refusal)) {
         log_info("jobs", "retention leaves repository '%s' as it is: %s", r->rules->repo, refusal.text);
         return OK;
     }
     json_object_set_new(r->job->progress, "repository", json_string(r->rules->repo));
+    judge_init(&r->judge, r->job, r->rules, r->now_ms);
     e = since_ms ? apply_to_changed(r, since_ms, why) : apply_to_all(r, why);
-    if (e || r->failed || r->stopped)
+    judge_release(&r->judge);
+    if (e || r->failed || r->stopped || r->waiting) /* the next run looks at these packages again */
         return e;
     return job_propose(r->job, "retention.done",
                        json_pack("{s:I, s:s, s:I}", "repo_id", (json_int_t)r->rules->repo_id, "rules",

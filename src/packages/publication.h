@@ -53,9 +53,6 @@ struct publication {
     struct why why;
 };
 
-/* As upload_delete, but gives a deleted file its row back. */
-void upload_restore(struct upload *u, const char *path);
-
 /* Moves to the next state. Aborts if the table of states does not allow it. */
 void publication_enter(struct publication *p, enum publication_state next);
 /* Answers and frees the publication. The only exit, except that a client can go before its body is here. */

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/package_restore.h"
 #include "pantera/budget.h"
 #include "pantera/clock.h"
 #include "pantera/json.h"

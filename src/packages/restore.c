@@ -20,11 +20,13 @@ struct restore {
     struct arena arena;
     struct worker *worker;
     struct repo_ref repo;
+    const struct package_restore_kind *kind;
     const char *path, *package; /* package NULL: no document lists the files */
     struct deleted_row document;
     const char **files;
     unsigned file_count;
     struct buf before; /* the document before the deletion */
+    struct package_restoring restoring;
     registry_restored_cb *done;
 };
 
@@ -55,12 +57,19 @@ static void on_committed(struct http_request *req, enum err e, const struct why 
     a->done(req, e, why, &a->result);
 }
 
-static bool is_among(const struct release *release, const struct restore *r)
+bool package_restores(const struct package_restoring *r, const char *path)
+{
+    for (unsigned i = 0; i < r->file_count; i++)
+        if (strcmp(path, r->files[i]) == 0)
+            return true;
+    return false;
+}
+
+static bool is_among(const struct release *release, const struct package_restoring *r)
 {
     for (unsigned f = 0; f < release->file_count; f++)
-        for (unsigned i = 0; i < r->file_count; i++)
-            if (strcmp(release->files[f].path, r->files[i]) == 0)
-                return true;
+        if (package_restores(r, release->files[f].path))
+            return true;
     return false;
 }
 
@@ -68,7 +77,7 @@ static bool is_among(const struct release *release, const struct restore *r)
 static enum err restore_change(struct upload *u, const char *data, size_t size, struct buf *ret,
                                struct why *why)
 {
-    const struct restore *r = u->format;
+    const struct package_restoring *r = u->format;
     struct releases all, before;
     struct arena a;
 
@@ -77,7 +86,7 @@ static enum err restore_change(struct upload *u, const char *data, size_t size, 
     releases_init(&before, &a);
     enum err e = releases_read(&all, data, size, why);
     if (!e)
-        e = releases_read(&before, r->before.data, r->before.length, why);
+        e = releases_read(&before, r->before, r->before_size, why);
     for (unsigned i = 0; !e && i < before.count; i++) {
         const struct release *release = &before.list[i];
         if (!is_among(release, r) || releases_find(&all, release_key(release), release->variant))
@@ -92,8 +101,9 @@ static enum err restore_change(struct upload *u, const char *data, size_t size, 
     return e;
 }
 
-static const struct package_document restore_document = { "application/x-ndjson", RELEASES_LIMIT,
-                                                          restore_change };
+const struct package_restore_kind releases_restore = {
+    releases_path, { "application/x-ndjson", RELEASES_LIMIT, restore_change }
+};
 
 static void release_restore(void *arg)
 {
@@ -114,13 +124,15 @@ static void restore_commit(struct restore *r)
     *a = (struct answer){ arena_strdup(&req->arena, r->path), r->repo, { r->file_count, false }, r->done };
     req->context = a;
     struct upload *u = package_change(req, repo, on_committed);
-    u->format = r;
+    r->restoring =
+        (struct package_restoring){ r->package, r->before.data, r->before.length, r->files, r->file_count };
+    u->format = &r->restoring;
     arena_on_release(&u->arena, release_restore, r); /* the change may outlive the request */
     for (unsigned i = 0; i < r->file_count; i++)
         upload_restore(u, arena_strdup(&u->arena, r->files[i]));
     if (r->package)
-        u->document = releases_path(&u->arena, r->package);
-    package_change_run(u, r->package ? &restore_document : NULL);
+        u->document = r->kind->path(&u->arena, r->package);
+    package_change_run(u, r->package ? &r->kind->document : NULL);
 }
 
 /* --- the document before the deletion --- */
@@ -155,7 +167,7 @@ static const char *package_of(struct restore *r, const struct deleted_row *row, 
 
     for (char *slash = strrchr(package, '/'); slash; slash = strrchr(package, '/')) {
         *slash = 0;
-        if (deleted_before(r->worker->reader, &r->arena, r->repo.id, releases_path(&r->arena, package),
+        if (deleted_before(r->worker->reader, &r->arena, r->repo.id, r->kind->path(&r->arena, package),
                            row->id, ret) == OK)
             return package;
     }
@@ -186,21 +198,40 @@ static void files_find(struct restore *r)
     }
 }
 
-void package_restore(struct http_request *req, const struct repo *repo, const char *path,
-                     registry_restored_cb *done)
+static struct restore *restore_new(struct worker *w, const struct repo *repo, const char *path,
+                                   const struct package_restore_kind *kind)
 {
     struct restore *r = tether_new(sizeof *r);
+
+    arena_init(&r->arena);
+    buf_init(&r->before, kind->document.limit);
+    r->worker = w;
+    r->repo = repo_ref_of(repo);
+    r->kind = kind;
+    r->path = arena_strdup(&r->arena, path);
+    files_find(r);
+    return r;
+}
+
+bool package_restorable(struct http_request *req, const struct repo *repo, const char *path,
+                        const struct package_restore_kind *kind)
+{
+    struct restore *r = restore_new(worker_of(req), repo, path, kind);
+    bool has_document = r->package != NULL;
+
+    restore_free(r);
+    return has_document;
+}
+
+void package_restore(struct http_request *req, const struct repo *repo, const char *path,
+                     const struct package_restore_kind *kind, registry_restored_cb *done)
+{
     struct worker *w = worker_of(req);
+    struct restore *r = restore_new(w, repo, path, kind);
     struct why why = { "" };
     enum err e = OK;
 
-    arena_init(&r->arena);
-    buf_init(&r->before, RELEASES_LIMIT);
-    r->worker = w;
-    r->repo = repo_ref_of(repo);
-    r->path = arena_strdup(&r->arena, path);
     r->done = done;
-    files_find(r);
     if (!cluster_current(w->cluster))
         e = ERR_NOT_CURRENT;
     else if (!r->file_count)

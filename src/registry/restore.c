@@ -31,13 +31,30 @@ struct rows_back { /* outlives the request */
     struct http_request *req;
 };
 
+static void relations_restore(struct http_request *req)
+{
+    const struct restoring *r = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &r->repo);
+    const char **paths = arena_alloc(&req->arena, r->count * sizeof *paths);
+
+    for (unsigned i = 0; i < r->count; i++)
+        paths[i] = r->rows[i].path;
+    if (repo && r->way->restored)
+        r->way->restored(req, repo, paths, r->count, restore_end);
+    else
+        restore_end(req, OK, NULL);
+}
+
 static void on_rows_back(enum err e, const struct why *why, void *arg)
 {
     struct rows_back *b = arg;
+    struct http_request *req = b->req;
 
-    if (b->req)
-        restore_end(b->req, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
     tether_free(b);
+    if (req && e)
+        restore_end(req, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
+    else if (req)
+        relations_restore(req);
 }
 
 static void rows_restore(struct http_request *req, const struct repo *repo)
@@ -190,6 +207,13 @@ void registry_look_deleted(struct worker *w, const struct deleted_row *row, stag
     check(r != NULL);
     *r = (struct reading){ NULL, look, done, arg };
     stage_adopt(w, row->store, row->key, row->size, &row->digests, on_read_adopted, r);
+}
+
+int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path)
+{
+    struct deleted_row row;
+
+    return deleted_before(w->reader, a, repo->id, path, INT64_MAX, &row) == OK ? row.deleted_ms : 0;
 }
 
 /* --- entrance --- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage/meta/retention.c: which versions the rules of pantera/meta_retention.h delete, and when files were
- * downloaded. The job `retention` deletes them (src/jobs), with the code of their format. */
+/* storage/meta/retention.c: the rules of pantera/meta_retention.h, the packages that a run must look at, and
+ * when files were downloaded. retention_files.c reads the files of a package. */
 #include "pantera/meta_retention.h"
 
 #include <fnmatch.h>
@@ -11,10 +11,13 @@
 #include "pantera/limits.h"
 #include "pantera/meta_format.h"
 #include "pantera/meta_repository.h"
+#include "pantera/strbuf.h"
 #include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 
 enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366, SWEEP_ROWS = 500 };
+/* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
+enum { RULES_MEANING = 2 };
 
 /* --- rules --- */
 
@@ -112,7 +115,7 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
         return NULL;
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
-    t->text = arena_strdup(a, text);
+    t->text = arena_printf(a, "%d %s", RULES_MEANING, text);
     free(text);
     t->repo_id = row.id;
     t->repo = row.name;
@@ -195,6 +198,15 @@ static void names_downloaded(struct names *n, struct meta_reader *r, int64_t rep
     names_take(n, q);
 }
 
+static void names_marked(struct names *n, struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT name FROM artifact WHERE repo_id = ?1 AND path > ?2 "
+                                "AND path < ?2 || char(127) AND doc IS NULL");
+
+    sql_bind(q, "is", repo_id, RETENTION_MARKS);
+    names_take(n, q);
+}
+
 static int by_name(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
@@ -220,6 +232,7 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
             names_downloaded(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);
         }
     }
+    names_marked(&n, r, t->repo_id);
     if (n.count)
         qsort(n.list, n.count, sizeof *n.list, by_name);
     for (unsigned i = 0; i < n.count; i++)
@@ -229,102 +242,57 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
     return n.list;
 }
 
-/* --- versions --- */
+/* --- points --- */
 
-/* The folder above a version tells packages of the same name apart: "a/tool/1.0/tool-1.0.bin" and
- * "b/tool/1.0/tool-1.0.bin". */
-#define FOLDER "iif(a.version = '', a.path, substr(a.path, 1, instr(a.path, '/' || a.version || '/')))"
-#define FILES "a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL AND instr(a.path, ?3) > 0"
+enum point { POINT_NONE, POINT_MATCH, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
 
-/* The last day on which somebody has downloaded the file `a`. A tag is a second name of a file, which clients
- * then fetch by its own name. */
-#define LAST_DAY                                                                                             \
-    "max(ifnull((SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), 0), "                \
-    "ifnull((SELECT max(d.day) FROM artifact b JOIN download d ON d.repo_id = b.repo_id AND d.path = "       \
-    "b.path "                                                                                                \
-    "WHERE ?3 <> '' AND b.blob_id = a.blob_id AND b.repo_id = a.repo_id AND b.name = a.name), 0))"
-
-/* `newer`: how many versions of the package are newer. */
-static bool fits(const struct retention_rule *rule, const struct retention_victim *v, int64_t newer,
-                 int64_t since_ms, int64_t now_ms)
+/* The first point of the rule that does not fit. */
+static enum point point_missed(const struct retention *t, const struct retention_rule *rule,
+                               const struct retention_facts *f, int64_t now_ms)
 {
-    int64_t used = v->downloaded_ms + DAY_MS; /* the end of that day */
+    int64_t used = f->downloaded_ms + DAY_MS; /* the end of that day */
 
-    used = used > since_ms ? used : since_ms;
-    used = used > v->changed_ms ? used : v->changed_ms;
-    return (!rule->match || fnmatch(rule->match, v->path, 0) == 0) && newer >= rule->keep_versions &&
-           (!rule->older_ms || v->changed_ms < now_ms - rule->older_ms) &&
-           (!rule->unused_ms || (since_ms && used < now_ms - rule->unused_ms));
+    used = used > t->noted_ms ? used : t->noted_ms;
+    used = used > f->changed_ms ? used : f->changed_ms;
+    if (rule->match && fnmatch(rule->match, f->path, 0) != 0)
+        return POINT_MATCH;
+    if (f->newer < rule->keep_versions)
+        return POINT_KEEP;
+    if (rule->older_ms && f->changed_ms >= now_ms - rule->older_ms)
+        return POINT_OLDER;
+    if (rule->unused_ms && (!t->noted_ms || used >= now_ms - rule->unused_ms))
+        return POINT_UNUSED;
+    return POINT_NONE;
 }
 
-bool retention_ripe(const struct retention *t, const char *path, int64_t changed_ms, int64_t downloaded_ms,
-                    int64_t now_ms)
+const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
+                                                int64_t now_ms)
 {
-    struct retention_victim v = { .path = path, .changed_ms = changed_ms, .downloaded_ms = downloaded_ms };
-    bool ripe = false;
-
-    for (unsigned i = 0; i < t->count; i++)
-        ripe = ripe || fits(&t->rules[i], &v, INT64_MAX, t->noted_ms, now_ms);
-    return ripe && changed_ms < now_ms - DAY_MS && downloaded_ms + DAY_MS < now_ms;
+    for (unsigned i = 0; now_ms && i < t->count; i++)
+        if (point_missed(t, &t->rules[i], f, now_ms) == POINT_NONE)
+            return &t->rules[i];
+    return NULL;
 }
 
-struct retention_victim *retention_judge(struct meta_reader *r, struct arena *a, const struct retention *t,
-                                         const char *package, int64_t now_ms, unsigned *ret_count)
+const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
+                                int64_t now_ms)
 {
-    struct retention_victim *list = NULL;
-    /* A version has two dates: an import keeps that of the first publication, and a tag that moves changes
-     * late. Only a version that is old by both has newer ones. */
-    struct sql *q = sql_read(
-        r, "WITH file AS (SELECT " FOLDER " AS folder, a.version, a.path, a.size, a.created_ms, "
-           "a.modified_ms, " LAST_DAY " AS day FROM artifact a WHERE " FILES ") "
-           "SELECT folder, version, min(path), count(*), sum(size), max(modified_ms), max(day), "
-           "min(row_number() OVER (PARTITION BY folder ORDER BY max(created_ms) DESC, version DESC), "
-           "row_number() OVER (PARTITION BY folder ORDER BY max(modified_ms) DESC, version DESC)) - 1 "
-           "FROM file GROUP BY folder, version");
+    struct strbuf text = strbuf_in(a);
 
-    *ret_count = 0;
-    sql_bind(q, "iss", t->repo_id, package, t->folder);
-    while (now_ms && sql_row(q)) {
-        struct retention_victim v = { .package = package,
-                                      .path = sql_str(q, 2, NULL),
-                                      .files = sql_int(q, 3),
-                                      .bytes = sql_int(q, 4),
-                                      .changed_ms = sql_int(q, 5),
-                                      .downloaded_ms = sql_int(q, 6) * DAY_MS };
-        for (unsigned i = 0; i < t->count && !v.rule; i++)
-            if (fits(&t->rules[i], &v, sql_int(q, 7), t->noted_ms, now_ms))
-                v.rule = &t->rules[i];
-        if (!v.rule)
-            continue;
-        v.folder = sql_str(q, 0, a);
-        v.version = sql_str(q, 1, a);
-        v.path = sql_str(q, 2, a);
-        list = arena_grow(a, list, *ret_count, sizeof *list);
-        list[(*ret_count)++] = v;
+    if (!now_ms)
+        return "the cluster's time is not settled yet";
+    for (unsigned i = 0; i < t->count; i++) {
+        const struct retention_rule *rule = &t->rules[i];
+        enum point point = point_missed(t, rule, f, now_ms);
+        const char *comma = text.length ? ", " : "";
+        if (point == POINT_KEEP)
+            strbuf_printf(&text, "%samong the newest %lld", comma, (long long)rule->keep_versions);
+        else if (point == POINT_OLDER)
+            strbuf_printf(&text, "%schanged within %s", comma, rule->older_than);
+        else if (point == POINT_UNUSED)
+            strbuf_printf(&text, "%snot known to be unused for %s", comma, rule->unused_for);
     }
-    sql_end(q);
-    return list;
-}
-
-const char **retention_files(struct meta_reader *r, struct arena *a, const struct retention *t,
-                             const struct retention_victim *v, unsigned *ret_count)
-{
-    const char **list = NULL;
-    bool changed = false;
-    struct sql *q = sql_read(r, "SELECT a.path, a.modified_ms FROM artifact a WHERE " FILES
-                                " AND a.version = ?4 AND " FOLDER " = ?5 ORDER BY a.doc");
-
-    *ret_count = 0;
-    sql_bind(q, "issss", t->repo_id, v->package, t->folder, v->version, v->folder);
-    while (sql_row(q)) {
-        list = arena_grow(a, list, *ret_count, sizeof *list);
-        list[(*ret_count)++] = sql_str(q, 0, a);
-        changed = changed || sql_int(q, 1) > v->changed_ms;
-    }
-    sql_end(q);
-    if (changed)
-        *ret_count = 0;
-    return list;
+    return text.length ? text.text : "no rule matches its path";
 }
 
 /* --- runs --- */

@@ -29,7 +29,9 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
                                     .blob = sql_int(q, 5),
                                     .hidden = sql_int(q, 6) != 0,
                                     .version = sql_int(q, 7) != 0 };
-        p.ripe = !p.version && retention_ripe(t, p.path, p.changed_ms, sql_int(q, 8) * DAY_MS, now_ms);
+        struct retention_facts facts = { p.path, INT64_MAX, p.changed_ms, sql_int(q, 8) * DAY_MS };
+        p.rested = facts.changed_ms < now_ms - DAY_MS && facts.downloaded_ms + DAY_MS < now_ms;
+        p.ripe = !p.version && p.rested && retention_rule_for(t, &facts, now_ms);
         list = arena_grow(a, list, n, sizeof *list);
         list[n++] = p;
     }

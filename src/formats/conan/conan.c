@@ -13,6 +13,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 #define CONANS "v2/conans/"
 enum { WORDS_SHOWN = 1000 };
@@ -297,6 +298,7 @@ const struct format conan_format = {
     .error = reply_error_text,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = conan_handle,
+    .retention = &conan_retention,
     .account_routes = account_routes,
     .remove = package_remove,
 };

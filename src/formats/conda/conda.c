@@ -10,6 +10,7 @@
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 static void package_get(struct http_request *req, const struct repo *repo, const char *subdir,
                         const char *file)
@@ -101,6 +102,7 @@ const struct format conda_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys = KEY_IN_PATH | KEY_IN_HEADER,
     .handle = conda_handle,
+    .retention = &conda_retention,
     .remove = package_remove,
     .suite = &conda_suite,
     .import = conda_import,

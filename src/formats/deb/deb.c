@@ -12,6 +12,7 @@
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 #define KEY_FILE "key.asc"
 
@@ -175,6 +176,7 @@ const struct format deb_format = {
     .aliases = aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = deb_handle,
+    .retention = &deb_retention,
     .fields = deb_fields,
     .check = deb_check,
     .remove = package_remove,

@@ -13,6 +13,7 @@
 #include "pantera/worker.h"
 #include "src/formats/account_routes.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 /* --- answers --- */
 
@@ -271,10 +272,12 @@ const struct format docker_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = oci_error,
     .handle = docker_handle,
+    .retention = &docker_retention,
     .account_routes = account_routes,
     .fields = docker_fields,
     .remove = oci_remove,
     .sweep = oci_sweep,
+    .restored = oci_restored,
     .needs = oci_needs,
     .rules.versions = "/_tags/",
     .rules.is_its_files = true,

@@ -107,6 +107,8 @@ int64_t oci_manifest_created_ms(const struct oci_manifest *m);
 
 /* --- referrers.c --- */
 
+/* The entry of a manifest in the list of its subject: a new object. */
+json_t *referrers_descriptor(const struct oci_manifest *m, const char *digest, size_t size);
 /* Adds `descriptor` to the list `data` (NULL: no list yet), and replaces an entry with the same
  * digest. */
 enum err referrers_add(const char *data, size_t size, json_t *descriptor, struct buf *ret, struct why *why);
@@ -153,6 +155,10 @@ void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c
 void oci_manifest_delete(struct oci_call *c, const struct repo *repo); /* unpush.c */
 struct format_needs;
 void oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
+/* Adds the manifest and the blob of each digest in the text to ret->paths. */
+void oci_digests_need(struct arena *a, const char *image, const char *text, struct format_needs *ret);
+void oci_restored(struct http_request *req, const struct repo *repo, const char *const *paths, unsigned count,
+                  registry_done_cb *done); /* restore.c */
 /* False: `path` is not that of a manifest. */
 bool oci_manifest_at(struct arena *a, const char *path, const char **ret_image, struct oci_digest *ret);
 void oci_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,

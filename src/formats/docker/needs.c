@@ -22,6 +22,12 @@ static void digests_add(struct arena *a, const char *image, const char *text, co
     }
 }
 
+void oci_digests_need(struct arena *a, const char *image, const char *text, struct format_needs *ret)
+{
+    digests_add(a, image, text, "sha256:", 7 + 64, ret);
+    digests_add(a, image, text, "sha512:", 7 + 128, ret);
+}
+
 void oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret)
 {
     const char *image, *text = arena_strndup(a, data, size), *subject;
@@ -30,8 +36,7 @@ void oci_needs(struct arena *a, const char *path, const char *data, size_t size,
 
     if (!oci_manifest_at(a, path, &image, &digest))
         return;
-    digests_add(a, image, text, "sha256:", 7 + 64, ret);
-    digests_add(a, image, text, "sha512:", 7 + 128, ret);
+    oci_digests_need(a, image, text, ret);
     ret->list = referrers_path(a, image, &digest);
     root = json_read(data, size, 0, NULL);
     subject = json_string_value(json_object_get(json_object_get(root, "subject"), "digest"));

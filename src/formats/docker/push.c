@@ -74,15 +74,6 @@ static enum err reference_read(struct push *p, struct upload *u, struct why *why
     return OK;
 }
 
-static json_t *descriptor_of(const struct push *p, struct upload *u)
-{
-    json_t *d = json_pack("{s:s, s:s, s:I, s:s*, s:O*}", "mediaType", p->m.media_type, "digest",
-                          u->release.version, "size", (json_int_t)u->parts->size, "artifactType",
-                          p->m.artifact_type, "annotations", p->m.annotations);
-
-    return json_in(&u->arena, d);
-}
-
 static void manifest_put(struct upload *u, const char *path, const char *version, enum file_rule rule)
 {
     const struct push *p = u->format;
@@ -112,7 +103,7 @@ static enum err inspect(struct upload *u, int fd, struct why *why)
         manifest_put(u, tag_path(a, u->package, p->tags[i]), p->tags[i],
                      p->may_overwrite ? FILE_REPLACE : FILE_FINAL);
     if (p->m.has_subject) {
-        p->descriptor = descriptor_of(p, u);
+        p->descriptor = json_in(a, referrers_descriptor(&p->m, u->release.version, u->parts->size));
         u->document = referrers_path(a, u->package, &p->m.subject);
     }
     return OK;

@@ -42,6 +42,12 @@ static bool list_remove(json_t *manifests, const char *digest)
     return found;
 }
 
+json_t *referrers_descriptor(const struct oci_manifest *m, const char *digest, size_t size)
+{
+    return json_pack("{s:s, s:s, s:I, s:s*, s:O*}", "mediaType", m->media_type, "digest", digest, "size",
+                     (json_int_t)size, "artifactType", m->artifact_type, "annotations", m->annotations);
+}
+
 enum err referrers_add(const char *data, size_t size, json_t *descriptor, struct buf *ret, struct why *why)
 {
     json_t *manifests, *root = list_load(data, size, &manifests);

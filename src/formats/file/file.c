@@ -10,6 +10,7 @@
 #include "pantera/text.h"
 #include "src/formats/listing.h"
 #include "src/formats/verbs.h"
+#include "src/formats/retention.h"
 
 enum { SIGNED_URL_SECONDS = 86400 };
 
@@ -131,4 +132,5 @@ const struct format file_format = {
     .keys = KEY_ALONE | KEY_TOKEN | KEY_IN_HEADER | KEY_IN_PATH,
     .error = reply_error_text,
     .handle = file_handle,
+    .retention = &file_retention,
 };

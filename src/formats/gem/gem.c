@@ -13,6 +13,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 enum { FORM_MOST = 1 << 16, NAMES = 8 };
 #define API "api/v1/"
@@ -369,6 +370,7 @@ const struct format gem_format = {
     .keys = KEY_ALONE,
     .error = reply_error_reason, /* gem shows only the reason phrase of a download's error */
     .handle = gem_handle,
+    .retention = &gem_retention,
     .account_routes = account_routes,
     .remove = package_remove,
     .suite = &gem_suite,

@@ -13,6 +13,7 @@
 #include "pantera/reply.h"
 #include "pantera/document.h"
 #include "pantera/format.h"
+#include "src/formats/retention.h"
 
 void npm_missing(struct http_request *req, enum err e, const struct why *why)
 {
@@ -145,9 +146,11 @@ const struct format npm_format = {
     .error = reply_error_json,
     .encoded_slashes = true,
     .handle = npm_handle,
+    .retention = &npm_retention,
     .account_routes = account_routes,
     .fields = npm_fields,
     .remove = npm_remove,
+    .restore = &npm_restore,
     .about = &npm_about,
     .importable = npm_importable,
     .import = npm_import,

@@ -34,6 +34,8 @@ void npm_replace(struct upload *u, const char *revision, json_t *body);
 void npm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                 registry_done_cb *done);
 
+extern const struct package_restore_kind npm_restore; /* restore.c */
+
 /* --- publish.c --- */
 void npm_publish(struct http_request *req, const struct repo *repo, const struct npm_path *path);
 extern const struct publish npm_tarball;

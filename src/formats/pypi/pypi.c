@@ -17,6 +17,7 @@
 #include "src/formats/pypi/page.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 /* --- errors --- */
 
@@ -214,7 +215,9 @@ const struct format pypi_format = {
     .rules.package_key = pypi_package_key,
     .error = pypi_error,
     .handle = pypi_handle,
+    .retention = &pypi_retention,
     .remove = pypi_remove,
+    .restore = &pypi_restore,
     .about = &pypi_about,
     .yank = pypi_yank,
     .set_status = pypi_set_status,

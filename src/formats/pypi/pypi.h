@@ -31,6 +31,7 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
 void pypi_legacy(struct http_request *req, const struct repo *repo, const char *project,
                  const char *version);                             /* index.c */
 void pypi_root(struct http_request *req, const struct repo *repo); /* root.c */
+extern const struct package_restore_kind pypi_restore;             /* restore.c */
 void pypi_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                  registry_done_cb *done); /* change.c */
 

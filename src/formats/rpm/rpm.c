@@ -9,6 +9,7 @@
 #include "pantera/reply.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 enum { DEPTH_MOST = 8 };
 
@@ -90,6 +91,7 @@ const struct format rpm_format = {
     .error = reply_error_reason, /* dnf shows only the status line */
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = rpm_handle,
+    .retention = &rpm_retention,
     .fields = rpm_fields,
     .remove = package_remove,
     .suite = &rpm_suite,

@@ -14,6 +14,7 @@
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
+#include "src/formats/retention.h"
 
 enum { URL_SECONDS = 3600 }; /* a client can load other providers before it comes to this one */
 
@@ -402,6 +403,7 @@ const struct format terraform_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = reply_error_text,
     .handle = terraform_handle,
+    .retention = &terraform_retention,
     .fields = terraform_fields,
     .remove = package_remove,
     .import = terraform_import,

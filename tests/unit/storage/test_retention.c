@@ -3,12 +3,15 @@
 #include "pantera/meta_retention.h"
 
 #include "fx_meta.h"
+#include "src/jobs/verdict.h"
 
 #define DAYS(n) ((n)*DAY_MS)
 
 struct fixture {
     struct fx_meta fx;
     int64_t now;
+    struct job job;
+    struct judge judge;
 };
 
 static void begin(struct fixture *f, json_t *rules)
@@ -32,18 +35,30 @@ static void store_at(struct fixture *f, int64_t day, const char *path)
     assert_int_equal(fx_store(&f->fx, 1, path, ++content), OK);
 }
 
+/* The caller releases f->judge. */
+static struct verdicts verdicts(struct fixture *f, const char *package)
+{
+    const struct retention *t = retention_of(f->fx.reader, &f->fx.arena, "files");
+    struct verdicts all;
+
+    assert_non_null(t);
+    f->job.worker.reader = f->fx.reader;
+    judge_init(&f->judge, &f->job, t, f->now);
+    assert_int_equal(verdicts_of(&f->judge, &f->fx.arena, package, &all, NULL), OK);
+    return all;
+}
+
 /* The versions of `package` that go, with blanks between them. */
 static const char *judged(struct fixture *f, const char *package)
 {
-    const struct retention *t = retention_of(f->fx.reader, &f->fx.arena, "files");
+    struct verdicts all = verdicts(f, package);
     const char *text = "";
-    unsigned count;
 
-    assert_non_null(t);
-    struct retention_victim *v = retention_judge(f->fx.reader, &f->fx.arena, t, package, f->now, &count);
-    for (unsigned i = 0; i < count; i++)
-        text = arena_printf(&f->fx.arena, "%s%s%s", text, *text ? " " : "",
-                            *v[i].version ? v[i].version : v[i].path);
+    for (const struct verdict *v = all.list; v < all.list + all.count; v++)
+        if (v->goes)
+            text = arena_printf(&f->fx.arena, "%s%s%s", text, *text ? " " : "",
+                                *v->version ? v->version : v->facts.path);
+    judge_release(&f->judge);
     return text;
 }
 
@@ -146,18 +161,36 @@ static void the_first_notes_come_of_age(void **state)
 static void a_version_that_changes_stays(void **state)
 {
     struct fixture f;
-    unsigned count;
+    bool holds;
 
     begin(&f, json_pack("[{s:s}]", "older_than", "100d"));
     store_at(&f, 800, "tool/1/tool-1.bin");
-    const struct retention *t = retention_of(f.fx.reader, &f.fx.arena, "files");
-    struct retention_victim *v = retention_judge(f.fx.reader, &f.fx.arena, t, "tool", f.now, &count);
-    assert_int_equal(count, 1);
-    (void)retention_files(f.fx.reader, &f.fx.arena, t, v, &count);
-    assert_int_equal(count, 1);
+    struct verdicts all = verdicts(&f, "tool");
+    assert_true(all.count == 1 && all.list->goes);
+    assert_int_equal(verdict_confirm(&f.judge, all.list, &holds, NULL), OK);
+    assert_true(holds);
     store_at(&f, 1000, "tool/1/tool-1.txt");
-    (void)retention_files(f.fx.reader, &f.fx.arena, t, v, &count);
-    assert_int_equal(count, 0);
+    assert_int_equal(verdict_confirm(&f.judge, all.list, &holds, NULL), OK);
+    assert_false(holds);
+    judge_release(&f.judge);
+    fx_meta_close(&f.fx);
+}
+
+/* Nobody downloads the signatures, and they are as old as their files. */
+static void a_signature_stays_as_long_as_its_file(void **state)
+{
+    struct fixture f;
+
+    begin(&f, json_pack("[{s:s}]", "unused_for", "30d"));
+    store_at(&f, 700, "used/tool.tar");
+    store_at(&f, 700, "used/tool.tar.sig");
+    store_at(&f, 700, "unused/tool.tar");
+    store_at(&f, 700, "unused/tool.tar.sig");
+    f.fx.now_ms = DAYS(1000);
+    assert_int_equal(fx_run(&f.fx, "download.note",
+                            json_pack("{s:i, s:[[i, s]]}", "day", 999, "files", 1, "used/tool.tar"), NULL),
+                     OK);
+    assert_string_equal(judged(&f, "tool.tar.sig"), "unused/tool.tar.sig");
     fx_meta_close(&f.fx);
 }
 
@@ -192,6 +225,7 @@ int main(void)
         cmocka_unit_test(a_later_run_reads_what_has_come_of_age),
         cmocka_unit_test(the_first_notes_come_of_age),
         cmocka_unit_test(a_version_that_changes_stays),
+        cmocka_unit_test(a_signature_stays_as_long_as_its_file),
         cmocka_unit_test(impossible_rules_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/maven/retention.c: the builds of a snapshot, and the POMs without which Maven cannot read
+ * another POM: its parent and the BOMs that it imports.
+ *
+ * A key is "GROUP:ARTIFACT:VERSION". A group or version that the POM alone does not determine (a range, or a
+ * property of its parent) is "*", which keeps every version that it could mean. */
+#include <string.h>
+
+#include "pantera/budget.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
+#include "pantera/strbuf.h"
+#include "pantera/xml.h"
+#include "src/formats/maven/path.h"
+#include "src/formats/retention.h"
+
+enum { EXPANSIONS_MOST = 16, VALUE_MOST = 512 }; /* properties can refer to each other in a circle */
+
+/* maven-metadata.xml points to the newest build of each classifier and extension. */
+static void role_of(struct arena *a, const char *path, struct retention_role *ret)
+{
+    struct maven_path p;
+
+    maven_path_parse(a, path, &p);
+    if (p.kind != MAVEN_ARTIFACT || !p.timestamp)
+        return;
+    ret->build = p.file_version;
+    if (!p.checksum)
+        ret->name = arena_printf(a, "the newest build of the %s%s%s", p.classifier ? p.classifier : "",
+                                 p.classifier ? " " : "", p.extension);
+}
+
+/* --- reading a POM --- */
+
+struct pom {
+    json_t *properties; /* also "project.version" and its relatives */
+    json_t *needed;     /* objects with groupId, artifactId and version */
+    json_t *element;    /* the children of the <parent> or <dependency> that is open */
+    bool serves_others; /* it can be a parent or a BOM */
+};
+
+static const char *after(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text ? text : "";
+}
+
+static void element_end(struct pom *pom, bool needed)
+{
+    if (needed)
+        json_array_append(pom->needed, pom->element);
+    json_decref(pom->element);
+    pom->element = json_object();
+}
+
+/* `rest`: the element's path from the end of "dependencyManagement/dependencies/dependency" on. */
+static void on_managed(struct pom *pom, const char *rest, const char *text)
+{
+    pom->serves_others = true;
+    if (*rest)
+        json_object_set_new(pom->element, rest + 1, json_string(text));
+    else
+        element_end(pom, strcmp(text_of(pom->element, "scope"), "import") == 0);
+}
+
+static void on_close(void *arg, const char *path, const char *text)
+{
+    static const char managed[] = "/dependencyManagement/dependencies/dependency";
+    struct pom *pom = arg;
+    const char *rest;
+
+    if ((rest = strstr(path, managed))) { /* also in a profile */
+        on_managed(pom, rest + strlen(managed), text);
+    } else if ((rest = after(path, "project/properties/"))) {
+        json_object_set_new(pom->properties, rest, json_string(text));
+    } else if ((rest = after(path, "project/parent/"))) {
+        json_object_set_new(pom->element, rest, json_string(text));
+    } else if (strcmp(path, "project/parent") == 0) {
+        json_object_set(pom->properties, "project.parent.groupId", json_object_get(pom->element, "groupId"));
+        json_object_set(pom->properties, "project.parent.version", json_object_get(pom->element, "version"));
+        element_end(pom, true);
+    } else if (strcmp(path, "project/packaging") == 0 && strcmp(text, "pom") == 0) {
+        pom->serves_others = true;
+    }
+}
+
+/* Appends the text with each ${property} replaced. False: the POM does not determine the value. */
+static bool expand(const struct pom *pom, const char *text, unsigned *expansions, struct strbuf *ret)
+{
+    const char *open, *close;
+
+    if (strnlen(text, VALUE_MOST) == VALUE_MOST)
+        return false;
+    for (; (open = strstr(text, "${")) && (close = strchr(open, '}')); text = close + 1) {
+        const char *name = arena_strndup(ret->arena, open + 2, (size_t)(close - open - 2));
+        const char *value = text_of(pom->properties, name);
+        strbuf_add(ret, text, (size_t)(open - text));
+        if (!*value || ++*expansions > EXPANSIONS_MOST || !expand(pom, value, expansions, ret))
+            return false;
+    }
+    strbuf_puts(ret, text);
+    return true;
+}
+
+static const char *expanded(struct arena *a, const struct pom *pom, const char *text)
+{
+    struct strbuf value = strbuf_in(a);
+    unsigned expansions = 0;
+
+    return expand(pom, text, &expansions, &value) && value.length ? value.text : NULL;
+}
+
+static void key_add(json_t *keys, const char *group, const char *artifact, const char *version)
+{
+    json_array_append_new(keys, json_sprintf("%s:%s:%s", group, artifact, version));
+}
+
+static void need_add(struct arena *a, const struct pom *pom, const json_t *element, json_t *needs)
+{
+    const char *group = expanded(a, pom, text_of(element, "groupId"));
+    const char *artifact = expanded(a, pom, text_of(element, "artifactId"));
+    const char *version = expanded(a, pom, text_of(element, "version"));
+    bool exact = group && version && !strpbrk(version, "[(");
+
+    if (artifact)
+        key_add(needs, group ? group : "*", artifact, exact ? version : "*");
+    else if (group)
+        key_add(needs, group, "*", exact ? version : "*");
+}
+
+static void offers_add(const struct maven_path *p, json_t *offers)
+{
+    key_add(offers, p->group, p->artifact, p->file_version);
+    key_add(offers, p->group, p->artifact, p->version);
+    key_add(offers, p->group, p->artifact, "*");
+    key_add(offers, p->group, "*", p->version);
+    key_add(offers, p->group, "*", "*");
+    key_add(offers, "*", p->artifact, "*");
+}
+
+static void links_read(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
+                       json_t *offers)
+{
+    struct pom pom = { json_in(a, json_object()), json_in(a, json_array()), json_object(), false };
+    struct xml_reader reader = { .on_close = on_close, .arg = &pom, .text_limit = MIB(1) };
+    struct maven_path p;
+    struct why ignored;
+    json_t *element;
+    size_t i;
+
+    maven_path_parse(a, path, &p);
+    /* Maven accepts more than XML allows, such as the entities of HTML. So the part before an error counts,
+     * and the rest might make the POM a parent. */
+    if (xml_read(data, size, &reader, &ignored))
+        pom.serves_others = true;
+    json_decref(pom.element);
+    if (p.kind != MAVEN_ARTIFACT)
+        return;
+    json_object_set_new(pom.properties, "project.groupId", json_string(p.group));
+    json_object_set_new(pom.properties, "project.artifactId", json_string(p.artifact));
+    json_object_set_new(pom.properties, "project.version", json_string(p.version));
+    json_array_foreach (pom.needed, i, element)
+        if (!budget_spent())
+            need_add(a, &pom, element, needs);
+    if (pom.serves_others)
+        offers_add(&p, offers);
+}
+
+const struct retention_kind maven_retention = { .role = role_of, .linking = ".pom", .links = links_read };

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/retention.h: the values of format.retention. Each is in the retention.c of its format. */
+#ifndef FORMATS_RETENTION_H
+#define FORMATS_RETENTION_H
+
+#include "pantera/format_retention.h"
+
+#define FORMAT(name) extern const struct retention_kind name##_retention;
+#include "src/formats/formats.def"
+#undef FORMAT
+
+#endif

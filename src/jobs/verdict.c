@@ -1,0 +1,441 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/jobs/verdict.c: decides which versions of a package go (verdict.h).
+ *
+ *   files → versions → rank → rules → spare what has a name → spare what others need → the same for builds */
+#include "src/jobs/verdict.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/budget.h"
+#include "pantera/json.h"
+#include "pantera/registry.h"
+
+/* --- the judge --- */
+
+void judge_init(struct judge *j, struct job *job, const struct retention *rules, int64_t now_ms)
+{
+    static const struct retention_kind plain = { 0 };
+    const struct format *format = format_find(rules->type); /* NULL for a proxy, which can fetch again */
+
+    *j = (struct judge){ .job = job, .rules = rules, .now_ms = now_ms, .format = format };
+    j->kind = format && format->retention ? format->retention : &plain;
+    arena_init(&j->arena);
+    j->doomed = json_in(&j->arena, json_object());
+}
+
+void judge_release(struct judge *j)
+{
+    blob_store_close(j->store);
+    arena_release(&j->arena);
+}
+
+enum err judge_read(struct judge *j, const char *path, const struct artifact_row *row, struct buf *ret,
+                    struct why *why)
+{
+    struct why cause = { "" };
+    enum err e = j->abandoned ? OK : job_step(j->job, why);
+
+    buf_init(ret, (size_t)row->size + 1);
+    if (e || (j->abandoned && atomic_load(j->abandoned)))
+        return ERR_CANCELED;
+    if (!j->store || strcmp(j->store_name, row->store) != 0) {
+        blob_store_close(j->store);
+        j->store = NULL;
+        j->store_name = arena_strdup(&j->arena, row->store);
+        e = registry_store_open(&j->job->worker, row->store, &j->store, &cause);
+    }
+    e = e ? e : store_read(j->job, j->store, row->key, row->size, ret, &cause);
+    return e ? fail(why, e, "'%.200s' can't be read: %.200s", path, why_text(&cause, e)) : OK;
+}
+
+static bool file_get(const struct judge *j, struct arena *a, const char *path, struct artifact_row *ret)
+{
+    return artifact_get(j->job->worker.reader, a, j->rules->repo_id, path, ret) == OK;
+}
+
+static struct retention_role role_of(const struct judge *j, struct arena *a, const char *path)
+{
+    struct retention_role role = { 0 };
+
+    if (j->kind->role)
+        j->kind->role(a, path, &role);
+    return role;
+}
+
+/* --- names in the package's document --- */
+
+static enum err names_read(struct judge *j, struct arena *a, const char *package, json_t *names,
+                           struct why *why)
+{
+    const char *path = j->kind->document ? j->kind->document(a, package) : NULL;
+    struct artifact_row row;
+    struct buf text;
+
+    if (!path || !file_get(j, a, path, &row))
+        return OK;
+    enum err e = judge_read(j, path, &row, &text, why);
+    if (!e) {
+        budget_begin(text.length);
+        e = budget_end(j->kind->names(a, text.data, text.length, names, why), path, why);
+    }
+    buf_free(&text);
+    return e;
+}
+
+/* Sets *ret to {version: name} for the newest version of each name. */
+static enum err named_find(struct judge *j, struct arena *a, const char *package, json_t **ret,
+                           struct why *why)
+{
+    json_t *names = json_in(a, json_array()), *newest = json_in(a, json_object()), *item;
+    enum err e = names_read(j, a, package, names, why);
+    const char *name;
+    size_t i;
+
+    json_array_foreach (names, i, item) {
+        int (*compare)(const char *, const char *) = j->format->rules.version_compare;
+        json_t *version = json_array_get(item, 1);
+        name = json_string_value(json_array_get(item, 0));
+        const char *known = json_string_value(json_object_get(newest, name));
+        if (!known || !compare || compare(json_string_value(version), known) >= 0)
+            json_object_set(newest, name, version);
+    }
+    *ret = json_in(a, json_object());
+    json_object_foreach (newest, name, item)
+        if (!json_object_get(*ret, json_string_value(item)))
+            json_object_set_new(*ret, json_string_value(item), json_string(name));
+    return e;
+}
+
+/* --- one package --- */
+
+struct trial {
+    struct judge *judge;
+    struct arena *arena;
+    const char *package;
+    bool alone; /* other packages are not asked */
+    struct verdicts all;
+    enum err err;
+    struct why why;
+};
+
+static int64_t later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+static struct verdict *verdict_add(struct trial *t, const struct retention_file *first, const char *build)
+{
+    t->all.list = arena_grow(t->arena, t->all.list, t->all.count, sizeof *t->all.list);
+    struct verdict *v = &t->all.list[t->all.count++];
+    *v = (struct verdict){
+        .package = t->package, .version = first->version, .build = build, .facts.path = first->path
+    };
+    return v;
+}
+
+static void file_add(struct trial *t, struct verdict *v, const struct retention_file *f)
+{
+    v->files = arena_grow(t->arena, v->files, v->file_count, sizeof(const struct retention_file *));
+    v->files[v->file_count++] = f;
+    v->bytes += f->size;
+    v->facts.changed_ms = later(v->facts.changed_ms, f->changed_ms);
+    v->facts.downloaded_ms = later(v->facts.downloaded_ms, f->downloaded_ms);
+}
+
+static void own_file_add(struct trial *t, struct verdict *v, const struct retention_file *f)
+{
+    file_add(t, v, f);
+    v->own_count++;
+    v->created_ms = later(v->created_ms, f->created_ms);
+    v->version_change_ms = later(v->version_change_ms, f->changed_ms);
+    if (strcmp(f->path, v->facts.path) < 0)
+        v->facts.path = f->path;
+}
+
+/* A version is a companion if it has no other files than companions. */
+static void roles_apply(struct trial *t, struct verdict *v)
+{
+    bool companion = true;
+
+    for (unsigned i = 0; i < v->own_count; i++) {
+        struct retention_role role = role_of(t->judge, t->arena, v->files[i]->path);
+        unsigned count = 0;
+        const struct retention_file *derived = role.derived
+                                                   ? retention_below(t->judge->job->worker.reader, t->arena,
+                                                                     t->judge->rules, role.derived, &count)
+                                                   : NULL;
+        for (unsigned k = 0; k < count; k++)
+            file_add(t, v, &derived[k]);
+        companion = companion && role.belongs_to;
+        v->belongs_to = companion ? role.belongs_to : NULL;
+    }
+}
+
+static void versions_collect(struct trial *t)
+{
+    unsigned count;
+    const struct retention_file *files =
+        retention_files(t->judge->job->worker.reader, t->arena, t->judge->rules, t->package, &count);
+    struct verdict *v = NULL;
+
+    for (unsigned i = 0; i < count; i++) {
+        if (!v || strcmp(files[i].version, v->version) != 0 ||
+            strcmp(files[i].folder, v->files[0]->folder) != 0)
+            v = verdict_add(t, &files[i], NULL);
+        own_file_add(t, v, &files[i]);
+    }
+    for (unsigned i = 0; i < t->all.count; i++)
+        roles_apply(t, &t->all.list[i]);
+}
+
+/* --- ranks --- */
+
+static int newest_first(const struct verdict *a, int64_t a_ms, const struct verdict *b, int64_t b_ms)
+{
+    int order = strcmp(a->files[0]->folder, b->files[0]->folder);
+
+    if (order)
+        return order;
+    return a_ms == b_ms ? strcmp(b->version, a->version) : (a_ms < b_ms) - (a_ms > b_ms);
+}
+
+static int by_change(const void *left, const void *right)
+{
+    const struct verdict *a = left, *b = right;
+
+    return newest_first(a, a->version_change_ms, b, b->version_change_ms);
+}
+
+static int by_publication(const void *left, const void *right)
+{
+    const struct verdict *a = left, *b = right;
+
+    return newest_first(a, a->created_ms, b, b->created_ms);
+}
+
+/* Sorts the versions, and lowers each one's number of newer versions to what this order gives. */
+static void rank_by(struct verdicts *all, int (*order)(const void *, const void *))
+{
+    int64_t newer = 0;
+
+    qsort(all->list, all->count, sizeof *all->list, order);
+    for (unsigned i = 0; i < all->count; i++) {
+        struct verdict *v = &all->list[i];
+        if (i && strcmp(v->files[0]->folder, v[-1].files[0]->folder) != 0)
+            newer = 0;
+        if (v->belongs_to)
+            continue;
+        v->facts.newer = newer < v->facts.newer ? newer : v->facts.newer;
+        newer++;
+    }
+}
+
+/* A version has two dates: an import keeps that of the first publication, and a tag that moves changes late.
+ * Only a version that is old by both has newer ones. A companion has no newer ones. */
+static void rank(struct verdicts *all)
+{
+    for (unsigned i = 0; i < all->count; i++)
+        all->list[i].facts.newer = all->list[i].belongs_to ? 0 : INT64_MAX;
+    rank_by(all, by_change);
+    rank_by(all, by_publication);
+}
+
+/* --- rules, and what they must spare --- */
+
+static void spare(struct trial *t, struct verdict *v, const char *reason)
+{
+    if (!v->goes || !reason)
+        return;
+    v->goes = false;
+    v->spared = true;
+    v->reason = reason;
+    t->all.waiting = true;
+}
+
+static void spare_in_doubt(struct trial *t, struct verdict *v)
+{
+    spare(t, v, "a file that tells whether it is in use can't be read; see the job's message");
+}
+
+static void rules_apply(struct trial *t, struct verdict *v)
+{
+    const struct judge *j = t->judge;
+    const struct retention_rule *rule = retention_rule_for(j->rules, &v->facts, j->now_ms);
+
+    v->goes = rule != NULL;
+    v->reason = rule ? retention_reason(t->arena, rule)
+                     : retention_objection(t->arena, j->rules, &v->facts, j->now_ms);
+}
+
+/* Call it for the newest version or build first. `taken` has the names of the newer ones. */
+static void spare_by_role(struct trial *t, struct verdict *v, json_t *taken)
+{
+    struct artifact_row row;
+
+    for (unsigned i = 0; i < v->own_count; i++) {
+        struct retention_role role = role_of(t->judge, t->arena, v->files[i]->path);
+        if (!role.name || (role.build && !v->build))
+            continue;
+        const char *key = arena_printf(t->arena, "%s\n%s", v->files[0]->folder, role.name);
+        if (json_object_get(taken, key) ||
+            (role.name_needs && !file_get(t->judge, t->arena, role.name_needs, &row)))
+            continue;
+        json_object_set_new(taken, key, json_true());
+        spare(t, v, role.name);
+    }
+}
+
+static void spare_named(struct trial *t)
+{
+    json_t *named = NULL;
+
+    for (unsigned i = 0; i < t->all.count; i++) {
+        struct verdict *v = &t->all.list[i];
+        if (v->goes && !named)
+            t->err = named_find(t->judge, t->arena, t->package, &named, &t->why);
+        if (t->err)
+            spare_in_doubt(t, v);
+        spare(t, v, json_string_value(json_object_get(named, v->version)));
+    }
+}
+
+/* If the file that a companion belongs to is a part of versions, parts.c deletes the two together. */
+static void spare_companion(struct trial *t, struct verdict *v)
+{
+    struct artifact_row whole;
+
+    if (!v->belongs_to || !file_get(t->judge, t->arena, v->belongs_to, &whole))
+        return;
+    const char *reason = arena_printf(t->arena, "it belongs to %s, and goes with it", v->belongs_to);
+    if (*t->judge->rules->folder) {
+        v->goes = false;
+        v->spared = true;
+        v->reason = reason;
+    } else if (v->goes && !judge_dooms(t->judge, whole.name, v->belongs_to)) {
+        spare(t, v, reason);
+    }
+}
+
+static void spare_needed(struct trial *t, struct verdict *v)
+{
+    const char *reason = NULL;
+
+    if (t->alone || !v->goes || !t->judge->kind->linking)
+        return;
+    if (!t->err)
+        t->err = links_need(t->judge, t->arena, v, &reason, &t->why);
+    if (t->err)
+        spare_in_doubt(t, v);
+    spare(t, v, reason);
+}
+
+/* --- builds --- */
+
+static int by_build(const void *left, const void *right)
+{
+    return strverscmp(((const struct verdict *)right)->build, ((const struct verdict *)left)->build);
+}
+
+/* Adds a verdict for each build of the version. `version` is a copy, because the list moves as it grows. */
+static void builds_collect(struct trial *t, struct verdict version)
+{
+    json_t *places = json_in(t->arena, json_object());
+
+    for (unsigned i = 0; i < version.own_count; i++) {
+        const char *build = role_of(t->judge, t->arena, version.files[i]->path).build;
+        if (!build)
+            continue;
+        if (!json_object_get(places, build)) {
+            json_object_set_new_nocheck(places, build, json_integer(t->all.count));
+            verdict_add(t, version.files[i], build)->version_change_ms = version.version_change_ms;
+        }
+        own_file_add(t, &t->all.list[json_integer_value(json_object_get(places, build))], version.files[i]);
+    }
+}
+
+/* The rules judge the builds of a version that stays as they judge the versions of a package. */
+static void builds_judge(struct trial *t, unsigned version)
+{
+    unsigned first = t->all.count;
+
+    builds_collect(t, t->all.list[version]);
+    if (t->all.count == first)
+        return;
+    json_t *taken = json_in(t->arena, json_object());
+    qsort(t->all.list + first, t->all.count - first, sizeof *t->all.list, by_build);
+    for (unsigned i = first; i < t->all.count; i++) {
+        struct verdict *v = &t->all.list[i];
+        v->facts.newer = i - first;
+        rules_apply(t, v);
+        spare_by_role(t, v, taken);
+        spare_needed(t, v);
+    }
+}
+
+/* --- entrances --- */
+
+static void trial_run(struct trial *t)
+{
+    json_t *taken = json_in(t->arena, json_object());
+
+    versions_collect(t);
+    unsigned versions = t->all.count;
+    if (!versions)
+        return;
+    rank(&t->all);
+    for (unsigned i = 0; i < versions; i++) {
+        rules_apply(t, &t->all.list[i]);
+        spare_by_role(t, &t->all.list[i], taken);
+    }
+    spare_named(t);
+    for (unsigned i = 0; i < versions; i++) {
+        spare_companion(t, &t->all.list[i]);
+        spare_needed(t, &t->all.list[i]);
+    }
+    for (unsigned i = 0; i < versions; i++)
+        if (!t->all.list[i].goes)
+            builds_judge(t, i);
+}
+
+enum err verdicts_of(struct judge *j, struct arena *a, const char *package, struct verdicts *ret,
+                     struct why *why)
+{
+    struct trial t = { .judge = j, .arena = a, .package = package };
+
+    trial_run(&t);
+    *ret = t.all;
+    return t.err ? fail(why, t.err, "%s", why_text(&t.why, t.err)) : OK;
+}
+
+bool judge_dooms(struct judge *j, const char *package, const char *path)
+{
+    json_t *doomed = json_object_get(j->doomed, package);
+    struct arena a;
+
+    if (doomed)
+        return json_object_get(doomed, path) != NULL;
+    /* The empty set is there before the trial, so a trial that asks about its own package ends. */
+    json_object_set_new_nocheck(j->doomed, package, doomed = json_object());
+    arena_init(&a);
+    struct trial t = { .judge = j, .arena = &a, .package = package, .alone = true };
+    trial_run(&t);
+    for (unsigned i = 0; i < t.all.count; i++)
+        for (unsigned k = 0; t.all.list[i].goes && k < t.all.list[i].file_count; k++)
+            json_object_set_new_nocheck(doomed, t.all.list[i].files[k]->path, json_true());
+    arena_release(&a);
+    return json_object_get(doomed, path) != NULL;
+}
+
+enum err verdict_confirm(struct judge *j, const struct verdict *v, bool *ret_holds, struct why *why)
+{
+    int64_t changed_ms = retention_last_change(j->job->worker.reader, j->rules, v->package, v->files[0]);
+    json_t *named;
+    struct arena a;
+
+    arena_init(&a);
+    enum err e = named_find(j, &a, v->package, &named, why);
+    *ret_holds = !e && changed_ms <= v->version_change_ms && !json_object_get(named, v->version);
+    arena_release(&a);
+    return e;
+}

@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/jobs/verdict.h: decides which versions retention deletes, for all formats, for the job and for its
+ * preview. A version goes if a rule fits it (meta_retention.h), unless it is in use (format_retention.h):
+ * a name leads to it, it accompanies a file that stays, or a version that stays needs it.
+ * Threads: a job's, because the functions wait for the stores. */
+#ifndef JOBS_VERDICT_H
+#define JOBS_VERDICT_H
+
+#include <stdatomic.h>
+
+#include "pantera/format.h"
+#include "pantera/format_retention.h"
+#include "pantera/meta_artifact.h"
+#include "pantera/meta_retention.h"
+#include "src/jobs/job.h"
+
+struct verdict { /* about a version, or about one build of a version */
+    const char *package, *version;
+    const char *build;                   /* NULL: the whole version */
+    const struct retention_file **files; /* in the order in which they are deleted */
+    unsigned file_count;
+    int64_t bytes, created_ms;
+    struct retention_facts facts;
+    bool goes;
+    bool spared; /* it stays although a rule fits it */
+    const char *reason;
+    /* private */
+    unsigned own_count;        /* the files after these are derived from the version */
+    int64_t version_change_ms; /* the last change of the version's own files */
+    const char *belongs_to;
+};
+
+struct verdicts {
+    struct verdict *list; /* newest first; the old builds of a version that stays come after all versions */
+    unsigned count;
+    bool waiting; /* a version is spared for a reason that can end without a change of the package's files */
+};
+
+struct judge { /* of one repository */
+    struct job *job;
+    const struct retention *rules;
+    int64_t now_ms;
+    const atomic_bool *abandoned; /* a preview sets it, because it cannot call job_step */
+    /* private */
+    const struct format *format;
+    const struct retention_kind *kind;
+    struct arena arena;
+    struct blob_store *store; /* the one that was read last */
+    const char *store_name;
+    json_t *doomed; /* {package: {path: true}}: what would go if no other package needed it */
+    struct link_index *links;
+};
+
+void judge_init(struct judge *j, struct job *job, const struct retention *rules, int64_t now_ms);
+void judge_release(struct judge *j);
+/* Judges all versions of a package. *ret is the arena's, and is also set after an error, which means that a
+ * document could not be read: the versions that it might protect stay. */
+enum err verdicts_of(struct judge *j, struct arena *a, const char *package, struct verdicts *ret,
+                     struct why *why);
+/* Call it just before a deletion. *ret_holds is false if the version has changed or got a name since. */
+enum err verdict_confirm(struct judge *j, const struct verdict *v, bool *ret_holds, struct why *why);
+
+/* --- for links.c --- */
+/* Reads a file of any repository into `ret`, which the caller frees, also after an error. */
+enum err judge_read(struct judge *j, const char *path, const struct artifact_row *row, struct buf *ret,
+                    struct why *why);
+/* True if this file of the judged repository goes, unless another package needs it. */
+bool judge_dooms(struct judge *j, const char *package, const char *path);
+
+/* --- links.c --- */
+/* Sets *ret_reason, in the arena, if a file that stays needs the version; otherwise to NULL. */
+enum err links_need(struct judge *j, struct arena *a, const struct verdict *v, const char **ret_reason,
+                    struct why *why);
+
+#endif
