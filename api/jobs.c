@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/backups.h"
 #include "pantera/blob.h"
 #include "pantera/clock.h"
 #include "pantera/document.h"
@@ -69,7 +70,7 @@ void jobs_get(struct http_request *req)
         reply_json(req, 200, job_json(req, &row));
 }
 
-static void canceled(struct http_request *req, json_t *result)
+static void no_content(struct http_request *req, json_t *result)
 {
     reply_done(req, 204, NULL);
 }
@@ -79,7 +80,7 @@ void jobs_delete(struct http_request *req)
     int64_t id = job_of(req);
 
     if (id)
-        api_propose(req, "job.cancel", json_pack("{s:I}", "id", (json_int_t)id), canceled);
+        api_propose(req, "job.cancel", json_pack("{s:I}", "id", (json_int_t)id), no_content);
 }
 
 static void started(struct http_request *req, json_t *result)
@@ -116,6 +117,7 @@ static bool storage_exists(struct http_request *req, const char *name)
 static void backup(struct http_request *req, json_t *body)
 {
     const json_t *keep = json_object_get(body, "keep"), *only = json_object_get(body, "metadata_only");
+    const json_t *share = json_object_get(body, "verify");
     const char *storage = json_string_value(json_object_get(body, "storage"));
 
     if ((keep && (!json_is_integer(keep) || json_integer_value(keep) < 0)) ||
@@ -123,15 +125,34 @@ static void backup(struct http_request *req, json_t *body)
         reply_fail_text(
             req, ERR_BAD_REQUEST,
             "expected {\"storage\": NAME, \"metadata_only\": true or false, \"keep\": number of backups}");
+    else if (share &&
+             (!json_is_integer(share) || json_integer_value(share) < 0 || json_integer_value(share) > 100))
+        reply_fail_text(req, ERR_BAD_REQUEST, "verify: expected a percentage from 0 to 100");
     else if (storage_exists(req, storage))
         job_start(req, "backup",
-                  json_pack("{s:s, s:b, s:I}", "storage", storage, "metadata_only", json_is_true(only),
-                            "keep", json_integer_value(keep)));
+                  json_pack("{s:s, s:b, s:I, s:O*}", "storage", storage, "metadata_only", json_is_true(only),
+                            "keep", json_integer_value(keep), "verify", share));
 }
 
 void backups_post(struct http_request *req)
 {
     api_body(req, backup);
+}
+
+static void verify(struct http_request *req, json_t *body)
+{
+    bool bad = false;
+    const char *storage = api_string(body, "storage", &bad), *name = api_string(body, "backup", &bad);
+
+    if (bad)
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"storage\": NAME}, and perhaps \"backup\": NAME");
+    else if (storage_exists(req, storage))
+        job_start(req, "verify", json_pack("{s:s, s:s*}", "storage", storage, "backup", name));
+}
+
+void backups_verify_post(struct http_request *req)
+{
+    api_body(req, verify);
 }
 
 static bool flag_valid(const json_t *body, const char *name)
@@ -165,6 +186,14 @@ static void restore(struct http_request *req, json_t *body)
 void restore_post(struct http_request *req)
 {
     api_body(req, restore);
+}
+
+void restore_hold_delete(struct http_request *req)
+{
+    api_propose(
+        req, "setting.put",
+        json_pack("{s:s, s:b, s:s}", "name", HOLD_SETTING, "value", false, "by", principal_of(req)->name),
+        no_content);
 }
 
 static void check_stores(struct http_request *req, json_t *body)
@@ -222,34 +251,39 @@ void retention_post(struct http_request *req)
 }
 
 struct listing {
-    struct blob_list list;
+    struct catalog catalog;
     struct http_request *req; /* NULL: the client has gone */
     struct blob_store *store;
 };
 
-static json_t *backups_json(const struct blob_list *l)
+static json_t *backup_json(const struct backup_entry *b)
 {
-    static const char end[] = ".json";
+    const char *made = json_string_value(json_object_get(b->manifest, "made"));
+
+    if (b->vanished) /* nothing else is known */
+        return json_pack("{s:s}", "name", b->name);
+    return json_pack("{s:s, s:b, s:b, s:s*}", "name", b->name, "complete", b->complete, "metadata_only",
+                     b->metadata_only, "made", made);
+}
+
+static json_t *backups_json(const struct catalog *c)
+{
     json_t *items = json_array();
 
-    for (size_t i = l->count; i--;) { /* the newest first */
-        const char *name = l->entries[i].name;
-        size_t length = strlen(name);
-        if (length > sizeof end && strcmp(name + length - (sizeof end - 1), end) == 0)
-            json_array_append_new(items, json_pack("{s:s%}", "name", name, length - (sizeof end - 1)));
-    }
+    for (size_t i = c->count; i--;) /* the newest first */
+        json_array_append_new(items, backup_json(&c->entries[i]));
     return json_pack("{s:o}", "items", items);
 }
 
-static void on_listed(struct blob_list *l, enum err e, const struct why *why)
+static void on_listed(struct catalog *c, enum err e, const struct why *why)
 {
-    struct listing *listing = container_of(l, struct listing, list);
+    struct listing *listing = container_of(c, struct listing, catalog);
 
     if (listing->req && e)
         reply_fail(listing->req, e, why);
     else if (listing->req)
-        reply_json(listing->req, 200, backups_json(l));
-    blob_list_free(l);
+        reply_json(listing->req, 200, backups_json(c));
+    catalog_release(c);
     blob_store_close(listing->store);
     tether_free(listing);
 }
@@ -272,5 +306,5 @@ void backups_list(struct http_request *req)
     l = tether_new(sizeof *l);
     l->store = store;
     tether_tie(l, req, &l->req);
-    blob_list(store, &l->list, "backups", "", on_listed, NULL);
+    catalog_read(&worker_of(req)->loop, store, &l->catalog, on_listed);
 }

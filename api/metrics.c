@@ -13,7 +13,9 @@
 #include "pantera/disk.h"
 #include "pantera/document.h"
 #include "pantera/limits.h"
+#include "pantera/meta_backup.h"
 #include "pantera/meta_blob.h"
+#include "pantera/meta_retention.h"
 #include "pantera/tls.h"
 #include "pantera/upstream.h"
 
@@ -221,6 +223,34 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     histogram_put(b, "pantera_cluster_log_write_duration_seconds", "", f.write_times);
 }
 
+/* Every node shows the same values, because they come from the replica. */
+static void render_jobs(struct buf *b, struct meta_reader *r)
+{
+    static const char *const series[] = { "backup", "metadata_backup", "verify", "check", "retention" };
+    enum { SERIES = sizeof series / sizeof *series };
+    struct job_outcome last[SERIES];
+
+    for (unsigned i = 0; i < SERIES; i++)
+        job_outcome(r, series[i], &last[i]);
+    head(b, "pantera_job_last_end_timestamp_seconds", "gauge",
+         "When the last job of a kind ended; 0: never.");
+    for (unsigned i = 0; i < SERIES; i++)
+        buf_printf(b, "pantera_job_last_end_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
+                   (long long)(last[i].ended_ms / 1000));
+    head(b, "pantera_job_last_success_timestamp_seconds", "gauge",
+         "When a job of a kind last succeeded; 0: never.");
+    for (unsigned i = 0; i < SERIES; i++)
+        buf_printf(b, "pantera_job_last_success_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
+                   (long long)(last[i].succeeded_ms / 1000));
+    head(b, "pantera_job_last_failed", "gauge", "1: the last job of a kind failed.");
+    for (unsigned i = 0; i < SERIES; i++)
+        buf_printf(b, "pantera_job_last_failed{kind=\"%s\"} %d\n", series[i], last[i].failed);
+    one(b, "pantera_retention_configured", "gauge", "1: a repository has retention rules.",
+        retention_wanted(r));
+    one(b, "pantera_deletions_held", "gauge", "1: the cluster was restored, and deletes nothing yet.",
+        deletions_held(r));
+}
+
 static void render_certificate(const char *use, const char *file, int64_t expires_ms, void *arg)
 {
     struct buf *b = arg;
@@ -258,6 +288,7 @@ static void metrics_render(struct http_request *req, bool names)
         garbage_count(worker_of(req)->reader));
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk.",
         meta_bytes(worker_of(req)->reader));
+    render_jobs(&b, worker_of(req)->reader);
     disk_metrics(&b, names);
     blob_metrics(&b, names);
     if (names)

@@ -29,13 +29,9 @@ void identity_write(struct cluster *c, const char *name, const char *text)
 
 void identity_save(struct cluster *c)
 {
-    char hex[65], text[512];
-    size_t size = 0;
-    for (const struct seal_key *k = cluster_seal_key(c); k; k = k->next) {
-        hex_encode(k->key, sizeof k->key, hex);
-        size += (size_t)snprintf(text + size, sizeof text - size, "%s %s\n", k->id, hex);
-    }
-    identity_write(c, "cluster.key", text);
+    char text[CLUSTER_KEY_FILE_BYTES];
+    keys_text(cluster_seal_key(c), text);
+    identity_write(c, CLUSTER_KEY_FILE, text);
     snprintf(text, sizeof text,
              "{\"cluster_id\": \"%s\", \"id\": %d, \"recoveries\": %u, "
              "\"copied_index\": %llu, \"copied_term\": %llu}\n",
@@ -95,6 +91,6 @@ bool identity_load(struct cluster *c)
     c->copied.index = (uint64_t)json_integer_value(json_object_get(node, "copied_index"));
     c->copied.term = (uint64_t)json_integer_value(json_object_get(node, "copied_term"));
     json_decref(node);
-    identity_read_keys(c, "cluster.key");
+    identity_read_keys(c, CLUSTER_KEY_FILE);
     return true;
 }

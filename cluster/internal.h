@@ -12,6 +12,7 @@
 #include "cluster/guard.h"
 #include "pantera/buf.h"
 #include "pantera/cluster.h"
+#include "pantera/cluster_key.h"
 #include "pantera/histogram.h"
 #include "pantera/loop.h"
 #include "pantera/meta.h"
@@ -19,7 +20,7 @@
 
 enum {
     MOST_MEMBERS = 16,
-    MOST_KEYS = 4,
+    MOST_KEYS = CLUSTER_KEYS_MOST,
     KEY_IDS = MOST_KEYS * 8 + 1, /* a text with the ids of all keys */
     MOST_BATCH_OPS = 512,
     LINK_QUEUE_BYTES = 128 << 20,
@@ -54,6 +55,7 @@ struct key_list {
     struct key_list *older;
     unsigned count;
     struct seal_key keys[MOST_KEYS];
+    char ids[KEY_IDS]; /* of all keys, in their order; set by keys_use */
 };
 
 /* The last log entry that a node has applied (so it was committed), with its term, and the
@@ -352,6 +354,8 @@ void history_claim(struct cluster *c, struct claim *ret);
 bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv);
 
 /* keys.c */
+/* Writes a chain of keys in the format of the file cluster.key. */
+void keys_text(const struct seal_key *k, char ret[CLUSTER_KEY_FILE_BYTES]);
 void keys_use(struct cluster *c, const struct key_list *l);
 void keys_free(struct cluster *c);
 void keys_step(struct cluster *c);

@@ -3,16 +3,21 @@
  * was sealed before. They are never in the log: the leader sends its list to each member until the
  * member has confirmed it, so every member can open what any of them has sealed.
  *
- * Rotation: the leader adds a new key behind the first one. When all members have it, it becomes the
- * first one. When all members use it, the operation secrets.reseal seals all secrets again. */
+ * Rotation: when all members have the present list, the leader adds a new key behind the first one. When
+ * all members have it, it becomes the first one. When all members use it, the operation secrets.reseal seals
+ * all secrets again. No key is ever dropped, because a backup anywhere may need it. */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cluster/internal.h"
 #include "pantera/clock.h"
 #include "pantera/log.h"
+#include "pantera/text.h"
 
-enum { TELL_EVERY_MS = 1000, ROTATE_MS = 8000 };
+enum { TELL_EVERY_MS = 1000, ROTATE_MS = 8000, ID_CHARS = 8, KEY_FRAME_BYTES = MOST_KEYS * 64 };
+/* Release 0.2.0, which knows schemas up to 32, accepts and keeps only four keys. */
+enum { FEW_KEYS = 4, FEW_KEYS_SCHEMA = 32 };
 
 /* --- the list --- */
 
@@ -21,7 +26,7 @@ static void add(struct key_list *l, const struct seal_key *k)
     for (unsigned i = 0; i < l->count; i++)
         if (strcmp(l->keys[i].id, k->id) == 0)
             return;
-    if (l->count < MOST_KEYS) /* so a rotation drops the oldest key in the end */
+    if (l->count < MOST_KEYS)
         l->keys[l->count++] = *k;
 }
 
@@ -38,6 +43,16 @@ static void ids_of(const struct key_list *l, char ret[KEY_IDS])
         memcpy(ret + strlen(ret), l->keys[i].id, sizeof l->keys[i].id);
 }
 
+void keys_text(const struct seal_key *k, char ret[CLUSTER_KEY_FILE_BYTES])
+{
+    char hex[65];
+    size_t size = 0;
+    for (unsigned i = 0; k && i < MOST_KEYS; k = k->next, i++) {
+        hex_encode(k->key, sizeof k->key, hex);
+        size += (size_t)snprintf(ret + size, CLUSTER_KEY_FILE_BYTES - size, "%s %s\n", k->id, hex);
+    }
+}
+
 /* Other threads may still read the old list, so it stays until the end. */
 void keys_use(struct cluster *c, const struct key_list *l)
 {
@@ -46,6 +61,7 @@ void keys_use(struct cluster *c, const struct key_list *l)
     *used = *l;
     for (unsigned i = 0; i < l->count; i++)
         used->keys[i].next = i + 1 < l->count ? &used->keys[i + 1] : NULL;
+    ids_of(used, used->ids);
     used->older = c->key_list;
     c->key_list = used;
     atomic_store(&c->keys, used->keys);
@@ -66,7 +82,7 @@ bool keys_received(struct cluster *c, int from, const void *data, size_t size)
 {
     struct key_list l = { 0 };
     struct cursor at = cursor_of(data, size);
-    char ids[KEY_IDS], before[KEY_IDS], after[KEY_IDS];
+    char ids[KEY_IDS], after[KEY_IDS];
     int leader = node_leader(c);
     if (!c->running || (leader && leader != from))
         return true;
@@ -84,9 +100,8 @@ bool keys_received(struct cluster *c, int from, const void *data, size_t size)
         return false;
     ids_of(&l, ids);
     add_all(&l, cluster_seal_key(c));
-    ids_of(c->key_list, before);
     ids_of(&l, after);
-    if (strcmp(before, after) != 0) {
+    if (strcmp(c->key_list->ids, after) != 0) {
         keys_use(c, &l);
         identity_save(c);
     }
@@ -104,21 +119,43 @@ bool keys_kept(struct cluster *c, int from, const void *data, size_t size)
     return true;
 }
 
+static bool keeps_few(const struct peer *p)
+{
+    return p->greeted && p->hello.schema_known <= FEW_KEYS_SCHEMA;
+}
+
+/* How many keys of the list a member gets. */
+static unsigned share_of(const struct cluster *c, const struct peer *p)
+{
+    return keeps_few(p) && c->key_list->count > FEW_KEYS ? FEW_KEYS : c->key_list->count;
+}
+
+static bool has_confirmed(const struct cluster *c, const struct peer *p)
+{
+    size_t size = (size_t)share_of(c, p) * ID_CHARS;
+    return strlen(p->key_ids) == size && memcmp(p->key_ids, c->key_list->ids, size) == 0;
+}
+
+static void send_keys(struct cluster *c, const struct peer *p)
+{
+    struct buf b;
+    buf_init(&b, KEY_FRAME_BYTES);
+    for (unsigned i = 0; i < share_of(c, p); i++) {
+        const struct seal_key *k = &c->key_list->keys[i];
+        buf_blob(&b, k->id, strlen(k->id));
+        buf_blob(&b, k->key, sizeof k->key);
+    }
+    peer_send(c, p->id, FRAME_KEYS, b.data, b.length);
+    buf_free(&b);
+}
+
 /* Returns the id of a member that has not confirmed the list yet, or 0. */
 static int tell_members(struct cluster *c)
 {
     const struct raft_configuration *conf = &c->raft.configuration;
-    char ids[KEY_IDS];
     int missing = 0;
-    struct buf b;
     uint64_t now = clock_mono_us();
     bool due = now >= c->keys_told_us;
-    buf_init(&b, 1024);
-    for (const struct seal_key *k = cluster_seal_key(c); k; k = k->next) {
-        buf_blob(&b, k->id, strlen(k->id));
-        buf_blob(&b, k->key, sizeof k->key);
-    }
-    ids_of(c->key_list, ids);
     for (unsigned i = 0; i < conf->n; i++) {
         int id = (int)conf->servers[i].id;
         struct peer *p = peer_find(c, id);
@@ -126,15 +163,14 @@ static int tell_members(struct cluster *c)
             continue;
         if (p && !p->up)
             *p->key_ids = '\0';
-        if (p && strcmp(p->key_ids, ids) == 0)
+        if (p && has_confirmed(c, p))
             continue;
         missing = id;
         if (due && p && p->up)
-            peer_send(c, id, FRAME_KEYS, b.data, b.length);
+            send_keys(c, p);
     }
     if (due && missing)
         c->keys_told_us = now + TELL_EVERY_MS * 1000;
-    buf_free(&b);
     return missing;
 }
 
@@ -145,6 +181,7 @@ struct rotation {
     struct cluster *cluster;
     struct proposal *command;
     struct seal_key key;
+    bool added; /* the key is in the list */
     uint64_t until_us;
 };
 
@@ -165,12 +202,42 @@ static void on_resealed(struct proposal *done)
 
 void keys_rotate(struct cluster *c, struct proposal *command)
 {
-    struct key_list l = { 0 };
     struct rotation *r = calloc(1, sizeof *r);
     check(r != NULL);
     r->cluster = c;
     r->command = command;
     r->until_us = clock_mono_us() + ROTATE_MS * 1000;
+    c->change_busy = true;
+    c->rotation = r;
+}
+
+/* CONFLICT: one more key would push the oldest one out of a member's list. */
+static enum err room_for_key(struct cluster *c, struct why *why)
+{
+    const struct raft_configuration *conf = &c->raft.configuration;
+    if (c->key_list->count == MOST_KEYS)
+        return fail(why, ERR_CONFLICT,
+                    "the cluster has %d keys: save cluster.key, stop all nodes, and delete "
+                    "the last lines of that file on each",
+                    MOST_KEYS);
+    for (unsigned i = 0; c->key_list->count >= FEW_KEYS && i < conf->n; i++) {
+        const struct peer *p = peer_find(c, (int)conf->servers[i].id);
+        if (p && p->id != c->options->id && keeps_few(p))
+            return fail(why, ERR_CONFLICT, "member %d would drop the oldest key: upgrade it first", p->id);
+    }
+    return OK;
+}
+
+/* Call it only when all members answer, so that a refused rotation leaves no useless key behind. */
+static void add_key(struct cluster *c, struct rotation *r)
+{
+    struct key_list l = { 0 };
+    struct why why = { "" };
+    if (room_for_key(c, &why)) {
+        c->rotation = NULL;
+        end(r, ERR_CONFLICT, &why);
+        return;
+    }
     seal_key_new(&r->key);
     add(&l, cluster_seal_key(c));
     add(&l, &r->key);
@@ -178,8 +245,7 @@ void keys_rotate(struct cluster *c, struct proposal *command)
     keys_use(c, &l);
     identity_save(c);
     c->keys_told_us = 0;
-    c->change_busy = true;
-    c->rotation = r;
+    r->added = true;
 }
 
 static void rotate_on(struct cluster *c, int missing)
@@ -193,6 +259,8 @@ static void rotate_on(struct cluster *c, int missing)
         else
             fail(&why, ERR_CONFLICT, "leadership has moved: try again");
         end(r, ERR_CONFLICT, &why);
+    } else if (!missing && !r->added) {
+        add_key(c, r);
     } else if (!missing && strcmp(cluster_seal_key(c)->id, r->key.id) != 0) {
         struct key_list l = { 0 };
         add(&l, &r->key);

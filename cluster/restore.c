@@ -3,7 +3,7 @@
  * new log with that replica, and as its only member. The other members find a higher number of
  * recoveries (recover.c), give up their own data and join again.
  *
- * The order is a marker file that holds the key of the restored secrets. The next start carries it out;
+ * The order is a marker file that holds the keys of the restored secrets. The next start carries it out;
  * after a crash it does all of it again. */
 #include <errno.h>
 #include <stdio.h>
@@ -11,30 +11,27 @@
 
 #include "cluster/internal.h"
 #include "pantera/log.h"
-#include "pantera/text.h"
 
 #define MARKER "restore"
 
 struct replacement {
     struct task task;
     struct cluster *cluster;
-    struct seal_key key;
+    char keys[CLUSTER_KEY_FILE_BYTES];
 };
 
 static void on_replace(struct task *task)
 {
     struct replacement *r = container_of(task, struct replacement, task);
-    char hex[65], text[128];
-    hex_encode(r->key.key, sizeof r->key.key, hex);
-    snprintf(text, sizeof text, "%s %s\n", r->key.id, hex);
-    identity_write(r->cluster, MARKER, text);
+    identity_write(r->cluster, MARKER, r->keys);
     node_restart(r->cluster, "with restored metadata");
 }
 
 void cluster_replace(struct cluster *c, const struct seal_key *key)
 {
     static struct replacement r; /* the process ends before a second one */
-    r = (struct replacement){ .task = { .run = on_replace }, .cluster = c, .key = *key };
+    r = (struct replacement){ .task = { .run = on_replace }, .cluster = c };
+    keys_text(key, r.keys);
     loop_post(&c->loop, &r.task);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* panterad: reads the configuration, starts the cluster and the workers, waits for signals and shuts
  * down. Under the name `pantera`, the same binary is the command line for operators (src/cli). */
+#include <errno.h>
 #include <libgen.h>
 #include <signal.h>
 #include <stdio.h>
@@ -10,6 +11,7 @@
 
 #include "pantera/api.h"
 #include "pantera/clock.h"
+#include "pantera/cluster_key.h"
 #include "pantera/config.h"
 #include "pantera/fault.h"
 #include "pantera/format.h"
@@ -445,10 +447,11 @@ static enum err start_cluster(struct program *p, struct why *why)
 
 static int usage(FILE *to)
 {
-    fputs("usage: panterad [-f pantera.yml] [--recover [--replace-keys]]\n"
+    fputs("usage: panterad [-f pantera.yml] [--recover [--replace-keys] | --print-cluster-key]\n"
           "  Runs one node in the foreground. Without -f: ./pantera.yml, else defaults and PANTERA_*.\n"
           "  --recover: the other members of the cluster are lost for good; the next start goes on with\n"
           "  this one alone (docs/operate/recovery.md). --replace-keys: with a new key for tokens.\n"
+          "  --print-cluster-key: prints the file cluster.key, which a restore needs; the node may run.\n"
           "  --manual PAGE: prints pantera.1, panterad.8 or pantera.yml.5 for man(1). --version, --help\n",
           to);
     return to == stderr ? 2 : 0;
@@ -539,10 +542,36 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     return 0;
 }
 
+/* For images, which have no other program that could read the file. */
+static int print_cluster_key(const char *config_file)
+{
+    char path[4096], text[CLUSTER_KEY_FILE_BYTES];
+    struct config *config;
+    struct why why = { "" };
+    enum err e = config_load(config_file, &config, &why);
+    if (e) {
+        fprintf(stderr, "panterad: %s\n", why_text(&why, e));
+        return 2;
+    }
+    snprintf(path, sizeof path, "%s/" CLUSTER_KEY_FILE, config->home);
+    config_free(config);
+    FILE *f = fopen(path, "re");
+    if (!f) {
+        fprintf(stderr, "panterad: cannot read '%s': %s\n", path, strerror(errno));
+        return 1;
+    }
+    size_t size = fread(text, 1, sizeof text, f);
+    fclose(f);
+    if (size && fwrite(text, 1, size, stdout) == size && fflush(stdout) == 0)
+        return 0;
+    fprintf(stderr, "panterad: cannot copy '%s' to standard output\n", path);
+    return 1;
+}
+
 int main(int argc, char **argv)
 {
     const char *config_file = NULL;
-    bool recover = false, replace_keys = false;
+    bool recover = false, replace_keys = false, prints_key = false;
     if (strcmp(basename(argv[0]), "pantera") == 0)
         return cli_main(argc, argv, panterad_commit);
     if (strcmp(argv[0], MARKDOWN_PROGRAM) == 0)
@@ -560,10 +589,12 @@ int main(int argc, char **argv)
             recover = true;
         else if (strcmp(argv[i], "--replace-keys") == 0)
             replace_keys = true;
+        else if (strcmp(argv[i], "--print-cluster-key") == 0)
+            prints_key = true;
         else
             return usage(stderr);
     }
-    if (replace_keys && !recover)
+    if ((replace_keys && !recover) || (prints_key && recover))
         return usage(stderr);
-    return run_server(config_file, recover, replace_keys);
+    return prints_key ? print_cluster_key(config_file) : run_server(config_file, recover, replace_keys);
 }

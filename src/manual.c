@@ -106,6 +106,7 @@ static void panterad_print(void)
          "the other members of the cluster are lost for good: prepare the next start of this node, "
          "which continues alone, and exit");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
+    item("--print-cluster-key", "print the file cluster.key of this node, which a restore needs, and exit");
     item("--manual PAGE", "print a manual page: pantera.1, panterad.8 or pantera.yml.5");
     item("--version", "print the version and the commit of the source");
     item("--help", "print the usage");

@@ -14,14 +14,26 @@ struct object_row {
     int64_t size;
     unsigned char sha256[32];
 };
-/* Calls `each` for all objects that the copy names, in the order of their keys. Ends with the first
- * error that `each` returns. */
-enum err meta_copy_objects(const struct meta_copy *copy,
-                           enum err (*each)(const struct object_row *row, void *arg, struct why *why),
-                           void *arg, struct why *why);
+/* Opens a copy of a replica, a file that nobody changes, without its WAL. The file may be unlinked
+ * afterwards. Close the reader with meta_reader_close. */
+struct meta_reader *meta_frozen_open(const char *path);
+/* Calls `each` for the objects that the metadata names, in the order of their keys. Ends with the first
+ * error that `each` returns. `only_indexes`: only the documents that the server maintains beside the files
+ * of clients; every change of a package replaces some of them. */
+enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
+                      enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
+                      struct why *why);
+/* "REPOSITORY/PATH" of a file with that object, for messages. NULL: there is no such file. */
+const char *object_user(struct meta_reader *r, struct arena *a, const char *key);
+
+/* True from a restore until an operator allows deletions, by setting HOLD_SETTING to false. Meanwhile the
+ * cluster runs no retention, deletes no object, and keeps deleted files and the audit log beyond their time. */
+#define HOLD_SETTING "deletions_held"
+bool deletions_held(struct meta_reader *r);
 
 /* Turns a copy of a cluster's replica, a file that nobody uses, into the first replica of another
- * cluster. Forgets what belongs to the first cluster's nodes: its log, members, uploads and jobs. */
+ * cluster. Forgets what belongs to the first cluster's nodes: its log, members, uploads and jobs. Holds
+ * deletions. */
 struct restore_order {
     /* All storages of artifacts get this configuration, with clear secrets. Objects that are not copied
      * (chunks of uploads, garbage) are forgotten. NULL: the storages stay as they are, with all their

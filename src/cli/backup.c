@@ -1,25 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera backup ...` and `pantera check`: orders for long jobs (jobs.c). */
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/backups.h"
+#include "pantera/cluster_key.h"
 #include "src/cli/cli.h"
+
+/* The value of an option, or `otherwise`. -1: it is not a number from 0 to `most`. */
+static long long number_of(struct cli *cli, const char *option, long long otherwise, long long most)
+{
+    const char *text = cli_option(cli, option);
+    char *end;
+    if (!text)
+        return otherwise;
+    errno = 0;
+    long long number = strtoll(text, &end, 10);
+    return errno || *end || end == text || number < 0 || number > most ? -1 : number;
+}
 
 int cli_backup_create(struct cli *cli, int argc, char **argv)
 {
-    const char *keep = cli_option(cli, "keep") ? cli_option(cli, "keep") : "0";
-    char *end;
-    errno = 0;
-    long long count = strtoll(keep, &end, 10);
-    if (errno || *end || end == keep || count < 0) {
-        cli_say("--keep: expected a number of backups");
+    long long keep = number_of(cli, "keep", 0, LLONG_MAX);
+    long long share = number_of(cli, "verify", BACKUP_VERIFY_PERCENT, 100);
+    if (keep < 0 || share < 0) {
+        cli_say("%s", keep < 0 ? "--keep: expected a number of backups"
+                               : "--verify: expected a percentage from 0 to 100");
         return CLI_USAGE;
     }
     return cli_job_started(cli, "/backups",
-                           json_pack("{s:s, s:b, s:I}", "storage", argv[0], "metadata_only",
-                                     cli_option(cli, "metadata-only") != NULL, "keep", (json_int_t)count));
+                           json_pack("{s:s, s:b, s:I, s:I}", "storage", argv[0], "metadata_only",
+                                     cli_option(cli, "metadata-only") != NULL, "keep", (json_int_t)keep,
+                                     "verify", (json_int_t)share));
+}
+
+int cli_backup_verify(struct cli *cli, int argc, char **argv)
+{
+    return cli_job_started(cli, "/backups/verify",
+                           json_pack("{s:s, s:s*}", "storage", argv[0], "backup", argc > 1 ? argv[1] : NULL));
+}
+
+int cli_backup_allow_deletions(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", "/restore/hold", NULL);
 }
 
 int cli_backup_list(struct cli *cli, int argc, char **argv)
@@ -31,13 +57,15 @@ int cli_backup_list(struct cli *cli, int argc, char **argv)
         return code;
     json_t *backups = json_incref(json_object_get(answer, "items"));
     json_decref(answer);
-    return cli_show(cli, backups, (const char *const[]){ "NAME:name", NULL });
+    return cli_show(
+        cli, backups,
+        (const char *const[]){ "NAME:name", "COMPLETE:complete", "METADATA ONLY:metadata_only", NULL });
 }
 
 /* The content of a cluster.key. NULL: the error was printed. */
 static const char *key_of(struct cli *cli, const char *path)
 {
-    char text[512];
+    char text[CLUSTER_KEY_FILE_BYTES];
     FILE *f = fopen(path, "re");
     size_t size = f ? fread(text, 1, sizeof text, f) : 0;
     if (f)

@@ -137,8 +137,9 @@ int cli_cluster_rotate_key(struct cli *cli, int argc, char **argv)
     if (answer && cli->json)
         cli_print_json(answer);
     else if (answer)
-        printf("key %s seals all secrets: save the new cluster.key of any node\n",
-               json_string_value(json_object_get(answer, "key")));
+        printf(
+            "key %s seals all secrets: save the new cluster.key of any node (panterad --print-cluster-key)\n",
+            json_string_value(json_object_get(answer, "key")));
     json_decref(answer);
     return code;
 }

@@ -81,19 +81,28 @@ void cli_pause(struct cli *cli, unsigned ms)
     uv_run(&cli->loop.uv, UV_RUN_NOWAIT);
 }
 
-/* The end of a restore replaces the users of the cluster, so our session ends with it. */
-static int restored(int code)
+#define RESTORED                                                                                             \
+    "sign in with a user of the backup; nothing is deleted until `pantera backup allow-deletions`"
+
+/* The end of a restore replaces the users of the cluster, so our session ends with it. `losses`: what the job
+ * reported before the restart; "" for none. */
+static int restored(int code, const char *losses)
 {
     if (code != CLI_SIGN_IN)
         return code;
-    puts("restored: sign in with a user of the backup");
-    return CLI_OK;
+    if (!*losses) {
+        puts("restored: " RESTORED);
+        return CLI_OK;
+    }
+    cli_say("restored in part: %s", losses);
+    cli_say(RESTORED);
+    return CLI_FAILED;
 }
 
 /* Nodes may restart meanwhile, so a server that does not answer is asked again. */
 static int wait_for(struct cli *cli, long long id)
 {
-    const char *path = arena_printf(&cli->arena, "/jobs/%lld", id);
+    const char *path = arena_printf(&cli->arena, "/jobs/%lld", id), *losses = "";
     bool people = !cli->json && isatty(STDERR_FILENO);
     for (;;) {
         int code;
@@ -107,11 +116,14 @@ static int wait_for(struct cli *cli, long long id)
             json_decref(job);
             return code;
         }
-        if (strcmp(text_of(json_object_get(job, "progress"), "phase"), "restarting") == 0)
+        const json_t *progress = json_object_get(job, "progress");
+        if (strcmp(text_of(progress, "phase"), "restarting") == 0) {
             cli->restoring = true;
+            losses = arena_strdup(&cli->arena, text_of(progress, "losses"));
+        }
         json_decref(job);
         if (!job && code != CLI_UNAVAILABLE)
-            return cli->restoring ? restored(code) : code;
+            return cli->restoring ? restored(code, losses) : code;
         cli_pause(cli, LOOK_EVERY_MS);
     }
 }

@@ -2,7 +2,8 @@
 /* Backs the cluster up into a storage, while writes continue.
  *
  *   hold the garbage collector → copy the metadata, and list the objects that it names → copy the objects
- *   that the storage does not have yet → write the manifest → delete old backups
+ *   that the storage does not have yet, and verify a share of the others → write the manifest → delete old
+ *   backups, if the new one is complete
  *
  * Objects never change, so the copy of the metadata and the objects fit together whenever they are
  * copied. An attempt that ended early leaves objects that the next one finds. */
@@ -19,50 +20,58 @@
 #include "pantera/registry.h"
 #include "pantera/text.h"
 
-enum { STORES = 64, RECORDS_AT_A_TIME = 1024 };
+enum { LOST_IN_MANIFEST = 100 };
 
 struct backup {
     struct job *job;
     struct blob_store *target;
+    struct catalog earlier;
     char cluster[BACKUP_CLUSTER + 1], name[BACKUP_NAME];
-    bool with_objects;
-    int64_t keep;
+    bool metadata_only;
     struct object_list objects;
     /* the stores that the objects are in */
-    char *store_names[STORES];
-    struct blob_store *stores[STORES];
-    unsigned store_count;
-    struct object_record *pending; /* not in the list's file yet */
-    unsigned pending_count;
-    json_t *manifest, *lost;
+    struct store_names store_names;
+    struct blob_store *stores[LIST_STORES];
+    struct copying copying;
+    json_t *manifest;
 };
 
 /* --- names --- */
 
-static bool name_taken(const struct backup_names *names, const char *name)
+static bool name_taken(const struct catalog *c, const char *name)
 {
-    for (size_t i = 0; i < names->count; i++)
-        if (strcmp(names->names[i], name) == 0)
+    for (size_t i = 0; i < c->count; i++)
+        if (strcmp(c->entries[i].name, name) == 0)
             return true;
     return false;
 }
 
-/* "2025-06-01T12-00-00Z-1a2b3c4d" */
-static enum err choose_name(struct backup *b, struct why *why)
+/* The time of the newest backup of this cluster, if the clock is not past it; otherwise now. */
+static int64_t earliest_time(const struct backup *b)
 {
-    int64_t now = clock_wall_ms();
-    struct backup_names names;
-    enum err e = backup_names(b->job, b->target, b->cluster, &names, why);
+    int64_t now = clock_wall_ms(), latest = 0;
+
+    for (size_t i = 0; i < b->earlier.count; i++)
+        if (strcmp(b->earlier.entries[i].cluster, b->cluster) == 0)
+            latest = json_integer_value(json_object_get(b->earlier.entries[i].manifest, "named_ms"));
+    return latest > now ? latest : now;
+}
+
+/* "2025-06-01T12-00-00Z-1a2b3c4d". The name sorts after those of the cluster's earlier backups even if the
+ * clock went back: otherwise pruning would take the new backup for the oldest one. */
+static void choose_name(struct backup *b)
+{
+    int64_t ms = earliest_time(b) - 1000;
     char time[32];
 
     do {
-        clock_rfc3339(now, time);
+        ms += 1000;
+        clock_rfc3339(ms, time);
         for (char *colon = time; (colon = strchr(colon, ':'));)
             *colon = '-';
         snprintf(b->name, sizeof b->name, "%.20s-%s", time, b->cluster);
-        now += 1000;
-    } while (name_taken(&names, b->name));
-    return e;
+    } while (name_taken(&b->earlier, b->name));
+    json_object_set_new(b->manifest, "named_ms", json_integer(ms));
 }
 
 static const char *key_of(const struct backup *b, const char *suffix, char ret[96])
@@ -72,43 +81,6 @@ static const char *key_of(const struct backup *b, const char *suffix, char ret[9
 }
 
 /* --- the metadata, and the list of objects --- */
-
-static enum err flush_records(struct backup *b, struct why *why)
-{
-    size_t size = b->pending_count * sizeof *b->pending;
-
-    b->pending_count = 0;
-    if (write(b->objects.fd, b->pending, size) == (ssize_t)size)
-        return OK;
-    return fail(why, ERR_NO_SPACE, "no room in the data folder for the list of objects");
-}
-
-static enum err store_index(struct backup *b, const char *name, uint32_t *ret, struct why *why)
-{
-    for (*ret = 0; *ret < b->store_count; ++*ret)
-        if (strcmp(b->store_names[*ret], name) == 0)
-            return OK;
-    if (b->store_count == STORES)
-        return fail(why, ERR_NOT_IMPLEMENTED, "objects in more than %d storages", STORES);
-    b->store_names[b->store_count++] = arena_strdup(&b->job->arena, name);
-    return registry_store_open(&b->job->worker, name, &b->stores[*ret], why);
-}
-
-static enum err add_object(const struct object_row *row, void *arg, struct why *why)
-{
-    struct backup *b = arg;
-    struct object_record *r = &b->pending[b->pending_count];
-    const char *id = strrchr(row->key, '/');
-
-    *r = (struct object_record){ .size = row->size };
-    if (!id || strlen(id + 1) != 32 || !hex_decode(id + 1, 32, r->id))
-        return fail(why, ERR_INTERNAL, "'%s' is not the key of an object", row->key);
-    memcpy(r->sha256, row->sha256, sizeof r->sha256);
-    job_add(b->job, "objects", 1);
-    job_add(b->job, "bytes", row->size);
-    enum err e = store_index(b, row->store, &r->store, why);
-    return e || ++b->pending_count < RECORDS_AT_A_TIME ? e : flush_records(b, why);
-}
 
 static enum err upload(struct backup *b, int fd, int64_t size, const char *suffix, struct why *why)
 {
@@ -127,33 +99,94 @@ static enum err upload(struct backup *b, int fd, int64_t size, const char *suffi
     return e;
 }
 
-static enum err copy_metadata(struct backup *b, struct why *why)
+/* Also writes the list of objects into the file `list_fd`. */
+static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
 {
+    struct cluster *cluster = b->job->worker.cluster;
     struct meta_copy copy;
-    enum err e = meta_copy_open(cluster_data_dir(b->job->worker.cluster), &copy, why);
+    enum err e = meta_copy_open(cluster_data_dir(cluster), &copy, why);
 
     if (e)
         return e;
     json_object_set_new(b->manifest, "applied", json_integer((json_int_t)copy.applied));
-    if (b->with_objects)
-        e = meta_copy_objects(&copy, add_object, b, why);
-    if (!e)
-        e = upload(b, copy.fd, (int64_t)copy.size_bytes, "db", why);
+    /* Taken after the copy, so a file cluster.key with this key also has every key that the copy needs. */
+    json_object_set_new(b->manifest, "key", json_string(cluster_seal_key(cluster)->id));
+    struct meta_reader *frozen = meta_frozen_open(arena_printf(&b->job->arena, "/proc/self/fd/%d", copy.fd));
+    e = object_list_make(b->job, frozen, b->metadata_only, list_fd, &b->objects, &b->store_names, why);
+    meta_reader_close(frozen);
+    e = e ? e : upload(b, copy.fd, (int64_t)copy.size_bytes, "db", why);
     meta_copy_close(&copy);
-    e = e ? e : flush_records(b, why);
-    return e ? e : object_list_map(&b->objects, why);
+    return e;
+}
+
+static enum err write_files(struct backup *b, struct why *why)
+{
+    int fd = scratch_file(b->job, why);
+
+    if (fd < 0)
+        return ERR_IO;
+    enum err e = copy_metadata(b, fd, why);
+    e = e ? e : upload(b, fd, (int64_t)(b->objects.count * sizeof *b->objects.records), "objects", why);
+    close(fd);
+    return e;
 }
 
 /* --- the objects --- */
 
+static enum err from_store(struct copying *c, const struct object_record *r, struct transfer *t,
+                           struct why *why)
+{
+    struct backup *b = container_of(c, struct backup, copying);
+
+    t->from = b->stores[r->store];
+    place_key(&(struct place){ t->from, NULL }, r->id, t->from_key);
+    return OK;
+}
+
+/* The folder at which the last backup of this kind stopped verifying. */
+static unsigned verify_folder(const struct backup *b)
+{
+    for (size_t i = b->earlier.count; i--;) {
+        const struct backup_entry *last = &b->earlier.entries[i];
+        if (last->manifest && last->metadata_only == b->metadata_only &&
+            strcmp(last->cluster, b->cluster) == 0)
+            return (unsigned)json_integer_value(json_object_get(last->manifest, "verify_next")) % 256;
+    }
+    return 0;
+}
+
 static enum err copy_objects(struct backup *b, struct why *why)
 {
-    struct copying c = { .job = b->job,
-                         .objects = &b->objects,
-                         .stores = b->stores,
-                         .to = { b->target, b->cluster },
-                         .lost = b->lost };
-    return objects_copy(&c, why);
+    const json_t *share = json_object_get(b->job->args, "verify");
+    enum err e = OK;
+
+    for (unsigned i = 0; i < b->store_names.count && !e; i++)
+        e = registry_store_open(&b->job->worker, b->store_names.names[i], &b->stores[i], why);
+    b->copying = (struct copying){
+        .job = b->job,
+        .objects = &b->objects,
+        .metadata = b->job->worker.reader,
+        .source = from_store,
+        .to = { b->target, b->cluster },
+        .verify_percent = share ? (unsigned)json_integer_value(share) : BACKUP_VERIFY_PERCENT,
+        .verify_folder = verify_folder(b),
+    };
+    e = e ? e : objects_copy(&b->copying, why);
+    return e ? e : backups_mark_lost(&b->copying, &b->earlier, why);
+}
+
+static json_t *lost_keys(const struct backup *b)
+{
+    json_t *keys = json_array();
+    char key[96];
+
+    for (size_t i = 0; i < b->objects.count && json_array_size(keys) < LOST_IN_MANIFEST; i++) {
+        if (!copying_lost(&b->copying, &b->objects.records[i]))
+            continue;
+        place_key(&(struct place){ NULL, NULL }, b->objects.records[i].id, key);
+        json_array_append_new(keys, json_string(key));
+    }
+    return keys;
 }
 
 static enum err finish(struct backup *b, struct why *why)
@@ -162,66 +195,57 @@ static enum err finish(struct backup *b, struct why *why)
     json_t *stores = json_array();
     enum err e = job_confirm(b->job, why); /* nobody else may be at it when the backup becomes visible */
 
-    for (unsigned i = 0; i < b->store_count; i++)
-        json_array_append_new(stores, json_string(b->store_names[i]));
+    for (unsigned i = 0; i < b->store_names.count; i++)
+        json_array_append_new(stores, json_string(b->store_names.names[i]));
     json_object_set_new(b->manifest, "stores", stores);
     json_object_set_new(b->manifest, "made", json_string(clock_rfc3339(clock_wall_ms(), time)));
-    json_object_set(b->manifest, "lost", b->lost);
+    json_object_set_new(b->manifest, "lost", lost_keys(b));
+    json_object_set_new(b->manifest, "verify_next", json_integer(b->copying.verify_folder));
     return e ? e : store_put_json(b->job, b->target, key_of(b, "json", key), b->manifest, why);
 }
 
 static enum err backup(struct backup *b, struct why *why)
 {
-    enum err e = choose_name(b, why);
+    int64_t keep = json_integer_value(json_object_get(b->job->args, "keep"));
+    enum err e = catalog_load(b->job, b->target, &b->earlier, why);
 
     if (e)
         return e;
+    choose_name(b);
     json_object_set_new(b->job->progress, "backup", json_string(b->name));
-    e = copy_metadata(b, why);
-    if (!e)
-        e = upload(b, b->objects.fd, (int64_t)(b->objects.count * sizeof *b->objects.records), "objects",
-                   why);
-    if (!e)
-        e = copy_objects(b, why);
-    if (!e)
-        e = finish(b, why);
-    return e || b->keep <= 0 ? e : backups_prune(b->job, b->target, b->cluster, b->keep, why);
+    e = write_files(b, why);
+    e = e ? e : copy_objects(b, why);
+    e = e ? e : finish(b, why);
+    if (e || keep <= 0 || b->copying.lost_count)
+        return e;
+    return backups_prune(b->job, b->target, b->cluster, b->metadata_only, keep, why);
 }
 
 static void backup_close(struct backup *b)
 {
+    copying_release(&b->copying);
     object_list_close(&b->objects);
-    for (unsigned i = 0; i < b->store_count; i++)
+    for (unsigned i = 0; i < b->store_names.count; i++)
         blob_store_close(b->stores[i]);
+    catalog_release(&b->earlier);
     blob_store_close(b->target);
     json_decref(b->manifest);
-    json_decref(b->lost);
-    free(b->pending);
 }
 
 enum err job_backup(struct job *j, struct why *why)
 {
-    struct backup b = { .job = j,
-                        .with_objects = !json_is_true(json_object_get(j->args, "metadata_only")),
-                        .keep = json_integer_value(json_object_get(j->args, "keep")),
-                        .objects = OBJECT_LIST_INIT,
-                        .lost = json_array() };
+    struct backup b = { .job = j, .metadata_only = json_is_true(json_object_get(j->args, "metadata_only")) };
     const char *storage = json_string_value(json_object_get(j->args, "storage"));
     const char *cluster = cluster_name(j->worker.cluster);
 
     snprintf(b.cluster, sizeof b.cluster, "%s", cluster);
-    b.manifest = json_pack("{s:i, s:s, s:s, s:b, s:s}", "format", BACKUP_FORMAT, "cluster_id", cluster,
-                           "version", PANTERA_VERSION, "metadata_only", !b.with_objects, "key",
-                           cluster_seal_key(j->worker.cluster)->id);
-    b.pending = calloc(RECORDS_AT_A_TIME, sizeof *b.pending);
-    check(b.manifest && b.pending);
+    b.manifest = json_pack("{s:i, s:s, s:s, s:b}", "format", BACKUP_FORMAT, "cluster_id", cluster, "version",
+                           PANTERA_VERSION, "metadata_only", b.metadata_only);
+    check(b.manifest != NULL);
     json_object_clear(j->progress); /* an attempt begins from the start, and finds what is copied already */
     registry_gc_hold(true);
     enum err e = registry_store_open(&j->worker, storage ? storage : "", &b.target, why);
-    if (!e && (b.objects.fd = scratch_file(j, why)) < 0)
-        e = ERR_IO;
-    if (!e)
-        e = backup(&b, why);
+    e = e ? e : backup(&b, why);
     registry_gc_hold(false);
     backup_close(&b);
     return e;

@@ -4,36 +4,45 @@
  *
  *     backups/NAME.json       the manifest, written last: without it there is no such backup
  *     backups/NAME.db         the metadata: a replica
- *     backups/NAME.objects    the objects that it names (object_list.h)
+ *     backups/NAME.objects    the objects of the backup (object_list.h): all that the metadata names, or
+ *                             only the index documents
+ *     backups/NAME.damaged    exists while a part of the backup is known to be missing or damaged
  *     backups/CLUSTER/ab/...  the objects of all backups of a cluster, each once */
 #ifndef JOBS_BACKUP_H
 #define JOBS_BACKUP_H
 
+#include "pantera/backups.h"
 #include "src/jobs/object_list.h"
 
-enum { BACKUP_FORMAT = 1, BACKUP_NAME = 40, BACKUP_CLUSTER = 8 };
+enum { BACKUP_FORMAT = 1 };
 
 #define BACKUPS "backups"
 
-/* The names of complete backups, oldest first. `cluster`: the first digits of its id; NULL: all. */
-struct backup_names {
-    char (*names)[BACKUP_NAME];
-    size_t count;
-};
-enum err backup_names(struct job *j, struct blob_store *s, const char *cluster, struct backup_names *ret,
-                      struct why *why);
-
-/* Reads the manifest of a backup. NOT_FOUND. *ret is the caller's. */
-enum err backup_manifest(struct job *j, struct blob_store *s, const char *name, json_t **ret,
-                         struct why *why);
-/* Fetches a file of a backup ("db", "objects") into a descriptor, and compares it with the manifest. */
-enum err backup_fetch(struct job *j, struct blob_store *s, const char *name, const json_t *manifest,
-                      const char *suffix, int fd, struct why *why);
-/* The objects of a backup; close the list always. */
-enum err backup_objects(struct job *j, struct blob_store *s, const char *name, struct object_list *ret,
+/* --- backup_read.c --- */
+/* Waits for catalog_read. Release the catalog always. */
+enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why);
+/* The backup with that name; NULL: the newest one. Fails if its manifest is unusable. */
+enum err catalog_choose(const struct catalog *c, const char *name, struct backup_entry **ret,
                         struct why *why);
-/* Deletes all but the newest `keep` backups of a cluster, and the objects that no other one needs. */
-enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, int64_t keep,
-                       struct why *why);
+/* Fetches the metadata into a file, which exists afterwards also if this fails. NOT_FOUND or
+ * DIGEST_MISMATCH: the backup is damaged. */
+enum err backup_metadata(struct job *j, struct blob_store *s, const struct backup_entry *b, const char *path,
+                         struct why *why);
+/* The objects of a backup; close the list always. Errors as above. */
+enum err backup_objects(struct job *j, struct blob_store *s, const struct backup_entry *b,
+                        struct object_list *ret, struct why *why);
+
+/* --- verify.c --- */
+/* Sets or removes the file NAME.damaged. */
+enum err backup_mark(struct job *j, struct blob_store *s, struct backup_entry *b, bool damaged,
+                     struct why *why);
+/* Marks every backup of a cluster that needs one of the objects which `c` has lost. */
+enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, struct why *why);
+
+/* --- prune.c --- */
+/* Keeps the newest `keep` complete backups of a cluster that are of the kind `metadata_only`. Deletes older
+ * backups and the objects that no other backup needs. With `metadata_only`, backups with artifacts stay. */
+enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, bool metadata_only,
+                       int64_t keep, struct why *why);
 
 #endif

@@ -1,85 +1,108 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads backups: their names, manifests, metadata and lists of objects. */
+/* Reads backups: their catalog, their metadata and their lists of objects. */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/text.h"
 #include "src/jobs/backup.h"
 
-enum err backup_names(struct job *j, struct blob_store *s, const char *cluster, struct backup_names *ret,
-                      struct why *why)
-{
-    static const char end[] = ".json";
-    struct blob_list files;
-    enum err e = store_list(j, s, BACKUPS, &files, why);
+struct loading {
+    struct catalog catalog;
+    volatile bool done;
+    enum err err;
+    struct why why;
+};
 
-    ret->names = arena_alloc(&j->arena, (files.count + 1) * sizeof *ret->names);
-    ret->count = 0;
-    for (size_t i = 0; i < files.count; i++) {
-        const char *name = files.entries[i].name;
-        size_t length = strlen(name), stem = length - (length < sizeof end ? 0 : sizeof end - 1);
-        if (strcmp(name + stem, end) != 0 || stem >= BACKUP_NAME ||
-            (cluster &&
-             (stem <= BACKUP_CLUSTER || strncmp(name + stem - BACKUP_CLUSTER, cluster, BACKUP_CLUSTER) != 0)))
+static void on_loaded(struct catalog *c, enum err e, const struct why *why)
+{
+    struct loading *l = container_of(c, struct loading, catalog);
+
+    l->err = e;
+    l->why = *why;
+    l->done = true;
+}
+
+enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why)
+{
+    struct loading l = { .done = false };
+
+    catalog_read(&j->worker.loop, s, &l.catalog, on_loaded);
+    loop_run_until(&j->worker.loop, &l.done);
+    *ret = l.catalog;
+    if (l.err)
+        *why = l.why;
+    return l.err;
+}
+
+static enum err manifest_usable(const struct backup_entry *b, struct why *why)
+{
+    if (b->foreign_format)
+        return fail(why, ERR_NOT_IMPLEMENTED, "backup %s has a format that this version does not know",
+                    b->name);
+    if (json_integer_value(json_object_get(b->manifest, "format")) != BACKUP_FORMAT)
+        return fail(why, ERR_DIGEST_MISMATCH, "the manifest of backup %s is damaged", b->name);
+    return OK;
+}
+
+enum err catalog_choose(const struct catalog *c, const char *name, struct backup_entry **ret, struct why *why)
+{
+    for (size_t i = c->count; i--;) {
+        if (name && strcmp(c->entries[i].name, name) != 0)
             continue;
-        snprintf(ret->names[ret->count++], BACKUP_NAME, "%.*s", (int)stem, name);
+        *ret = &c->entries[i];
+        return manifest_usable(*ret, why);
     }
-    blob_list_free(&files);
-    return e;
+    return name ? fail(why, ERR_NOT_FOUND, "there is no backup '%.60s' in this storage", name)
+                : fail(why, ERR_NOT_FOUND, "there is no backup in this storage");
 }
 
-enum err backup_manifest(struct job *j, struct blob_store *s, const char *name, json_t **ret, struct why *why)
+/* Fetches the file NAME.`suffix`, which has `bytes` in the storage, and compares it with the manifest. */
+static enum err fetch(struct job *j, struct blob_store *s, const struct backup_entry *b, const char *suffix,
+                      int64_t bytes, int fd, struct why *why)
 {
-    char key[96], file[64];
-    struct blob_list files;
-    int64_t size = -1;
-    enum err e = store_list(j, s, BACKUPS, &files, why);
-
-    snprintf(file, sizeof file, "%s.json", name);
-    for (size_t i = 0; i < files.count; i++)
-        if (strcmp(files.entries[i].name, file) == 0)
-            size = files.entries[i].size;
-    blob_list_free(&files);
-    if (!e && size < 0)
-        e = fail(why, ERR_NOT_FOUND, "there is no backup '%.60s' in this storage", name);
-    snprintf(key, sizeof key, BACKUPS "/%s", file);
-    e = e ? e : store_get_json(j, s, key, size, ret, why);
-    if (!e && json_integer_value(json_object_get(*ret, "format")) != BACKUP_FORMAT) {
-        json_decref(*ret);
-        e = fail(why, ERR_NOT_IMPLEMENTED, "backup '%.60s' has a format that this version does not know",
-                 name);
-    }
-    return e;
-}
-
-enum err backup_fetch(struct job *j, struct blob_store *s, const char *name, const json_t *manifest,
-                      const char *suffix, int fd, struct why *why)
-{
-    const json_t *file = json_object_get(manifest, suffix);
-    const char *hex = json_string_value(json_object_get(file, "sha256"));
+    const char *hex = json_string_value(json_object_get(json_object_get(b->manifest, suffix), "sha256"));
     struct transfer t = TRANSFER_INIT;
     unsigned char sha256[32];
-
-    if (!hex || strlen(hex) != 64 || !hex_decode(hex, 64, sha256))
-        return fail(why, ERR_BAD_REQUEST, "the manifest of backup '%.60s' is damaged", name);
-    t.from = s;
-    t.size = json_integer_value(json_object_get(file, "size"));
-    t.expected = sha256;
-    t.to_fd = fd;
-    snprintf(t.from_key, sizeof t.from_key, BACKUPS "/%s.%s", name, suffix);
-    return transfer_run(j, &t, why);
-}
-
-enum err backup_objects(struct job *j, struct blob_store *s, const char *name, struct object_list *ret,
-                        struct why *why)
-{
-    json_t *manifest;
-    enum err e = backup_manifest(j, s, name, &manifest, why);
+    enum err e = manifest_usable(b, why);
 
     if (e)
         return e;
-    ret->fd = scratch_file(j, why);
-    e = ret->fd < 0 ? ERR_IO : backup_fetch(j, s, name, manifest, "objects", ret->fd, why);
-    json_decref(manifest);
-    return e ? e : object_list_map(ret, why);
+    if (!hex || strlen(hex) != 64 || !hex_decode(hex, 64, sha256))
+        return fail(why, ERR_DIGEST_MISMATCH, "the manifest of backup %s is damaged", b->name);
+    snprintf(t.from_key, sizeof t.from_key, BACKUPS "/%s.%s", b->name, suffix);
+    if (bytes < 0)
+        return fail(why, ERR_NOT_FOUND, "'%s' is missing", t.from_key);
+    t.from = s;
+    t.size = bytes;
+    t.expected = sha256;
+    t.to_fd = fd;
+    return transfer_run(j, &t, why);
+}
+
+enum err backup_metadata(struct job *j, struct blob_store *s, const struct backup_entry *b, const char *path,
+                         struct why *why)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        return fail(why, ERR_IO, "cannot write '%.150s': %s", path, strerror(errno));
+    enum err e = fetch(j, s, b, "db", b->db_bytes, fd, why);
+    close(fd);
+    return e;
+}
+
+enum err backup_objects(struct job *j, struct blob_store *s, const struct backup_entry *b,
+                        struct object_list *ret, struct why *why)
+{
+    *ret = (struct object_list){ .count = 0 };
+    int fd = scratch_file(j, why);
+    if (fd < 0)
+        return ERR_IO;
+    enum err e = fetch(j, s, b, "objects", b->objects_bytes, fd, why);
+    e = e ? e : object_list_map(fd, ret, why);
+    close(fd);
+    return e;
 }

@@ -105,7 +105,10 @@ static void note_problem(struct check *c, const struct bad_object *bad, const ch
 
     (void)blob_users(c->job->worker.reader, &c->arena, c->name, bad->sha256, 1, &user);
     job_add(c->job, what, 1);
-    job_add(c->job, from ? "repaired" : "lost", 1);
+    if (from)
+        job_add(c->job, "repaired", 1);
+    else
+        job_lose(c->job, "%s/%s", user.repo, user.path);
     log_write(from ? LOG_WARN : LOG_ERROR, "jobs",
               "check: object %s/%s of store '%s' is %s; '%s/%s' needs it%s%s", c->folder, bad->name, c->name,
               what, user.repo, user.path, from ? ": repaired from " : "", from ? from : "");

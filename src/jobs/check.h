@@ -19,9 +19,12 @@ struct repair {
     struct job *job;
     const char **stores; /* of the cluster, by name */
     unsigned store_count;
-    struct place backup; /* store NULL: none was named */
-    char cluster[BACKUP_CLUSTER + 1];
-    struct object_list objects; /* of the newest backup */
+    struct blob_store *backups; /* NULL: none was named */
+    struct catalog catalog;
+    struct repair_backup {
+        bool fetched;
+        struct object_list objects;
+    } * lists; /* one for each entry of the catalog */
 };
 enum err repair_open(struct repair *r, struct job *j, const char *backups, struct why *why);
 void repair_close(struct repair *r);

@@ -42,6 +42,17 @@ enum err job_propose(struct job *j, const char *op, json_t *args, json_t **ret_r
 void job_pause(struct job *j, unsigned ms);
 void job_note(struct job *j, const char *name, int64_t value); /* a number of `progress` */
 void job_add(struct job *j, const char *name, int64_t more);
+/* Names something that the job has lost or must skip. The job may go on, but it ends as failed, with the
+ * first names in its message. Notes in the progress: lost, lost_names. */
+void job_lose(struct job *j, const char *fmt, ...) PRINTF_LIKE(2, 3);
+int64_t job_lost(const struct job *j); /* how many */
+const char *job_losses(struct job *j); /* the message, in the job's arena; NULL: nothing was lost */
+
+/* True for the errors of a transfer whose source is missing or damaged. */
+static inline bool err_is_loss(enum err e)
+{
+    return e == ERR_NOT_FOUND || e == ERR_DIGEST_MISMATCH;
+}
 
 /* --- transfer.c: moves the bytes of one object --- */
 struct transfer {

@@ -4,6 +4,7 @@
 #include "pantera/jobs.h"
 
 #include <pthread.h>
+#include <stdarg.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,12 +12,14 @@
 #include "pantera/clock.h"
 #include "pantera/ids.h"
 #include "pantera/log.h"
+#include "pantera/meta_backup.h"
 #include "pantera/meta_job.h"
 #include "pantera/meta_retention.h"
 #include "pantera/meta_secret.h"
+#include "pantera/strbuf.h"
 #include "src/jobs/job.h"
 
-enum { LOOK_EVERY_MS = 250, REPORT_EVERY_MS = 1000, SCHEDULE_EVERY_MS = 60000 };
+enum { LOOK_EVERY_MS = 250, REPORT_EVERY_MS = 1000, SCHEDULE_EVERY_MS = 60000, LOST_NAMED = 20 };
 
 static const struct kind {
     const char *name;
@@ -138,6 +141,49 @@ void job_add(struct job *j, const char *name, int64_t more)
     job_note(j, name, json_integer_value(json_object_get(j->progress, name)) + more);
 }
 
+/* --- losses --- */
+
+void job_lose(struct job *j, const char *fmt, ...)
+{
+    json_t *names = json_object_get(j->progress, "lost_names");
+    va_list args;
+
+    va_start(args, fmt);
+    json_t *name = json_vsprintf(fmt, args);
+    va_end(args);
+    job_add(j, "lost", 1);
+    if (!name) /* not UTF-8 */
+        return;
+    log_error("jobs", "%s (job %lld): missing or damaged: %s", j->kind, (long long)j->id,
+              json_string_value(name));
+    if (!names)
+        json_object_set_new(j->progress, "lost_names", names = json_array());
+    if (json_array_size(names) < LOST_NAMED)
+        json_array_append(names, name);
+    json_decref(name);
+}
+
+int64_t job_lost(const struct job *j)
+{
+    return json_integer_value(json_object_get(j->progress, "lost"));
+}
+
+const char *job_losses(struct job *j)
+{
+    const json_t *names = json_object_get(j->progress, "lost_names"), *name;
+    struct strbuf text = strbuf_in(&j->arena);
+    size_t i;
+
+    if (!job_lost(j))
+        return NULL;
+    strbuf_printf(&text, "%lld missing or damaged", (long long)job_lost(j));
+    json_array_foreach (names, i, name)
+        strbuf_printf(&text, "%s %s", i ? "," : ":", json_string_value(name));
+    if (job_lost(j) > (int64_t)json_array_size(names))
+        strbuf_printf(&text, "; the log of the leader names all of them");
+    return text.text;
+}
+
 /* --- a job's thread --- */
 
 struct start {
@@ -160,14 +206,16 @@ static bool load(struct job *j, struct why *why)
 
 static void report_end(struct job *j, enum err e, const struct why *why)
 {
-    const char *state = e ? "failed" : "done";
-    json_t *args = json_pack("{s:I, s:s, s:s, s:O}", "id", (json_int_t)j->id, "run", j->run, "state", state,
-                             "progress", j->progress);
+    const char *losses = job_losses(j), *failure = e ? why_text(why, e) : losses;
+    json_t *args = json_pack("{s:I, s:s, s:s, s:O}", "id", (json_int_t)j->id, "run", j->run, "state",
+                             failure ? "failed" : "done", "progress", j->progress);
 
-    if (e)
-        json_object_set_new(args, "message", json_string(why_text(why, e)));
-    if (e)
-        log_error("jobs", "%s (job %lld) failed: %s", j->kind, (long long)j->id, why_text(why, e));
+    if (e && losses)
+        failure = arena_printf(&j->arena, "%s; %s", failure, losses);
+    if (failure)
+        json_object_set_new(args, "message", json_string(failure));
+    if (failure)
+        log_error("jobs", "%s (job %lld) failed: %s", j->kind, (long long)j->id, failure);
     else
         log_info("jobs", "%s (job %lld) is done", j->kind, (long long)j->id);
     (void)job_propose(j, "job.end", args, NULL, NULL); /* if it fails, the job runs again */
@@ -259,7 +307,7 @@ static void schedule(void)
     if (looked_ms && clock_mono_ms() - looked_ms < SCHEDULE_EVERY_MS)
         return;
     looked_ms = clock_mono_ms();
-    if (clock_wall_ms() - job_latest(r, "retention") < DAY_MS || !retention_wanted(r))
+    if (clock_wall_ms() - job_latest(r, "retention") < DAY_MS || !retention_wanted(r) || deletions_held(r))
         return;
     struct proposal *p = calloc(1, sizeof *p);
     check(p != NULL);

@@ -3,13 +3,19 @@
 #include "src/jobs/object_list.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum err object_list_map(struct object_list *ret, struct why *why)
+#include "pantera/meta_backup.h"
+#include "pantera/text.h"
+
+enum { RECORDS_AT_A_TIME = 1024 };
+
+enum err object_list_map(int fd, struct object_list *ret, struct why *why)
 {
-    off_t size = lseek(ret->fd, 0, SEEK_END);
+    off_t size = lseek(fd, 0, SEEK_END);
     void *at;
 
     if (size < 0 || size % (off_t)sizeof *ret->records)
@@ -17,7 +23,7 @@ enum err object_list_map(struct object_list *ret, struct why *why)
     ret->count = (size_t)size / sizeof *ret->records;
     if (size == 0)
         return OK;
-    at = mmap(NULL, (size_t)size, PROT_READ, MAP_SHARED, ret->fd, 0);
+    at = mmap(NULL, (size_t)size, PROT_READ, MAP_SHARED, fd, 0);
     if (at == MAP_FAILED)
         return fail(why, ERR_UNAVAILABLE, "cannot map a list of objects: %s", strerror(errno));
     ret->records = at;
@@ -28,9 +34,69 @@ void object_list_close(struct object_list *l)
 {
     if (l->records)
         munmap((void *)(uintptr_t)l->records, l->count * sizeof *l->records);
-    if (l->fd >= 0)
-        close(l->fd);
-    *l = (struct object_list)OBJECT_LIST_INIT;
+    *l = (struct object_list){ .count = 0 };
+}
+
+struct making {
+    struct job *job;
+    int fd;
+    struct store_names *stores;
+    struct object_record pending[RECORDS_AT_A_TIME]; /* not in the file yet */
+    unsigned pending_count;
+};
+
+static enum err flush_records(struct making *m, struct why *why)
+{
+    size_t size = m->pending_count * sizeof *m->pending;
+
+    m->pending_count = 0;
+    if (write(m->fd, m->pending, size) == (ssize_t)size)
+        return OK;
+    return fail(why, ERR_NO_SPACE, "no room in the data folder for the list of objects");
+}
+
+static enum err store_index(struct making *m, const char *name, uint32_t *ret, struct why *why)
+{
+    struct store_names *stores = m->stores;
+
+    for (*ret = 0; *ret < stores->count; ++*ret)
+        if (strcmp(stores->names[*ret], name) == 0)
+            return OK;
+    if (stores->count == LIST_STORES)
+        return fail(why, ERR_NOT_IMPLEMENTED, "objects in more than %d storages", LIST_STORES);
+    stores->names[stores->count++] = arena_strdup(&m->job->arena, name);
+    return OK;
+}
+
+static enum err add_object(const struct object_row *row, void *arg, struct why *why)
+{
+    struct making *m = arg;
+    struct object_record *r = &m->pending[m->pending_count];
+    const char *id = strrchr(row->key, '/');
+
+    *r = (struct object_record){ .size = row->size };
+    if (!id || strlen(id + 1) != 32 || !hex_decode(id + 1, 32, r->id))
+        return fail(why, ERR_INTERNAL, "'%s' is not the key of an object", row->key);
+    memcpy(r->sha256, row->sha256, sizeof r->sha256);
+    job_add(m->job, "objects", 1);
+    job_add(m->job, "bytes", row->size);
+    enum err e = store_index(m, row->store, &r->store, why);
+    return e || ++m->pending_count < RECORDS_AT_A_TIME ? e : flush_records(m, why);
+}
+
+enum err object_list_make(struct job *j, struct meta_reader *metadata, bool only_indexes, int fd,
+                          struct object_list *ret, struct store_names *ret_stores, struct why *why)
+{
+    struct making *m = calloc(1, sizeof *m);
+
+    check(m != NULL);
+    m->job = j;
+    m->fd = fd;
+    m->stores = ret_stores;
+    enum err e = meta_objects(metadata, only_indexes, add_object, m, why);
+    e = e ? e : flush_records(m, why);
+    free(m);
+    return e ? e : object_list_map(fd, ret, why);
 }
 
 /* The index of the first record that is not below `id`. */

@@ -16,17 +16,23 @@ struct object_record {    /* little-endian, like all machines that we run on */
 _Static_assert(sizeof(struct object_record) == 64, "the record is a file format");
 
 struct object_list {
-    int fd;
-    const struct object_record *records; /* NULL: not mapped */
+    const struct object_record *records; /* NULL: there are none */
     size_t count;
 };
-#define OBJECT_LIST_INIT                                                                                     \
-    {                                                                                                        \
-        .fd = -1                                                                                             \
-    }
-/* Maps the file `ret->fd`. */
-enum err object_list_map(struct object_list *ret, struct why *why);
-void object_list_close(struct object_list *l); /* any state after OBJECT_LIST_INIT */
+/* Maps a file, whose descriptor may be closed afterwards. */
+enum err object_list_map(int fd, struct object_list *ret, struct why *why);
+void object_list_close(struct object_list *l); /* also a zeroed one */
+
+/* The names of the stores that records refer to. */
+enum { LIST_STORES = 64 };
+struct store_names {
+    const char *names[LIST_STORES]; /* in the job's arena */
+    unsigned count;
+};
+/* Writes the objects that a copy of the metadata names into the empty file `fd`, and maps it. Notes in the
+ * job's progress: objects, bytes. */
+enum err object_list_make(struct job *j, struct meta_reader *metadata, bool only_indexes, int fd,
+                          struct object_list *ret, struct store_names *ret_stores, struct why *why);
 /* The records whose ids begin with the byte `first`. */
 const struct object_record *object_list_range(const struct object_list *l, unsigned first, size_t *ret_count);
 bool object_list_has(const struct object_list *l, const unsigned char id[16]);
@@ -41,18 +47,31 @@ struct place {
 void place_key(const struct place *p, const unsigned char id[16], char ret[96]);
 void place_folder(const struct place *p, unsigned first, char ret[32]); /* of ids that begin with it */
 
-/* --- objects.c: copies the objects of a list that a place does not have yet --- */
+/* The size that an object has in the listing of its folder; -1: it is not there. */
+int64_t listed_bytes(const struct blob_list *folder, const struct object_record *r);
+
+/* --- objects.c: gives a place a good copy of each object of a list --- */
 struct copying {
     struct job *job;
     const struct object_list *objects;
-    struct place from; /* from.store NULL: the store that the record names, of `stores` */
-    struct blob_store **stores;
+    struct meta_reader *metadata; /* names the files whose objects are lost */
+    /* Sets t->from and t->from_key. NOT_FOUND: there is no source. It is called in the order of folders. */
+    enum err (*source)(struct copying *c, const struct object_record *r, struct transfer *t, struct why *why);
     struct place to;
-    /* Keys of objects that the source has lost, or whose bytes have changed: at most 100. They do not
-     * end the copying, because the others are worth it. */
-    json_t *lost;
+    bool one_store; /* leaves out the records of all stores but `store_index` */
+    uint32_t store_index;
+    /* Copies that the place has already are read in at least this share of the folders, beginning with
+     * verify_folder, which then names the first folder that was not read. */
+    unsigned verify_percent, verify_folder;
+    /* out */
+    size_t lost_count;
+    /* private */
+    unsigned char *states; /* one for each record */
 };
-/* Notes in the job's progress: copied, copied_bytes, lost, percent. */
+/* An object without a good source does not end the copying, because the others are worth it: it goes to
+ * job_lose. Notes in the job's progress: copied, copied_bytes, verified, replaced, percent. */
 enum err objects_copy(struct copying *c, struct why *why);
+bool copying_lost(const struct copying *c, const struct object_record *r);
+void copying_release(struct copying *c); /* after each objects_copy */
 
 #endif

@@ -1,15 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Copies objects between the cluster's stores and backups, folder by folder. What the target has already
- * is not copied, so an attempt that was killed costs little when it is repeated. */
+/* Gives a place a good copy of each object of a list, folder by folder:
+ *
+ *   list the folder → read the copies that are to be verified → copy what is missing or damaged
+ *
+ * What the place has already is not copied, so an attempt that was killed costs little when it is
+ * repeated. Backup, verification and restore differ only in their source and in what they verify. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/log.h"
+#include "pantera/meta_backup.h"
 #include "pantera/text.h"
 #include "src/jobs/object_list.h"
 
-enum { LOST_SHOWN = 100 };
+/* A verification goes on beyond its share of the folders until it has read this much, so that small
+ * backups are verified as a whole each time. */
+enum { VERIFIED_BYTES_LEAST = 256 << 20, VERIFIED_OBJECTS_LEAST = 2000 };
+
+enum state { GOOD, MISSING, DAMAGED, LOST };
+
+struct pass {
+    struct copying *copying;
+    struct transfers transfers;
+    int64_t verified_bytes, verified_objects;
+};
 
 void place_key(const struct place *p, const unsigned char id[16], char ret[96])
 {
@@ -28,81 +43,185 @@ void place_folder(const struct place *p, unsigned first, char ret[32])
         snprintf(ret, 32, "blobs/%02x", first);
 }
 
-static enum err on_copied(struct transfers *all, const struct transfer *t, enum err e, struct why *why)
+static int entry_compare(const void *name, const void *entry)
 {
-    struct copying *c = all->arg;
-
-    if (e == ERR_NOT_FOUND || e == ERR_DIGEST_MISMATCH) {
-        log_error("jobs", "%s: object %s: %s", c->job->kind, t->from_key, why->text);
-        job_add(c->job, "lost", 1);
-        if (json_array_size(c->lost) < LOST_SHOWN)
-            json_array_append_new(c->lost, json_string(t->from_key));
-        return OK;
-    }
-    job_add(c->job, "copied", e == OK);
-    job_add(c->job, "copied_bytes", e ? 0 : t->size);
-    return e;
+    return strcmp(name, ((const struct blob_entry *)entry)->name);
 }
 
-/* An attempt that was killed may have left a part of the object. */
-static enum err copy_one(struct copying *c, struct transfers *all, const struct object_record *r,
-                         bool partial, struct why *why)
+int64_t listed_bytes(const struct blob_list *folder, const struct object_record *r)
 {
-    struct place from = c->from.store ? c->from : (struct place){ c->stores[r->store], NULL };
-    struct transfer t = TRANSFER_INIT;
-    enum err e;
+    char hex[33];
 
-    t.from = from.store;
-    t.to = c->to.store;
+    hex_encode(r->id, 16, hex);
+    const struct blob_entry *entry =
+        folder->count ? bsearch(hex, folder->entries, folder->count, sizeof *entry, entry_compare) : NULL;
+    return entry ? entry->size : -1;
+}
+
+static unsigned char *state_of(const struct copying *c, const struct object_record *r)
+{
+    return &c->states[r - c->objects->records];
+}
+
+bool copying_lost(const struct copying *c, const struct object_record *r)
+{
+    return *state_of(c, r) == LOST;
+}
+
+static void lose(struct copying *c, const struct object_record *r, const struct why *why)
+{
+    struct arena a;
+    char key[96];
+
+    arena_init(&a);
+    place_key(&(struct place){ NULL, NULL }, r->id, key);
+    const char *user = object_user(c->metadata, &a, key);
+    log_warn("jobs", "%s: object %s: %s", c->job->kind, key, why->text);
+    job_lose(c->job, "%s", user ? user : key);
+    arena_release(&a);
+    *state_of(c, r) = LOST;
+    c->lost_count++;
+}
+
+static enum err on_ended(struct transfers *all, const struct transfer *t, enum err e, struct why *why)
+{
+    struct pass *p = all->arg;
+    struct copying *c = p->copying;
+    const struct object_record *r = t->arg;
+
+    if (e && !err_is_loss(e))
+        return e;
+    if (!t->to) {
+        job_add(c->job, "verified", 1);
+        *state_of(c, r) = e ? DAMAGED : GOOD;
+    } else if (e) {
+        lose(c, r, why);
+    } else {
+        if (*state_of(c, r) == DAMAGED) {
+            log_warn("jobs", "%s: the damaged copy %s was replaced", c->job->kind, t->to_key);
+            job_add(c->job, "replaced", 1);
+        }
+        job_add(c->job, "copied", 1);
+        job_add(c->job, "copied_bytes", t->size);
+    }
+    return OK;
+}
+
+static struct transfer transfer_of(const struct object_record *r)
+{
+    struct transfer t = TRANSFER_INIT;
+
     t.size = r->size;
     t.expected = r->sha256;
-    place_key(&from, r->id, t.from_key);
-    place_key(&c->to, r->id, t.to_key);
-    e = partial ? store_delete(c->job, t.to, t.to_key, why) : OK;
-    return e ? e : transfers_add(all, &t, why);
+    t.arg = (void *)(uintptr_t)r;
+    return t;
 }
 
-static enum err copy_folder(struct copying *c, struct transfers *all, unsigned first, struct why *why)
+static enum err verify_one(struct pass *p, const struct object_record *r, struct why *why)
 {
-    char folder[32], hex[33];
+    struct transfer t = transfer_of(r);
+
+    t.from = p->copying->to.store;
+    place_key(&p->copying->to, r->id, t.from_key);
+    p->verified_objects++;
+    p->verified_bytes += r->size;
+    return transfers_add(&p->transfers, &t, why);
+}
+
+static enum err copy_one(struct pass *p, const struct object_record *r, struct why *why)
+{
+    struct copying *c = p->copying;
+    struct transfer t = transfer_of(r);
+    enum err e = c->source(c, r, &t, why);
+
+    if (err_is_loss(e)) {
+        lose(c, r, why);
+        return OK;
+    }
+    t.to = c->to.store;
+    place_key(&c->to, r->id, t.to_key);
+    if (!e && *state_of(c, r) == DAMAGED)
+        e = store_delete(c->job, t.to, t.to_key, why);
+    return e ? e : transfers_add(&p->transfers, &t, why);
+}
+
+/* Finds the state of each object of a folder. */
+static enum err survey(struct pass *p, unsigned first, bool verifies, struct why *why)
+{
+    struct copying *c = p->copying;
     struct blob_list there;
-    size_t count, at = 0;
+    char folder[32];
+    size_t count;
+    const struct object_record *records = object_list_range(c->objects, first, &count);
+
+    place_folder(&c->to, first, folder);
+    enum err e = store_list(c->job, c->to.store, folder, &there, why);
+    for (const struct object_record *r = records; r < records + count && !e; r++) {
+        if (c->one_store && r->store != c->store_index)
+            continue;
+        int64_t bytes = listed_bytes(&there, r);
+        *state_of(c, r) = bytes == r->size ? GOOD : bytes < 0 ? MISSING : DAMAGED;
+        if (verifies && bytes == r->size)
+            e = verify_one(p, r, why);
+        e = e ? e : job_step(c->job, why);
+    }
+    blob_list_free(&there);
+    return e || !verifies ? e : transfers_end(&p->transfers, why);
+}
+
+static enum err copy_folder(struct pass *p, unsigned first, bool verifies, struct why *why)
+{
+    struct copying *c = p->copying;
+    size_t count;
     const struct object_record *records = object_list_range(c->objects, first, &count);
 
     if (!count)
         return OK;
-    place_folder(&c->to, first, folder);
-    enum err e = store_list(c->job, c->to.store, folder, &there, why);
-    for (size_t i = 0; i < count && !e; i++) {
-        hex_encode(records[i].id, 16, hex);
-        while (at < there.count && strcmp(there.entries[at].name, hex) < 0)
-            at++;
-        bool found = at < there.count && strcmp(there.entries[at].name, hex) == 0;
-        if (!found || there.entries[at].size != records[i].size)
-            e = copy_one(c, all, &records[i], found, why);
+    enum err e = survey(p, first, verifies, why);
+    for (const struct object_record *r = records; r < records + count && !e; r++) {
+        if (*state_of(c, r) == MISSING || *state_of(c, r) == DAMAGED)
+            e = copy_one(p, r, why);
         e = e ? e : job_step(c->job, why);
     }
-    blob_list_free(&there);
     return e;
+}
+
+static bool verifies_more(const struct pass *p, unsigned folders_done)
+{
+    unsigned percent = p->copying->verify_percent;
+
+    return percent && (folders_done * 100 < percent * 256 || (p->verified_bytes < VERIFIED_BYTES_LEAST &&
+                                                              p->verified_objects < VERIFIED_OBJECTS_LEAST));
 }
 
 enum err objects_copy(struct copying *c, struct why *why)
 {
-    struct transfers *all = calloc(1, sizeof *all);
+    struct pass *p = calloc(1, sizeof *p);
+    unsigned begin = c->verify_folder;
     struct why last;
     enum err e = OK, rest;
 
-    check(all != NULL);
-    all->job = c->job;
-    all->arg = c;
-    all->ended = on_copied;
-    for (unsigned first = 0; first < 256 && !e; first++) {
-        e = copy_folder(c, all, first, why);
-        job_note(c->job, "percent", (first + 1) * 100 / 256);
+    c->states = calloc(c->objects->count + 1, 1);
+    check(p && c->states);
+    p->copying = c;
+    p->transfers.job = c->job;
+    p->transfers.arg = p;
+    p->transfers.ended = on_ended;
+    for (unsigned done = 0; done < 256 && !e; done++) {
+        bool verifies = verifies_more(p, done);
+        e = copy_folder(p, (begin + done) % 256, verifies, why);
+        c->verify_folder = (c->verify_folder + verifies) % 256;
+        job_note(c->job, "percent", (done + 1) * 100 / 256);
     }
-    rest = transfers_end(all, &last);
+    rest = transfers_end(&p->transfers, &last);
     if (!e && rest)
         *why = last;
-    free(all);
+    free(p);
     return e ? e : rest;
+}
+
+void copying_release(struct copying *c)
+{
+    free(c->states);
+    c->states = NULL;
 }

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes old backups of a cluster: first their manifests, so that nobody uses them any more, then the
- * objects that no remaining backup names. */
+ * objects that no remaining backup names.
+ *
+ * Only complete backups count, and each kind counts on its own: a backup of the metadata never takes the
+ * place of one with artifacts. An incomplete backup stays until it is older than all that are kept. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,23 +14,30 @@
 struct prune {
     struct job *job;
     struct blob_store *store;
+    const char *cluster;
+    bool metadata_only;
+    int64_t room;             /* how many more complete backups stay */
     struct object_list *kept; /* of the backups that stay */
     size_t kept_count;
+    const char **old; /* the names of the backups that go, newest first */
+    size_t old_count;
 };
 
 static enum err delete_backup(struct prune *p, const char *name, struct why *why)
 {
-    static const char *const suffixes[] = { "json", "db", "objects" };
+    static const char *const suffixes[] = { "json", "db", "objects", "damaged", NULL };
     char key[96];
     enum err e = OK;
 
-    for (unsigned i = 0; i < 3 && !e; i++) {
+    for (unsigned i = 0; suffixes[i] && !e; i++) {
         snprintf(key, sizeof key, BACKUPS "/%s.%s", name, suffixes[i]);
         e = store_delete(p->job, p->store, key, why);
     }
-    if (!e)
-        log_info("jobs", "backup %s is deleted: it was the oldest of too many", name);
-    return e;
+    if (e)
+        return e;
+    log_info("jobs", "backup %s is deleted: there are enough newer ones", name);
+    job_add(p->job, "pruned", 1);
+    return OK;
 }
 
 static bool is_wanted(const char *name, void *arg)
@@ -43,29 +53,67 @@ static bool is_wanted(const char *name, void *arg)
     return false;
 }
 
-enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, int64_t keep,
-                       struct why *why)
+/* Protects the objects of a backup that stays. Without a readable list the backup is damaged, and protects
+ * nothing; the job that finds this out first reports it. */
+static enum err keep_backup(struct prune *p, struct backup_entry *b, struct why *why)
 {
-    struct prune p = { .job = j, .store = s };
-    struct backup_names names;
-    char folder[64];
-    enum err e = backup_names(j, s, cluster, &names, why);
-    size_t old = names.count > (size_t)keep ? names.count - (size_t)keep : 0;
+    enum err e = backup_objects(p->job, p->store, b, &p->kept[p->kept_count++], why);
 
-    if (e || !old)
+    if (!err_is_loss(e)) {
+        p->room -= b->complete && b->metadata_only == p->metadata_only;
         return e;
-    p.kept = arena_alloc(&j->arena, (names.count - old) * sizeof *p.kept);
-    for (size_t i = old; i < names.count && !e; i++) {
-        p.kept[p.kept_count] = (struct object_list)OBJECT_LIST_INIT;
-        e = backup_objects(j, s, names.names[i], &p.kept[p.kept_count++], why);
     }
-    for (size_t i = 0; i < old && !e; i++)
-        e = delete_backup(&p, names.names[i], why);
-    for (unsigned first = 0; first < 256 && !e; first++) {
-        snprintf(folder, sizeof folder, BACKUPS "/%s/%02x", cluster, first);
+    if (!b->marked)
+        job_lose(p->job, "the older backup %s (%s)", b->name, why->text);
+    return backup_mark(p->job, p->store, b, true, why);
+}
+
+/* Sorts the backups into `kept` and `old`. */
+static enum err choose(struct prune *p, struct catalog *c, struct why *why)
+{
+    enum err e = OK;
+
+    p->kept = arena_alloc(&p->job->arena, (c->count + 1) * sizeof *p->kept);
+    p->old = arena_alloc(&p->job->arena, (c->count + 1) * sizeof *p->old);
+    for (size_t i = c->count; i-- && !e;) {
+        struct backup_entry *b = &c->entries[i];
+        if (strcmp(b->cluster, p->cluster) != 0)
+            continue;
+        if (b->vanished) /* a store that lists what it cannot read gives no ground for deleting */
+            return fail(why, ERR_UNAVAILABLE,
+                        "nothing was pruned: the manifest of backup %s is listed, "
+                        "but cannot be read",
+                        b->name);
+        if (p->room <= 0 && !b->foreign_format && (b->metadata_only || !p->metadata_only))
+            p->old[p->old_count++] = b->name;
+        else
+            e = keep_backup(p, b, why);
+        e = e ? e : job_step(p->job, why);
+    }
+    return e;
+}
+
+enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, bool metadata_only,
+                       int64_t keep, struct why *why)
+{
+    struct prune p = {
+        .job = j, .store = s, .cluster = cluster, .metadata_only = metadata_only, .room = keep
+    };
+    struct place place = { s, cluster };
+    struct catalog catalog;
+    char folder[32];
+    enum err e = catalog_load(j, s, &catalog, why);
+
+    e = e ? e : choose(&p, &catalog, why);
+    e = e ? e : job_confirm(j, why); /* another attempt may be copying objects that no list names yet */
+    for (size_t i = p.old_count; i-- && !e;)
+        e = delete_backup(&p, p.old[i], why);
+    for (unsigned first = 0; p.old_count && first < 256 && !e; first++) {
+        place_folder(&place, first, folder);
         e = store_sift(j, s, folder, is_wanted, &p, why);
     }
     for (size_t i = 0; i < p.kept_count; i++)
         object_list_close(&p.kept[i]);
+    catalog_release(&catalog);
     return e;
 }

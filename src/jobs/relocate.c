@@ -182,6 +182,19 @@ static enum err move_all(struct relocation *r, int64_t *ret_files, struct why *w
     return e;
 }
 
+/* The files that are still elsewhere have no good object there. */
+static void report_strays(struct relocation *r)
+{
+    struct meta_reader *reader = r->job->worker.reader;
+    struct stray *strays;
+    const char *after;
+    unsigned count = strays_list(reader, &r->job->arena, r->row.id, r->row.store, "", &strays, &after);
+
+    for (unsigned i = 0; i < count; i++)
+        job_lose(r->job, "%s/%s", r->row.name, strays[i].path);
+    job_note(r->job, "lost", strays_count(reader, r->row.id, r->row.store));
+}
+
 static void relocation_close(struct relocation *r)
 {
     for (unsigned i = 0; i < r->source_count; i++)
@@ -204,7 +217,7 @@ enum err job_relocate(struct job *j, struct why *why)
     while (!e && files)
         e = move_all(&r, &files, why);
     if (!e)
-        job_note(j, "lost", strays_count(j->worker.reader, r.row.id, r.row.store));
+        report_strays(&r);
     relocation_close(&r);
     return e;
 }

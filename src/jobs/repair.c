@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Replaces a missing or damaged object by a good copy from another store of the cluster or from the newest
+/* Replaces a missing or damaged object by a good copy from another store of the cluster or from any
  * backup. If only proxies need it, their copies are forgotten, and fetched again when somebody asks. */
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/log.h"
 #include "pantera/meta_format.h"
 #include "pantera/meta_alias.h"
 #include "pantera/registry.h"
@@ -14,29 +15,26 @@ enum { USERS = 64 };
 
 enum err repair_open(struct repair *r, struct job *j, const char *backups, struct why *why)
 {
-    struct backup_names names;
     enum err e;
 
-    *r = (struct repair){ .job = j, .objects = OBJECT_LIST_INIT };
+    *r = (struct repair){ .job = j };
     alias_stores(j->worker.reader, &j->arena, &r->stores, &r->store_count);
     if (!backups)
         return OK;
-    e = registry_store_open(&j->worker, backups, &r->backup.store, why);
-    e = e ? e : backup_names(j, r->backup.store, NULL, &names, why);
-    if (!e && !names.count)
+    e = registry_store_open(&j->worker, backups, &r->backups, why);
+    e = e ? e : catalog_load(j, r->backups, &r->catalog, why);
+    r->lists = arena_alloc(&j->arena, (r->catalog.count + 1) * sizeof *r->lists);
+    if (!e && !r->catalog.count)
         return fail(why, ERR_NOT_FOUND, "there is no backup in storage '%.60s'", backups);
-    if (e)
-        return e;
-    const char *newest = names.names[names.count - 1];
-    snprintf(r->cluster, sizeof r->cluster, "%s", newest + strlen(newest) - BACKUP_CLUSTER);
-    r->backup.cluster = r->cluster;
-    return backup_objects(j, r->backup.store, newest, &r->objects, why);
+    return e;
 }
 
 void repair_close(struct repair *r)
 {
-    object_list_close(&r->objects);
-    blob_store_close(r->backup.store);
+    for (size_t i = 0; i < r->catalog.count; i++)
+        object_list_close(&r->lists[i].objects);
+    catalog_release(&r->catalog);
+    blob_store_close(r->backups);
 }
 
 /* --- a new object --- */
@@ -102,16 +100,36 @@ static const char *from_other_store(struct repair *r, struct blob_store *to, con
     return NULL;
 }
 
+/* Fetches the list at its first use. An unreadable list is empty, because other backups may still help. */
+static const struct object_list *objects_of(struct repair *r, size_t index)
+{
+    struct repair_backup *list = &r->lists[index];
+    struct why why = { "" };
+
+    if (!list->fetched &&
+        backup_objects(r->job, r->backups, &r->catalog.entries[index], &list->objects, &why))
+        log_warn("jobs", "check: cannot use backup %s: %s", r->catalog.entries[index].name, why.text);
+    list->fetched = true;
+    return &list->objects;
+}
+
+/* Tries the backups from the newest one on. Those of other clusters count too: a restored cluster has a new
+ * id, and the digest proves that the bytes are right. */
 static const char *from_backup(struct repair *r, struct blob_store *to, const char *store,
                                const struct bad_object *bad)
 {
-    const struct object_record *record = object_list_find(&r->objects, bad->sha256);
-    char key[96];
+    char key[96], tried[96] = "";
 
-    if (!record)
-        return NULL;
-    place_key(&r->backup, record->id, key);
-    return copy_from(r, r->backup.store, key, to, store, bad) ? "the backup" : NULL;
+    for (size_t i = r->catalog.count; i--;) {
+        const struct object_record *record = object_list_find(objects_of(r, i), bad->sha256);
+        if (!record)
+            continue;
+        place_key(&(struct place){ r->backups, r->catalog.entries[i].cluster }, record->id, key);
+        if (strcmp(key, tried) != 0 && copy_from(r, r->backups, key, to, store, bad))
+            return "the backup";
+        memcpy(tried, key, sizeof tried);
+    }
+    return NULL;
 }
 
 /* --- proxies --- */

@@ -19,6 +19,7 @@
 #include "pantera/clock.h"
 #include "pantera/log.h"
 #include "pantera/meta_token.h"
+#include "pantera/meta_backup.h"
 #include "pantera/meta_blob.h"
 #include "pantera/meta_time.h"
 #include "src/registry/internal.h"
@@ -208,7 +209,7 @@ static void gc_batch(struct gc *gc)
     garbage_list(w->reader, &gc->arena, gc->ripe_ms, gc->stuck, GC_BATCH, &gc->rows, &gc->count);
     memset(gc->gone, 0, sizeof gc->gone);
     gc->next = 0;
-    if (gc->count && may_delete(gc))
+    if (gc->count && may_delete(gc) && !deletions_held(w->reader))
         delete_next(gc);
     else
         round_end(gc);

@@ -9,6 +9,7 @@
 #include "pantera/clock.h"
 #include "pantera/log.h"
 #include "pantera/meta_audit.h"
+#include "pantera/meta_backup.h"
 #include "pantera/meta_deleted.h"
 #include "pantera/meta_import.h"
 #include "pantera/meta_session.h"
@@ -77,11 +78,11 @@ void housekeeping(struct worker *w)
     now = time_settled(w->reader);
     if (import_sweep_due(w->reader, now - IMPORT_KEEP_MS))
         sweep(w, "import.sweep", now - IMPORT_KEEP_MS);
-    else if (audit_sweep_due(w->reader, now - AUDIT_KEEP_MS))
+    else if (audit_sweep_due(w->reader, now - AUDIT_KEEP_MS) && !deletions_held(w->reader))
         sweep(w, "audit.sweep", now - AUDIT_KEEP_MS);
     else if (session_sweep_due(w->reader, now - SESSION_KEEP_MS))
         sweep(w, "session.sweep", now - SESSION_KEEP_MS);
-    else if (deleted_sweep_due(w->reader, now))
+    else if (deleted_sweep_due(w->reader, now) && !deletions_held(w->reader))
         propose(w, "deleted.sweep", json_object());
     else
         due_ms = clock_mono_ms() + LOOK_EVERY_MS;

@@ -8,33 +8,51 @@
 
 #include "pantera/ids.h"
 #include "pantera/meta_alias.h"
+#include "pantera/meta_format.h"
 #include "pantera/meta_secret.h"
+#include "pantera/meta_setting.h"
+#include "pantera/text.h"
 
 #include "storage/meta/internal.h"
 
 enum { JOB_SCHEMA = 16 }; /* the first schema of which there are backups */
 
-/* Opens a replica's file that nobody changes, without its WAL. */
-static struct meta_reader open_frozen(const char *path)
+static void sql_is_its_files(sqlite3_context *context, int count, sqlite3_value **values)
 {
-    struct meta_reader r = { .settings = NULL };
-    char uri[4200];
+    sqlite3_result_int(context, type_is_its_files((const char *)sqlite3_value_text(values[0])));
+}
 
-    snprintf(uri, sizeof uri, "file:%s?immutable=1", path);
-    if (sqlite3_open_v2(uri, &r.connection.db, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI,
+struct meta_reader *meta_frozen_open(const char *path)
+{
+    struct meta_reader *r = calloc(1, sizeof *r);
+    struct arena a;
+
+    check(r != NULL);
+    arena_init(&a);
+    const char *uri = arena_printf(&a, "file:%s?immutable=1", percent_encode(&a, path, true));
+    if (sqlite3_open_v2(uri, &r->connection.db, SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI,
                         NULL))
-        connection_die(r.connection.db, "opening a copy of the replica");
+        connection_die(r->connection.db, "opening a copy of the replica");
+    check(sqlite3_create_function(r->connection.db, "is_its_files", 1, SQLITE_UTF8 | SQLITE_DETERMINISTIC,
+                                  NULL, sql_is_its_files, NULL, NULL) == SQLITE_OK);
+    arena_release(&a);
     return r;
 }
 
-enum err meta_copy_objects(const struct meta_copy *copy,
-                           enum err (*each)(const struct object_row *row, void *arg, struct why *why),
-                           void *arg, struct why *why)
+#define OBJECTS "SELECT key, store, size, sha256 FROM blob "
+/* Indexes are the hidden files, which have no document for search. A format without index documents may hide
+ * the content that clients address by its digest, such as the layers of images; that content stays out. */
+#define OF_INDEXES                                                                                           \
+    "WHERE EXISTS (SELECT 1 FROM artifact a JOIN repository r ON r.id = a.repo_id "                          \
+    "WHERE a.blob_id = blob.id AND a.doc IS NULL AND NOT (is_its_files(r.type) AND "                         \
+    "(a.path LIKE '%/' || hex(blob.sha256) OR a.path LIKE '%/' || hex(blob.sha512)))) "
+
+enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
+                      enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
+                      struct why *why)
 {
-    char path[64];
-    snprintf(path, sizeof path, "/proc/self/fd/%d", copy->fd);
-    struct meta_reader r = open_frozen(path);
-    struct sql *q = sql_read(&r, "SELECT key, store, size, sha256 FROM blob ORDER BY key");
+    struct sql *q =
+        sql_read(frozen, only_indexes ? OBJECTS OF_INDEXES "ORDER BY key" : OBJECTS "ORDER BY key");
     enum err e = OK;
 
     while (!e && sql_row(q)) {
@@ -45,8 +63,28 @@ enum err meta_copy_objects(const struct meta_copy *copy,
         e = each(&row, arg, why);
     }
     sql_end(q);
-    connection_close(&r.connection);
     return e;
+}
+
+const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
+{
+    struct sql *q =
+        sql_read(r, "SELECT r.name || '/' || a.path FROM blob b JOIN artifact a ON a.blob_id = b.id "
+                    "JOIN repository r ON r.id = a.repo_id WHERE b.key = ? LIMIT 1");
+
+    sql_bind(q, "s", key);
+    const char *user = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return user;
+}
+
+bool deletions_held(struct meta_reader *r)
+{
+    json_t *value = setting_get(r, HOLD_SETTING);
+    bool held = json_is_true(value);
+
+    json_decref(value);
+    return held;
 }
 
 /* --- restoring --- */
@@ -103,10 +141,18 @@ static void forget_all(struct txn *t, const char *const tables[], struct connect
 static void note_job(struct txn *t, const struct job_row *job)
 {
     check(!sql_do(t,
-                  "INSERT INTO job (id, kind, args, state, progress, created_by, created_ms, updated_ms) "
-                  "VALUES (?, ?, '{}', 'done', ?, ?, ?, ?)",
-                  "isssii", job->id, job->kind, job->progress, job->by, job->created_ms, job->updated_ms));
+                  "INSERT INTO job (id, kind, args, state, message, progress, created_by, created_ms, "
+                  "updated_ms) VALUES (?, ?, '{}', ?, ?, ?, ?, ?, ?)",
+                  "isssssii", job->id, job->kind, job->state, job->message, job->progress, job->by,
+                  job->created_ms, job->updated_ms));
     check(!sql_do(t, "UPDATE counter SET value = max(value, ?) WHERE name = 'job'", "i", job->id));
+}
+
+/* The rules of the backup may be outdated, and its periods have run on since it was made. */
+static void hold_deletions(struct txn *t, int64_t now_ms)
+{
+    check(!sql_do(t, "INSERT OR REPLACE INTO setting (name, value, updated_ms) VALUES (?, 'true', ?)", "si",
+                  HOLD_SETTING, now_ms));
 }
 
 enum err meta_unused(struct meta_reader *r, struct why *why)
@@ -124,9 +170,7 @@ enum err meta_unused(struct meta_reader *r, struct why *why)
 
 enum err meta_restore(const char *path, const struct restore_order *order, struct why *why)
 {
-    static const char *const of_nodes[] = {
-        "node", "read_only", "excluded_member", "fetch_claim", "job", NULL
-    };
+    static const char *const of_nodes[] = { "node", "excluded_member", "fetch_claim", "job", NULL };
     static const char *const not_copied[] = { "upload", "garbage", "upload_session", "upload_chunk", NULL };
     static const char *const sealed[] = { "signing_key", "user_mfa", "user_mfa_code", "repo_key", NULL };
     struct connection c = { .db = NULL };
@@ -146,6 +190,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         begin_history(&t);
         forget_all(&t, of_nodes, &c);
         note_job(&t, order->job);
+        hold_deletions(&t, order->job->updated_ms);
         if (order->storage)
             forget_all(&t, not_copied, &c);
         if (order->without_secrets)

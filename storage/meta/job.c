@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta_backup.h"
 #include "pantera/meta_secret.h"
 #include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
@@ -13,6 +14,8 @@
 
 #define ACTIVE "state IN ('waiting', 'running')"
 #define COLUMNS "id, kind, state, message, created_by, args, progress, created_ms, updated_ms"
+/* Backups of the metadata count on their own, so that their success does not hide failing full backups. */
+#define SERIES "iif(json_extract(args, '$.metadata_only'), 'metadata_' || kind, kind)"
 
 /* --- reading --- */
 
@@ -70,6 +73,24 @@ int64_t job_latest(struct meta_reader *r, const char *kind)
     return ms;
 }
 
+void job_outcome(struct meta_reader *r, const char *series, struct job_outcome *ret)
+{
+    *ret = (struct job_outcome){ .ended_ms = 0 };
+    if (!reader_has(r, "job"))
+        return;
+    struct sql *q = sql_read(r, "SELECT state = 'done', updated_ms FROM job "
+                                "WHERE state IN ('done', 'failed') AND " SERIES " = ? ORDER BY id DESC");
+    sql_bind(q, "s", series);
+    while (!ret->succeeded_ms && sql_row(q)) {
+        if (!ret->ended_ms) {
+            ret->ended_ms = sql_int(q, 1);
+            ret->failed = !sql_int(q, 0);
+        }
+        ret->succeeded_ms = sql_int(q, 0) ? sql_int(q, 1) : 0;
+    }
+    sql_end(q);
+}
+
 enum err job_active(struct meta_reader *r, struct arena *a, const char *kind, struct job_row *ret)
 {
     struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM job WHERE " ACTIVE " AND kind = ?");
@@ -89,6 +110,28 @@ static const char *text_of(struct txn *t, const json_t *value)
     return kept;
 }
 
+static enum err hold_refuses(struct txn *t, const char *kind, struct why *why)
+{
+    json_t *value = setting_of(t, HOLD_SETTING);
+    bool held = json_is_true(value);
+
+    json_decref(value);
+    if (!held || strcmp(kind, "retention") != 0)
+        return OK;
+    return fail(why, ERR_CONFLICT,
+                "this cluster was restored and deletes nothing: check its retention rules, "
+                "then run `pantera backup allow-deletions`");
+}
+
+/* The newest row of each series and state stays, because job_outcome needs it. */
+static void forget_old_jobs(struct txn *t, int64_t newest_id)
+{
+    check(!sql_do(t,
+                  "DELETE FROM job WHERE id <= ? AND NOT " ACTIVE
+                  " AND id NOT IN (SELECT max(id) FROM job GROUP BY " SERIES ", state)",
+                  "i", newest_id - JOB_KEEP));
+}
+
 enum err op_job_start(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *kind = arg_text(args, "kind"), *text;
@@ -101,6 +144,8 @@ enum err op_job_start(struct txn *t, const json_t *args, json_t **ret_result, st
         return e;
     if (!kind || !json_is_object(json_object_get(args, "args")))
         return fail(why, ERR_BAD_REQUEST, "job.start: bad arguments");
+    if ((e = hold_refuses(t, kind, why)))
+        return e;
     q = sql_txn(t, "SELECT id FROM job WHERE " ACTIVE " AND kind = ?");
     sql_bind(q, "s", kind);
     id = sql_row(q) ? sql_int(q, 0) : 0;
@@ -119,7 +164,7 @@ enum err op_job_start(struct txn *t, const json_t *args, json_t **ret_result, st
                   "INSERT INTO job (id, kind, args, state, progress, created_by, created_ms, updated_ms) "
                   "VALUES (?1, ?2, ?3, 'waiting', '{}', ?4, ?5, ?5)",
                   "isssi", id, kind, text, arg_text(args, "by"), txn_now(t)));
-    check(!sql_do(t, "DELETE FROM job WHERE id <= ? AND NOT " ACTIVE, "i", id - JOB_KEEP));
+    forget_old_jobs(t, id);
     *ret_result = json_pack("{s:I}", "id", (json_int_t)id);
     return OK;
 }

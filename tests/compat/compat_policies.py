@@ -85,6 +85,9 @@ def look(site):
 
 
 def look_at_place(site):
-    """What an upgrade keeps, but a restore does not: the new cluster has its own storages and no marks."""
-    paths = ["/storages", "/repositories/after/storages"]
-    return site.pages(paths + ["/read-only"] if site.release.at_least("0.2.0") else paths)
+    """What an upgrade keeps, but a restore does not: the new cluster has its own storages."""
+    return site.pages(["/storages", "/repositories/after/storages"])
+
+
+def look_at_marks(site):
+    return site.pages(["/read-only"] if site.release.at_least("0.2.0") else [])

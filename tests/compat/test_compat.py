@@ -51,7 +51,7 @@ def installation(tmp_path_factory, name, release):
 
 
 def look(site):
-    seen = packages.look(site) | accounts.look(site) | policies.look(site)
+    seen = packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
     return seen | dialects.look(site) if site.release.at_least("0.2.0") else seen
 
 
@@ -169,7 +169,7 @@ def differences(release, old, today, reopened):
             for way, now in reopened.items()
             for line in changed_values(old.cached, now.cached)
         ],
-        "storages and marks": changed_values(old.place, reopened["folder"].place),
+        "storages": changed_values(old.place, reopened["folder"].place),
         "answers": changed_answers(old.answers, today.answers),
         "openapi": changed_operations(old.openapi, today.openapi),
         "commands": operator.changed_commands(old.commands, today.commands),
@@ -179,7 +179,7 @@ def differences(release, old, today, reopened):
     }
 
 
-@pytest.mark.parametrize("subject", ["data", "cached files", "storages and marks", "answers", "openapi",
+@pytest.mark.parametrize("subject", ["data", "cached files", "storages", "answers", "openapi",
                                      "commands", "options", "settings", "metrics"])
 def test_nothing_is_lost(release, differences, subject):
     assert_none(unaccepted(release, differences[subject]))
@@ -294,6 +294,22 @@ def test_deleted_files_come_back(release, reopened):
             site.admin.must("DELETE", f"/repositories/{repo}/artifacts", {"path": path})
         site.admin.must("POST", f"/repositories/{repo}/restore", {"path": path})
         assert site.admin.get(f"/{repo}/{path}").body == content
+
+
+def test_the_release_refuses_an_upgraded_folder(release, tmp_path):
+    """0.1.0 has no such check, as the changelog says. The refusal leaves the folder usable."""
+    node = Node(str(tmp_path)).start()
+    node.admin().put("/files/one", b"1")
+    node.stop()
+    try:
+        if release.at_least("0.2.0"):
+            node.program = release.program
+            assert node.start(wait=False).process.wait(30) != 0
+            assert b"made by a newer panterad" in node.errors()[-1]
+            node.program = None
+        assert node.start().admin().get("/files/one").body == b"1"
+    finally:
+        node.kill()
 
 
 def test_checks_find_nothing_wrong(reopened):

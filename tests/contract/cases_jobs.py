@@ -59,9 +59,22 @@ def _(s):
     s.expect(404, "POST", "/backups", {"storage": s.name("storage")})
 
 
+@case("POST /backups/verify", "202, 400, 404")
+def _(s):
+    ended(s, start(s, "/backups/verify", {"storage": "default"}))
+    for order in ({}, {"storage": "default", "backup": 1}):
+        s.expect(400, "POST", "/backups/verify", order)
+    s.expect(404, "POST", "/backups/verify", {"storage": s.name("storage")})
+
+
+@case("DELETE /restore/hold", "204, also if nothing is held")
+def _(s):
+    s.expect(204, "DELETE", "/restore/hold", shape="")
+
+
 @case("GET /backups", "200, 400, 404")
 def _(s):
-    s.expect(200, "GET", "/backups?storage=default", shape={"items": [{"name": str}]})
+    s.expect(200, "GET", "/backups?storage=default", shape={"items": [{"name": str, "complete": Opt(bool)}]})
     s.expect(400, "GET", "/backups")
     s.expect(404, "GET", f"/backups?storage={s.name('storage')}")
 

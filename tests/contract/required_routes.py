@@ -78,6 +78,7 @@ UNREACHABLE = {
     "POST /cooldown/exemptions: 409": "a thousand of them are not made here",
     "POST /check: 409": JOBS,
     "POST /backups: 409": JOBS,
+    "POST /backups/verify: 409": JOBS,
     "POST /repositories/{}/restore: 409": "only if somebody uploads the same file in this moment",
     "POST /restore: 202": JOBS,
     "POST /restore: 404": JOBS,

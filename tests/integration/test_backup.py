@@ -74,10 +74,10 @@ def wait_job(nodes, number, authorization, seconds=scale(3600, 120)):
     return wait_until(f"the end of job {number}", ask, seconds, 0.1)
 
 
-def back_up(admin, nodes, storage="backups", **options):
+def back_up(admin, nodes, storage="backups", state="done", **options):
     job = admin.must("POST", "/backups", {"storage": storage, **options}, status=(202,))
     row = wait_job(nodes, job["id"], admin.authorization)
-    assert row["state"] == "done", row
+    assert row["state"] == state, row
     return row
 
 
@@ -192,7 +192,8 @@ def test_lost_object_is_named(cluster, tmp_path):
     admin.put("/files/lost", b"lost")
     (lost,) = objects(cluster) - kept
     os.unlink(lost)
-    row = back_up(admin, cluster.nodes)
+    row = back_up(admin, cluster.nodes, state="failed")
+    assert "files/lost" in row["message"]
     assert row["progress"]["lost"] == 1 and row["progress"]["copied"] == 1
     manifest = Backup(folder, row["progress"]["backup"]).manifest
     assert [os.path.basename(key) for key in manifest["lost"]] == [os.path.basename(lost)]
@@ -291,6 +292,7 @@ def test_restore_into_a_new_cluster(make_cluster, cluster, tmp_path, count):
     client = Patient(other.node(1), "alice", PASSWORD)
     assert client.repo("DELETE", "/files/1").status == 204
     client.put("/files/new", b"only here")
+    client.must("DELETE", "/restore/hold")
     wait_until("an empty garbage table", lambda: figure_of(client, "pantera_store_garbage_objects") == 0)
     assert admin.get("/files/1").body == (made / "1").read_bytes()
     assert admin.repo("GET", "/files/new").status == 404

@@ -14,7 +14,7 @@ GC = {"gc": {"grace": "100ms", "interval": "100ms"}}
 def check(admin, nodes, **options):
     job = admin.must("POST", "/check", options, status=(202,))
     row = wait_job(nodes, job["id"], admin.authorization)
-    assert row["state"] == "done", row
+    assert row["state"] == ("failed" if row["progress"].get("lost") else "done"), row
     return row["progress"]
 
 

@@ -45,6 +45,7 @@ def test_new_key(cluster, tmp_path):
     refused = admin.api("POST", "/cluster/rotate-key")
     assert refused.status == 409 and f"member {away.id} " in refused.json()["message"]
     assert sealed_with(cluster.leader()) == {old}
+    assert keys(cluster.leader()) == [old]  # a refused rotation makes no key
     away.start()
 
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{away.api_port}")

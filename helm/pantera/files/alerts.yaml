@@ -75,3 +75,42 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} sign-ins per second fail"
           description: "Somebody guesses passwords, or a client has an old one. `pantera audit --action login.failed` names them."
+      - alert: PanteraJobFailed
+        expr: max by (job, kind) (pantera_job_last_failed) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the last job of the kind '{{ $labels.kind }}' failed"
+          description: "`pantera job list` has its number, and `pantera job show` names what it lost or skipped."
+      - alert: PanteraBackupOld
+        expr: >-
+          time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"} > 0)
+          > 2 * 86400
+        labels: {severity: critical}
+        annotations:
+          summary: "the last complete backup is {{ $value | humanizeDuration }} old"
+      - alert: PanteraBackupMissing
+        expr: max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"}) == 0
+        for: 2d
+        labels: {severity: warning}
+        annotations:
+          summary: "this cluster has never made a complete backup"
+      - alert: PanteraCheckOld
+        expr: time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind="check"} > 0) > 35 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "the last successful check of the stores is {{ $value | humanizeDuration }} old"
+      - alert: PanteraRetentionOld
+        expr: >-
+          time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind="retention"}) > 3 * 86400
+          and max by (job) (pantera_retention_configured) == 1 and max by (job) (pantera_deletions_held) == 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "repositories have retention rules, but no run has succeeded for days"
+      - alert: PanteraDeletionsHeld
+        expr: max by (job) (pantera_deletions_held) == 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "the restored cluster still deletes nothing, so its store grows"
+          description: "Check the retention rules, then run `pantera backup allow-deletions`."

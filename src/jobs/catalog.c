@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the catalog of the backups in a storage (pantera/backups.h), and decides which are complete.
+ *
+ *   list a page ─(more)→ list a page … → read the manifests, several at a time → on_done */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "pantera/limits.h"
+#include "src/jobs/backup.h"
+
+enum { MANIFEST_BYTES = MIB(1) };
+
+struct reading {
+    struct loop *loop;
+    struct blob_store *store;
+    struct catalog *catalog;
+    void (*on_done)(struct catalog *c, enum err e, const struct why *why);
+    struct blob_list page;
+    struct blob_entry *files; /* of all pages, in the order of their names */
+    size_t file_count;
+    size_t next; /* the first entry whose manifest is not requested yet */
+    unsigned busy;
+    enum err err;
+    struct why why;
+};
+
+struct fetch {
+    struct transfer transfer;
+    struct reading *reading;
+    struct backup_entry *entry;
+};
+
+/* --- manifests --- */
+
+static bool size_fits(const json_t *manifest, const char *file, int64_t bytes)
+{
+    const json_t *size = json_object_get(json_object_get(manifest, file), "size");
+
+    return json_is_integer(size) && json_integer_value(size) == bytes;
+}
+
+static void entry_judge(struct backup_entry *b)
+{
+    json_int_t format = json_integer_value(json_object_get(b->manifest, "format"));
+
+    b->foreign_format = format > BACKUP_FORMAT;
+    b->metadata_only = json_is_true(json_object_get(b->manifest, "metadata_only"));
+    b->complete =
+        format == BACKUP_FORMAT && !b->marked && json_array_size(json_object_get(b->manifest, "lost")) == 0 &&
+        size_fits(b->manifest, "db", b->db_bytes) && size_fits(b->manifest, "objects", b->objects_bytes);
+}
+
+static void fetch_more(struct reading *r);
+
+static void on_fetched(struct transfer *t, enum err e, const struct why *why)
+{
+    struct fetch *f = container_of(t, struct fetch, transfer);
+    struct reading *r = f->reading;
+
+    f->entry->vanished = e == ERR_NOT_FOUND;
+    if (!e && lseek(t->to_fd, 0, SEEK_SET) == 0) {
+        FILE *text = fdopen(t->to_fd, "r");
+        check(text != NULL);
+        f->entry->manifest = json_loadf(text, 0, NULL);
+        fclose(text);
+        entry_judge(f->entry);
+    } else {
+        close(t->to_fd);
+    }
+    if (e && e != ERR_NOT_FOUND && !r->err)
+        r->err = fail(&r->why, e, "%s", why_text(why, e));
+    free(f);
+    r->busy--;
+    fetch_more(r);
+}
+
+static enum err fetch_start(struct reading *r, struct backup_entry *b)
+{
+    if (b->manifest_bytes == 0 || b->manifest_bytes > MANIFEST_BYTES)
+        return OK; /* no manifest has such a size, so the backup is damaged */
+    int fd = memfd_create("manifest", MFD_CLOEXEC);
+    if (fd < 0)
+        return fail(&r->why, ERR_IO, "no memory for a manifest: %s", strerror(errno));
+    struct fetch *f = malloc(sizeof *f);
+    check(f != NULL);
+    *f = (struct fetch){ .transfer = TRANSFER_INIT, .reading = r, .entry = b };
+    f->transfer.from = r->store;
+    f->transfer.size = b->manifest_bytes;
+    f->transfer.to_fd = fd;
+    f->transfer.on_done = on_fetched;
+    snprintf(f->transfer.from_key, sizeof f->transfer.from_key, BACKUPS "/%s.json", b->name);
+    r->busy++;
+    transfer_start(&f->transfer, r->loop);
+    return OK;
+}
+
+/* Ends the reading when nothing is left to wait for. */
+static void fetch_more(struct reading *r)
+{
+    while (!r->err && r->busy < TRANSFERS && r->next < r->catalog->count)
+        r->err = fetch_start(r, &r->catalog->entries[r->next++]);
+    if (r->busy)
+        return;
+    r->on_done(r->catalog, r->err, &r->why);
+    free(r->files);
+    free(r);
+}
+
+/* --- the listing --- */
+
+static int file_compare(const void *name, const void *file)
+{
+    return strcmp(name, ((const struct blob_entry *)file)->name);
+}
+
+/* -1: there is no such file. */
+static int64_t file_bytes(const struct reading *r, const char *backup, const char *suffix)
+{
+    char name[sizeof r->files->name];
+
+    snprintf(name, sizeof name, "%s.%s", backup, suffix);
+    const struct blob_entry *file = bsearch(name, r->files, r->file_count, sizeof *file, file_compare);
+    return file ? file->size : -1;
+}
+
+static void entries_make(struct reading *r)
+{
+    struct catalog *c = r->catalog;
+
+    c->entries = calloc(r->file_count + 1, sizeof *c->entries);
+    check(c->entries != NULL);
+    for (size_t i = 0; i < r->file_count; i++) {
+        const char *name = r->files[i].name, *suffix = strrchr(name, '.');
+        if (!suffix || strcmp(suffix, ".json") != 0 || suffix == name || suffix - name >= BACKUP_NAME)
+            continue;
+        struct backup_entry *b = &c->entries[c->count++];
+        snprintf(b->name, sizeof b->name, "%.*s", (int)(suffix - name), name);
+        if (suffix - name > BACKUP_CLUSTER)
+            memcpy(b->cluster, suffix - BACKUP_CLUSTER, BACKUP_CLUSTER);
+        b->manifest_bytes = r->files[i].size;
+        b->db_bytes = file_bytes(r, b->name, "db");
+        b->objects_bytes = file_bytes(r, b->name, "objects");
+        b->marked = file_bytes(r, b->name, "damaged") >= 0;
+    }
+}
+
+static void on_page(struct blob_list *page, enum err e, const struct why *why)
+{
+    struct reading *r = container_of(page, struct reading, page);
+    bool more = !e && page->more;
+
+    if (e)
+        r->err = fail(&r->why, e, "%s", why_text(why, e));
+    if (!e && page->count) {
+        r->files = realloc(r->files, (r->file_count + page->count) * sizeof *r->files);
+        check(r->files != NULL);
+        memcpy(r->files + r->file_count, page->entries, page->count * sizeof *r->files);
+        r->file_count += page->count;
+    }
+    blob_list_free(page);
+    if (more) {
+        const char *after = r->file_count ? r->files[r->file_count - 1].name : "";
+        blob_list(r->store, &r->page, BACKUPS, after, on_page, NULL);
+        return;
+    }
+    entries_make(r);
+    fetch_more(r);
+}
+
+void catalog_read(struct loop *loop, struct blob_store *store, struct catalog *ret,
+                  void (*on_done)(struct catalog *c, enum err e, const struct why *why))
+{
+    struct reading *r = malloc(sizeof *r);
+
+    check(r != NULL);
+    *ret = (struct catalog){ .count = 0 };
+    *r = (struct reading){ .loop = loop, .store = store, .catalog = ret, .on_done = on_done };
+    blob_list(store, &r->page, BACKUPS, "", on_page, NULL);
+}
+
+void catalog_release(struct catalog *c)
+{
+    for (size_t i = 0; i < c->count; i++)
+        json_decref(c->entries[i].manifest);
+    free(c->entries);
+    *c = (struct catalog){ .count = 0 };
+}

@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads a backup and compares every digest.
+ *
+ *   read the metadata and the list of objects → read the objects, and replace bad copies by the bytes that
+ *   this cluster has → mark the backups that need what is lost, or remove an outdated mark
+ *
+ * Backups share their objects, so one lost object can damage several of them. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pantera/clock.h"
+#include "pantera/log.h"
+#include "pantera/meta_alias.h"
+#include "pantera/meta_backup.h"
+#include "pantera/meta_blob.h"
+#include "pantera/registry.h"
+#include "src/jobs/backup.h"
+
+struct verification {
+    struct job *job;
+    struct blob_store *store;
+    struct catalog catalog;
+    struct backup_entry *backup;
+    struct meta_reader *metadata;
+    struct object_list objects;
+    struct copying copying;
+    /* the stores of this cluster, each opened at its first use */
+    const char **live_names;
+    struct blob_store **live;
+    unsigned live_count;
+};
+
+/* --- marks --- */
+
+enum err backup_mark(struct job *j, struct blob_store *s, struct backup_entry *b, bool damaged,
+                     struct why *why)
+{
+    char key[96], time[32];
+    enum err e;
+
+    if (b->marked == damaged)
+        return OK;
+    snprintf(key, sizeof key, BACKUPS "/%s.damaged", b->name);
+    if (damaged) {
+        json_t *mark = json_pack("{s:s, s:s}", "found", clock_rfc3339(clock_wall_ms(), time), "by", j->kind);
+        log_error("jobs", "backup %s is damaged", b->name);
+        e = store_put_json(j, s, key, mark, why);
+        json_decref(mark);
+        b->complete = false;
+    } else {
+        e = store_delete(j, s, key, why);
+    }
+    b->marked = e ? b->marked : damaged;
+    return e;
+}
+
+static bool needs_lost(const struct object_list *needed, const struct copying *c)
+{
+    for (size_t i = 0; i < c->objects->count; i++)
+        if (copying_lost(c, &c->objects->records[i]) && object_list_has(needed, c->objects->records[i].id))
+            return true;
+    return false;
+}
+
+enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, struct why *why)
+{
+    enum err e = OK;
+
+    for (size_t i = 0; c->lost_count && i < catalog->count && !e; i++) {
+        struct backup_entry *b = &catalog->entries[i];
+        struct object_list needed;
+        if (!b->complete || strcmp(b->cluster, c->to.cluster) != 0)
+            continue;
+        e = backup_objects(c->job, c->to.store, b, &needed, why);
+        if (err_is_loss(e) || (!e && needs_lost(&needed, c)))
+            e = backup_mark(c->job, c->to.store, b, true, why);
+        object_list_close(&needed);
+        e = e ? e : job_step(c->job, why);
+    }
+    return e;
+}
+
+/* --- the job --- */
+
+/* Looks for the bytes by their digest, because a repair or a move gives them another key. */
+static enum err from_cluster(struct copying *c, const struct object_record *r, struct transfer *t,
+                             struct why *why)
+{
+    struct verification *v = container_of(c, struct verification, copying);
+    struct worker *w = &v->job->worker;
+    struct arena a;
+
+    arena_init(&a);
+    for (unsigned i = 0; i < v->live_count && !t->from; i++) {
+        const char *key;
+        int64_t size;
+        if (blob_find(w->reader, &a, v->live_names[i], r->sha256, &key, &size) ||
+            (!v->live[i] && registry_store_open(w, v->live_names[i], &v->live[i], why)))
+            continue;
+        t->from = v->live[i];
+        snprintf(t->from_key, sizeof t->from_key, "%s", key);
+    }
+    arena_release(&a);
+    return t->from ? OK
+                   : fail(why, ERR_NOT_FOUND, "its copy is missing or damaged, and this cluster has none");
+}
+
+static enum err read_files(struct verification *v, struct why *why)
+{
+    const char *path =
+        arena_printf(&v->job->arena, "%s/verified.db", cluster_data_dir(v->job->worker.cluster));
+    enum err e = backup_metadata(v->job, v->store, v->backup, path, why);
+
+    if (!e)
+        v->metadata = meta_frozen_open(path);
+    unlink(path);
+    return e ? e : backup_objects(v->job, v->store, v->backup, &v->objects, why);
+}
+
+static enum err read_objects(struct verification *v, struct why *why)
+{
+    struct job *j = v->job;
+
+    alias_stores(j->worker.reader, &j->arena, &v->live_names, &v->live_count);
+    v->live = arena_alloc(&j->arena, (v->live_count + 1) * sizeof(struct blob_store *));
+    job_note(j, "objects", (int64_t)v->objects.count);
+    v->copying = (struct copying){ .job = j,
+                                   .objects = &v->objects,
+                                   .metadata = v->metadata,
+                                   .source = from_cluster,
+                                   .to = { v->store, v->backup->cluster },
+                                   .verify_percent = 100 };
+    return objects_copy(&v->copying, why);
+}
+
+/* Reads the catalog again, because other jobs may have added or pruned backups meanwhile. */
+static enum err note_result(struct verification *v, const char *name, struct why *why)
+{
+    struct backup_entry *b;
+    struct catalog now;
+    enum err e = catalog_load(v->job, v->store, &now, why);
+
+    if (!e && catalog_choose(&now, name, &b, why))
+        e = fail(why, ERR_CONFLICT, "backup %s was pruned while it was verified", name);
+    e = e ? e : backup_mark(v->job, v->store, b, job_lost(v->job) > 0, why);
+    e = e ? e : backups_mark_lost(&v->copying, &now, why);
+    catalog_release(&now);
+    return e;
+}
+
+static enum err verify(struct verification *v, struct why *why)
+{
+    const char *name = json_string_value(json_object_get(v->job->args, "backup"));
+    enum err e = catalog_choose(&v->catalog, name, &v->backup, why);
+
+    if (e)
+        return e;
+    json_object_set_new(v->job->progress, "backup", json_string(v->backup->name));
+    e = read_files(v, why);
+    if (err_is_loss(e))
+        job_lose(v->job, "backup %s (%s)", v->backup->name, why->text);
+    else if (e || (e = read_objects(v, why)))
+        return e;
+    return note_result(v, v->backup->name, why);
+}
+
+enum err job_verify(struct job *j, struct why *why)
+{
+    struct verification v = { .job = j };
+    const char *storage = json_string_value(json_object_get(j->args, "storage"));
+
+    json_object_clear(j->progress);
+    enum err e = registry_store_open(&j->worker, storage ? storage : "", &v.store, why);
+    e = e ? e : catalog_load(j, v.store, &v.catalog, why);
+    e = e ? e : verify(&v, why);
+    copying_release(&v.copying);
+    object_list_close(&v.objects);
+    meta_reader_close(v.metadata);
+    catalog_release(&v.catalog);
+    for (unsigned i = 0; i < v.live_count; i++)
+        blob_store_close(v.live[i]);
+    blob_store_close(v.store);
+    return e;
+}
