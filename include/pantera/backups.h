@@ -11,7 +11,6 @@
 #include "pantera/blob.h"
 
 enum { BACKUP_NAME = 40, BACKUP_CLUSTER = 8 };
-enum { BACKUP_VERIFY_PERCENT = 5 }; /* the share of its older copies that a backup reads by default */
 
 struct backup_entry {
     char name[BACKUP_NAME];

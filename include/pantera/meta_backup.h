@@ -27,7 +27,8 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
 const char *object_user(struct meta_reader *r, struct arena *a, const char *key);
 
 /* True from a restore until an operator allows deletions, by setting HOLD_SETTING to false. Meanwhile the
- * cluster runs no retention, deletes no object, and keeps deleted files and the audit log beyond their time. */
+ * cluster runs no retention, deletes no object, and keeps deleted files and the audit log beyond their
+ * time. */
 #define HOLD_SETTING "deletions_held"
 bool deletions_held(struct meta_reader *r);
 

@@ -6,17 +6,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/backups.h"
-#include "pantera/cluster_key.h"
+#include "pantera/limits.h"
 #include "src/cli/cli.h"
 
-/* The value of an option, or `otherwise`. -1: it is not a number from 0 to `most`. */
-static long long number_of(struct cli *cli, const char *option, long long otherwise, long long most)
+/* The value of an option, or 0. -1: it is not a number from 0 to `most`. */
+static long long number_of(struct cli *cli, const char *option, long long most)
 {
     const char *text = cli_option(cli, option);
     char *end;
     if (!text)
-        return otherwise;
+        return 0;
     errno = 0;
     long long number = strtoll(text, &end, 10);
     return errno || *end || end == text || number < 0 || number > most ? -1 : number;
@@ -24,17 +23,17 @@ static long long number_of(struct cli *cli, const char *option, long long otherw
 
 int cli_backup_create(struct cli *cli, int argc, char **argv)
 {
-    long long keep = number_of(cli, "keep", 0, LLONG_MAX);
-    long long share = number_of(cli, "verify", BACKUP_VERIFY_PERCENT, 100);
+    long long keep = number_of(cli, "keep", LLONG_MAX);
+    long long share = number_of(cli, "verify", 100);
     if (keep < 0 || share < 0) {
         cli_say("%s", keep < 0 ? "--keep: expected a number of backups"
                                : "--verify: expected a percentage from 0 to 100");
         return CLI_USAGE;
     }
     return cli_job_started(cli, "/backups",
-                           json_pack("{s:s, s:b, s:I, s:I}", "storage", argv[0], "metadata_only",
+                           json_pack("{s:s, s:b, s:I, s:o*}", "storage", argv[0], "metadata_only",
                                      cli_option(cli, "metadata-only") != NULL, "keep", (json_int_t)keep,
-                                     "verify", (json_int_t)share));
+                                     "verify", cli_option(cli, "verify") ? json_integer(share) : NULL));
 }
 
 int cli_backup_verify(struct cli *cli, int argc, char **argv)
@@ -65,7 +64,7 @@ int cli_backup_list(struct cli *cli, int argc, char **argv)
 /* The content of a cluster.key. NULL: the error was printed. */
 static const char *key_of(struct cli *cli, const char *path)
 {
-    char text[CLUSTER_KEY_FILE_BYTES];
+    char text[KIB(16)]; /* the limit of the request */
     FILE *f = fopen(path, "re");
     size_t size = f ? fread(text, 1, sizeof text, f) : 0;
     if (f)

@@ -21,6 +21,7 @@
 #include "pantera/text.h"
 
 enum { LOST_IN_MANIFEST = 100 };
+enum { VERIFY_PERCENT = 5 }; /* the share of the older copies that a backup reads by default */
 
 struct backup {
     struct job *job;
@@ -168,7 +169,7 @@ static enum err copy_objects(struct backup *b, struct why *why)
         .metadata = b->job->worker.reader,
         .source = from_store,
         .to = { b->target, b->cluster },
-        .verify_percent = share ? (unsigned)json_integer_value(share) : BACKUP_VERIFY_PERCENT,
+        .verify_percent = share ? (unsigned)json_integer_value(share) : VERIFY_PERCENT,
         .verify_folder = verify_folder(b),
     };
     e = e ? e : objects_copy(&b->copying, why);
