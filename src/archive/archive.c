@@ -20,6 +20,7 @@
 #include "pantera/budget.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
+#include "src/archive/zip_name.h"
 
 enum { READ_BYTES = 65536, DEFAULT_MEMBERS = 100000, DEFAULT_RATIO = 200, DIRECTORY_GROWTH = 4 };
 #define DEFAULT_UNPACKED ((int64_t)2 << 30)
@@ -43,6 +44,7 @@ struct walk {
     struct why *why;
     int io_errno;
     char chunk[READ_BYTES];
+    char name[ZIP_HEADER_MOST]; /* for zip_name_read */
 };
 
 /* The libarchive filter for this compression; 0: not compressed. Compares whole magic numbers,
@@ -231,17 +233,22 @@ static bool path_is_plain(const char *path)
     }
 }
 
-static void describe(struct archive_entry *entry, struct archive_member *ret)
+static void describe(struct walk *w, struct archive_entry *entry, struct archive_member *ret)
 {
     const char *path = archive_entry_pathname_utf8(entry);
+    bool folder = false;
 
     if (!path)
         path = archive_entry_pathname(entry);
+    if (!path && archive_format(w->archive) == ARCHIVE_FORMAT_ZIP) {
+        path = zip_name_read(w->fd, archive_filter_bytes(w->archive, 0), w->name);
+        folder = path && text_has_suffix(path, "/");
+    }
     if (path && path[0] == '.' && path[1] == '/')
         path += 2;
     *ret = (struct archive_member){
         .path = path ? path : "",
-        .file = archive_entry_filetype(entry) == AE_IFREG && !archive_entry_hardlink(entry),
+        .file = !folder && archive_entry_filetype(entry) == AE_IFREG && !archive_entry_hardlink(entry),
         .plain = path && path_is_plain(path),
         .size = archive_entry_size_is_set(entry) ? archive_entry_size(entry) : -1,
     };
@@ -290,7 +297,7 @@ static enum err step(struct walk *w, bool *ret_more, struct why *why)
     e = weigh(w, why);
     if (e)
         return e;
-    describe(entry, &m);
+    describe(w, entry, &m);
     what = w->visit->member(&m, w->visit->arg);
     if (what == ARCHIVE_STOP)
         return OK;

@@ -293,6 +293,36 @@ static void names_are_judged(void **state)
     close(m.fd);
 }
 
+static enum archive_step list(const struct archive_member *m, void *arg)
+{
+    (void)buf_printf(arg, "%s %d%d;", m->path, m->file, m->plain);
+    return ARCHIVE_SKIP;
+}
+
+/* Names that a zip marks as UTF-8 arrive as they are stored: composed or not, and in any locale. */
+static void zip_names_outside_ascii_are_kept(void **state)
+{
+    struct made m = begin("zip", NULL);
+    struct buf names;
+    const struct archive_visit visit = { list, NULL, &names };
+    struct why why = { "" };
+    char bytes[2048];
+
+    add(&m, "\xc3\xa4/a", "x", 0);
+    add_link(&m, "\xe6\x96\x87", "b");
+    add(&m, "a\xcc\x88", "y", 0);
+    ssize_t size = pread(finish(&m), bytes, sizeof bytes, 0);
+    for (ssize_t i = 0; i + 8 < size; i++)
+        if (memcmp(bytes + i, "PK\3\4", 4) == 0)
+            bytes[i + 7] |= 8; /* bit 11 of the flags */
+    assert_int_equal(pwrite(m.fd, bytes, (size_t)size, 0), size);
+    buf_init(&names, 100);
+    assert_int_equal(archive_walk(m.fd, ARCHIVE_ZIP, NULL, &visit, &why), OK);
+    assert_string_equal(names.data, "\xc3\xa4/a 11;\xe6\x96\x87 01;a\xcc\x88 11;");
+    buf_free(&names);
+    close(m.fd);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -304,6 +334,7 @@ int main(void)
         cmocka_unit_test(a_bomb_ends_early),
         cmocka_unit_test(limits_hold),
         cmocka_unit_test(names_are_judged),
+        cmocka_unit_test(zip_names_outside_ascii_are_kept),
         cmocka_unit_test(a_second_layer_of_compression_is_refused),
     };
 
