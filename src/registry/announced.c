@@ -20,6 +20,38 @@ static enum err expect_hex(const struct http_request *req, const char *header, u
     return OK;
 }
 
+/* Artifactory's clients send X-Checksum. Its length tells the algorithm. */
+static enum err expect_any(const struct http_request *req, struct digest_values *d, struct why *why)
+{
+    const char *text = http_header(req, "x-checksum");
+    size_t length = text ? strlen(text) : 0;
+    struct digest_values one = { .kinds = length == 32   ? DIGEST_MD5
+                                          : length == 40 ? DIGEST_SHA1
+                                          : length == 64 ? DIGEST_SHA256
+                                                         : 0 };
+
+    if (!text)
+        return OK;
+    if (!one.kinds || !hex_decode(text, length,
+                                  length == 32   ? one.md5
+                                  : length == 40 ? one.sha1
+                                                 : one.sha256))
+        return fail(why, ERR_BAD_REQUEST, "x-checksum is not an MD5, SHA-1 or SHA-256 in hexadecimal digits");
+    return announced_add(d, &one, why);
+}
+
+/* With X-Checksum-Deploy a client sends no bytes and asks the server to use a file that it already has. After
+ * a 404 the client uploads the file. */
+static enum err refuse_deploy(const struct http_request *req, struct why *why)
+{
+    const char *deploy = http_header(req, "x-checksum-deploy");
+
+    if (!deploy || strcasecmp(deploy, "true") != 0 || req->content_length > 0)
+        return OK;
+    return fail(why, ERR_NOT_FOUND,
+                "a checksum alone stores nothing: send the file without X-Checksum-Deploy");
+}
+
 static enum err expect_base64(struct arena *a, const char *text, size_t length, const char *header,
                               unsigned kind, void *ret, size_t size, unsigned *kinds, struct why *why)
 {
@@ -71,9 +103,11 @@ enum err announced_digests(const struct http_request *req, struct arena *a, stru
     enum err e;
 
     d->kinds = 0;
-    if ((e = expect_hex(req, "x-checksum-sha256", DIGEST_SHA256, d->sha256, 32, &d->kinds, why)) ||
+    if ((e = refuse_deploy(req, why)) ||
+        (e = expect_hex(req, "x-checksum-sha256", DIGEST_SHA256, d->sha256, 32, &d->kinds, why)) ||
         (e = expect_hex(req, "x-checksum-sha1", DIGEST_SHA1, d->sha1, 20, &d->kinds, why)) ||
         (e = expect_hex(req, "x-checksum-md5", DIGEST_MD5, d->md5, 16, &d->kinds, why)) ||
+        (e = expect_any(req, d, why)) ||
         (md5 &&
          (e = expect_base64(a, md5, strlen(md5), "Content-MD5", DIGEST_MD5, d->md5, 16, &d->kinds, why))) ||
         (e = announced_list(a, http_header(req, "digest"), "digest", d, why)) ||

@@ -199,7 +199,8 @@ enum err digests_judge(struct registry *r, int64_t repo_id, const struct digest_
 enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, struct why *why);
 
 /* --- digests that a client announces: announced.c --- */
-/* Reads the digest headers of a request; ret->kinds 0: there are none. BAD_REQUEST. */
+/* Reads the digest headers of a request; ret->kinds 0: there are none. BAD_REQUEST; NOT_FOUND: the request
+ * has a checksum instead of a body. */
 enum err announced_digests(const struct http_request *req, struct arena *a, struct digest_values *ret,
                            struct why *why);
 /* Adds the digests of one such list; `text` NULL: none. `header` names it in errors. */
