@@ -138,21 +138,11 @@ static struct document registration(struct arena *a, const char *package)
 struct registering { /* the request's memory */
     struct repo_ref repo;
     const char *package, *version;
-    json_t *body; /* POST; NULL: PUT of a version */
+    json_t *body; /* of a POST */
     json_t *known;
+    /* Runs when the registration is known and the caller may change the package. */
+    void (*then)(struct http_request *req, const struct repo *repo, struct registering *r);
 };
-
-/* A package belongs to its first publisher. Others need the right to delete it. */
-static bool is_refused(struct http_request *req, const struct registering *r)
-{
-    const char *publisher = json_string_value(json_object_get(r->known, "publisher"));
-
-    if (!publisher || (req->user && strcmp(publisher, req->user) == 0) ||
-        may_repo(req->principal, r->repo.name, REPO_DELETE))
-        return false;
-    reply_fail_text(req, ERR_FORBIDDEN, "'%.100s' belongs to another user", r->package);
-    return true;
-}
 
 static void registered(struct http_request *req, enum err e, const struct why *why)
 {
@@ -175,15 +165,12 @@ static enum err registration_write(struct upload *u, const char *data, size_t si
     return buf_puts(ret, u->format);
 }
 
-static void registration_save(struct http_request *req, struct registering *r)
+static void registration_save(struct http_request *req, const struct repo *repo, struct registering *r)
 {
     static const struct package_document document = { "application/json", KIB(64), registration_write };
     static const char *const keys[] = { "description", "sponsors" };
-    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &r->repo);
     const json_t *stored = json_object_get(r->known, "kind");
 
-    if (is_refused(req, r))
-        return;
     if (stored && !json_equal(stored, json_object_get(r->body, "kind"))) {
         reply_done(req, 409,
                    json_pack("{s:s, s:O, s:O, s:s}", "error", "kind-mismatch", "stored", stored, "received",
@@ -245,6 +232,7 @@ static void on_known(struct http_request *req, enum err e, const struct why *why
 {
     struct registering *r = arg;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &r->repo);
+    struct why refusal;
 
     if ((e && e != ERR_NOT_FOUND) || !repo) {
         reply_fail(req, e ? e : ERR_NOT_FOUND, why);
@@ -252,11 +240,15 @@ static void on_known(struct http_request *req, enum err e, const struct why *why
     }
     r->known = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
     req->context = r;
-    if (r->body)
-        registration_save(req, r);
-    else if (!is_refused(req, r))
-        package_publish(req, repo, arena_printf(&req->arena, "%s/%s", r->package, r->version),
-                        &bundle_publish);
+    if (pakx_may_change(req, repo, r->package, r->known, &refusal))
+        reply_fail(req, ERR_FORBIDDEN, &refusal);
+    else
+        r->then(req, repo, r);
+}
+
+static void publish(struct http_request *req, const struct repo *repo, struct registering *r)
+{
+    package_publish(req, repo, arena_printf(&req->arena, "%s/%s", r->package, r->version), &bundle_publish);
 }
 
 static void registration_read(struct http_request *req, const struct repo *repo, struct registering *r)
@@ -277,7 +269,8 @@ static void put(struct http_request *req, const struct repo *repo, const char *c
         return;
     }
     *r = (struct registering){ .package = pakx_package(&req->arena, values[0], values[1]),
-                               .version = values[2] };
+                               .version = values[2],
+                               .then = publish };
     registration_read(req, repo, r);
 }
 
@@ -315,7 +308,7 @@ static void post(struct http_request *req, const struct repo *repo, const char *
     struct registering *r = arena_alloc(&req->arena, sizeof *r);
 
     (void)values;
-    *r = (struct registering){ .repo = repo_ref_of(repo) };
+    *r = (struct registering){ .repo = repo_ref_of(repo), .then = registration_save };
     req->context = r;
     pakx_body(req, register_body);
 }
@@ -330,16 +323,26 @@ static void deprecated(struct http_request *req, enum err e, const struct why *w
         reply_done(req, 200, json_pack("{s:b}", "deprecated", 1));
 }
 
-static void deprecate(struct http_request *req, const struct repo *repo, const char *const *values)
+static void deprecation_save(struct http_request *req, const struct repo *repo, struct registering *r)
 {
     char now[32];
 
     package_set_state(req, repo,
-                      &(struct package_state){ .package = pakx_package(&req->arena, values[0], values[1]),
-                                               .key = values[2],
+                      &(struct package_state){ .package = r->package,
+                                               .key = r->version,
                                                .state = RELEASE_DEPRECATED,
                                                .reason = clock_rfc3339(clock_wall_ms(), now) },
                       deprecated);
+}
+
+static void deprecate(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    struct registering *r = arena_alloc(&req->arena, sizeof *r);
+
+    *r = (struct registering){ .package = pakx_package(&req->arena, values[0], values[1]),
+                               .version = values[2],
+                               .then = deprecation_save };
+    registration_read(req, repo, r);
 }
 
 /* --- the index of a package --- */
@@ -547,9 +550,42 @@ static void pakx_handle(struct http_request *req, const struct repo *repo, const
     format_route(req, repo, path, routes);
 }
 
+/* The first two segments of the imported file's path. */
+static const char *imported_package(struct imported *m)
+{
+    const char *name = strchrnul(m->path, '/');
+
+    return arena_strndup(&m->arena, m->path, (size_t)((*name ? strchrnul(name + 1, '/') : name) - m->path));
+}
+
+static void on_import_known(enum err e, const struct why *why, const char *data, size_t size,
+                            const struct digest_values *digests, void *arg)
+{
+    struct imported *m = arg;
+    const struct repo *repo = imported_repo(m);
+    const json_t *known = e ? NULL : json_in(&m->arena, json_read(data, size, 0, NULL));
+    struct why refusal;
+
+    (void)digests;
+    if (e && e != ERR_NOT_FOUND)
+        imported_end(m, e, why);
+    else if (!repo || !m->req) /* without the request, the caller's rights are not known */
+        imported_end(m, ERR_NOT_FOUND, NULL);
+    else if (pakx_may_change(m->req, repo, imported_package(m), known, &refusal))
+        imported_end(m, ERR_FORBIDDEN, &refusal);
+    else
+        package_import(m, &bundle_publish);
+}
+
 static void pakx_import(struct imported *m)
 {
-    package_import(m, &bundle_publish);
+    const struct repo *repo = imported_repo(m);
+
+    if (repo)
+        registry_load(m->worker, repo, registration(&m->arena, imported_package(m)).path,
+                      registration_kind.limit, on_import_known, m);
+    else
+        imported_end(m, ERR_NOT_FOUND, NULL);
 }
 
 static const struct account_route account_routes[] = {

@@ -53,4 +53,9 @@ void pakx_error(struct http_request *req, struct reply_error *e);
 /* Reads the request's body as a JSON object, and calls `then`. The request's memory. */
 void pakx_body(struct http_request *req, void (*then)(struct http_request *req, json_t *body));
 
+/* owner.c: FORBIDDEN if the package belongs to another user than the caller. `registration`: NULL if it has
+ * none. */
+enum err pakx_may_change(struct http_request *req, const struct repo *repo, const char *package,
+                         const json_t *registration, struct why *why);
+
 #endif

@@ -162,6 +162,12 @@ STAND_IN(unsigned, registry_private_names, struct registry *r, const struct repo
     return count;
 }
 
+STAND_IN(bool, registry_asks_upstream, struct registry *r, struct arena *a, const struct repo *repo,
+         const char *package, package_owns *owns)
+{
+    return true;
+}
+
 STAND_IN(void, registry_count, struct http_request *req, const struct repo *repo)
 {
 }

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/pakx/owner.c: decides who may change a package. A package belongs to the user who registered
+ * it, or else to the one who published it first. Other users need the right to delete in the repository. */
+#include <string.h>
+
+#include "src/formats/pakx/pakx.h"
+
+enum { VERSIONS_MOST = 200 }; /* any of them was published by somebody who was allowed to */
+
+/* Who uploaded the oldest version. NULL: there is no version, or its publisher is not known. */
+static const char *first_publisher(struct http_request *req, const struct repo *repo, const char *package)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct arena *a = &req->arena;
+    struct registry_stat oldest = { .created_ms = INT64_MAX };
+    struct registry_entry *versions;
+    unsigned count;
+    bool more;
+
+    if (registry_list(r, a, repo, package, NULL, VERSIONS_MOST, &versions, &count, &more))
+        return NULL;
+    for (unsigned i = 0; i < count; i++) {
+        struct registry_stat stat;
+        if (!registry_stat(r, a, repo, pakx_file(a, package, versions[i].name), &stat) &&
+            stat.created_ms < oldest.created_ms)
+            oldest = stat;
+    }
+    return oldest.owner && *oldest.owner ? oldest.owner : NULL;
+}
+
+enum err pakx_may_change(struct http_request *req, const struct repo *repo, const char *package,
+                         const json_t *registration, struct why *why)
+{
+    const char *owner = json_string_value(json_object_get(registration, "publisher"));
+    const char *user = req->user ? req->user : "";
+    size_t length = strlen(user);
+    bool namesake = strncmp(package, user, length) == 0 && package[length] == '/';
+
+    if (!strchr(package, '/') || may_repo(req->principal, repo->name, REPO_DELETE))
+        return OK;
+    if (!owner && !namesake)
+        owner = first_publisher(req, repo, package);
+    if (!owner || strcmp(owner, user) == 0)
+        return OK;
+    return fail(why, ERR_FORBIDDEN, "'%.100s' belongs to another user", package);
+}
