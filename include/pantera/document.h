@@ -29,6 +29,11 @@
  * has a folder or an artifact at the path `package`. */
 typedef bool package_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package);
 
+/* False if `repo` is a group that does not ask upstream about the package, because the name is ours. On the
+ * loop. */
+bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                            package_owns *owns);
+
 /* For lists of packages that a client sends to upstream through `repo` (npm audit): sets ret[i]
  * if names[i] is private and must not leave this server. Private are names that the group `repo`
  * does not ask upstream about. Also private are names that another hosted repository of the
@@ -130,6 +135,7 @@ struct document_source {
     const char *data; /* never NULL */
     size_t size;
     const char *content_type, *url;    /* of upstream's answer; `url`: after redirects */
+    int64_t modified_ms;               /* Last-Modified of upstream's answer; 0: it had none */
     const struct policy_view *policy;  /* NULL: nothing can be blocked */
     const struct document_date *dates; /* the dates that `undated` asked for */
     unsigned date_count;
@@ -143,7 +149,7 @@ struct document_request {
     const char *base; /* its URL as the client sees it, without a slash at the end */
     const char *path, *package;
     const char *variant;         /* document.variant */
-    bool whole;                  /* fail with ERR_UPSTREAM if a source cannot be parsed */
+    bool whole;                  /* there are several sources: fail if one cannot be parsed */
     const struct signer *signer; /* the keys of `repo` (sign.h), if the kind is signed; or NULL */
     struct arena *arena;         /* for compose's own use */
 };
@@ -192,9 +198,9 @@ struct document_kind { /* static const; one for each kind of index */
     void (*source)(struct worker *w, const struct repo *repo, const char *path, const char *package,
                    void (*give)(enum err e, const struct why *why, const char *data, size_t size, void *arg),
                    void *arg);
-    /* Merges the sources (at least one) without blocked versions into `ret`. NOT_FOUND: nothing
-     * is left. If a source cannot be parsed: ERR_UPSTREAM if q->whole is set or no other source
-     * is good; otherwise leave it out. q->whole is set for groups without `partial_indexes`. */
+    /* Merges the sources (at least one) without blocked versions into `ret`. NOT_FOUND: nothing is left.
+     * ERR_UPSTREAM: a source cannot be parsed. Never leave it out silently: for a group with
+     * `partial_indexes` the registry finds that source, warns, and calls again without it. */
     enum err (*compose)(const struct document_request *q, const struct document_source *sources,
                         unsigned count, struct buf *ret, struct document_answer *answer, struct why *why);
     /* For indexes without release dates: writes the versions whose dates compose needs to `ret`,
@@ -287,6 +293,7 @@ struct file_facts {
      * remote. Memory: the arena of `locate`. */
     const struct document *next;
     unsigned next_count; /* 0 means 1 */
+    const char *remote;  /* set by the registry: the URL of the remote that gave the index */
 };
 enum { LOCATE_DEPTH = 4, LOCATE_INDEXES = 256 };
 

@@ -32,14 +32,14 @@ struct upstream_remote {
     bool bare_token;                 /* if the remote refuses that, the token is sent without Bearer */
     /* host of a token service that may also get username and password; NULL: only the remote's own host */
     const char *auth_host;
-    int priority; /* the highest is asked first; equal ones in configured order */
+    bool refuses_unknown; /* it answers 401 or 403 for unknown names, also to good credentials */
+    int priority;         /* the highest is asked first; equal ones in configured order */
 };
 enum { UPSTREAM_REMOTES = 16 }; /* largest number in a repository */
 
-/* Checks "remotes" in a proxy's configuration: each is {url, username?, password?, token?,
- * auth_host?, priority?}. BAD_REQUEST names unknown keys. `cache` {"enabled": true} is accepted,
- * because caching is always on. api/repositories.c calls this for every proxy, so formats need
- * not. */
+/* Checks "remotes" in a proxy's configuration: each is {url, username?, password?, token?, auth_host?,
+ * refuses_unknown?, priority?}. BAD_REQUEST names unknown keys. `cache` {"enabled": true} is accepted,
+ * because caching is always on. api/repositories.c calls this for every proxy, so formats need not. */
 enum err upstream_check(const json_t *repo, struct why *why);
 /* Reads the remotes from a stored configuration (repository_row.config: {"repo": {...}},
  * sealed), in the order in which to ask them. All strings are the arena's. `aad`:
@@ -96,9 +96,13 @@ struct upstream_request {
     void *arg;
     /* out; in on_head only status, length and url are set, in on_done all */
     enum upstream_outcome outcome;
-    int status;             /* of the last answer; 0: there was none */
-    int64_t length;         /* Content-Length; -1: unknown, or the answer is compressed */
-    const char *url;        /* of the answer, after redirects; valid until on_done returns */
+    int status;      /* of the last answer; 0: there was none */
+    int64_t length;  /* Content-Length; -1: unknown, or the answer is compressed */
+    const char *url; /* of the answer, after redirects; valid until on_done returns */
+    /* REFUSED with 401 or 403, and wrong credentials are not the reason: none were sent, the token service
+     * has accepted them, or the remote has refuses_unknown. Many registries answer so for names that they
+     * lack. */
+    bool concealed;
     int64_t retry_after_ms; /* TOO_MANY, FAILED: wait so long before a retry; 0: unknown */
     /* OK for OK and NOT_MODIFIED, else the error for the client: NOT_FOUND, UPSTREAM, UPSTREAM_TIMEOUT,
      * UNAVAILABLE (breaker, queue, 429, 503), UPSTREAM_REFUSED (REFUSED, BLOCKED: no retry), CANCELED */

@@ -10,6 +10,7 @@
 #include "pantera/limits.h"
 #include "pantera/log.h"
 #include "pantera/sign.h"
+#include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "src/registry/compose.h"
 
@@ -37,7 +38,9 @@ struct composing {
     struct source **sources;
     struct document_source *parts;
     unsigned count;
-    struct arena arena; /* of the request */
+    bool may_omit;         /* sources that cannot be read */
+    struct strbuf omitted; /* their names */
+    struct arena arena;    /* of the request */
     struct buf out;
     struct document_answer answer;
     enum err err;
@@ -287,16 +290,48 @@ static void name_result(struct composing *m)
             arena_printf(&m->composed->arena, "sha-256=:%s:", base64_encode(&m->arena, digests.sha256, 32));
 }
 
+static enum err compose_these(struct composing *m, const struct document_source *parts, unsigned count)
+{
+    buf_free(&m->out);
+    buf_init(&m->out, DOCUMENT_MOST);
+    m->answer = (struct document_answer){ 0 };
+    m->request.whole = count > 1;
+    budget_begin(0);
+    for (unsigned i = 0; i < count; i++)
+        source_add_to_budget(&parts[i]);
+    enum err e = m->document.kind->compose(&m->request, parts, count, &m->out, &m->answer, &m->why);
+    e = budget_end(e, "the index", &m->why);
+    for (unsigned i = 0; i < count; i++)
+        e = source_blame(&parts[i], e);
+    return e;
+}
+
+/* Finds the sources that cannot be read by composing each alone, and composes the others. */
+static enum err compose_readable(struct composing *m)
+{
+    struct document_source *good = arena_alloc(&m->arena, m->count * sizeof *good);
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < m->count; i++) {
+        if (compose_these(m, &m->parts[i], 1) != ERR_UPSTREAM) {
+            good[count++] = m->parts[i];
+            continue;
+        }
+        log_warn("registry", "'%s' of '%s' cannot be read: %s", m->request.path, m->parts[i].repo,
+                 m->why.text);
+        strbuf_printf(&m->omitted, "%s%s", count < i ? ", " : "", m->parts[i].repo);
+    }
+    return count ? compose_these(m, good, count) : ERR_UPSTREAM;
+}
+
 static void compose_run(struct work *work)
 {
     struct composing *m = container_of(work, struct composing, work);
     size_t read = 0;
 
-    budget_begin(0);
-    for (unsigned i = 0; i < m->count; i++)
-        source_add_to_budget(&m->parts[i]);
-    m->err = m->document.kind->compose(&m->request, m->parts, m->count, &m->out, &m->answer, &m->why);
-    m->err = budget_end(m->err, "the index", &m->why);
+    m->err = compose_these(m, m->parts, m->count);
+    if (m->err == ERR_UPSTREAM && m->may_omit && m->count > 1)
+        m->err = compose_readable(m);
     if (!m->err && buf_err(&m->out))
         m->err = fail(&m->why, ERR_TOO_BIG, "the document would be larger than %zu MiB", DOCUMENT_MOST >> 20);
     if (!m->err)
@@ -305,7 +340,7 @@ static void compose_run(struct work *work)
         name_files(m);
     for (unsigned i = 0; i < m->count; i++) {
         read += m->parts[i].size;
-        m->err = source_blame(&m->parts[i], m->err);
+        m->err = source_blame(&m->parts[i], m->err); /* also for a result that is too large */
     }
     if (read >= TRIM_FROM)
         malloc_trim(0);
@@ -322,6 +357,9 @@ static void take_answer(struct composed *c, struct composing *m)
     c->signer = NULL;
     c->err = m->err;
     c->why = m->why;
+    if (m->omitted.length)
+        c->partial = arena_printf(&c->arena, "%s%s%s", c->partial ? c->partial : "", c->partial ? ", " : "",
+                                  m->omitted.text);
     c->answer.valid_until_ms = m->answer.valid_until_ms;
     c->answer.file_count = m->err ? 0 : m->answer.file_count;
     for (unsigned i = 0; i < m->count; i++) {
@@ -365,8 +403,7 @@ static void on_composed(struct work *work)
     composing_free(m);
 }
 
-static void copy_names(struct composing *m, const struct document *d, const char *repo, const char *base,
-                       bool whole)
+static void copy_names(struct composing *m, const struct document *d, const char *repo, const char *base)
 {
     struct arena *a = &m->arena;
 
@@ -378,7 +415,6 @@ static void copy_names(struct composing *m, const struct document *d, const char
         .path = arena_strdup(a, d->path),
         .package = d->package ? arena_strdup(a, d->package) : NULL,
         .variant = d->variant ? arena_strdup(a, d->variant) : NULL,
-        .whole = whole,
         .arena = a,
     };
 }
@@ -399,7 +435,9 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
     m->worker = w;
     m->composed = c;
     c->kind = d->kind;
-    copy_names(m, d, repo, base, whole);
+    copy_names(m, d, repo, base);
+    m->may_omit = !whole;
+    m->omitted = strbuf_in(&m->arena);
     m->request.signer = c->signer;
     m->count = count;
     m->sources = calloc(count + 1, sizeof *m->sources);

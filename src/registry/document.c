@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/registry/document.c: answers with an index of one repository, or of all members of a group
- * joined.
+/* src/registry/document.c: answers with an index of one repository, or of all members of a group joined.
  *
  *   OPEN  make each member's part current, all in parallel (source.c)
  *   KEY   a digest of the parts: the document is cached → answer; another request makes it → wait
  *   READ  load the bytes of the parts
  *   MAKE  the format joins the parts on the pool (compose.c) → answer all waiting requests
  *
- * Members without the document are left out. If a member fails, the request fails: without its
- * part, builds could silently resolve to other packages. A group with `partial_indexes` leaves
- * the failed member out and names it in a header. */
+ * Members without the document are left out. If a member fails, the request fails: without its part, builds
+ * could silently resolve to other packages. A group with `partial_indexes` leaves the failed member out and
+ * names it in a header. Every group does that with a member whose upstream may only be concealing that it
+ * lacks the name. */
 #include <string.h>
 
 #include "pantera/json.h"
@@ -37,6 +37,7 @@ struct gather {
     void *arg;
     struct source **sources;
     unsigned count, pending;
+    bool group;
     bool strict;         /* a group that allows no partial index */
     struct buf left_out; /* names of members that failed */
     unsigned char key[32];
@@ -105,8 +106,18 @@ static void send_part(struct http_request *req, struct composed *c, const struct
         http_reply_write(req, c->data + file->from + part.first, size, on_sent, NULL);
 }
 
+/* Names the members that the document lacks. */
+static void partial_warn(struct http_request *req, const struct composed *c, const struct buf *left_out)
+{
+    if (left_out->length || c->partial)
+        http_set_header(req, "X-Pantera-Partial",
+                        arena_printf(&req->arena, "%s%s%s", left_out->length ? left_out->data : "",
+                                     left_out->length && c->partial ? ", " : "",
+                                     c->partial ? c->partial : ""));
+}
+
 static void answer(struct http_request *req, struct composed *c, const struct composed_file *one,
-                   const struct buf *left_out, registry_fail_cb *failed)
+                   registry_fail_cb *failed)
 {
     const struct document_file all = { .content_type = c->answer.content_type, .size = c->size };
     const char *range = http_header(req, "range"), *etag = one ? one->etag : c->etag;
@@ -124,11 +135,6 @@ static void answer(struct http_request *req, struct composed *c, const struct co
         http_set_header(req, "Repr-Digest", c->digest);
         http_set_header(req, "Accept-Ranges", "bytes");
     }
-    if (left_out->length || c->partial)
-        http_set_header(req, "X-Pantera-Partial",
-                        arena_printf(&req->arena, "%s%s%s", left_out->length ? left_out->data : "",
-                                     left_out->length && c->partial ? ", " : "",
-                                     c->partial ? c->partial : ""));
     for (unsigned i = 0; i < sizeof c->answer.headers / sizeof *c->answer.headers; i++)
         if (c->answer.headers[i][0] && c->answer.headers[i][1])
             http_set_header(req, c->answer.headers[i][0], c->answer.headers[i][1]);
@@ -161,7 +167,7 @@ static void answer_file(struct gather *g, struct composed *c)
     if (!older && !composed_file(c, name))
         g->failed(g->req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", name), &why);
     else
-        answer(g->req, older ? older : c, composed_file(older ? older : c, name), &g->left_out, g->failed);
+        answer(g->req, older ? older : c, composed_file(older ? older : c, name), g->failed);
     if (older)
         composed_release(older);
 }
@@ -174,12 +180,14 @@ static void gather_end(struct gather *g, struct composed *c)
     if (c->err || !cluster_current(g->worker->cluster)) {
         gather_fail(g, c->err ? c->err : ERR_NOT_CURRENT, &c->why);
     } else {
+        if (req)
+            partial_warn(req, c, &g->left_out);
         if (req && g->done)
             g->done(req, OK, &c->why, c->data ? c->data : "", c->size, g->arg);
         else if (req && g->document.file)
             answer_file(g, c);
         else if (req)
-            answer(req, c, NULL, &g->left_out, g->failed);
+            answer(req, c, NULL, g->failed);
         gather_free(g);
     }
     composed_release(c);
@@ -206,6 +214,7 @@ static void gather_key(struct gather *g)
         (void)buf_printf(&b, "%s %d %s %llu\n", s->pub.repo, s->pub.proxied, s->pub.url ? s->pub.url : "",
                          s->policy ? (unsigned long long)policy_view_stamp(s->policy) : 0ull);
         (void)buf_add(&b, s->sha256, 32);
+        (void)buf_add(&b, &s->pub.modified_ms, sizeof s->pub.modified_ms);
     }
     if (d->kind->is_signed)
         (void)buf_puts(&b, signer_newest(g->worker, &g->arena, g->repo_id));
@@ -217,7 +226,7 @@ static void gather_key(struct gather *g)
 static const struct source *gather_unknown(const struct gather *g)
 {
     for (unsigned i = 0; g->strict && i < g->count; i++)
-        if (g->sources[i]->err && g->sources[i]->err != ERR_NOT_FOUND)
+        if (g->sources[i]->err && g->sources[i]->err != ERR_NOT_FOUND && !g->sources[i]->concealed)
             return g->sources[i];
     return NULL;
 }
@@ -228,6 +237,7 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
 {
     enum err worst = OK;
     unsigned n = 0;
+    struct why doubt = { "" };
     const struct source *unknown = gather_unknown(g);
 
     if (unknown)
@@ -239,23 +249,25 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
             g->sources[n++] = s;
             continue;
         }
-        if (!worst || worst == ERR_NOT_FOUND) {
-            worst = s->err;
-            *why = s->why;
-        }
-        if (s->err != ERR_NOT_FOUND) {
+        if (s->concealed && g->group) {
+            fail(&doubt, s->err, "; '%.40s', a member, does not say whether it has it: %s", s->pub.repo,
+                 s->why.text);
+        } else if (s->err != ERR_NOT_FOUND) {
             log_warn("registry", "'%s' has no '%s' to give: %s", s->pub.repo, g->document.path,
                      why_text(&s->why, s->err));
-            (void)buf_printf(left_out, "%s%s", left_out->length ? ", " : "", s->pub.repo);
+            *why = worst ? *why : s->why;
+            worst = worst ? worst : s->err;
         }
+        if (s->err != ERR_NOT_FOUND)
+            (void)buf_printf(left_out, "%s%s", left_out->length ? ", " : "", s->pub.repo);
         source_free(s);
     }
     g->count = n;
     if (n)
         return OK;
-    if (!worst || worst == ERR_NOT_FOUND)
-        worst = fail(why, ERR_NOT_FOUND, "'%.200s' not found",
-                     g->document.package ? g->document.package : g->document.path);
+    if (!worst)
+        worst = fail(why, ERR_NOT_FOUND, "'%.200s' not found%s",
+                     g->document.package ? g->document.package : g->document.path, doubt.text);
     return cluster_current(g->worker->cluster) ? worst : ERR_NOT_CURRENT;
 }
 
@@ -325,12 +337,12 @@ static void gather_read(struct gather *g)
 
 /* --- OPEN --- */
 
-static void source_explain(struct http_request *req, const struct source *s)
+static void source_explain(struct http_request *req, const struct source *s, bool group)
 {
     explain(req, "index", s->repo.name,
-            !s->err                   ? EXPLAIN_PASSED
-            : s->err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED
-                                      : EXPLAIN_REFUSED,
+            !s->err                                              ? EXPLAIN_PASSED
+            : s->err == ERR_NOT_FOUND || (s->concealed && group) ? EXPLAIN_SKIPPED
+                                                                 : EXPLAIN_REFUSED,
             "%s",
             s->err     ? why_text(&s->why, s->err)
             : s->stale ? "is served from the cache, as upstream does not answer"
@@ -348,7 +360,7 @@ static void gather_opened(struct gather *g)
         return;
     }
     for (unsigned i = 0; g->req->explanation && i < g->count; i++)
-        source_explain(g->req, g->sources[i]);
+        source_explain(g->req, g->sources[i], g->group);
     e = gather_sift(g, &g->left_out, &why);
     if (e) {
         gather_fail(g, e, &why);
@@ -380,7 +392,8 @@ static void gather_open(struct gather *g, const struct repo *repo)
 
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
     members_explain(g->req, repo, &members, g->document.package);
-    g->strict = repository_kind(repo) == REPO_GROUP && !repo_entry_of(repo)->rules.partial;
+    g->group = repository_kind(repo) == REPO_GROUP;
+    g->strict = g->group && !repo_entry_of(repo)->rules.partial;
     g->sources = arena_alloc(&g->arena, (members.count + 1) * sizeof *g->sources);
     g->pending = 1;
     for (unsigned i = 0; i < members.count; i++) {

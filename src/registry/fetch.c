@@ -7,6 +7,7 @@
  *
  * Bytes go into a stage, which digests and stores them. Those of files also go into an unlinked
  * scratch file, which followers read. Upstream pauses while the buffer of either is full. */
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -197,12 +198,33 @@ static void ask_cancel(struct flight *f)
     }
 }
 
+/* Firewalls and sign-in pages answer with HTML and status 200. Without a digest, only this check keeps such a
+ * page from being stored as a package's file. */
+static bool is_error_page(const struct flight *f, const char *data, size_t size)
+{
+    const char *type = upstream_header(&f->request, "content-type");
+
+    if (f->order.document || !f->order.package || !f->order.version || f->order.expected.kinds ||
+        f->facts.digests.kinds || !type || strncasecmp(type, "text/html", 9) != 0 ||
+        strcasestr(path_file_name(f->order.path), ".htm"))
+        return false;
+    while (size && isspace((unsigned char)*data))
+        data++, size--;
+    return (size >= 14 && strncasecmp(data, "<!doctype html", 14) == 0) ||
+           (size >= 5 && strncasecmp(data, "<html", 5) == 0);
+}
+
 static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct flight *f = r->arg;
 
     if (f->canceled || flight_bodiless(f))
         return true;
+    if (!f->scratched && !f->fill_size && !f->job && is_error_page(f, data, size)) {
+        f->error_page = true;
+        ask_cancel(f);
+        return true;
+    }
     if (!has_room(f)) {
         f->paused = true;
         return false;
@@ -433,6 +455,13 @@ static void change_until(struct flight *f, void *arg)
 
 static void note_worst(struct flight *f, enum err e, const struct why *why)
 {
+    const struct upstream_request *r = &f->request;
+    bool listed = f->facts.url || f->facts.package || f->page; /* so upstream knows the name */
+
+    if (e == ERR_UPSTREAM_REFUSED && r->concealed && !listed && (!f->some_failed || f->concealed))
+        f->concealed = r->status == 403 ? CONCEALED_BY_403 : CONCEALED_BY_401;
+    else
+        f->concealed = NOT_CONCEALED;
     /* The first error counts. But a later error that a retry may overcome replaces a refusal. */
     if (f->some_failed && (f->worst != ERR_UPSTREAM_REFUSED || e == ERR_UPSTREAM_REFUSED))
         return;
@@ -483,6 +512,9 @@ static void on_done(struct upstream_request *r)
     figure_add(flight_repo(f), FIGURE_OUTCOMES + (unsigned)r->outcome, 1);
     if (f->refused) {
         flight_end(f, f->worst, &f->worst_why);
+    } else if (f->error_page) {
+        flight_again(
+            f, fail(&why, ERR_UPSTREAM, "upstream sent a web page instead of '%.150s'", f->order.path), &why);
     } else if (f->canceled && f->stage && stage_err(f->stage)) {
         f->state = FLIGHT_SEAL;
         stage_finish(f->stage, on_staged, f); /* on_staged gets the error */
@@ -533,17 +565,34 @@ static void conditions_add(struct flight *f, const char **headers, unsigned *n)
         headers[(*n)++] = arena_printf(&f->arena, "Range: bytes=%zu-", f->before_size - 1);
 }
 
+static void change_concealed(struct flight *f, void *arg)
+{
+    (void)arg;
+    f->view.concealed = f->concealed;
+}
+
 static void flight_none(struct flight *f)
 {
     struct why why;
 
     if (f->some_failed) {
+        flight_changed(f, change_concealed, NULL);
         flight_end(f, f->worst, &f->worst_why);
         return;
     }
     if (!f->order.peek)
         missing_note(f->repo.id, f->order.path, f->ttl_ms, f->missing_stamp);
     flight_end(f, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path), &why);
+}
+
+/* The remote whose index gave the file's URL. No other is asked: the file may need the credentials of that
+ * remote, and its index must not direct those of another. */
+static unsigned index_remote(const struct flight *f, const struct repo_rules *rules)
+{
+    for (unsigned i = 0; f->facts.remote && i < rules->remote_count; i++)
+        if (strcmp(rules->remotes[i].url, f->facts.remote) == 0)
+            return i;
+    return 0;
 }
 
 void flight_next(struct flight *f)
@@ -559,13 +608,13 @@ void flight_next(struct flight *f)
         flight_end(f, repo ? ERR_UNAVAILABLE : ERR_NOT_FOUND, &why);
         return;
     }
-    if (f->remote >= rules->remote_count || (f->remote && f->facts.url)) {
+    if (f->remote >= rules->remote_count || (f->facts.url && f->remote != index_remote(f, rules))) {
         flight_none(f);
         return;
     }
     const struct upstream_remote *remote = &rules->remotes[f->remote];
     f->remote_url = arena_strdup(&f->arena, remote->url);
-    f->canceled = f->paused = f->good_head = f->refused = false;
+    f->canceled = f->paused = f->good_head = f->refused = f->error_page = false;
     if (f->order.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);
     headers[n++] = "Accept-Encoding: identity"; /* digests are of the unencoded bytes */
@@ -603,6 +652,7 @@ void flight_next(struct flight *f)
 void flight_fetch(struct flight *f)
 {
     struct registry *r = f->worker->registry;
+    const struct repo *repo = flight_repo(f);
     struct why why = { "" };
     enum err e = digests_judge(r, f->repo.id, &f->order.expected, &why);
 
@@ -611,7 +661,7 @@ void flight_fetch(struct flight *f)
         return;
     }
     f->state = FLIGHT_FETCH;
-    f->remote = 0;
+    f->remote = f->facts.url && repo ? index_remote(f, &repo_entry_of(repo)->rules) : 0;
     if (f->known && f->order.resumed)
         flight_resume(f);
     else

@@ -44,6 +44,8 @@ struct flight_view {
     bool good;    /* all bytes are here and verified; the row may follow later */
     enum err err; /* when over */
     struct why why;
+    /* Of an error: each remote lacks the path or may be concealing that (upstream_request.concealed). */
+    enum concealment { NOT_CONCEALED, CONCEALED_BY_401, CONCEALED_BY_403 } concealed;
     int64_t until_ms; /* of an error: when a retry may help; 0: not known */
     uint64_t judged;  /* stamp of the policy that judged it; 0: not judged yet */
     /* the scratch file; fd -1: there is none (yet) */

@@ -64,10 +64,11 @@ struct flight {
     unsigned page;         /* number of the current page, if the document is paged */
     const char *next_page; /* absolute URL; NULL: this is the last page */
     bool some_failed;
+    enum concealment concealed; /* of all failures so far */
     enum err worst;
     struct why worst_why;
     struct upstream_request request;
-    bool asking, canceled, paused, head_seen, good_head, refused;
+    bool asking, canceled, paused, head_seen, good_head, refused, error_page;
     bool known;  /* the document is cached: ask conditionally */
     bool bodily; /* ask for a date with GET, because the remote refuses HEAD */
     const char *remote_url, *final_url, *etag, *last_modified, *content_type;
@@ -120,8 +121,14 @@ void flight_dated(struct flight *f);     /* upstream answered a question for a d
 void flight_locate(struct flight *f);
 /* Looks a file up in a proxy's indexes. `done` runs once, maybe inside the call, and borrows the
  * facts. Their url is absolute or NULL. */
-typedef void located_cb(enum err e, const struct why *why, const struct file_facts *facts,
-                        const struct index_trail *trail, void *arg);
+struct located {
+    enum err err;
+    const struct why *why;
+    bool concealed; /* of an error: as in struct source */
+    const struct file_facts *facts;
+    const struct index_trail *trail;
+};
+typedef void located_cb(const struct located *found, void *arg);
 void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, located_cb *done,
                   void *arg);
 struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts);

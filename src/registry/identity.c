@@ -118,9 +118,10 @@ static bool is_name(const char *text)
     return text && *text && utf8_valid(text, strlen(text));
 }
 
-static void on_facts(enum err e, const struct why *why, const struct file_facts *facts,
-                     const struct index_trail *trail, void *arg)
+static void on_facts(const struct located *found, void *arg)
 {
+    const struct file_facts *facts = found->facts;
+    enum err e = found->err;
     struct learning *l = arg;
     struct registry *r = l->worker->registry;
     struct warm_entry *entry;
@@ -130,10 +131,10 @@ static void on_facts(enum err e, const struct why *why, const struct file_facts 
     if (!e)
         l->facts = file_facts_copy(&l->arena, facts);
     if (e || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
-        learning_end(l, e, why);
+        learning_end(l, e, found->why);
         return;
     }
-    copy_compare(l, entry, trail);
+    copy_compare(l, entry, found->trail);
     warm_release(entry);
 }
 

@@ -48,6 +48,11 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
 
 /* --- asking an index --- */
 
+static const char *copied(struct arena *a, const char *s)
+{
+    return s ? arena_strdup(a, s) : NULL;
+}
+
 /* The documents that may lead to the file at one depth of the search. */
 struct candidates {
     const struct document *list;
@@ -65,6 +70,8 @@ struct locating {
     struct candidates levels[LOCATE_DEPTH];
     struct index_trail trail; /* its count is the number of levels in use */
     struct source *source;
+    const char *remote;          /* source->remote */
+    bool concealed;              /* source->concealed */
     struct document_source part; /* what `locate` reads */
     bool stale;                  /* upstream does not answer and may have a newer index */
     unsigned char key[32];
@@ -89,7 +96,12 @@ static void index_close(struct locating *l)
 
 static void locating_end(struct locating *l, enum err e, const struct why *why)
 {
-    l->done(e, why, &l->facts, &l->trail, l->arg);
+    l->done(&(struct located){ .err = e,
+                               .why = why,
+                               .concealed = e && l->concealed && l->trail.count == 1,
+                               .facts = &l->facts,
+                               .trail = &l->trail },
+            l->arg);
     index_close(l);
     arena_release(&l->arena);
     free(l);
@@ -108,6 +120,7 @@ static void locate_run(struct work *work)
                       "the index that is here knows no '%.150s', and upstream can't "
                       "be asked for a newer one",
                       l->want.path);
+    l->facts.remote = l->remote;
     if (!l->err && l->facts.url)
         l->facts.url = url_resolve(&l->arena, l->part.url ? l->part.url : "", l->facts.url);
 }
@@ -258,6 +271,10 @@ static void on_index_opened(struct source *s, void *arg)
     unsigned depth = l->trail.count - 1;
 
     l->source = s;
+    l->remote = copied(&l->arena, s->remote);
+    if (s->concealed && (l->want.index_optional || l->want.named_by_index))
+        s->err = ERR_NOT_FOUND;
+    l->concealed = s->concealed;
     l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->document->path);
     l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);
     if (!s->err && l->index.composed) {
@@ -274,16 +291,12 @@ static void on_index_opened(struct source *s, void *arg)
         source_read(s, on_index_read, l);
 }
 
-static const char *copied(struct arena *a, const char *s)
-{
-    return s ? arena_strdup(a, s) : NULL;
-}
-
 struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts)
 {
     struct file_facts copy = *facts;
 
     copy.url = copied(a, facts->url);
+    copy.remote = copied(a, facts->remote);
     copy.package = copied(a, facts->package);
     copy.version = copied(a, facts->version);
     return copy;
@@ -343,18 +356,24 @@ static void fetch_located(struct flight *f)
         flight_fetch(f);
 }
 
-static void on_facts(enum err e, const struct why *why, const struct file_facts *facts,
-                     const struct index_trail *trail, void *arg)
+static void change_concealed(struct flight *f, void *arg)
+{
+    (void)arg;
+    f->view.concealed = CONCEALED_BY_403;
+}
+
+static void on_facts(const struct located *found, void *arg)
 {
     struct flight *f = arg;
 
-    (void)trail;
     if (f->state == FLIGHT_OVER) {
         /* the node is stopping */
-    } else if (e) {
-        flight_end(f, e, why);
+    } else if (found->err) {
+        if (found->concealed)
+            flight_changed(f, change_concealed, NULL);
+        flight_end(f, found->err, found->why);
     } else {
-        f->facts = file_facts_copy(&f->arena, facts);
+        f->facts = file_facts_copy(&f->arena, found->facts);
         fetch_located(f);
     }
     flight_unref(f);

@@ -79,6 +79,15 @@ void members_of(struct registry *r, struct arena *a, const struct repo *repo, co
     ret->ours = true;
 }
 
+bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                            package_owns *owns)
+{
+    struct members members;
+
+    members_of(r, a, repo, package, owns, &members);
+    return !members.ours;
+}
+
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package)
 {

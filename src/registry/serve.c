@@ -388,6 +388,22 @@ static void serve_next(struct serve *s, enum err e, const struct why *why, int64
     serve_upstream(s);
 }
 
+/* In a group, a member that may only lack the file counts as one that lacks it. Clients such as go and Gradle
+ * try several paths, and give up at a 403. */
+static void serve_failed(struct serve *s, const struct flight_view *v)
+{
+    struct why why;
+
+    if (v->concealed && s->members.list[s->at].id != s->repo.id)
+        serve_next(s,
+                   fail(&why, ERR_NOT_FOUND,
+                        "'%.100s' not found; '%.40s', a member, does not say whether it has it: %s",
+                        s->want.path, s->members.list[s->at].name, v->why.text),
+                   &why, 0);
+    else
+        serve_next(s, v->err, &v->why, v->until_ms);
+}
+
 static void serve_landed(struct serve *s)
 {
     const struct repo *repo = member_repo(s->worker->registry, &s->members.list[s->at]);
@@ -448,14 +464,14 @@ static void on_wake(struct follower *f)
     flight_look(f, &v);
     if (s->peeks) {
         if (v.over && v.err)
-            serve_next(s, v.err, &v.why, v.until_ms);
+            serve_failed(s, &v);
         else if (v.over)
             serve_found(s);
     } else if (s->begun) {
         serve_pump(s, &v);
     } else if (v.over && (!v.err || !v.good)) {
         if (v.err)
-            serve_next(s, v.err, &v.why, v.until_ms);
+            serve_failed(s, &v);
         else
             serve_landed(s);
     } else if (worth_beginning(s, &v) && judged_now(s, &v) && flight_commits(f, &v)) {
@@ -466,7 +482,7 @@ static void on_wake(struct follower *f)
         serve_upstream(s);
     } else if (v.over) { /* good bytes that were not stored, or the flight has just ended */
         if (v.err)
-            serve_next(s, v.err, &v.why, v.until_ms);
+            serve_failed(s, &v);
         else
             serve_landed(s);
     } else if (s->req->method == HTTP_M_HEAD && !wants_here(&s->want, v.length) &&

@@ -26,6 +26,7 @@ struct source_chase {
 static void source_done(struct source *s, enum err e, const struct why *why)
 {
     s->err = e;
+    s->concealed = s->concealed && e == ERR_UPSTREAM_REFUSED; /* another form may have ended otherwise */
     if (e && why)
         s->why = *why;
     s->done(s, s->arg);
@@ -123,6 +124,8 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
     if (s->pub.proxied) {
         entry_upstream(s->worker->registry, entry);
         s->pub.url = entry->url ? arena_strdup(&s->arena, entry->url) : NULL;
+        s->pub.modified_ms = entry->released_ms;
+        s->remote = entry->remote ? arena_strdup(&s->arena, entry->remote) : NULL;
     }
     warm_release(entry);
     return e;
@@ -218,6 +221,8 @@ static void on_wake(struct follower *f)
         open_cached(s, repo);
     } else if (v.err == ERR_NOT_FOUND ||
                entry_get(s->worker->registry, s->repo.id, s->document->path, &entry)) {
+        /* A 401 for an index of many packages says that the remote needs credentials. */
+        s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
         open_instead(s, repo, v.err, &v.why);
     } else {
         int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms;

@@ -20,6 +20,8 @@ struct source {
     int64_t until_ms; /* when to ask upstream again for missing dates; 0: never */
     enum err err;     /* NOT_FOUND: the repository has no such document */
     struct why why;
+    bool concealed;     /* of an error: upstream refused in a way that may only mean NOT_FOUND */
+    const char *remote; /* the URL of the remote that gave the bytes, or NULL */
     /* private */
     struct arena arena;
     struct worker *worker;

@@ -57,6 +57,7 @@ struct upstream_private {
     uint64_t started_us, waiting_since_ms;
     bool in_submit, posted, waiting, waits_for_probe, calling, asked, canceled, probe, judged, body, enough,
         token_fetched, damaged;
+    bool refuses_unknown, concealed;
     bool led, near_known;          /* the remote named the server of this call; `near` is set */
     bool for_token, refused_token; /* to a token service: this call; the one that near_ask repeats */
     enum upstream_outcome outcome;
@@ -92,5 +93,8 @@ bool signin_begin(struct upstream_private *p);
 bool signin_challenged(struct upstream_private *p); /* does the answer ask for a token? */
 void signin_answer(struct upstream_private *p);     /* gets a token and repeats the hop */
 void signin_fetch(struct upstream_private *p);      /* asks the challenge's service for a token */
+/* signin.c: is the last answer a refusal as in upstream_request.concealed? `accepted`: a token service has
+ * accepted the credentials. */
+bool signin_conceals(const struct upstream_private *p, bool accepted);
 
 #endif

@@ -74,6 +74,10 @@ static enum err key_check(const char *key, const json_t *value, struct why *why)
         return text_check(key, value, why);
     if (strcmp(key, "auth_host") == 0)
         return host_check(json_string_value(value), why);
+    if (strcmp(key, "refuses_unknown") == 0)
+        return json_is_boolean(value)
+                   ? OK
+                   : fail(why, ERR_BAD_REQUEST, "'remotes[].refuses_unknown' must be true or false");
     if (strcmp(key, "cache") == 0)
         return cache_check(value, why);
     if (strcmp(key, "priority") != 0)
@@ -148,6 +152,7 @@ static bool remote_read(struct arena *a, const json_t *from, struct upstream_rem
         .password = text_of(a, from, "password"),
         .token = text_of(a, from, "token"),
         .auth_host = text_of(a, from, "auth_host"),
+        .refuses_unknown = json_is_true(json_object_get(from, "refuses_unknown")),
         .priority = (int)json_integer_value(json_object_get(from, "priority")),
     };
     return true;

@@ -59,6 +59,7 @@ static void settle(struct upstream_private *p)
     r->outcome = p->outcome;
     r->err = p->err;
     r->why = p->why;
+    r->concealed = p->concealed && !p->canceled;
     r->retry_after_ms = p->retry_after_ms;
     r->on_done(r); /* may submit `r` again, or free it */
 }
@@ -144,6 +145,7 @@ static void classify(struct upstream_private *p, int status)
         }
     if (p->err)
         fail(&p->why, p->err, "upstream %s answered %d", p->host, status);
+    p->concealed = signin_conceals(p, p->bearer != NULL);
 }
 
 /* We ask for no encoding. An answer that has one is unpacked, or refused if it is unknown. */

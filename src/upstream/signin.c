@@ -45,6 +45,7 @@ void signin_prepare(struct upstream_private *p)
         p->basic = arena_printf(a, "Authorization: Basic %s", base64_encode(a, pair, strlen(pair)));
     }
     p->auth_host = remote->auth_host ? arena_strdup(a, remote->auth_host) : NULL;
+    p->refuses_unknown = remote->refuses_unknown;
     p->identity = arena_printf(a, "%s\n%s\n%s", ours ? remote->url : p->asked_origin,
                                p->username ? p->username : "", password);
     p->hint = r->scope ? arena_printf(a, "hint\n%s\nscope %s", p->identity, r->scope)
@@ -94,6 +95,12 @@ static bool challenge_known(struct upstream_private *p)
     if (tokens_get(&p->arena, p->hint, &text))
         return challenge_read(p, text);
     return p->challenge.scope && tokens_get(&p->arena, realm_key(p), &text) && challenge_read(p, text);
+}
+
+bool signin_conceals(const struct upstream_private *p, bool accepted)
+{
+    return (p->call.status == 401 || p->call.status == 403) && strcmp(p->url.origin, p->asked_origin) == 0 &&
+           (accepted || p->refuses_unknown || (!p->basic && !p->token));
 }
 
 /* --- the token service --- */
@@ -182,6 +189,7 @@ static void on_done(struct client_request *call)
     } else if (call->status >= 500) {
         request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "its token service fails");
     } else if (call->status != 200) {
+        p->concealed = signin_conceals(p, false);
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED, "its token service gives no token");
     } else if (p->enough || !token_answer_parse(&p->arena, p->answer.data ? p->answer.data : "",
                                                 p->answer.length, &token, &life)) {

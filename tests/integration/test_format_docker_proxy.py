@@ -119,11 +119,10 @@ def test_another_pantera_is_an_upstream_with_tokens_and_cooldown(make_node):
     push_manifest(f, "images/a", signature)
     assert [d["digest"] for d in referrers(n, "far/images/a", sha(made["old"])).json()["manifests"]] \
         == [sha(signature)]
-    # Too young: not by tag, not by digest; the older one is there.
+    # Too young by tag and by digest. Upstream's Last-Modified counts, not an old annotation.
     n.must("PUT", "/cooldown/config", {"enabled": True, "minimum_allowed_age": "7d"})
     make_proxy(n, "cool", url, remote={"username": USER, "password": PASSWORD})
-    expect(n, "GET", "/v2/cool/images/a/manifests/old", 200)
-    for reference in ("new", sha(made["new"])):
+    for reference in ("old", "new", sha(made["new"])):
         r = expect(n, "GET", f"/v2/cool/images/a/manifests/{reference}", 403)
         assert code_of(r) == "DENIED" and "TOO_YOUNG" in r.json()["errors"][0]["message"]
 

@@ -92,7 +92,7 @@ def test_an_index_is_whole_or_none(make_node, up):
         admin.must("PUT", "/repositories/some", {"repo": group | {"partial_indexes": True}})
         bad = {"repo": group | {"partial_indexes": "yes"}}
         assert admin.api("PUT", "/repositories/all", bad).status == 400
-        for fault in (second.status(500), second.status(403), second.cut(b"x" * 100, 50)):
+        for fault in (second.status(500), second.status(451), second.cut(b"x" * 100, 50)):
             second.faults[path] = fault
             r = admin.repo("GET", f"/all/{path}")
             assert r.status in (403, 502) and b"'py1'" in r.body, r
@@ -103,7 +103,8 @@ def test_an_index_is_whole_or_none(make_node, up):
         second.faults[path] = lambda h: h.answer(200, b"oops", {
             "Content-Type": "application/vnd.pypi.simple.v1+json"})
         assert admin.repo("GET", f"/all/{path}").status == 502
-        assert b"lib-0.0" in admin.get(f"/some/{path}").body
+        r = admin.get(f"/some/{path}")
+        assert b"lib-0.0" in r.body and r.headers["X-Pantera-Partial"] == "py1"
         admin.must("DELETE", "/repositories/py1/cache")
         second.faults[path] = second.status(404)  # an answer
         r = admin.get(f"/all/{path}")

@@ -129,6 +129,10 @@ struct oci_call { /* in the request's arena, like all that its members point to 
     struct repo_ref repo;
     const char *image, *name; /* name: "<repo>/<image>" */
     const char *reference;
+    /* library.c: the image as the client wrote it, once `image` is the one below library/; else NULL */
+    const char *short_image;
+    enum err short_err; /* what the request for short_image gave */
+    struct why short_why;
 };
 /* Finds the repository again after an asynchronous step. NULL: it was deleted; the error reply is
  * sent. */
@@ -179,7 +183,13 @@ void remote_manifest(struct oci_call *c, const struct repo *repo); /* remote_man
 /* remote.c. A hosted repository owns an image if it has a manifest of the image. */
 bool remote_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *image);
 void remote_blob(struct oci_call *c, const struct repo *repo, const struct oci_digest *digest);
+/* registry_judges for the image of the call, under each of its names. */
+bool remote_judges(struct oci_call *c, const struct repo *repo);
 void remote_tags(struct oci_call *c, const struct repo *repo);
+/* library.c: a request to a proxy or group has failed with `e`. Calls `again` with the image below library/
+ * if that may help, and otherwise replies with the error. `missing`: the code for NOT_FOUND. */
+void remote_failed(struct oci_call *c, enum err e, const struct why *why, const char *missing,
+                   void (*again)(struct oci_call *c, const struct repo *repo));
 void oci_ping(struct http_request *req); /* token.c */
 void oci_token(struct http_request *req, const struct repo *repo, const char *const *values);
 void oci_challenge(struct http_request *req);

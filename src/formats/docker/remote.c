@@ -27,6 +27,12 @@ bool remote_owns(struct registry *r, struct arena *a, const struct repo *repo, c
                           &more);
 }
 
+bool remote_judges(struct oci_call *c, const struct repo *repo)
+{
+    return registry_judges(worker_of(c->req), repo, c->image, remote_owns) ||
+           (c->short_image && registry_judges(worker_of(c->req), repo, c->short_image, remote_owns));
+}
+
 /* Names, tags and digests need no escaping, because their grammar was checked. */
 static const char *url_of(struct oci_call *c, const char *kind)
 {
@@ -122,6 +128,19 @@ static void on_blob_here(struct http_request *req, const struct repo *repo)
     registry_fd(i->worker, repo, i->path, (int64_t)MANIFEST_LIMIT, on_blob_fd, i);
 }
 
+static void blob_again(struct oci_call *c, const struct repo *repo)
+{
+    struct oci_digest digest;
+
+    (void)oci_digest_parse(c->reference, &digest); /* blobs.c has validated it */
+    remote_blob(c, repo, &digest);
+}
+
+static void on_blob_missed(struct http_request *req, enum err e, const struct why *why)
+{
+    remote_failed(req->context, e, why, "BLOB_UNKNOWN", blob_again);
+}
+
 void remote_blob(struct oci_call *c, const struct repo *repo, const struct oci_digest *digest)
 {
     struct file_want want = {
@@ -134,12 +153,12 @@ void remote_blob(struct oci_call *c, const struct repo *repo, const struct oci_d
         .owns = remote_owns,
     };
 
-    if (registry_judges(worker_of(c->req), repo, c->image, remote_owns)) {
-        c->req->context = c;
+    c->req->context = c;
+    if (remote_judges(c, repo)) {
         want.here = on_blob_here;
         want.here_most = (int64_t)MANIFEST_LIMIT;
     }
-    registry_file(c->req, repo, &want, blob_failed);
+    registry_file(c->req, repo, &want, on_blob_missed);
 }
 
 /* --- tags --- */
@@ -200,7 +219,8 @@ static int by_bytes(const void *left, const void *right)
     return strcmp(*(const char *const *)left, *(const char *const *)right);
 }
 
-static void names_read(struct oci_names *n, const struct document_source *s, struct document_answer *answer)
+/* False: the source is not a list of tags. */
+static bool names_read(struct oci_names *n, const struct document_source *s, struct document_answer *answer)
 {
     json_t *page, *item;
     size_t at = 0, i;
@@ -213,6 +233,7 @@ static void names_read(struct oci_names *n, const struct document_source *s, str
         }
         json_decref(page);
     }
+    return at > 0;
 }
 
 /* spec: tags are in "ASCIIbetical" order. Removes duplicates. */
@@ -220,10 +241,11 @@ static enum err compose_tags(const struct document_request *q, const struct docu
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
     struct oci_names names = { .arena = q->arena };
-    json_t *out = json_array();
 
     for (unsigned i = 0; i < count; i++)
-        names_read(&names, &sources[i], answer);
+        if (!names_read(&names, &sources[i], answer))
+            return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of tags", sources[i].repo);
+    json_t *out = json_array();
     if (names.count)
         qsort(names.list, names.count, sizeof *names.list, by_bytes);
     for (size_t i = 0; i < names.count; i++)
@@ -246,7 +268,7 @@ static void on_tags(struct http_request *req, enum err e, const struct why *why,
     json_t *root, *tags;
 
     if (e) {
-        oci_fail_as(req, e, why, "NAME_UNKNOWN");
+        remote_failed(c, e, why, "NAME_UNKNOWN", remote_tags);
         return;
     }
     root = json_read(data, size, 0, NULL);

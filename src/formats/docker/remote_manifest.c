@@ -36,7 +36,7 @@ struct ask { /* the request's memory */
 
 static void manifest_failed(struct http_request *req, enum err e, const struct why *why)
 {
-    oci_fail_as(req, e, why, "MANIFEST_UNKNOWN");
+    remote_failed(req->context, e, why, "MANIFEST_UNKNOWN", remote_manifest);
 }
 
 /* --- compose functions: on the pool --- */
@@ -129,7 +129,8 @@ static json_t *facts_of(const struct document_request *q, const struct document_
                         const struct oci_manifest *m)
 {
     const char *dated_by = oci_digest_text(q->arena, &m->dated_by);
-    int64_t created = oci_manifest_created_ms(m);
+    /* The publisher chooses the dates in an image, so the registry's own comes first. */
+    int64_t created = s->modified_ms > 0 ? s->modified_ms : oci_manifest_created_ms(m);
     json_t *facts = json_pack("{s:s, s:b, s:s, s:o}", "repo", s->repo, "judged", s->policy != NULL, "digest",
                               digest_of(q, s), "parts", parts_of(q->arena, m));
 
@@ -339,11 +340,16 @@ static bool judge(struct ask *q, const json_t *facts)
     if (n.released_ms < 0 && q->looks >= LOOKS)
         n.released_ms = 0;
     q->digest = n.version;
-    if (!json_is_true(json_object_get(facts, "judged"))) {
+    if (q->call->short_image) { /* blocks of that name hold too; the age counts under the full name */
+        struct policy_named old = { q->call->short_image, n.alias, n.version, .released_ms = 1 };
+        e = registry_judge(w, member, &old, &why, &until_ms);
+    }
+    if (!e && !json_is_true(json_object_get(facts, "judged"))) {
         answer(q);
         return true;
     }
-    e = registry_judge(w, member, &n, &why, &until_ms);
+    if (!e)
+        e = registry_judge(w, member, &n, &why, &until_ms);
     if (e == ERR_AGAIN && wants) {
         learn(q, member, arena_strdup(a, wants), facts);
     } else if (!e) {
@@ -409,7 +415,8 @@ void remote_manifest(struct oci_call *c, const struct repo *repo)
         return;
     }
     *q = (struct ask){ .call = c, .dates = "" };
-    if (registry_judges(worker_of(c->req), repo, c->image, remote_owns))
+    c->req->context = c;
+    if (remote_judges(c, repo))
         ask_facts(q);
     else
         answer(q);

@@ -118,8 +118,13 @@ static enum err list_compose(const struct document_request *q, const struct docu
     for (unsigned i = 0; i < count; i++)
         most += lines_of(q, &sources[i], NULL);
     lines = arena_alloc(q->arena, (most + 1) * sizeof *lines);
-    for (unsigned i = 0; i < count; i++)
-        n += lines_of(q, &sources[i], lines + n);
+    for (unsigned i = 0; i < count; i++) {
+        unsigned found = lines_of(q, &sources[i], lines + n);
+        if (!found && sources[i].data[strspn(sources[i].data, " \t\r\n")] == '<')
+            return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' is not a list of versions",
+                        sources[i].repo, q->path);
+        n += found;
+    }
     if (n)
         qsort(lines, n, sizeof *lines, by_version);
     leave_out(lines, n, q->variant, &answer->valid_until_ms, &unknown);
@@ -152,14 +157,16 @@ struct info {
     int64_t released_ms;
 };
 
-static bool info_read(struct arena *a, const char *data, size_t size, struct info *ret)
+/* `Time` is the time of the commit, which its author chooses. So upstream's Last-Modified comes first. */
+static bool info_read(struct arena *a, const struct document_source *s, struct info *ret)
 {
-    json_t *json = json_read(data, size, 0, NULL);
+    json_t *json = json_read(s->data, s->size, 0, NULL);
     const char *version = json_string_value(json_object_get(json, "Version"));
 
     if (version) {
         ret->version = arena_strdup(a, version);
-        ret->released_ms = rfc3339_ms(json_string_value(json_object_get(json, "Time")));
+        ret->released_ms = s->modified_ms > 0 ? s->modified_ms
+                                              : rfc3339_ms(json_string_value(json_object_get(json, "Time")));
     }
     json_decref(json);
     return version != NULL;
@@ -175,18 +182,19 @@ static enum err blocked(const struct document_request *q, const char *version,
                 v->until_ms ? clock_rfc3339(v->until_ms, until) : "");
 }
 
-/* Gives the best allowed version (go_version_better). Of equal ones the first source wins. */
+/* Gives the best allowed version (go_version_better). Of equal ones the first source wins. With a variant the
+ * result is only its date. */
 static enum err info_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
     const struct document_source *best = NULL;
-    const char *version = NULL;
+    struct info chosen = { 0 };
     enum err e = fail(why, ERR_UPSTREAM, "upstream's '%.200s' is no description of a version", q->path);
 
     for (unsigned i = 0; i < count; i++) {
         struct info info;
         struct policy_verdict_of v = { .allowed = true };
-        if (!info_read(q->arena, sources[i].data, sources[i].size, &info)) {
+        if (!info_read(q->arena, &sources[i], &info)) {
             if (q->whole)
                 return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' describes no version",
                             sources[i].repo, q->path);
@@ -196,13 +204,15 @@ static enum err info_compose(const struct document_request *q, const struct docu
             v = policy_judge(sources[i].policy, info.version, info.released_ms);
         if (!v.allowed) {
             e = blocked(q, info.version, &v, why);
-        } else if (!best || go_version_better(info.version, version)) {
+        } else if (!best || go_version_better(info.version, chosen.version)) {
             best = &sources[i];
-            version = info.version;
+            chosen = info;
         }
     }
     if (!best)
         return e;
+    if (q->variant)
+        return buf_printf(ret, "%lld", (long long)chosen.released_ms);
     answer->content_type = "application/json";
     return buf_add(ret, best->data, best->size);
 }
@@ -238,12 +248,13 @@ static enum err info_locate(const struct document_source *index, const struct fi
 {
     struct info info;
 
-    if (info_read(a, index->data, index->size, &info))
+    if (info_read(a, index, &info))
         ret->released_ms = info.released_ms;
     return OK;
 }
 
-/* Serves files of proxies and groups. The date of .zip and .mod comes from .info. */
+/* Serves files of proxies and groups. The date of .zip and .mod comes from .info. A hosted .info is a
+ * document too, so that it has no Last-Modified: its `Time` is our own date, also of an imported version. */
 void go_elsewhere_get(struct http_request *req, const struct repo *repo, const char *path,
                       const struct go_path *p)
 {
@@ -280,13 +291,13 @@ static void on_info(struct http_request *req, enum err e, const struct why *why,
 {
     struct asking *q = arg;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &q->repo);
-    struct info info = { .released_ms = 0 };
+    int64_t released_ms = e || !size ? 0 : strtoll(arena_strndup(&req->arena, data, size), NULL, 10);
 
     /* If the .info is blocked or unreadable, the version counts as new. */
-    if (e || !info_read(&req->arena, data, size, &info) || !info.released_ms)
-        info.released_ms = INT64_MAX / 2;
-    q->dates = arena_printf(&req->arena, "%s%s=%lld;", q->dates ? q->dates : "", q->unknown,
-                            (long long)info.released_ms);
+    if (!released_ms)
+        released_ms = INT64_MAX / 2;
+    q->dates =
+        arena_printf(&req->arena, "%s%s=%lld;", q->dates ? q->dates : "", q->unknown, (long long)released_ms);
     if (repo)
         ask_list(req, repo, q);
     else
@@ -305,6 +316,7 @@ static void on_list(struct http_request *req, enum err e, const struct why *why,
     } else if (size && *data == '?') {
         q->unknown = arena_strndup(&req->arena, data + 1, size - 1);
         info = info_document(&req->arena, &q->p, q->unknown);
+        info.variant = "date";
         registry_document_read(req, repo, &info, on_info, q);
     } else {
         http_set_header(req, "Cache-Control", "no-cache");

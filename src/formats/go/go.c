@@ -33,7 +33,7 @@ static void go_get(struct http_request *req, const struct repo *repo, const char
         go_sumdb_get(req, repo, path);
     else if (p.kind == GO_LIST || p.kind == GO_LATEST)
         go_document_get(req, repo, path, &p);
-    else if (is_version_file(&p) && repository_kind(repo) != REPO_LOCAL)
+    else if (is_version_file(&p) && (p.kind == GO_INFO || repository_kind(repo) != REPO_LOCAL))
         go_elsewhere_get(req, repo, path, &p);
     else if (is_version_file(&p) && registry_get(req, repo, path, reply_fail))
         return;

@@ -72,6 +72,13 @@ STAND_IN(const char *, registry_spelling, struct registry *r, struct arena *a, c
     return NULL;
 }
 
+STAND_IN(enum err, registry_list, struct registry *r, struct arena *a, const struct repo *repo,
+         const char *folder, const char *after, unsigned limit, struct registry_entry **ret,
+         unsigned *ret_count, bool *ret_more)
+{
+    return ERR_NOT_FOUND;
+}
+
 /* --- the HTTP server and the pool --- */
 
 STAND_IN(void, http_on_end, struct http_request *req, void (*fn)(void *arg), void *arg)

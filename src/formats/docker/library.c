@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/docker/library.c: some registries keep images with a name of one segment below library/.
+ * Clients add that prefix only for their default registry, so a proxy tries it after upstream has not found
+ * the short name. The image is then cached and judged under its full name. */
+#include <string.h>
+
+#include "pantera/worker.h"
+#include "src/formats/docker/docker.h"
+
+static bool is_cached(struct oci_call *c, const struct repo *const *proxies, const char *image)
+{
+    struct registry_entry *entries;
+    unsigned count;
+    bool more;
+
+    for (; *proxies; proxies++)
+        if (!registry_list(worker_of(c->req)->registry, &c->req->arena, *proxies, image, NULL, 1, &entries,
+                           &count, &more))
+            return true;
+    return false;
+}
+
+static bool may_help(struct oci_call *c, const struct repo *repo, enum err e, const char *full)
+{
+    struct registry *r = worker_of(c->req)->registry;
+    const struct repo **proxies = registry_members(r, &c->req->arena, repo, REPO_PROXY);
+    bool outage = e == ERR_UPSTREAM || e == ERR_UPSTREAM_TIMEOUT || e == ERR_UNAVAILABLE;
+
+    if (!*proxies || !registry_asks_upstream(r, &c->req->arena, repo, c->image, remote_owns))
+        return false;
+    return e == ERR_NOT_FOUND || e == ERR_UPSTREAM_REFUSED || (outage && is_cached(c, proxies, full));
+}
+
+void remote_failed(struct oci_call *c, enum err e, const struct why *why, const char *missing,
+                   void (*again)(struct oci_call *c, const struct repo *repo))
+{
+    const struct repo *repo = repo_ref_get(worker_of(c->req)->registry, &c->repo);
+    const char *full = arena_printf(&c->req->arena, "library/%s", c->image);
+
+    if (repo && !strchr(c->image, '/') && may_help(c, repo, e, full)) {
+        c->short_image = c->image;
+        c->short_err = e;
+        c->short_why = why ? *why : (struct why){ "" };
+        c->image = full;
+        again(c, repo);
+    } else if (c->short_image && (e == ERR_NOT_FOUND || e == ERR_UPSTREAM_REFUSED)) {
+        oci_fail_as(c->req, c->short_err, &c->short_why, missing);
+    } else {
+        oci_fail_as(c->req, e, why, missing);
+    }
+}
