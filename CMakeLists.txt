@@ -88,7 +88,7 @@ folder(parse src/parse base PkgConfig::expat PkgConfig::md4c PkgConfig::md4c_htm
 folder(archive src/archive base PkgConfig::libarchive)
 folder(http src/http base llhttp)
 folder(client src/client base PkgConfig::libcurl)
-folder(storage storage base client PkgConfig::sqlite3)
+folder(storage storage base parse client PkgConfig::sqlite3)
 folder(cluster cluster storage http PkgConfig::raft)
 folder(upstream src/upstream storage client PkgConfig::zlib)
 folder(auth src/auth config cluster storage client http PkgConfig::libjwt PkgConfig::libargon2)

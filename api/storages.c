@@ -3,10 +3,16 @@
  * masked; a client that sends a masked value back keeps the stored secret. */
 #include "pantera/meta_alias.h"
 
+#include <stdio.h>
+#include <string.h>
+
 #include "api/handlers.h"
 #include "api/repositories.h"
 #include "pantera/blob.h"
+#include "pantera/json.h"
 #include "pantera/meta_secret.h"
+#include "pantera/registry.h"
+#include "pantera/tether.h"
 #include "pantera/text.h"
 
 static void done_empty(struct http_request *req, json_t *result)
@@ -39,6 +45,48 @@ struct put {
     const char *name;
 };
 
+struct testing {
+    struct http_request *req;
+    struct blob_store *store;
+    struct blob_test test;
+};
+
+static void on_tested(struct blob_test *test)
+{
+    struct testing *t = container_of(test, struct testing, test);
+
+    if (t->req && test->count) {
+        json_t *warnings = json_array();
+        for (unsigned i = 0; i < test->count; i++)
+            json_array_append_new(warnings, json_text_foreign(test->warnings[i], strlen(test->warnings[i])));
+        reply_json(t->req, 200, json_pack("{s:o}", "warnings", warnings));
+    } else if (t->req) {
+        done_empty(t->req, NULL);
+    }
+    blob_store_close(t->store);
+    tether_free(t);
+}
+
+/* A storage that fails its test stays saved: people create buckets and policies afterwards, and restore from
+ * buckets that they may only read. The test comes second because only the saved row has the secrets that the
+ * request sent masked. */
+static void on_saved(struct http_request *req, json_t *result)
+{
+    const struct put *put = req->context;
+    struct testing *t = tether_new(sizeof *t);
+    struct why why = { "" };
+    enum err e = registry_store_open(worker_of(req), alias_store(&req->arena, put->repo_id, put->name),
+                                     &t->store, &why);
+
+    tether_tie(t, req, &t->req);
+    if (e) {
+        snprintf(t->test.warnings[t->test.count++], sizeof *t->test.warnings, "%s", why_text(&why, e));
+        on_tested(&t->test);
+    } else {
+        blob_test(t->store, &t->test, on_tested);
+    }
+}
+
 static void put_body(struct http_request *req, json_t *body)
 {
     const struct put *put = req->context;
@@ -52,7 +100,7 @@ static void put_body(struct http_request *req, json_t *body)
     api_propose(
         req, "alias.put",
         json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)put->repo_id, "name", put->name, "config", body),
-        done_empty);
+        blob_has_test(body) ? on_saved : done_empty);
 }
 
 static void put(struct http_request *req, int64_t repo_id, const char *name)

@@ -153,8 +153,8 @@ export async function storage([name], query, reader) {
         ],
         value: known?.config ?? {type},
         submit: async ({name: given, ...config}) => {
-          await call('PUT', `/storages/${encodeURIComponent(name ?? given)}`, config);
-          tell(t('saved'));
+          const answer = await call('PUT', `/storages/${encodeURIComponent(name ?? given)}`, config);
+          tell([t('saved'), ...answer?.warnings ?? []].join('\n'), answer?.warnings ? 'bad' : '');
           await done();
         },
         buttons: known && reader.may('api_alias_permissions', 'delete') &&

@@ -158,6 +158,18 @@ void blob_list(struct blob_store *s, struct blob_list *l, const char *folder, co
                void (*on_done)(struct blob_list *l, enum err e, const struct why *why), void *arg);
 void blob_list_free(struct blob_list *l);
 
+/* --- testing --- */
+enum { BLOB_TEST_WARNINGS = 8 };
+struct blob_test {
+    /* out: what does not work, and which permission it needs. The texts may quote the server. */
+    char warnings[BLOB_TEST_WARNINGS][320];
+    unsigned count;
+    void (*on_done)(struct blob_test *t); /* private */
+};
+bool blob_has_test(const json_t *config); /* only stores of the kind s3 have one */
+/* Writes, reads, lists and deletes a small object, without retries. Calls on_done once. */
+void blob_test(struct blob_store *s, struct blob_test *t, void (*on_done)(struct blob_test *t));
+
 /* A signed URL that is valid for `seconds`, to redirect a client to the store. Anyone who has
  * the URL can read the object. ERR_NOT_IMPLEMENTED for fs. ERR_AGAIN: the store's credentials
  * are still being fetched, so the caller must stream the object itself. */

@@ -3,7 +3,7 @@
  * applies:
  *
  *   alias | env ──> web identity (token file on the pool ──> STS) ──> shared file (pool) ──>
- *   IMDSv2 (token ──> role name ──> keys) ──> nothing found
+ *   container (token file on the pool ──> agent) ──> IMDSv2 (token ──> role name ──> keys) ──> nothing found
  *
  * If that source fails, the attempt ends: using another identity would hide the failure. */
 #include "credentials.h"
@@ -13,11 +13,11 @@
 #include <string.h>
 #include <time.h>
 
+#include "answer.h"
 #include "pantera/buf.h"
 #include "pantera/clock.h"
 #include "pantera/text.h"
 #include "store.h"
-#include "xml.h"
 
 enum {
     ANSWER_BYTES = 64 << 10,
@@ -27,7 +27,14 @@ enum {
     FILE_GOOD_MS = 5 * 60 * 1000, /* a shared file may be rotated: look again */
 };
 
-enum source { SOURCE_BASIC, SOURCE_DEFAULT, SOURCE_PROFILE, SOURCE_WEB_IDENTITY, SOURCE_IMDS };
+enum source {
+    SOURCE_BASIC,
+    SOURCE_DEFAULT,
+    SOURCE_PROFILE,
+    SOURCE_WEB_IDENTITY,
+    SOURCE_CONTAINER,
+    SOURCE_IMDS
+};
 
 struct credentials {
     struct loop *loop;
@@ -42,12 +49,14 @@ struct credentials {
     bool fetching, freed, requesting;
     struct credentials_wait *waiters;
     struct work work;
-    char *role_arn, *token_file, *shared_file, *file_text; /* used by the pool while it runs */
+    char *role_arn, *token_file, *shared_file, *file_text,
+        *container_token; /* used by the pool while it runs */
     struct task later;
     struct client_request request;
     struct arena arena; /* of the attempt */
     struct buf answer;
     const char *imds_token;
+    bool source_exists; /* the environment names the source, so its silence may pass */
     void (*on_answer)(struct credentials *c, int status);
 };
 
@@ -139,7 +148,9 @@ static void on_done(struct client_request *r)
     if (c->freed)
         credentials_destroy(c);
     else if (r->err != OK)
-        finish_failed(c, ERR_STORE_DOWN, r->why.text);
+        finish_failed(c, c->source_exists ? ERR_AGAIN : ERR_STORE_DOWN, r->why.text);
+    else if (r->status == 429 || (r->status >= 500 && r->status != 501))
+        finish_failed(c, ERR_AGAIN, arena_printf(&c->arena, "their source answers %d", r->status));
     else if (buf_err(&c->answer) != OK)
         finish_failed(c, ERR_STORE_DOWN, "the answer is too large");
     else
@@ -179,6 +190,12 @@ static const char *environment(const char *name)
     return value && *value ? value : NULL;
 }
 
+char *aws_host(struct arena *a, const char *service, const char *region)
+{
+    return arena_printf(a, "%s.%s.amazonaws.com%s", service, region,
+                        strncmp(region, "cn-", 3) == 0 ? ".cn" : "");
+}
+
 /* --- IMDSv2 --- */
 
 static const char *imds_url(struct credentials *c, const char *path)
@@ -189,11 +206,15 @@ static const char *imds_url(struct credentials *c, const char *path)
     return arena_printf(&c->arena, "%.*s%s", (int)(base[n - 1] == '/' ? n - 1 : n), base, path);
 }
 
-static void on_imds_keys(struct credentials *c, int status)
+/* The metadata service and the agents of containers answer in the same form. */
+static void on_json_keys(struct credentials *c, int status)
 {
     json_t *o = status == 200 ? json_loadb(c->answer.data, c->answer.length, 0, NULL) : NULL;
     if (!o) {
-        finish_failed(c, ERR_STORE_DOWN, "the metadata service gave no keys");
+        finish_failed(c, ERR_STORE_DOWN,
+                      arena_printf(&c->arena, "%s answers %d and gives no keys",
+                                   c->source_exists ? "the container's agent" : "the metadata service",
+                                   status));
         return;
     }
     finish_keys(c, json_string_value(json_object_get(o, "AccessKeyId")),
@@ -212,7 +233,7 @@ static void on_imds_role(struct credentials *c, int status)
         return;
     }
     ask(c, "GET", imds_url(c, arena_printf(&c->arena, "/latest/meta-data/iam/security-credentials/%s", role)),
-        c->imds_token, NULL, on_imds_keys);
+        c->imds_token, NULL, on_json_keys);
 }
 
 static void on_imds_token(struct credentials *c, int status)
@@ -242,15 +263,17 @@ static void start_imds(struct credentials *c)
 
 static void on_sts(struct credentials *c, int status)
 {
-    const char *xml = c->answer.data;
+    const struct buf *xml = &c->answer;
     if (status != 200) {
-        char *code = xml_text(&c->arena, xml, "Code");
-        finish_failed(c, ERR_STORE_DOWN,
+        char *code = answer_text(&c->arena, xml, "Code");
+        bool passing = code && (strcmp(code, "IDPCommunicationError") == 0 || strstr(code, "Throttl"));
+        finish_failed(c, passing ? ERR_AGAIN : ERR_STORE_DOWN,
                       arena_printf(&c->arena, "STS answers %d %.80s", status, code ? code : ""));
         return;
     }
-    finish_keys(c, xml_text(&c->arena, xml, "AccessKeyId"), xml_text(&c->arena, xml, "SecretAccessKey"),
-                xml_text(&c->arena, xml, "SessionToken"), parse_time(xml_text(&c->arena, xml, "Expiration")));
+    finish_keys(c, answer_text(&c->arena, xml, "AccessKeyId"), answer_text(&c->arena, xml, "SecretAccessKey"),
+                answer_text(&c->arena, xml, "SessionToken"),
+                parse_time(answer_text(&c->arena, xml, "Expiration")));
 }
 
 static void ask_sts(struct credentials *c)
@@ -258,14 +281,16 @@ static void ask_sts(struct credentials *c)
     const char *endpoint = environment("AWS_ENDPOINT_URL_STS");
     const char *session = environment("AWS_ROLE_SESSION_NAME");
     c->file_text[strcspn(c->file_text, "\r\n")] = 0;
-    const char *url = endpoint ? arena_printf(&c->arena, "%s/", endpoint)
-                               : arena_printf(&c->arena, "https://sts.%s.amazonaws.com/", c->region);
+    const char *url = endpoint
+                          ? arena_printf(&c->arena, "%s/", endpoint)
+                          : arena_printf(&c->arena, "https://%s/", aws_host(&c->arena, "sts", c->region));
     const char *body = arena_printf(&c->arena,
                                     "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s"
                                     "&RoleSessionName=%s&WebIdentityToken=%s",
                                     percent_encode(&c->arena, c->role_arn, false),
                                     percent_encode(&c->arena, session ? session : "pantera", false),
                                     percent_encode(&c->arena, c->file_text, false));
+    c->source_exists = true;
     ask(c, "POST", url, "Content-Type: application/x-www-form-urlencoded", body, on_sts);
 }
 
@@ -284,6 +309,81 @@ static char *read_file(const char *path)
         fclose(f);
     return text;
 }
+
+/* --- the agent of a container: EKS Pod Identity, ECS --- */
+
+static const char *container_url(struct credentials *c)
+{
+    const char *path = environment("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+    return path ? arena_printf(&c->arena, "http://169.254.170.2%s", path)
+                : environment("AWS_CONTAINER_CREDENTIALS_FULL_URI");
+}
+
+/* The token is a secret. Without TLS it may go only to this machine or to the addresses of the agents. */
+static bool container_url_allowed(struct credentials *c, const char *text)
+{
+    static const char *const hosts[] = { "localhost", "::1", "169.254.170.2", "169.254.170.23",
+                                         "fd00:ec2::23" };
+    struct client_url url;
+    if (client_url(&c->arena, NULL, text, &url, NULL))
+        return false;
+    for (size_t i = 0; i < sizeof hosts / sizeof *hosts; i++)
+        if (strcmp(url.host, hosts[i]) == 0)
+            return true;
+    return url.secure || (strncmp(url.host, "127.", 4) == 0 && !url.host[strspn(url.host, "0123456789.")]);
+}
+
+static void ask_container(struct credentials *c, const char *token)
+{
+    const char *url = container_url(c);
+    c->source_exists = true;
+    if (!container_url_allowed(c, url))
+        finish_failed(c, ERR_STORE_DOWN,
+                      "AWS_CONTAINER_CREDENTIALS_FULL_URI must use https, or name this machine or its agent");
+    else
+        ask(c, "GET", url,
+            token ? arena_printf(&c->arena, "Authorization: %.*s", (int)strcspn(token, "\r\n"), token) : NULL,
+            NULL, on_json_keys);
+}
+
+static void container_token_run(struct work *work)
+{
+    struct credentials *c = container_of(work, struct credentials, work);
+    c->container_token = read_file(c->token_file);
+}
+
+static void on_container_token(struct work *work)
+{
+    struct credentials *c = container_of(work, struct credentials, work);
+    char *token = c->container_token;
+    c->container_token = NULL;
+    if (c->freed)
+        credentials_destroy(c);
+    else if (token)
+        ask_container(c, token);
+    else
+        finish_failed(c, ERR_STORE_DOWN, "the file AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE can't be read");
+    free(token);
+}
+
+/* The token file is read for each attempt, because Kubernetes replaces it before it expires. */
+static void start_container(struct credentials *c)
+{
+    const char *file = environment("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+    if (!container_url(c) && c->source == SOURCE_CONTAINER) {
+        finish_failed(c, ERR_STORE_DOWN, "AWS_CONTAINER_CREDENTIALS_FULL_URI or _RELATIVE_URI is not set");
+    } else if (!container_url(c)) {
+        start_imds(c);
+    } else if (file) {
+        free(c->token_file);
+        c->token_file = strdup(file);
+        work_submit(&c->work, c->loop, container_token_run, on_container_token);
+    } else {
+        ask_container(c, environment("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
+    }
+}
+
+/* --- the token of a web identity, and the shared file --- */
 
 static void files_run(struct work *work)
 {
@@ -349,7 +449,7 @@ static void on_files(struct work *work)
     } else if (c->source == SOURCE_PROFILE) {
         finish_failed(c, ERR_STORE_DOWN, "the shared file has no such profile");
     } else {
-        start_imds(c);
+        start_container(c);
     }
     if (c->file_text)
         explicit_bzero(c->file_text, strlen(c->file_text));
@@ -385,7 +485,7 @@ static void start_files(struct credentials *c)
     else if (c->token_file || c->shared_file)
         work_submit(&c->work, c->loop, files_run, on_files);
     else
-        start_imds(c);
+        start_container(c);
 }
 
 /* --- an attempt --- */
@@ -399,6 +499,8 @@ static void start(struct task *task)
         credentials_destroy(c);
     else if (c->source == SOURCE_DEFAULT && access && secret)
         finish_keys(c, access, secret, environment("AWS_SESSION_TOKEN"), 0);
+    else if (c->source == SOURCE_CONTAINER)
+        start_container(c);
     else if (c->source == SOURCE_IMDS)
         start_imds(c);
     else
@@ -410,6 +512,7 @@ static void fetch(struct credentials *c)
     if (c->fetching)
         return;
     c->fetching = true;
+    c->source_exists = false;
     c->later.run = start;
     loop_post(c->loop, &c->later);
 }
@@ -470,7 +573,7 @@ static const struct kind {
 } kinds[] = {
     { "basic", SOURCE_BASIC, basic_keys },       { "default", SOURCE_DEFAULT, plain_keys },
     { "profile", SOURCE_PROFILE, profile_keys }, { "web-identity", SOURCE_WEB_IDENTITY, plain_keys },
-    { "imds", SOURCE_IMDS, plain_keys },
+    { "imds", SOURCE_IMDS, plain_keys },         { "container", SOURCE_CONTAINER, plain_keys },
 };
 
 static const struct kind *kind_of(const json_t *config)
@@ -488,7 +591,7 @@ enum err credentials_check(const json_t *config, struct why *why)
     if (!kind)
         return fail(why, ERR_BAD_REQUEST,
                     "storage: credentials.type: expected basic, default, "
-                    "profile, web-identity or imds");
+                    "profile, web-identity, container or imds");
     return config ? blob_config_check(config, "credentials.", kind->keys, why) : OK;
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the access keys of an S3 store: in the alias itself, in the environment, by web identity
- * (STS), in the shared file, or from the instance metadata service (IMDSv2). Keys are fetched
- * without blocking and renewed before they expire.
+ * (STS), in the shared file, from the agent of a container (EKS Pod Identity, ECS), or from the instance
+ * metadata service (IMDSv2). Keys are fetched without blocking and renewed before they expire.
  * Not here: signing (sigv4.h). Threads: one loop. Keys never reach a log or a `why`. */
 #ifndef BLOB_CREDENTIALS_H
 #define BLOB_CREDENTIALS_H
@@ -28,10 +28,13 @@ void credentials_free(struct credentials *c); /* cancel all waiters first */
  * False: there are no valid keys yet, use credentials_wait. */
 bool credentials_now(struct credentials *c, struct sigv4_keys *ret);
 void credentials_prefetch(struct credentials *c);
-/* Calls back exactly once, later, unless it is canceled. */
+/* Calls back exactly once, later, unless it is canceled. ERR_AGAIN: the source may answer a new attempt. */
 void credentials_wait(struct credentials *c, struct credentials_wait *w);
 void credentials_cancel(struct credentials *c, struct credentials_wait *w);
 /* The store has refused the keys as expired: fetch new ones. Keys from the alias stay. */
 void credentials_invalidate(struct credentials *c);
+
+/* The host name of a service of AWS in a region. */
+char *aws_host(struct arena *a, const char *service, const char *region);
 
 #endif

@@ -19,7 +19,10 @@ static const struct blob_config_key s3_keys[] = {
     { "path-style", JSON_TRUE, false },   { "prefix", JSON_STRING, false },
     { "ca-file", JSON_STRING, false },    { "credentials", JSON_OBJECT, false },
     { "multipart", JSON_OBJECT, false },  { "http", JSON_OBJECT, false },
-    { NULL, JSON_NULL, false },
+    { "encryption", JSON_OBJECT, false }, { NULL, JSON_NULL, false },
+}, encryption_keys[] = {
+    { "type", JSON_STRING, true },        { "kms-key-id", JSON_STRING, false },
+    { "bucket-key", JSON_TRUE, false },   { NULL, JSON_NULL, false },
 }, multipart_keys[] = {
     { "part-size", JSON_INTEGER, false }, { "sign-parts", JSON_TRUE, false }, { NULL, JSON_NULL, false },
 }, http_keys[] = { /* milliseconds */
@@ -49,7 +52,7 @@ static enum err check_names(const json_t *config, struct why *why)
         return fail(why, ERR_BAD_REQUEST,
                     "storage: bucket: expected 3 to 63 letters, digits, '-', "
                     "'.'");
-    if (!made_of(region, MIXED) || strlen(region) > 40)
+    if (!made_of(region, MIXED) || strlen(region) >= S3_REGION_BYTES)
         return fail(why, ERR_BAD_REQUEST, "storage: region: expected a name such as eu-central-1");
     if (!made_of(prefix, MIXED "/") || strlen(prefix) > 512 || prefix[0] == '/' ||
         prefix[strlen(prefix) - 1] == '/' || strstr(prefix, "..") || strstr(prefix, "//"))
@@ -97,6 +100,25 @@ static enum err check_numbers(const json_t *config, struct why *why)
     return OK;
 }
 
+static enum err check_encryption(const json_t *encryption, struct why *why)
+{
+    const char *type = text_of(encryption, "type", ""), *key = text_of(encryption, "kms-key-id", NULL);
+    bool kms = strcmp(type, "aws:kms") == 0 || strcmp(type, "aws:kms:dsse") == 0;
+    enum err e = blob_config_check(encryption, "encryption.", encryption_keys, why);
+    if (e != OK)
+        return e;
+    if (!kms && strcmp(type, "AES256") != 0)
+        return fail(why, ERR_BAD_REQUEST,
+                    "storage: encryption.type: expected AES256, aws:kms or aws:kms:dsse");
+    if (!kms && json_object_size(encryption) > 1)
+        return fail(why, ERR_BAD_REQUEST,
+                    "storage: encryption: kms-key-id and bucket-key need the type aws:kms");
+    if (key && (!made_of(key, MIXED ":/") || strlen(key) > 2048))
+        return fail(why, ERR_BAD_REQUEST,
+                    "storage: encryption.kms-key-id: expected the id or the ARN of a key");
+    return OK;
+}
+
 static enum err s3_judge(const json_t *config, bool clustered, struct why *why)
 {
     enum err e = blob_config_check(config, "", s3_keys, why);
@@ -104,6 +126,8 @@ static enum err s3_judge(const json_t *config, bool clustered, struct why *why)
         e = check_names(config, why);
     if (e == OK)
         e = check_endpoint(config, why);
+    if (e == OK && json_object_get(config, "encryption"))
+        e = check_encryption(json_object_get(config, "encryption"), why);
     if (e == OK)
         e = credentials_check(json_object_get(config, "credentials"), why);
     return e == OK ? check_numbers(config, why) : e;
@@ -119,16 +143,13 @@ static unsigned number_of(const json_t *object, const char *name, unsigned other
 
 /* Sets the origin of all requests, and the Host that is signed: without the
  * scheme's default port. */
-static void set_origin(struct s3_store *s, const json_t *config)
+static void set_origin(struct s3_store *s)
 {
-    const char *endpoint = text_of(config, "endpoint", NULL);
-    const json_t *style = json_object_get(config, "path-style");
+    const char *endpoint = s->endpoint;
     bool plain = endpoint && strncasecmp(endpoint, "http://", 7) == 0;
     struct arena a;
     arena_init(&a);
-    s->path_style = style ? json_is_true(style) : endpoint != NULL;
-    char *host = endpoint ? arena_strdup(&a, endpoint + (plain ? 7 : 8))
-                          : arena_printf(&a, "s3.%s.amazonaws.com", s->region);
+    char *host = endpoint ? arena_strdup(&a, endpoint + (plain ? 7 : 8)) : aws_host(&a, "s3", s->region);
     host[strcspn(host, "/")] = 0;
     const char *standard = plain ? ":80" : ":443";
     size_t n = strlen(host), m = strlen(standard);
@@ -136,9 +157,49 @@ static void set_origin(struct s3_store *s, const json_t *config)
         host[n - m] = 0;
     if (!s->path_style)
         host = arena_printf(&a, "%s.%s", s->bucket, host);
+    free(s->host);
+    free(s->origin);
     s->host = strdup(host);
     s->origin = strdup(arena_printf(&a, "http%s://%s", plain ? "" : "s", host));
     arena_release(&a);
+}
+
+/* A server's answer may name the region, so it must not be able to name another domain with it. */
+bool s3_region_set(struct s3_store *s, const char *region)
+{
+    if (!region || !made_of(region, MIXED) || strchr(region, '.') || strlen(region) >= sizeof s->region)
+        return false;
+    snprintf(s->region, sizeof s->region, "%s", region);
+    set_origin(s);
+    return true;
+}
+
+static void set_place(struct s3_store *s, const json_t *config)
+{
+    const char *endpoint = text_of(config, "endpoint", NULL);
+    const json_t *style = json_object_get(config, "path-style");
+    s->endpoint = endpoint ? strdup(endpoint) : NULL;
+    /* The wildcard in the certificate of AWS does not cover a bucket whose name has dots. */
+    s->path_style = style ? json_is_true(style) : endpoint || strchr(s->bucket, '.');
+    if (!json_object_get(config, "region") &&
+        (s3_region_set(s, getenv("AWS_REGION")) || s3_region_set(s, getenv("AWS_DEFAULT_REGION"))))
+        return;
+    snprintf(s->region, sizeof s->region, "%s", text_of(config, "region", "us-east-1"));
+    set_origin(s);
+}
+
+static void set_encryption(struct s3_store *s, const json_t *encryption)
+{
+    const char *key = text_of(encryption, "kms-key-id", NULL);
+    const json_t *bucket_key = json_object_get(encryption, "bucket-key");
+    char **header = s->encryption_headers;
+    if (encryption)
+        check(asprintf(header++, "x-amz-server-side-encryption:%s", text_of(encryption, "type", "")) > 0);
+    if (key)
+        check(asprintf(header++, "x-amz-server-side-encryption-aws-kms-key-id:%s", key) > 0);
+    if (bucket_key)
+        check(asprintf(header, "x-amz-server-side-encryption-bucket-key-enabled:%s",
+                       json_is_true(bucket_key) ? "true" : "false") > 0);
 }
 
 struct scan {
@@ -181,7 +242,6 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     s->refs = 1;
     s->client = o->client;
     s->bucket = strdup(text_of(config, "bucket", ""));
-    s->region = strdup(text_of(config, "region", "us-east-1"));
     s->prefix = strdup(text_of(config, "prefix", ""));
     const char *ca = text_of(config, "ca-file", NULL);
     s->ca_file = ca ? strdup(ca) : NULL;
@@ -190,7 +250,8 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     s->connect_ms = number_of(http, "connect-timeout", S3_CONNECT_MS);
     s->stall_ms = number_of(http, "stall-timeout", S3_STALL_MS);
     s->retry_ms = number_of(http, "retry-timeout", S3_RETRY_MS);
-    set_origin(s, config);
+    set_place(s, config);
+    set_encryption(s, json_object_get(config, "encryption"));
     s->credentials = credentials_new(o->loop, o->client, json_object_get(config, "credentials"), s->region);
     open_cache(s, o);
     uv_timer_init(&o->loop->uv, &s->timer);
@@ -212,7 +273,9 @@ static void on_timer_closed(uv_handle_t *handle)
 {
     struct s3_store *s = container_of((uv_timer_t *)handle, struct s3_store, timer);
     free(s->bucket);
-    free(s->region);
+    free(s->endpoint);
+    for (char **header = s->encryption_headers; *header; header++)
+        free(*header);
     free(s->prefix);
     free(s->ca_file);
     free(s->origin);
@@ -328,6 +391,7 @@ const struct blob_ops blob_s3_ops = {
     .is_there = s3_check,
     .delete = s3_delete,
     .list = s3_list,
+    .test = s3_test,
     .remote = true,
     .presign = s3_presign,
 };

@@ -21,6 +21,8 @@ enum {
     S3_CONNECT_MS = 3000,
     S3_RETRY_MS = 20000, /* no retry begins later than this after the first attempt */
     S3_ETAG_BYTES = 160,
+    S3_REGION_BYTES = 41,
+    S3_SAMPLE_KEY_BYTES = 40,
 };
 
 /* A timer of an operation. All timers of a store share one uv handle. */
@@ -36,10 +38,14 @@ struct s3_store {
     struct client *client;
     struct credentials *credentials;
     struct blob_cache *cache; /* or NULL */
-    char *bucket, *region, *prefix, *ca_file;
-    char *origin, *host; /* "https://host[:port]"; "host[:port]" as the Host header has it */
+    char *bucket, *prefix, *ca_file;
+    char *endpoint;               /* NULL: the one that AWS has for the region */
+    char region[S3_REGION_BYTES]; /* changes if the server names another one */
+    char *encryption_headers[4];  /* "name:value" for requests that create an object; ends with NULL */
+    char *origin, *host;          /* "https://host[:port]"; "host[:port]" as the Host header has it */
     bool path_style, sign_parts;
     bool unconditional; /* the server answered 501 to If-None-Match once: not sent again */
+    bool wants_md5;     /* the server refused an upload without Content-MD5, as Object Lock makes it do */
     bool unlisted;      /* the server does not list unfinished uploads for us */
     size_t part_bytes, buffered;
     unsigned connect_ms, stall_ms, retry_ms;
@@ -52,13 +58,19 @@ void s3_ref(struct s3_store *s);
 void s3_unref(struct s3_store *s);
 void s3_delay_start(struct s3_store *s, struct s3_delay *d, uint64_t ms, void (*on_due)(struct s3_delay *d));
 void s3_delay_cancel(struct s3_store *s, struct s3_delay *d);
+/* Signs for that region from now on and, without an endpoint, sends to it. False: not a region's name. */
+bool s3_region_set(struct s3_store *s, const char *region);
+/* "prefix/key" */
+const char *s3_full_key(const struct s3_store *s, struct arena *a, const char *key);
 /* "/bucket/prefix/key", percent-encoded. */
 const char *s3_object_path(const struct s3_store *s, struct arena *a, const char *key);
 
 /* One operation: signs and sends a request, evaluates the answer, and retries while that can help.
- * Zero the structure, fill the input fields, call s3_call_start. on_done is called exactly once,
+ * Call s3_call_prepare, fill further input fields, call s3_call_start. on_done is called exactly once,
  * later; from then on the memory belongs to the owner again. `body` is borrowed until then, also
  * after s3_call_cancel. */
+struct s3_call;
+typedef void s3_call_done(struct s3_call *c, enum err e, const struct why *why);
 struct s3_call {
     /* in */
     struct s3_store *store;
@@ -69,7 +81,8 @@ struct s3_call {
     size_t body_size;
     const char *body_hash;  /* hex; NULL: there is no body */
     bool conditional;       /* send If-None-Match: * if the server supports it */
-    bool error_in_200;      /* CompleteMultipartUpload: a 200 may hold an <Error> */
+    bool creates;           /* send the store's encryption_headers */
+    const char *result;     /* a 200 is a success only with this root element; NULL: with any body */
     bool optional;          /* a refusal is no failure of the store: log no warning */
     size_t answer_limit;    /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
     unsigned patience;      /* multiplies the store's time limits; 0: 1 */
@@ -77,9 +90,10 @@ struct s3_call {
     int64_t offset, length; /* of a GET: a retry continues where the last attempt ended */
     /* A GET's bytes; false: not taken, they come again after s3_call_resume. */
     bool (*on_data)(struct s3_call *c, const void *data, size_t size);
-    void (*on_done)(struct s3_call *c, enum err e, const struct why *why);
+    s3_call_done *on_done;
     /* out */
     int status;
+    bool denied;           /* the server knows our keys, but a policy does not allow the request */
     int64_t answer_length; /* Content-Length of the last answer, or -1 */
     unsigned tries;
     struct buf answer;        /* an XML body; freed after on_done */
@@ -92,14 +106,29 @@ struct s3_call {
     struct arena arena; /* of one attempt */
     uint64_t started_ms;
     struct why head_why; /* why a GET's head was refused */
-    uint64_t sent_us;    /* when this attempt began; 0: it was answered */
-    bool in_flight, waiting, canceled, renewed_keys, wrong_head, last_try;
+    struct work md5_work;
+    char md5[25];                 /* of the body, in base64; "": not computed */
+    char region[S3_REGION_BYTES]; /* for which this attempt was signed */
+    uint64_t sent_us;             /* when this attempt began; 0: it was answered */
+    bool in_flight, waiting, canceled, renewed_keys, redirected, wrong_head, last_try;
 };
 
+/* Clears the call and sets what every call needs. The key "" is the bucket. */
+void s3_call_prepare(struct s3_call *c, struct s3_store *s, const char *method, const char *key,
+                     s3_call_done *on_done);
 void s3_call_start(struct s3_call *c);
 void s3_call_resume(struct s3_call *c);
 void s3_call_cancel(struct s3_call *c);   /* on_done comes, later, with ERR_CANCELED */
 void s3_call_last_try(struct s3_call *c); /* the current attempt may end, but is not retried */
+
+/* s3_denied.c: the server has denied a GET. Calls `done` later: is the object missing? */
+void s3_denied_inquire(struct s3_call *denied, void (*done)(struct s3_call *denied, bool missing));
+
+/* s3_test.c: a sample is a small object that shows what we may do. Its calls are tried only once. */
+void s3_test(struct blob_store *s, struct blob_test *test);
+void s3_sample_key(char ret[S3_SAMPLE_KEY_BYTES]);
+void s3_sample_prepare(struct s3_call *c, struct s3_store *s, const char *method, const char *key,
+                       s3_call_done *on_done);
 
 /* s3_put.c, s3_get.c */
 enum err s3_put_begin(struct blob_store *s, struct blob_put *p, const char *key, int64_t expected,

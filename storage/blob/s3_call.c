@@ -6,20 +6,21 @@
  *     └──────────────yes───────────────┴─> IN FLIGHT ──answer──> evaluated: done, or
  *                                              ^                  DELAY (full jitter) ──┐
  *                                              └────────────────────────────────────────┘
- * Retried: no answer, 408, 429, 5xx, 409 ConditionalRequestConflict, expired keys (once,
- * renewed), until retry_ms have passed since the first attempt. For a GET this time starts again
- * whenever bytes arrive. */
+ * Retried: no answer, 408, 429, 5xx, 409 ConditionalRequestConflict, a 200 without its result, and a
+ * passing failure of the source of the keys, until retry_ms have passed since the first attempt. For a GET
+ * this time starts again whenever bytes arrive. A refusal that tells us how to do better is repeated at
+ * once: see refusal_mended. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "answer.h"
 #include "pantera/clock.h"
 #include "pantera/ids.h"
 #include "pantera/text.h"
 #include "s3.h"
-#include "xml.h"
 
-enum { BACKOFF_FIRST_MS = 200, BACKOFF_MOST_MS = 4000, STALL_LEAST_MS = 500 };
+enum { BACKOFF_FIRST_MS = 200, BACKOFF_MOST_MS = 4000, STALL_LEAST_MS = 500, HEADERS_MOST = 12 };
 
 #define EMPTY_HASH "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
@@ -111,7 +112,8 @@ static bool retryable(const struct s3_call *c, const char *code)
            (c->status == 409 && code_is(code, "ConditionalRequestConflict")) ||
            (c->status == 409 && code_is(code, "OperationAborted")) ||
            (c->status == 400 && code_is(code, "RequestTimeout")) ||
-           (c->status == 200 && (code_is(code, "InternalError") || code_is(code, "SlowDown")));
+           (c->status / 100 == 2 && (!code || code_is(code, "InternalError") || code_is(code, "SlowDown") ||
+                                     code_is(code, "ServiceUnavailable") || code_is(code, "RequestTimeout")));
 }
 
 static bool keys_expired(const char *code)
@@ -147,28 +149,76 @@ static enum err err_from_s3(const struct s3_call *c, const char *code)
     return c->status >= 500 ? ERR_STORE_DOWN : ERR_IO;
 }
 
-static void judge_refusal(struct s3_call *c)
+static bool lacks_md5(const struct s3_call *c)
 {
-    const char *xml = buf_err(&c->answer) == OK ? c->answer.data : NULL;
-    const char *code = xml_text(&c->arena, xml, "Code");
-    const char *message = xml_text(&c->arena, xml, "Message");
-    const char *text = arena_printf(&c->arena, "the server answers %d %.60s%s%.100s", c->status,
-                                    code ? code : "", message ? ": " : "", message ? message : "");
+    return strcmp(c->method, "PUT") == 0 && !c->md5[0];
+}
+
+/* The bucket's region, if the refusal names another one than the request was signed for; or NULL. */
+static const char *region_expected(struct s3_call *c)
+{
+    const char *region = client_header(&c->request, "x-amz-bucket-region");
+    if (c->redirected || (c->status != 301 && c->status != 307 && c->status != 400))
+        return NULL;
+    region = region ? region : answer_text(&c->arena, &c->answer, "Region");
+    return region && strcmp(region, c->region) != 0 ? region : NULL;
+}
+
+/* Learns from a refusal what the server wants, for all later calls too. True: the next attempt will differ.
+ * Each case can happen only once in a call. MD5 is not sent from the start, because it costs more processor
+ * time than the SHA-256 that protects every body anyway. */
+static bool refusal_mended(struct s3_call *c, const char *code)
+{
+    struct s3_store *s = c->store;
     if (conditional_unknown(c, code)) {
-        c->store->unconditional = true;
-        c->tries--;
-        call_delay(c, 0);
+        s->unconditional = true;
     } else if (keys_expired(code) && !c->renewed_keys) {
         c->renewed_keys = true;
-        credentials_invalidate(c->store->credentials);
+        credentials_invalidate(s->credentials);
+    } else if (s3_region_set(s, region_expected(c))) {
+        c->redirected = true;
+    } else if (lacks_md5(c) && (code_is(code, "InvalidRequest") || code_is(code, "MissingContentMD5"))) {
+        s->wants_md5 = true;
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void refusal_end(struct s3_call *c, enum err e, const char *text)
+{
+    if (e != ERR_NOT_FOUND && e != ERR_CONFLICT && !c->optional)
+        blob_failed(c->store->base.figures, op_of(c), e, text);
+    call_fail(c, e, text);
+}
+
+static void on_inquired(struct s3_call *c, bool missing)
+{
+    if (c->canceled)
+        call_fail(c, ERR_CANCELED, "canceled");
+    else if (missing)
+        refusal_end(c, ERR_NOT_FOUND, "the server answers 403 for a missing object; allow s3:ListBucket");
+    else
+        refusal_end(c, ERR_STORE_DOWN, "the server answers 403 AccessDenied; allow s3:GetObject");
+}
+
+static void judge_refusal(struct s3_call *c)
+{
+    const char *code = answer_text(&c->arena, &c->answer, "Code");
+    const char *message = answer_text(&c->arena, &c->answer, "Message");
+    const char *otherwise = c->status / 100 == 2 ? "without a result" : "";
+    const char *text = arena_printf(&c->arena, "the server answers %d %.60s%s%.100s", c->status,
+                                    code ? code : otherwise, message ? ": " : "", message ? message : "");
+    c->denied = c->status == 403 && code_is(code, "AccessDenied");
+    if (refusal_mended(c, code)) {
+        c->tries--;
         call_delay(c, 0);
     } else if (retryable(c, code)) {
         call_again(c, ERR_STORE_DOWN, text);
+    } else if (c->denied && c->on_data) {
+        s3_denied_inquire(c, on_inquired);
     } else {
-        enum err e = err_from_s3(c, code);
-        if (e != ERR_NOT_FOUND && e != ERR_CONFLICT && !c->optional)
-            blob_failed(c->store->base.figures, op_of(c), e, text);
-        call_fail(c, e, text);
+        refusal_end(c, err_from_s3(c, code), text);
     }
 }
 
@@ -186,7 +236,7 @@ static void on_answered(struct client_request *r)
 {
     struct s3_call *c = r->arg;
     const char *etag = client_header(r, "etag");
-    c->in_flight = false;
+    c->in_flight = c->denied = false;
     if (r->err == OK)
         call_measure(c);
     c->status = r->status;
@@ -198,7 +248,8 @@ static void on_answered(struct client_request *r)
         call_fail(c, ERR_CANCELED, "canceled");
     else if (r->err != OK)
         judge_unanswered(c);
-    else if (c->status / 100 != 2 || (c->error_in_200 && c->answer.data && strstr(c->answer.data, "<Error>")))
+    else if (c->status / 100 != 2 ||
+             (c->result && !code_is(answer_read(&c->arena, &c->answer, NULL, NULL), c->result)))
         judge_refusal(c);
     else if (c->on_data && c->received != c->length)
         call_again(c, ERR_STORE_DOWN, "the answer ended early");
@@ -250,20 +301,26 @@ static bool on_data(struct client_request *r, const void *data, size_t size)
     return true;
 }
 
+const char *s3_full_key(const struct s3_store *s, struct arena *a, const char *key)
+{
+    return arena_printf(a, "%s%s%s", s->prefix, s->prefix[0] ? "/" : "", key);
+}
+
 const char *s3_object_path(const struct s3_store *s, struct arena *a, const char *key)
 {
     if (!key[0]) /* the bucket itself */
         return percent_encode(a, arena_printf(a, "/%s", s->path_style ? s->bucket : ""), true);
     return percent_encode(a,
-                          arena_printf(a, "/%s%s%s%s%s", s->path_style ? s->bucket : "",
-                                       s->path_style ? "/" : "", s->prefix, s->prefix[0] ? "/" : "", key),
+                          arena_printf(a, "/%s%s%s", s->path_style ? s->bucket : "", s->path_style ? "/" : "",
+                                       s3_full_key(s, a, key)),
                           true);
 }
 
 static const char *const *call_headers(struct s3_call *c, const struct sigv4_keys *keys, const char *path)
 {
     struct arena *a = &c->arena;
-    const char **out = arena_alloc(a, 8 * sizeof *out), **extra = arena_alloc(a, 3 * sizeof *extra);
+    const char **out = arena_alloc(a, HEADERS_MOST * sizeof *out),
+               **extra = arena_alloc(a, HEADERS_MOST * sizeof *extra);
     const char *hash = c->body_hash ? c->body_hash : EMPTY_HASH;
     unsigned n = 0, m = 0;
     char date[17];
@@ -283,6 +340,10 @@ static const char *const *call_headers(struct s3_call *c, const struct sigv4_key
     if (c->on_data && (c->ranged || c->received > 0))
         extra[m++] = arena_printf(a, "range:bytes=%lld-%lld", (long long)(c->offset + c->received),
                                   (long long)(c->offset + c->length - 1));
+    if (c->md5[0])
+        extra[m++] = arena_printf(a, "content-md5:%s", c->md5);
+    for (char **header = c->store->encryption_headers; c->creates && *header; header++)
+        extra[m++] = *header;
     for (unsigned i = 0; i < m; i++)
         out[n++] = extra[i];
     sigv4_date(r.wall_ms, date);
@@ -318,6 +379,7 @@ static void call_send(struct s3_call *c, const struct sigv4_keys *keys)
         .on_done = on_answered,
         .arg = c,
     };
+    memcpy(c->region, s->region, sizeof c->region);
     c->tries++;
     c->sent_us = clock_mono_us();
     c->in_flight = client_submit(s->client, &c->request, &why) == OK;
@@ -330,8 +392,11 @@ static void on_keys(struct credentials_wait *w, enum err e, const struct why *wh
     struct s3_call *c = container_of(w, struct s3_call, wait);
     struct sigv4_keys keys;
     c->waiting = false;
+    c->tries += e == ERR_AGAIN;
     if (c->canceled)
         call_fail(c, ERR_CANCELED, "canceled");
+    else if (e == ERR_AGAIN)
+        call_again(c, ERR_STORE_DOWN, why->text);
     else if (e != OK)
         call_end(c, e, why);
     else if (credentials_now(c->store->credentials, &keys))
@@ -340,15 +405,40 @@ static void on_keys(struct credentials_wait *w, enum err e, const struct why *wh
         call_fail(c, ERR_STORE_DOWN, "the credentials have expired");
 }
 
+static void md5_run(struct work *work)
+{
+    struct s3_call *c = container_of(work, struct s3_call, md5_work);
+    struct digester *digester = digester_new(DIGEST_MD5);
+    struct digest_values values;
+    digester_update(digester, c->body, c->body_size);
+    digester_final(digester, &values);
+    digester_free(digester);
+    snprintf(c->md5, sizeof c->md5, "%s", base64_encode(&c->arena, values.md5, sizeof values.md5));
+}
+
+static void on_md5(struct work *work)
+{
+    call_delay(container_of(work, struct s3_call, md5_work), 0);
+}
+
 static void call_try(struct s3_call *c)
 {
     struct sigv4_keys keys;
-    if (credentials_now(c->store->credentials, &keys)) {
+    if (c->store->wants_md5 && lacks_md5(c)) {
+        work_submit(&c->md5_work, c->store->base.loop, md5_run, on_md5);
+    } else if (credentials_now(c->store->credentials, &keys)) {
         call_send(c, &keys);
     } else {
         c->wait.on_ready = on_keys;
         credentials_wait(c->store->credentials, &c->wait);
     }
+}
+
+void s3_call_prepare(struct s3_call *c, struct s3_store *s, const char *method, const char *key,
+                     s3_call_done *on_done)
+{
+    *c = (struct s3_call){ .store = s, .method = method, .query = "", .on_done = on_done };
+    snprintf(c->key, sizeof c->key, "%s", key);
 }
 
 void s3_call_start(struct s3_call *c)
@@ -357,7 +447,6 @@ void s3_call_start(struct s3_call *c)
     arena_init(&c->arena);
     buf_init(&c->answer, c->answer_limit ? c->answer_limit : S3_ANSWER_BYTES);
     c->started_ms = clock_mono_ms();
-    c->query = c->query ? c->query : "";
     call_try(c);
 }
 

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "answer.h"
 #include "pantera/text.h"
 #include "s3.h"
-#include "xml.h"
 
 enum { ABORTS_MOST = 10 };
 
@@ -28,13 +28,9 @@ static void list(struct s3_delete *x);
 static void start(struct s3_delete *x, const char *method, const char *key, const char *query,
                   void (*on_done)(struct s3_call *c, enum err e, const struct why *why))
 {
-    memset(&x->call, 0, sizeof x->call);
-    x->call.store = x->store;
-    x->call.method = method;
+    s3_call_prepare(&x->call, x->store, method, key, on_done);
     x->call.query = query;
     x->call.optional = !key[0];
-    snprintf(x->call.key, sizeof x->call.key, "%s", key);
-    x->call.on_done = on_done;
     s3_call_start(&x->call);
 }
 
@@ -83,8 +79,7 @@ static void on_aborted(struct s3_call *c, enum err e, const struct why *why)
 static void on_listed(struct s3_call *c, enum err e, const struct why *why)
 {
     struct s3_delete *x = container_of(c, struct s3_delete, call);
-    const char *xml = e == OK && buf_err(&c->answer) == OK ? c->answer.data : NULL;
-    const char *id = xml_text(&x->arena, xml, "UploadId");
+    const char *id = e == OK ? answer_text(&x->arena, &c->answer, "UploadId") : NULL;
     if (e != OK && (c->status / 100 == 4 || c->status == 501))
         x->store->unlisted = true; /* not allowed or not supported: the bucket needs a lifecycle rule */
     if (id)
@@ -96,8 +91,7 @@ static void on_listed(struct s3_call *c, enum err e, const struct why *why)
 
 static void list(struct s3_delete *x)
 {
-    const char *prefix = x->store->prefix;
-    const char *key = arena_printf(&x->arena, "%s%s%s", prefix, prefix[0] ? "/" : "", x->delete->key);
+    const char *key = s3_full_key(x->store, &x->arena, x->delete->key);
     start(x, "GET", "", arena_printf(&x->arena, "prefix=%s&uploads=", percent_encode(&x->arena, key, false)),
           on_listed);
 }

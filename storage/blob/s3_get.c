@@ -187,14 +187,11 @@ static void on_done(struct s3_call *c, enum err e, const struct why *why)
 static void start_call(struct s3_get *g, const char *key, int64_t size, int64_t offset, int64_t length)
 {
     bool whole = offset == 0 && length == size;
-    g->call.store = g->store;
-    g->call.method = "GET";
-    snprintf(g->call.key, sizeof g->call.key, "%s", key);
+    s3_call_prepare(&g->call, g->store, "GET", key, on_done);
     g->call.ranged = !whole;
     g->call.offset = offset;
     g->call.length = length;
     g->call.on_data = on_data;
-    g->call.on_done = on_done;
     if (whole && g->store->cache)
         g->tee = blob_cache_fill(g->store->cache, key, (uint64_t)size);
     g->calling = true;
@@ -269,13 +266,10 @@ void s3_check(struct blob_store *s, struct blob_check *c)
         return;
     }
     x->check = c;
-    x->call.store = s3_of(s);
-    x->call.method = "GET";
-    snprintf(x->call.key, sizeof x->call.key, "%s", c->key);
+    s3_call_prepare(&x->call, s3_of(s), "GET", c->key, on_check_done);
     x->call.ranged = true;
     x->call.offset = c->size - 1;
     x->call.length = 1;
     x->call.on_data = on_check_data;
-    x->call.on_done = on_check_done;
     s3_call_start(&x->call);
 }

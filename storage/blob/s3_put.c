@@ -15,11 +15,11 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "answer.h"
 #include "pantera/text.h"
 #include "s3.h"
-#include "xml.h"
 
-enum { BUFFERS = 3, HASH_BYTES = 256 << 10, PARTS_A_SIZE = 1000, XML_BYTES = 4 << 20 };
+enum { BUFFERS = 3, HASH_BYTES = 256 << 10, XML_BYTES = 4 << 20 };
 
 enum part_state { PART_FREE, PART_FILLING, PART_CLOSED, PART_READY, PART_SENDING };
 enum put_state {
@@ -117,8 +117,8 @@ static size_t round_up(size_t size, size_t unit)
     return (size + unit - 1) / unit * unit;
 }
 
-/* Chooses the part size so that 10,000 parts suffice: from the expected size or, if that is
- * unknown, growing with the part's number. */
+/* All parts but the last have the same size, because some servers demand it (Cloudflare R2). If the size of
+ * the object is known, the parts are large enough for 10,000 to suffice. */
 static size_t part_capacity(const struct s3_put *u, unsigned number)
 {
     size_t size = u->store->part_bytes, most = S3_PART_MOST;
@@ -127,9 +127,6 @@ static size_t part_capacity(const struct s3_put *u, unsigned number)
     if (u->expected >= 0) {
         size_t least = round_up((size_t)(u->expected / 9000 + 1), 1 << 20);
         size = least > size ? least : size;
-    } else {
-        for (unsigned n = PARTS_A_SIZE; n < number && size < most; n += PARTS_A_SIZE)
-            size *= 2;
     }
     return size < most ? size : most;
 }
@@ -162,8 +159,14 @@ static struct part *part_to_fill(struct s3_put *u)
      * only while the store's uploads use less than S3_BUFFERED_BYTES. */
     if (!p || (held && !p->data && u->store->buffered + capacity > S3_BUFFERED_BYTES))
         return NULL;
-    if (u->last_number == S3_PARTS_MOST || !part_reserve(u, p, capacity)) {
-        put_fail(u, ERR_TOO_BIG, &(struct why){ "S3 upload: too many parts, or out of memory" });
+    if (u->last_number == S3_PARTS_MOST) {
+        put_fail(u, ERR_TOO_BIG,
+                 &(struct why){ "S3 upload: more than 10,000 parts; send Content-Length, or raise the "
+                                "storage's multipart.part-size" });
+        return NULL;
+    }
+    if (!part_reserve(u, p, capacity)) {
+        put_fail(u, ERR_TOO_BIG, &(struct why){ "S3 upload: out of memory" });
         return NULL;
     }
     p->put = u;
@@ -281,9 +284,7 @@ static void control_start(struct s3_put *u, enum put_state state, const char *me
 
 static void control_prepare(struct s3_put *u)
 {
-    memset(&u->control, 0, sizeof u->control);
-    u->control.store = u->store;
-    snprintf(u->control.key, sizeof u->control.key, "%s", u->key);
+    s3_call_prepare(&u->control, u->store, NULL, u->key, NULL);
 }
 
 static void on_created(struct s3_call *c, enum err e, const struct why *why)
@@ -292,7 +293,7 @@ static void on_created(struct s3_call *c, enum err e, const struct why *why)
     struct arena a;
     arena_init(&a);
     u->calls--;
-    char *id = e == OK ? xml_text(&a, c->answer.data, "UploadId") : NULL;
+    char *id = e == OK ? answer_text(&a, &c->answer, "UploadId") : NULL;
     if (e != OK) {
         put_fail(u, e, why);
     } else if (!id || !*id || strlen(id = percent_encode(&a, id, false)) > 300) {
@@ -336,17 +337,13 @@ static void on_part_sent(struct s3_call *c, enum err e, const struct why *why)
 
 static void part_send(struct s3_put *u, struct part *p)
 {
-    memset(&p->call, 0, sizeof p->call);
+    s3_call_prepare(&p->call, u->store, "PUT", u->key, on_part_sent);
     snprintf(p->query, sizeof p->query, "partNumber=%u&uploadId=%s", p->number, u->upload_id);
     p->state = PART_SENDING;
-    p->call.store = u->store;
-    p->call.method = "PUT";
-    snprintf(p->call.key, sizeof p->call.key, "%s", u->key);
     p->call.query = p->query;
     p->call.body = p->data;
     p->call.body_size = p->size;
     p->call.body_hash = p->hash;
-    p->call.on_done = on_part_sent;
     u->calls++;
     s3_call_start(&p->call);
 }
@@ -390,6 +387,7 @@ static void store_single(struct s3_put *u, struct part *p)
     u->control.body_size = p->size;
     u->control.body_hash = p->hash;
     u->control.conditional = true;
+    u->control.creates = true;
     control_start(u, PUT_SINGLE, "PUT", "", on_stored);
 }
 
@@ -411,7 +409,7 @@ static void store_complete(struct s3_put *u)
     u->control.body = u->xml.data;
     u->control.body_size = u->xml.length;
     u->control.body_hash = u->xml_hash;
-    u->control.error_in_200 = true;
+    u->control.result = "CompleteMultipartUploadResult";
     /* The server may join the parts only now, so a large object needs more time. */
     u->control.patience = 3 + (unsigned)(u->total >> 28);
     snprintf(u->query, sizeof u->query, "uploadId=%s", u->upload_id);
@@ -514,6 +512,7 @@ static void send_step(struct s3_put *u)
     struct part *p;
     if (u->state == PUT_PLAIN && needs_multipart(u)) {
         control_prepare(u);
+        u->control.creates = true;
         control_start(u, PUT_CREATING, "POST", "uploads=", on_created);
     }
     while (u->state == PUT_PARTS && u->err == OK && (p = part_in(u, PART_READY)) &&

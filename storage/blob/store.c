@@ -2,6 +2,7 @@
 /* The functions of pantera/blob.h: they check the key and call the store's vtable. No I/O here. */
 #include "store.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -241,6 +242,30 @@ void blob_list_free(struct blob_list *l)
     free(l->entries);
     l->entries = NULL;
     l->count = 0;
+}
+
+bool blob_has_test(const json_t *config)
+{
+    const struct blob_ops *ops = kind_of(config, NULL);
+    return ops && ops->test;
+}
+
+void blob_test(struct blob_store *s, struct blob_test *t, void (*on_done)(struct blob_test *t))
+{
+    *t = (struct blob_test){ .on_done = on_done };
+    if (s->ops->test)
+        s->ops->test(s, t);
+    else /* somebody has replaced the storage since the caller read its configuration */
+        on_done(t);
+}
+
+void blob_test_warn(struct blob_test *t, const char *fmt, ...)
+{
+    va_list args;
+    check(t->count < BLOB_TEST_WARNINGS);
+    va_start(args, fmt);
+    vsnprintf(t->warnings[t->count++], sizeof *t->warnings, fmt, args);
+    va_end(args);
 }
 
 bool blob_is_remote(const struct blob_store *s)

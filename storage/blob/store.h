@@ -33,6 +33,7 @@ struct blob_ops {
     void (*is_there)(struct blob_store *s, struct blob_check *c); /* must call blob_check_end */
     enum err (*delete)(struct blob_store *s, struct blob_delete *d, struct why *why);
     void (*list)(struct blob_store *s, struct blob_list *l); /* calls l->on_done later */
+    void (*test)(struct blob_store *s, struct blob_test *t); /* calls t->on_done later; or NULL */
     bool remote;
     enum err (*presign)(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                         char **ret_url);
@@ -46,6 +47,8 @@ struct blob_store {
 };
 
 void blob_check_end(struct blob_check *c, enum err e, const struct why *why); /* calls on_done later */
+
+void blob_test_warn(struct blob_test *t, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* Adds an entry to a list that is being filled. Any thread. */
 void blob_list_add(struct blob_list *l, const char *name, int64_t size);

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the XML answers of S3 and STS. */
+#include "answer.h"
+
+#include <string.h>
+
+#include "pantera/limits.h"
+#include "pantera/xml.h"
+
+struct reading {
+    struct arena *arena;
+    const char *root;
+    void (*each)(void *arg, const char *path, const char *text);
+    void *arg;
+};
+
+static void on_close(void *arg, const char *path, const char *text)
+{
+    struct reading *r = arg;
+    const char *slash = strchr(path, '/');
+
+    if (!slash)
+        r->root = arena_strdup(r->arena, path);
+    if (r->each)
+        r->each(r->arg, slash ? slash + 1 : "", text);
+}
+
+const char *answer_read(struct arena *a, const struct buf *answer,
+                        void (*each)(void *arg, const char *path, const char *text), void *arg)
+{
+    struct reading r = { .arena = a, .each = each, .arg = arg };
+    const struct xml_reader reader = { .on_close = on_close, .arg = &r, .text_limit = KIB(64) };
+
+    if (buf_err(answer) || !answer->length)
+        return NULL;
+    /* Servers send blanks to keep the connection open while they join parts, some before the declaration. */
+    size_t blanks = strspn(answer->data, " \t\r\n");
+    return xml_read(answer->data + blanks, answer->length - blanks, &reader, NULL) ? NULL : r.root;
+}
+
+struct search {
+    struct arena *arena;
+    const char *name;
+    char *text;
+};
+
+static void keep_first(void *arg, const char *path, const char *text)
+{
+    struct search *s = arg;
+    const char *slash = strrchr(path, '/');
+
+    if (!s->text && strcmp(slash ? slash + 1 : path, s->name) == 0)
+        s->text = arena_strdup(s->arena, text);
+}
+
+char *answer_text(struct arena *a, const struct buf *answer, const char *name)
+{
+    struct search s = { .arena = a, .name = name };
+
+    return answer_read(a, answer, keep_first, &s) ? s.text : NULL;
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests an `s3` store: makes each kind of request once, with a small object under "tests/", and names the
+ * permission of each request that the server denies. Any other failure ends the test, because the requests
+ * after it would only fail in the same way. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "answer.h"
+#include "pantera/ids.h"
+#include "pantera/text.h"
+#include "s3.h"
+
+#define SAMPLE "pantera"
+#define SAMPLE_SHA256 "8cc131a56ea5986fdf7dae19cba8e0c57991f5ae6d8c226bea1c9b5f32f77cf3"
+
+enum step { PUT, GET, LIST, BEGIN_PARTS, ABORT_PARTS, LIST_UPLOADS, DELETE, STEPS };
+
+static const struct {
+    const char *method, *permission, *purpose;
+} steps[STEPS] = {
+    [PUT] = { "PUT", "s3:PutObject", "storing files" },
+    [GET] = { "GET", "s3:GetObject", "reading files" },
+    [LIST] = { "GET", "s3:ListBucket", "checks and backups" },
+    [BEGIN_PARTS] = { "POST", "s3:PutObject", "storing large files" },
+    [ABORT_PARTS] = { "DELETE", "s3:AbortMultipartUpload", "removing the parts of failed uploads" },
+    [LIST_UPLOADS] = { "GET", "s3:ListBucketMultipartUploads", "finding the parts of failed uploads" },
+    [DELETE] = { "DELETE", "s3:DeleteObject", "deleting files" },
+};
+
+struct s3_test {
+    struct s3_call call;
+    struct s3_store *store;
+    struct blob_test *test;
+    struct arena arena;
+    char key[S3_SAMPLE_KEY_BYTES];
+    enum step step;
+    bool stored;           /* the object exists */
+    const char *upload_id; /* of the unfinished upload, or NULL */
+};
+
+void s3_sample_key(char ret[S3_SAMPLE_KEY_BYTES])
+{
+    char id[33];
+
+    random_hex(id, 16);
+    snprintf(ret, S3_SAMPLE_KEY_BYTES, "tests/%s", id);
+}
+
+void s3_sample_prepare(struct s3_call *c, struct s3_store *s, const char *method, const char *key,
+                       s3_call_done *on_done)
+{
+    s3_call_prepare(c, s, method, key, on_done);
+    c->optional = true;
+    c->last_try = true;
+    if (strcmp(method, "PUT") == 0) {
+        c->body = SAMPLE;
+        c->body_size = strlen(SAMPLE);
+        c->body_hash = SAMPLE_SHA256;
+        c->creates = true;
+    }
+}
+
+static bool step_possible(const struct s3_test *t)
+{
+    if (t->step == GET || t->step == BEGIN_PARTS)
+        return t->stored;
+    return t->step != ABORT_PARTS || t->upload_id;
+}
+
+static const char *step_query(struct s3_test *t)
+{
+    struct arena *a = &t->arena;
+    const char *key = percent_encode(a, s3_full_key(t->store, a, t->key), false);
+
+    switch (t->step) {
+    case LIST: return arena_printf(a, "list-type=2&max-keys=1&prefix=%s", key);
+    case BEGIN_PARTS: return "uploads=";
+    case ABORT_PARTS: return arena_printf(a, "uploadId=%s", percent_encode(a, t->upload_id, false));
+    case LIST_UPLOADS: return arena_printf(a, "prefix=%s&uploads=", key);
+    default: return "";
+    }
+}
+
+static void on_step_done(struct s3_call *c, enum err e, const struct why *why);
+
+/* Runs the next step that is possible, from t->step on, or ends the test. */
+static void test_continue(struct s3_test *t)
+{
+    struct blob_test *test = t->test;
+
+    while (t->step < STEPS && !step_possible(t))
+        t->step++;
+    if (t->step == STEPS) {
+        arena_release(&t->arena);
+        free(t);
+        test->on_done(test);
+        return;
+    }
+    bool of_bucket = t->step == LIST || t->step == LIST_UPLOADS;
+    s3_sample_prepare(&t->call, t->store, steps[t->step].method, of_bucket ? "" : t->key, on_step_done);
+    t->call.query = step_query(t);
+    t->call.creates = t->step == PUT || t->step == BEGIN_PARTS;
+    t->call.result = t->step == LIST ? "ListBucketResult" : NULL;
+    s3_call_start(&t->call);
+}
+
+/* S3 also says "AccessDenied" if a policy demands encryption, or if the key for it may not be used. */
+static const char *other_cause(const struct s3_test *t)
+{
+    const char *encryption = t->store->encryption_headers[0];
+    bool kms = encryption && strstr(encryption, "aws:kms");
+
+    if (t->step == PUT && !encryption)
+        return ", or the setting encryption if the bucket's policy demands it";
+    if (t->step == PUT && kms)
+        return ", and kms:GenerateDataKey for the key";
+    return t->step == GET && kms ? ", and kms:Decrypt for the key" : "";
+}
+
+static void on_step_done(struct s3_call *c, enum err e, const struct why *why)
+{
+    struct s3_test *t = container_of(c, struct s3_test, call);
+    const char *purpose = steps[t->step].purpose;
+
+    if (!e && t->step == PUT)
+        t->stored = true;
+    if (!e && t->step == BEGIN_PARTS)
+        t->upload_id = answer_text(&t->arena, &c->answer, "UploadId");
+    if (e && c->denied)
+        blob_test_warn(t->test, "%s needs the permission %s for the bucket '%s'%s", purpose,
+                       steps[t->step].permission, t->store->bucket, other_cause(t));
+    else if (e)
+        blob_test_warn(t->test, "%s fails: %s", purpose, why->text);
+    if (e && !c->denied && t->step != DELETE)
+        t->step = t->stored ? DELETE : STEPS;
+    else
+        t->step++;
+    test_continue(t);
+}
+
+void s3_test(struct blob_store *s, struct blob_test *test)
+{
+    struct s3_test *t = calloc(1, sizeof *t);
+
+    check(t != NULL);
+    arena_init(&t->arena);
+    t->store = s3_of(s);
+    t->test = test;
+    s3_sample_key(t->key);
+    test_continue(t);
+}
