@@ -4,6 +4,7 @@
 
 #include "cluster/internal.h"
 #include "cluster/wire.h"
+#include "pantera/clock.h"
 #include "pantera/log.h"
 
 static bool raft_frame(struct cluster *c, int id, const void *data, size_t size)
@@ -40,6 +41,9 @@ bool frame_received(struct cluster *c, int id, enum frame_type type, const void 
 {
     if (!admission_allows(c, id, type))
         return true; /* dropped: it may come from a new member that we do not know yet */
+    struct peer *p = peer_find(c, id);
+    if (p)
+        p->heard_ms = clock_mono_ms();
     switch (type) {
     case FRAME_RAFT: return raft_frame(c, id, data, size);
     case FRAME_PING: return lease_ping(c, id, data, size);

@@ -11,18 +11,6 @@
 #include "pantera/limits.h"
 #include "pantera/log.h"
 
-struct forward { /* our operation, which the leader runs */
-    struct forward *next;
-    struct proposal *proposal;
-    uint64_t id;
-    int to;
-    bool answered;
-    enum err err;
-    struct why why;
-    json_t *result;
-    uint64_t index;
-};
-
 struct remote { /* a peer's operation, which we run */
     struct proposal proposal;
     int from;
@@ -46,6 +34,7 @@ static void send_one(struct cluster *c, struct proposal *p, int leader)
     f->proposal = p;
     f->id = ++c->next_forward_id;
     f->to = leader;
+    f->term = c->raft.current_term;
     buf_u64(&b, f->id);
     buf_u32(&b, p->deadline_ms > now ? (uint32_t)(p->deadline_ms - now) : 1);
     buf_blob(&b, p->op, strlen(p->op));
@@ -205,6 +194,16 @@ bool forward_result(struct cluster *c, int from, const void *data, size_t size)
     return true;
 }
 
+/* A leader that hands over or steps down still answers, and we must wait for that: its answer lets us repeat
+ * the operation. One that has been replaced and is silent is cut off or dead, and TCP would need many seconds
+ * to notice. The operation cannot be repeated then, because the new leader may have it in its log. */
+static bool leader_is_gone(struct cluster *c, const struct forward *f, uint64_t now)
+{
+    const struct peer *p = peer_find(c, f->to);
+    return !f->answered && c->raft.current_term > f->term &&
+           (!p || now - p->heard_ms >= c->options->election_ms);
+}
+
 void forward_step(struct cluster *c)
 {
     uint64_t now = 0, applied = raft_last_applied(&c->raft);
@@ -215,7 +214,7 @@ void forward_step(struct cluster *c)
             continue;
         }
         now = now ? now : clock_mono_ms();
-        if (now < f->proposal->deadline_ms)
+        if (now < f->proposal->deadline_ms && !leader_is_gone(c, f, now))
             continue;
         if (!f->answered) /* an answered one has happened: its result counts */
             f->err = ERR_OUTCOME_UNKNOWN;

@@ -52,6 +52,7 @@ enum guard_rule {
     GUARD_RULE_LABEL = 1 << 20,   /* 20: a snapshot is sent with the term of its own last entry */
     GUARD_RULE_RESUME = 1 << 21,  /* 21: a follower that answers a probe gets new entries at once */
     GUARD_RULE_RESEND = 1 << 22,  /* 22: a follower that has lost entries gets them again */
+    GUARD_RULE_STALE = 1 << 23,   /* 23: the answer to a leader of an older term confirms no entry */
 };
 
 /* Hooks may be NULL where their comment says so. No hook may call raft_close. */

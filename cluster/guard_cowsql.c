@@ -61,13 +61,30 @@ void view_before_append(struct guard *g, const struct raft_entry entries[], unsi
     }
 }
 
-/* --- rules 18, 19 and 20: messages of the leader --- */
+/* --- rules 18, 19, 20 and 23: messages of the leader --- */
+
+/* Rule 23. libraft answers a leader of an older term with an index that it has not initialised. If that
+ * server leads our term by now, it takes the index for entries that we have stored. Tell it only the term. */
+static void answer_old_leader(struct guard *g, const struct raft_message *offer)
+{
+    struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES_RESULT,
+                              .server_id = offer->server_id,
+                              .server_address = offer->server_address,
+                              .append_entries_result = { .term = g->raft->current_term } };
+
+    g->hooks.send(g->hooks.arg, &m);
+}
 
 bool view_before_offer(struct guard *g, struct raft_message *m)
 {
     const struct raft *r = g->raft;
     struct raft_append_entries *ae = &m->append_entries;
+    raft_term term = m->type == RAFT_IO_INSTALL_SNAPSHOT ? m->install_snapshot.term : ae->term;
 
+    if (term < r->current_term && g->hooks.send && rule(g, GUARD_RULE_STALE)) {
+        answer_old_leader(g, m);
+        return false;
+    }
     /* Rule 18. libraft crashes if it gets the leader's snapshot while it stores its own. The leader sends
      * the snapshot again. */
     if (m->type == RAFT_IO_INSTALL_SNAPSHOT)

@@ -106,6 +106,7 @@ struct peer {
     unsigned accepted;         /* number of open connections from the peer */
     int failed_copy;           /* the number of the last of our failed_copies that was asked of it */
     uint64_t copying_until_us; /* the leader keeps a longer log for it (node.c) */
+    uint64_t heard_ms;         /* when its last frame arrived */
     struct hello hello;
     /* The leader's view of this member in the current term (lease.c). Times are on our clock. */
     uint64_t lease_until_us;   /* any lease that it holds has ended by then */
@@ -127,8 +128,20 @@ struct peer {
     char key_ids[KEY_IDS]; /* the keys that it has confirmed (keys.c) */
 };
 
+struct forward { /* our operation, which the leader runs */
+    struct forward *next;
+    struct proposal *proposal;
+    uint64_t id;
+    int to;
+    raft_term term; /* in which `to` led when we sent it */
+    bool answered;
+    enum err err;
+    struct why why;
+    json_t *result;
+    uint64_t index;
+};
+
 struct batch; /* batch.c */
-struct forward;
 
 struct cluster {
     struct loop loop;

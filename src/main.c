@@ -499,7 +499,9 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     }
     if (!config_apply(p.config))
         return 2;
-    e = process_claim(p.config->home, &why);
+    e = cluster_check_library(&why);
+    if (!e)
+        e = process_claim(p.config->home, &why);
     if (e) {
         fprintf(stderr, "panterad: %s\n", why.text);
         return 1;

@@ -38,6 +38,8 @@ struct cluster_options {
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms; /* 0: 500, 40, 500, 100 */
 };
 
+/* Call it first. UNAVAILABLE: the installed libraft is not the version that the program was built for. */
+enum err cluster_check_library(struct why *why);
 /* Opens the replica, joins or founds the cluster and starts the cluster thread. Blocks until the
  * replica on disk is usable: a replica that is too far behind is first replaced by a copy from
  * another node. Does not wait for a leader. */

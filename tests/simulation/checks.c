@@ -77,8 +77,23 @@ static void check_election(const struct machine *m)
         violated("node %d leads with %u of %u votes", m->id, granted, voters);
 }
 
+/* A write must not wait for a leader that is cut off once the node knows of a newer term. A node that was
+ * paused reads old frames first, so it notices the silence later. */
+static void check_forwards(const struct machine *m)
+{
+    const uint64_t patience = SECOND;
+    if (!m->cluster->running || m->paused_until_us + patience > world.now_us)
+        return;
+    for (const struct forward *f = m->cluster->forwards; f; f = f->next)
+        if (!f->answered && f->term < m->cluster->raft.current_term &&
+            network_cut_for(f->to, m->id) > patience)
+            violated("a write of node %d still waits for node %d, which is cut off and replaced", m->id,
+                     f->to);
+}
+
 void check_turn(struct machine *m)
 {
+    check_forwards(m);
     if (m->cluster->meta && !m->cluster->diverged)
         check_history(m);
     if (!m->cluster->leader)

@@ -43,6 +43,7 @@ static struct {
     uint64_t redial_us[SIM_NODES][SIM_NODES]; /* in world time */
     bool dialling[SIM_NODES][SIM_NODES];
     bool cut[SIM_NODES][SIM_NODES];
+    uint64_t cut_us[SIM_NODES][SIM_NODES]; /* when the cut began */
     uint64_t least_us, most_us;
     struct connection *all;
 } net = { .least_us = 50, .most_us = 400 };
@@ -54,7 +55,14 @@ static bool is_cut(const struct machine *from, const struct machine *to)
 
 void network_cut(int from, int to, bool cut)
 {
+    if (cut && !net.cut[from - 1][to - 1])
+        net.cut_us[from - 1][to - 1] = world.now_us;
     net.cut[from - 1][to - 1] = cut;
+}
+
+uint64_t network_cut_for(int from, int to)
+{
+    return net.cut[from - 1][to - 1] ? world.now_us - net.cut_us[from - 1][to - 1] : 0;
 }
 
 void network_delay(uint64_t least_us, uint64_t most_us)

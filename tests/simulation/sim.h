@@ -93,6 +93,7 @@ void machine_restore(struct machine *m);
 /* --- network.c --- */
 void network_begin(void);
 void network_cut(int from, int to, bool cut); /* one direction; packets wait for its end */
+uint64_t network_cut_for(int from, int to);   /* how long that direction has been cut; 0: it is not */
 void network_delay(uint64_t least_us, uint64_t most_us);
 void network_process_ended(struct machine *m, enum ending how);
 

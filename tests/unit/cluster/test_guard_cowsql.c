@@ -424,6 +424,22 @@ static void follower_that_lost_entries_gets_them_again(void **state)
     }
 }
 
+/* Without the rule the index is whatever the stack held, so only the refusal can be compared. */
+static void old_leader_learns_only_the_term(void **state)
+{
+    for (int with_rule = 0; with_rule < 2; with_rule++) {
+        start(with_rule ? 0 : GUARD_RULE_STALE);
+        offer(3, 1, "..", 1);
+        offer(2, 3, ".", 1);
+        assert_int_equal(s.sent[2].append_entries_result.term, 3);
+        assert_int_equal(s.sent[2].append_entries_result.rejected, with_rule ? 0 : 3);
+        if (with_rule)
+            assert_int_equal(s.sent[2].append_entries_result.last_log_index, 0);
+        assert_int_equal(raft_last_index(&s.raft), 3);
+        stop();
+    }
+}
+
 static void commit_is_announced_at_once(void **state)
 {
     start(0);
@@ -448,6 +464,7 @@ int main(void)
         cmocka_unit_test(newer_snapshot_is_sent_with_its_own_term),
         cmocka_unit_test(follower_that_was_silent_gets_new_entries_at_once),
         cmocka_unit_test(follower_that_lost_entries_gets_them_again),
+        cmocka_unit_test(old_leader_learns_only_the_term),
         cmocka_unit_test(commit_is_announced_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
