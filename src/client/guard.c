@@ -20,7 +20,6 @@ static struct client_guard guards[] = { { NEAR_NONE, allowed, 0, false },
 static struct client_guard led[] = { { NEAR_NONE, allowed, 0, true },
                                      { NEAR_PRIVATE, allowed, 0, true },
                                      { NEAR_LOOPBACK, allowed, 0, true } };
-static const char *trusted;
 
 enum err client_allow(const char *const *list, struct why *why)
 {
@@ -44,16 +43,6 @@ const struct client_guard *client_guard_of(enum client_near near)
 const struct client_guard *client_guard_led(enum client_near upstream)
 {
     return &led[upstream];
-}
-
-void client_trust(const char *ca_file)
-{
-    trusted = ca_file;
-}
-
-const char *client_trusted(void)
-{
-    return trusted;
 }
 
 /* --- checking addresses --- */

@@ -35,8 +35,7 @@ enum err client_mail_send(const struct client_mail *m, struct why *why)
     curl_easy_setopt(easy, CURLOPT_URL, m->url);
     curl_easy_setopt(easy, CURLOPT_USE_SSL,
                      (long)(m->plain || is_this_machine(m->url) ? CURLUSESSL_NONE : CURLUSESSL_ALL));
-    if (client_trusted())
-        curl_easy_setopt(easy, CURLOPT_CAINFO, client_trusted());
+    authorities_set(easy, NULL);
     curl_easy_setopt(easy, CURLOPT_USERNAME, m->user);
     curl_easy_setopt(easy, CURLOPT_PASSWORD, m->password);
     curl_easy_setopt(easy, CURLOPT_MAIL_FROM, m->from);

@@ -50,9 +50,11 @@ enum err request_prepare(struct client_private *p, struct why *why);
 void request_free(struct client_private *p);
 enum err request_result(struct client_private *p, CURLcode code);
 
+/* authorities.c: `only_file` NULL: the system's authorities and those of client_trust. */
+void authorities_set(CURL *easy, const char *only_file);
+
 /* guard.c: installs the guard and the proxy for the request's URL. FORBIDDEN, BAD_REQUEST. */
 enum err guard_prepare(struct client_private *p, struct why *why);
-const char *client_trusted(void);
 /* The proxy for a URL from the environment, by curl's rules, or NULL. */
 const char *guard_proxy(const struct client_url *url, const char *(*env)(const char *name));
 

@@ -201,19 +201,6 @@ static void set_body(struct client_private *p)
         curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, r->method);
 }
 
-/* curl also finds the system's authorities in the folder CURLOPT_CAPATH, whatever CURLOPT_CAINFO names. */
-static void set_authorities(CURL *easy, const char *only_file)
-{
-    if (only_file) {
-        curl_easy_setopt(easy, CURLOPT_CAINFO, only_file);
-        curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
-        /* Without the folder, curl would keep the file's content for a day, and miss a replacement. */
-        curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
-    } else if (client_trusted()) {
-        curl_easy_setopt(easy, CURLOPT_CAINFO, client_trusted());
-    }
-}
-
 static void set_transport(struct client_private *p)
 {
     const struct client_request *r = p->request;
@@ -253,7 +240,7 @@ enum err request_prepare(struct client_private *p, struct why *why)
     r->why.text[0] = 0;
     p->started_ms = p->moved_ms = clock_mono_ms();
     set_transport(p);
-    set_authorities(p->easy, r->ca_file);
+    authorities_set(p->easy, r->ca_file);
     set_body(p);
     curl_easy_setopt(p->easy, CURLOPT_PRIVATE, p);
     curl_easy_setopt(p->easy, CURLOPT_ERRORBUFFER, p->error_text);

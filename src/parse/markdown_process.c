@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "pantera/markdown.h"
+#include "pantera/portable.h"
 
 enum { WALL_SECONDS_MOST = 10 }; /* for a machine so busy that the child gets no processor time */
 
@@ -44,6 +45,7 @@ static int child_start(int input, int output, pid_t *ret_pid)
     posix_spawn_file_actions_t files;
     posix_spawnattr_t options;
     sigset_t none, all;
+    char launcher[PATH_MAX];
 
     for (char **entry = environ; *entry; entry++)
         if (strncmp(*entry, "LD_LIBRARY_PATH=", strlen("LD_LIBRARY_PATH=")) == 0)
@@ -54,13 +56,15 @@ static int child_start(int input, int output, pid_t *ret_pid)
           !posix_spawnattr_setsigdefault(&options, &all) &&
           !posix_spawnattr_setflags(&options, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF) &&
           !posix_spawn_file_actions_init(&files));
+    /* In the portable archive, the running file is the dynamic linker. */
+    const char *file = portable_path("bin/panterad", launcher) ? launcher : "/proc/self/exe";
     int error = posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
     if (!error)
         error = posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
     if (!error)
         error = posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
     if (!error)
-        error = posix_spawn(ret_pid, "/proc/self/exe", &files, &options, arguments, environment);
+        error = posix_spawn(ret_pid, file, &files, &options, arguments, environment);
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&options);
     return error;

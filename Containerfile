@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+# Builds Pantera on any machine with docker or podman. The image has the same files as that of packaging/image.
+#
+#     docker build -f Containerfile -t pantera .                  the image
+#     docker build -f Containerfile --target portable -o . .      the portable archive, into this folder
+ARG DEBIAN=debian:12-slim
+
+FROM $DEBIAN AS build
+WORKDIR /source
+COPY scripts/deps scripts/deps
+RUN scripts/deps image
+COPY . .
+RUN packaging/image && packaging/portable && mkdir /image && tar -xpf build/packages/pantera-root.tar -C /image
+
+FROM scratch AS portable
+COPY --from=build /source/build/packages/pantera-*.tar.gz /
+
+FROM scratch AS image
+COPY --from=build /image /
+USER 10001:10001
+WORKDIR /var/lib/pantera
+ENV PATH=/usr/bin PANTERA_HOME=/var/lib/pantera
+VOLUME /var/lib/pantera
+EXPOSE 8080 8086 8087 7070
+ENTRYPOINT ["/usr/bin/panterad"]

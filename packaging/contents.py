@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What the container image and the portable archive share: panterad, the files of Debian that it loads, the
+list of their packages, and tar files that are the same in every build."""
+import hashlib
+import io
+import json
+import os
+import re
+import subprocess
+import sys
+import tarfile
+import tempfile
+import time
+from dataclasses import dataclass
+
+HERE = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+OUT = os.path.join(HERE, "build/packages")
+BINARY = os.environ.get("PANTERA_TEST_BINARY") or os.path.join(HERE, "build/release/panterad")
+LETTERS = "/usr/lib/locale/C.utf8/LC_CTYPE"  # the format go asks this locale which characters are letters
+
+
+def run(*command: str) -> str:
+    return subprocess.run(command, check=True, capture_output=True, text=True, cwd=HERE).stdout.strip()
+
+
+def read(path: str) -> bytes:
+    with open(path, "rb") as f:
+        return f.read()
+
+
+def libraries() -> dict[str, str]:
+    """{path below the root: file}: what the dynamic linker loads, by the name that it looks for."""
+    found = {}
+    for line in run("ldd", BINARY).splitlines():
+        if match := re.match(r"\s*(?:\S+ => )?(/\S+) \(", line):
+            path = match[1] if match[1].startswith("/usr/") else "/usr" + match[1]
+            found[path[1:]] = os.path.realpath(match[1])
+        elif "not found" in line:
+            sys.exit(f"{sys.argv[0]}:{line}")
+    return found
+
+
+def owners(files: list[str]) -> dict[str, str]:
+    """The Debian packages that installed the files, as {name: version}. Another file must not get in."""
+    names = set()
+    for file in files:
+        for path in (file, file.removeprefix("/usr")):  # dpkg may know it from before /lib became a link
+            result = subprocess.run(["dpkg", "-S", path], capture_output=True, text=True, check=False)
+            if result.returncode == 0:
+                names.add(result.stdout.split(": ")[0])
+                break
+        else:
+            sys.exit(f"{sys.argv[0]}: no Debian package owns {file}")
+    lines = run("dpkg-query", "-W", "-f", "${Package}\t${Version}\n", *sorted(names)).splitlines()
+    return dict(sorted((name, version) for name, version in (line.split("\t") for line in lines)))
+
+
+def authorities() -> bytes:
+    """Debian's certificate authorities, without those that this machine's owner has added."""
+    return b"".join(read(f) for f in run("dpkg", "-L", "ca-certificates").splitlines()
+                    if f.startswith("/usr/share/ca-certificates/") and f.endswith(".crt"))
+
+
+@dataclass
+class Contents:
+    version: str
+    commit: str
+    time: int  # of the commit; 0 for a source without history
+    program: bytes  # without symbols
+    libraries: dict[str, str]
+    packages: dict[str, str]
+
+    @property
+    def created(self) -> str:
+        return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(self.time))
+
+    def bill(self) -> bytes:
+        """SPDX 2.3: panterad and the packages whose files come with it."""
+        def package(name: str, number: str, locator: str, licence: str) -> dict[str, object]:
+            return {"SPDXID": f"SPDXRef-{re.sub('[^A-Za-z0-9.-]', '-', name)}", "name": name,
+                    "versionInfo": number, "downloadLocation": "NOASSERTION", "filesAnalyzed": False,
+                    "licenseConcluded": "NOASSERTION", "licenseDeclared": licence,
+                    "copyrightText": "NOASSERTION",
+                    "externalRefs": [{"referenceCategory": "PACKAGE-MANAGER", "referenceType": "purl",
+                                      "referenceLocator": locator}]}
+        main = package("pantera", self.version,
+                       f"pkg:generic/pantera@{self.version}?vcs_commit={self.commit}", "Apache-2.0")
+        others = [package(name, number, f"pkg:deb/debian/{name}@{number}", "NOASSERTION")
+                  for name, number in self.packages.items()]
+        known = hashlib.sha256(json.dumps([main, others]).encode()).hexdigest()
+        relations = [{"spdxElementId": "SPDXRef-DOCUMENT", "relationshipType": "DESCRIBES",
+                      "relatedSpdxElement": main["SPDXID"]}]
+        relations += [{"spdxElementId": main["SPDXID"], "relationshipType": "DEPENDS_ON",
+                       "relatedSpdxElement": p["SPDXID"]} for p in others]
+        return json.dumps({
+            "spdxVersion": "SPDX-2.3", "dataLicense": "CC0-1.0", "SPDXID": "SPDXRef-DOCUMENT",
+            "name": f"pantera-{self.version}", "documentNamespace": f"urn:sha256:{known}",
+            "creationInfo": {"created": self.created, "creators": ["Tool: packaging-image"]},
+            "packages": [main, *others], "relationships": relations}, indent=1).encode()
+
+
+def collect() -> Contents:
+    """Builds panterad, unless PANTERA_TEST_BINARY names one."""
+    if "PANTERA_TEST_BINARY" not in os.environ:
+        subprocess.run([os.path.join(HERE, "scripts/build")], check=True)
+    os.makedirs(OUT, exist_ok=True)
+    # The first versions did not name their commit.
+    named = re.fullmatch(r"panterad (\S+)(?: \((\S+)\))?", run(BINARY, "--version"))
+    if not named:
+        sys.exit(f"{sys.argv[0]}: {BINARY} does not tell its version")
+    version, commit = named.groups("HEAD")
+    committed = 0 if commit == "unknown" else int(run("git", "log", "-1", "--format=%ct", commit))
+    with tempfile.TemporaryDirectory() as folder:
+        run("strip", "-o", f"{folder}/panterad", BINARY)
+        program = read(f"{folder}/panterad")
+    files = libraries()
+    packages = owners([*files.values(), LETTERS, "/usr/share/ca-certificates"])
+    return Contents(version, commit, committed, program, files, packages)
+
+
+class Tar:
+    """A tar file whose bytes depend only on what is added."""
+
+    def __init__(self, modified: int) -> None:
+        self.bytes, self.modified = io.BytesIO(), modified
+        self.folders: set[str] = set()
+        self.tar = tarfile.TarFile(fileobj=self.bytes, mode="w", format=tarfile.GNU_FORMAT)
+
+    def entry(self, path: str, kind: bytes, mode: int) -> tarfile.TarInfo:
+        parent = os.path.dirname(path)
+        if parent and parent not in self.folders:
+            self.folder(parent)
+        entry = tarfile.TarInfo(path)
+        entry.type, entry.mode, entry.mtime = kind, mode, self.modified
+        return entry
+
+    def folder(self, path: str, mode: int = 0o755, user: int = 0, group: int = 0) -> None:
+        self.folders.add(path)
+        entry = self.entry(path, tarfile.DIRTYPE, mode)
+        entry.uid, entry.gid = user, group
+        self.tar.addfile(entry)
+
+    def file(self, path: str, content: bytes, mode: int = 0o644) -> None:
+        entry = self.entry(path, tarfile.REGTYPE, mode)
+        entry.size = len(content)
+        self.tar.addfile(entry, io.BytesIO(content))
+
+    def link(self, path: str, target: str) -> None:
+        entry = self.entry(path, tarfile.SYMTYPE, 0o777)
+        entry.linkname = target
+        self.tar.addfile(entry)
+
+    def close(self) -> bytes:
+        self.tar.close()
+        return self.bytes.getvalue()
