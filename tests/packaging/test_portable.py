@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The portable archive, as an ordinary user in roots that have nothing of this machine."""
 import glob
+import hashlib
 import json
 import os
 import shutil
@@ -11,7 +12,7 @@ import pytest
 
 from pantera import PASSWORD, ROOT, USER, Node, free_port, wait_until
 from test_format_go import module_zip
-from test_format_npm import document, tgz
+from test_format_npm import tgz
 from upstream import Upstream
 
 pytestmark = pytest.mark.long
@@ -75,19 +76,28 @@ def debian_11(root):
     assert os.path.exists(f"{root}/lib/x86_64-linux-gnu/libc-2.31.so")
 
 
+@pytest.fixture
+def public():
+    """Plays the public registry."""
+    up = Upstream()
+    tarball = up.files["ms/-/ms-2.1.3.tgz"] = tgz("ms", "2.1.3")
+    version = {"name": "ms", "version": "2.1.3",
+               "dist": {"tarball": f"{up.url}/ms/-/ms-2.1.3.tgz",
+                        "shasum": hashlib.sha1(tarball).hexdigest()}}
+    up.files["ms"] = json.dumps({"name": "ms", "dist-tags": {"latest": "2.1.3"},
+                                 "versions": {"2.1.3": version}}).encode()
+    yield up
+    up.close()
+
+
 @pytest.mark.parametrize("fill", [os.mkdir, debian_11], ids=["empty", "Debian 11"])
-def test_the_first_task_of_the_readme(archive, tmp_path, make_node, fill):
-    """npm runs outside of the root, and another node plays the public registry."""
-    public = make_node()
-    admin = public.admin()
-    admin.must("PUT", "/repositories/npm", {"repo": {"type": "npm", "storage": "default"}})
-    published = json.dumps(document("ms", "2.1.3", tgz("ms", "2.1.3"))).encode()
-    assert admin.repo("PUT", "/npm/ms", published, {"Content-Type": "application/json"}).status < 300
-    admin.put_role("anonymous", {"adapter_basic_permissions": {"npm": ["read"]}})
+def test_the_first_task_of_the_readme(archive, tmp_path, public, fill):
+    """npm runs outside of the root."""
     fill(tmp_path / "root")
     with Installation(archive, tmp_path / "root") as node:
-        node.cli("login", f"http://localhost:{node.api_port}", "--user", USER, text=PASSWORD + "\n")
-        node.cli("repo", "create", "mirror", "npm-proxy", "--remote", f"http://127.0.0.1:{public.port}/npm")
+        url = f"http://localhost:{node.api_port}"
+        node.cli("login", url, "--user", USER, "--pass-stdin", text=PASSWORD)
+        node.cli("repo", "create", "mirror", "npm-proxy", "--remote", public.url)
         node.cli("setup", "npm", "mirror")
         subprocess.run(["npm", "install", "--prefix", tmp_path / "app", "--no-audit", "ms"], check=True,
                        env={"PATH": os.environ["PATH"], "HOME": str(node.root / "home/user")})
