@@ -186,6 +186,8 @@ struct document_kind { /* static const; one for each kind of index */
     const char *body_header;
     /* For clients that ignore ETag: the answer has a Last-Modified that stands for its content. */
     bool dated;
+    /* Upstream may send HTML. Otherwise a web page is a failure of upstream, and the cached copy stays. */
+    bool may_be_html;
     /* `compose` signs the document, with the key of the repository in the request's URL. */
     bool is_signed;
     /* The document lists many packages, and `compose` judges each of them: policy_judge and policy_known then
@@ -223,7 +225,7 @@ struct document_kind { /* static const; one for each kind of index */
 
 /* For upstreams that say in one document where the others are, such as NuGet's service index. */
 struct document_link {           /* static const */
-    const struct document *root; /* the document that says it; static const */
+    const struct document *root; /* the JSON object that says it; static const */
     /* The URL of `d`, absolute or relative to the root; NULL: upstream has no such document. On the loop, so
      * the root must be small. */
     const char *(*find)(const struct document_source *root, const struct document *d, struct arena *a);

@@ -199,14 +199,17 @@ static void ask_cancel(struct flight *f)
 }
 
 /* Firewalls and sign-in pages answer with HTML and status 200. Without a digest, only this check keeps such a
- * page from being stored as a package's file. */
+ * page from being stored as an index or as a package's file. */
 static bool is_error_page(const struct flight *f, const char *data, size_t size)
 {
+    const struct flight_order *o = &f->order;
     const char *type = upstream_header(&f->request, "content-type");
+    bool may_be_html = o->document
+                           ? o->may_be_html
+                           : !o->package || !o->version || strcasestr(path_file_name(o->path), ".htm");
 
-    if (f->order.document || !f->order.package || !f->order.version || f->order.expected.kinds ||
-        f->facts.digests.kinds || !type || strncasecmp(type, "text/html", 9) != 0 ||
-        strcasestr(path_file_name(f->order.path), ".htm"))
+    if (may_be_html || o->expected.kinds || f->facts.digests.kinds || !type ||
+        strncasecmp(type, "text/html", 9) != 0)
         return false;
     while (size && isspace((unsigned char)*data))
         data++, size--;
@@ -220,8 +223,9 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 
     if (f->canceled || flight_bodiless(f))
         return true;
-    if (!f->scratched && !f->fill_size && !f->job && is_error_page(f, data, size)) {
-        f->error_page = true;
+    f->error_page = !f->has_body && is_error_page(f, data, size);
+    f->has_body = true;
+    if (f->error_page) {
         ask_cancel(f);
         return true;
     }
@@ -614,7 +618,7 @@ void flight_next(struct flight *f)
     }
     const struct upstream_remote *remote = &rules->remotes[f->remote];
     f->remote_url = arena_strdup(&f->arena, remote->url);
-    f->canceled = f->paused = f->good_head = f->refused = f->error_page = false;
+    f->canceled = f->paused = f->good_head = f->refused = f->has_body = f->error_page = false;
     if (f->order.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);
     headers[n++] = "Accept-Encoding: identity"; /* digests are of the unencoded bytes */

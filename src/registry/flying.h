@@ -68,7 +68,7 @@ struct flight {
     enum err worst;
     struct why worst_why;
     struct upstream_request request;
-    bool asking, canceled, paused, head_seen, good_head, refused, error_page;
+    bool asking, canceled, paused, head_seen, good_head, refused, has_body, error_page;
     bool known;  /* the document is cached: ask conditionally */
     bool bodily; /* ask for a date with GET, because the remote refuses HEAD */
     const char *remote_url, *final_url, *etag, *last_modified, *content_type;

@@ -244,6 +244,7 @@ static void ask_document(struct source *s, const struct repo *repo)
                               .limit = d->kind->limit,
                               .digest_header = d->kind->digest_header,
                               .body_header = d->kind->body_header,
+                              .may_be_html = d->kind->may_be_html,
                               .paged = d->paged,
                               .resumed = d->kind->resumed };
 
@@ -267,6 +268,12 @@ static void on_root_read(struct source *root, void *arg)
 
     if (root->err || !repo) {
         source_done(s, root->err ? root->err : ERR_NOT_FOUND, &root->why);
+        return;
+    }
+    if (root->pub.data[strspn(root->pub.data, " \t\r\n\xef\xbb\xbf")] != '{') {
+        source_done(
+            s, fail(&why, ERR_UPSTREAM, "'%.100s' of '%.60s' is not JSON", link->root->path, s->repo.name),
+            &why);
         return;
     }
     const char *url = link->find(&root->pub, s->document, &s->arena);

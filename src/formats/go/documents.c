@@ -120,7 +120,8 @@ static enum err list_compose(const struct document_request *q, const struct docu
     lines = arena_alloc(q->arena, (most + 1) * sizeof *lines);
     for (unsigned i = 0; i < count; i++) {
         unsigned found = lines_of(q, &sources[i], lines + n);
-        if (!found && sources[i].data[strspn(sources[i].data, " \t\r\n")] == '<')
+        char first = sources[i].data[strspn(sources[i].data, " \t\r\n")];
+        if (!found && first && first != 'v')
             return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' is not a list of versions",
                         sources[i].repo, q->path);
         n += found;

@@ -132,6 +132,7 @@ static enum err checksum_compose(const struct document_request *q, const struct 
 const struct document_kind maven_checksum_kind = {
     .name = "maven-checksum",
     .limit = KIB(16),
+    .may_be_html = true, /* some servers send a page instead of 404; the file is then not verified */
     .source = checksum_source,
     .compose = checksum_compose,
 };

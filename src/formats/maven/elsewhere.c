@@ -48,7 +48,9 @@ static struct file_want file_want_of(struct http_request *req, const struct repo
                                      const struct maven_path *p)
 {
     struct arena *a = &req->arena;
-    struct document sha1 = { .kind = &maven_checksum_kind, .path = arena_printf(a, "%s.sha1", p->file) };
+    struct document sha1 = { .kind = &maven_checksum_kind,
+                             .path = arena_printf(a, "%s.sha1", p->file),
+                             .package = maven_coordinates(a, p) };
     struct file_want want = {
         .path = p->file,
         .package = maven_coordinates(a, p),

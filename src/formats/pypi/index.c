@@ -49,7 +49,9 @@ static enum err compose(const struct document_request *q, const struct document_
     return page_compose(&request, pages, count, ret, &answer->valid_until_ms, why);
 }
 
-static const struct document_kind page_kind = { .name = "pypi", .limit = PAGE_BYTES, .compose = compose };
+static const struct document_kind page_kind = {
+    .name = "pypi", .limit = PAGE_BYTES, .may_be_html = true, .compose = compose
+};
 
 static void document_of(struct arena *a, const char *project, const char *variant, struct document *ret)
 {

@@ -52,12 +52,38 @@ static bool open_json(struct page_text *p, const char *data, size_t size)
     return p->files.at && *p->files.at == '[';
 }
 
+static bool has_any(const char *data, size_t size, const char *const *words)
+{
+    while (*words && !memmem(data, size, *words, strlen(*words)))
+        words++;
+    return *words != NULL;
+}
+
+/* Any HTML is a valid index without files (PEP 503). A sign-in page or an error page differs from one in that
+ * it has content for people, but neither a file nor the heading of an index. */
+static bool is_for_people(const char *data, size_t size)
+{
+    static const char *const of_indexes[] = { "pypi:repository-version",
+                                              "Links for",
+                                              "links for",
+                                              "Index of",
+                                              ".whl",
+                                              ".tar.",
+                                              ".tgz",
+                                              ".zip",
+                                              ".egg",
+                                              NULL };
+    static const char *const of_people[] = { "<p>", "<p ", "<div", "<form", "<script", NULL };
+
+    return !has_any(data, size, of_indexes) && has_any(data, size, of_people);
+}
+
 enum err page_open(struct page_text *p, const char *data, size_t size, const char *content_type,
                    const char *url, struct why *why)
 {
     *p = (struct page_text){ .head = json_object() };
     arena_init(&p->arena);
-    if (content_type && strstr(content_type, "html")) {
+    if (content_type && strstr(content_type, "html") && !is_for_people(data, size)) {
         p->html = data;
         p->size = size;
         p->base = page_html_head(data, size, url ? url : "", p->head, &p->arena);
