@@ -38,9 +38,9 @@ class Installation(Node):
         with tarfile.open(archive) as tar:
             tar.extractall(root / "some where")
         os.rename(*glob.glob(f"{root}/some where/pantera-*"), root / "some where/pantera")
-        os.makedirs(root / "home/user")
-        os.chown(root / "home/user", NOBODY, NOBODY)
-        self.env = {"HOME": "/home/user", "PANTERA_HOME": "/home/user/data", "PANTERA_HOST": "127.0.0.1",
+        os.makedirs(root / "user")
+        os.chown(root / "user", NOBODY, NOBODY)
+        self.env = {"HOME": "/user", "PANTERA_HOME": "/user/data", "PANTERA_HOST": "127.0.0.1",
                     "PANTERA_PORT": str(self.port), "PANTERA_API_PORT": str(self.api_port),
                     "PANTERA_METRICS_PORT": str(free_port()), "PANTERA_USER_NAME": USER,
                     "PANTERA_USER_PASS": PASSWORD, "PANTERA_HTTP_CLIENT_ALLOW_UPSTREAMS": "127.0.0.0/8",
@@ -61,7 +61,7 @@ class Installation(Node):
         assert self.process.wait(30) == 0, self.tail()
 
     def cli(self, *arguments, text=""):
-        done = subprocess.run(self.command("pantera", *arguments), env={"HOME": "/home/user"}, input=text,
+        done = subprocess.run(self.command("pantera", *arguments), env={"HOME": "/user"}, input=text,
                               capture_output=True, text=True, check=False)
         assert done.returncode == 0, done.stderr
         return done.stdout
@@ -100,7 +100,7 @@ def test_the_first_task_of_the_readme(archive, tmp_path, public, fill):
         node.cli("repo", "create", "mirror", "npm-proxy", "--remote", public.url)
         node.cli("setup", "npm", "mirror")
         subprocess.run(["npm", "install", "--prefix", tmp_path / "app", "--no-audit", "ms"], check=True,
-                       env={"PATH": os.environ["PATH"], "HOME": str(node.root / "home/user")})
+                       env={"PATH": os.environ["PATH"], "HOME": str(node.root / "user")})
         assert (tmp_path / "app/node_modules/ms/package.json").exists()
         wait_until("the copy is listed", lambda: "ms" in node.cli("package", "list", "mirror").split())
 
