@@ -35,8 +35,18 @@ def test_installed_files(root):
     unit = f"{root}/usr/lib/systemd/system/pantera.service"
     run("systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
     with open(unit, encoding="utf-8") as f:
-        assert "\nExecStart=/usr/bin/panterad -f /etc/pantera/pantera.yml\n" in f.read()
+        text = f.read()
+    assert "\nExecStart=/usr/bin/panterad -f /etc/pantera/pantera.yml\n" in text
+    assert "\nStartLimitIntervalSec=0\n" in text.split("[Service]")[0]
+    assert "ProcSubset" not in text  # the Denia dialect reads /proc/stat and /proc/meminfo
     run("systemd-sysusers", "--dry-run", f"{root}/usr/lib/sysusers.d/pantera.conf")
+
+
+def test_without_access_to_etc(tmp_path):
+    """As for an ordinary user, the configuration goes below the prefix. A file stops root as well."""
+    (tmp_path / "etc").touch()
+    install(tmp_path)
+    assert (tmp_path / "usr/etc/pantera/pantera.yml").exists()
 
 
 def test_an_existing_configuration_stays(root):
