@@ -15,8 +15,9 @@ PACKAGES = os.path.join(ROOT, "build/packages")
 # What a container runtime does with the pod's security context: a read-only root, a user without rights.
 RUN = """
 mount --bind "$0" "$0" && mount -o remount,ro,bind "$0" && mount -t proc proc "$0/proc"
-mount -t tmpfs -o mode=1777 tmpfs "$0/tmp" && mount -t tmpfs -o uid=10001,mode=0700 tmpfs "$0/var/lib/pantera"
-exec setpriv --no-new-privs chroot --userspec=10001:10001 "$0" "$@"
+mount -t tmpfs -o mode=1777 tmpfs "$0/tmp"
+mount -t tmpfs -o "$(stat -c uid=%u,gid=%g,mode=%a "$0/var/lib/pantera")" tmpfs "$0/var/lib/pantera"
+exec setpriv --no-new-privs chroot --userspec="$AS" "$0" "$@"
 """
 
 
@@ -67,8 +68,10 @@ def test_bill_of_materials(blobs):
     assert config["config"]["User"] == "10001:10001"
 
 
-def test_runs_without_rights(blobs, tmp_path):
-    """As user 10001, on a read-only root, without capabilities: stores a file and gives it back."""
+@pytest.mark.parametrize("user", ["10001:10001", "1000730000:0"])
+def test_runs_without_rights(blobs, tmp_path, user):
+    """As the image's user or any other, on a read-only root, without capabilities: stores a file and gives
+    it back."""
     manifest, blob = blobs
     root = str(tmp_path / "root")
     with tarfile.open(fileobj=blob(manifest["layers"][0]["digest"]), mode="r:gz") as layer:
@@ -78,7 +81,7 @@ def test_runs_without_rights(blobs, tmp_path):
     port, api_port, metrics_port = free_port(), free_port(), free_port()
     env = {"PANTERA_HOME": "/var/lib/pantera", "PANTERA_USER_NAME": USER, "PANTERA_USER_PASS": PASSWORD,
            "PANTERA_HOST": "127.0.0.1", "PANTERA_PORT": str(port), "PANTERA_API_PORT": str(api_port),
-           "PANTERA_METRICS_PORT": str(metrics_port), "PATH": os.environ["PATH"]}
+           "PANTERA_METRICS_PORT": str(metrics_port), "PATH": os.environ["PATH"], "AS": user}
     with open(tmp_path / "log", "wb") as log:
         process = subprocess.Popen(["unshare", "--mount", "--propagation", "private", "sh", "-ec", RUN, root,
                                     "/usr/bin/panterad"], env=env, stdout=log, stderr=log)
