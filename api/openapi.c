@@ -49,6 +49,7 @@ static const char *const permissions[PERM_COUNT] = {
     [PERM_ANYONE] = "any",
     [PERM_MEMBER] = "a user with any right on a repository",
     [PERM_RESCUE] = "api_admin_permissions:admin",
+    [PERM_MAINTAIN] = "api_admin_permissions:admin",
     [PERM_READER] = "any right on a repository",
 #define PERM(name, domain, action, text) [PERM_##name] = domain ":" action,
 #include "pantera/permissions.def"

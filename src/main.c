@@ -135,8 +135,11 @@ static void worker_setup(struct loop *loop, void *arg)
         l->err = ERR_IO;
         return;
     }
-    w->auth = auth_new(&(struct auth_options){
-        .loop = loop, .cluster = w->cluster, .reader = w->reader, .base_url = config->base_url });
+    w->auth = auth_new(&(struct auth_options){ .loop = loop,
+                                               .cluster = w->cluster,
+                                               .reader = w->reader,
+                                               .base_url = config->base_url,
+                                               .maintenance_token = config->maintenance_token });
     w->registry = registry_new(w);
     w->http = http_server_new(loop, &limits);
     api_worker_start(w);

@@ -30,6 +30,7 @@ enum permission {
     PERM_ANYONE,    /* any user who has signed in, unless the token is limited to a scope */
     PERM_MEMBER,    /* PERM_ANYONE and PERM_READER together */
     PERM_RESCUE,    /* as PERM_ADMIN, by this node's data, although it may be behind the cluster's */
+    PERM_MAINTAIN,  /* PERM_ADMIN, or the maintenance token */
     PERM_READER,    /* a user or anonymous with a right on any repository; handlers hide the others */
 #define PERM(name, domain, action, text) PERM_##name,
 #include "pantera/permissions.def"
@@ -73,7 +74,8 @@ struct auth_options {
     struct loop *loop;
     struct cluster *cluster;
     struct meta_reader *reader;
-    const char *base_url; /* meta.base_url or NULL; borrowed until auth_free */
+    const char *base_url;          /* meta.base_url or NULL; borrowed until auth_free */
+    const char *maintenance_token; /* or NULL; borrowed too */
 };
 struct auth *auth_new(const struct auth_options *o);
 void auth_free(struct auth *a);

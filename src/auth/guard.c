@@ -121,7 +121,7 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
 {
     struct why denied = { "" };
     bool rescue = need == PERM_RESCUE; /* there is no cluster that could say what is current */
-    if (rescue)
+    if (rescue || need == PERM_MAINTAIN)
         need = PERM_ADMIN;
     /* Users with a second factor cannot use their password alone. Only auth_login passes
      * PERM_PUBLIC, and its caller checks the second factor. */
@@ -369,6 +369,11 @@ void auth_guard(struct auth *a, struct http_request *req, enum permission need, 
         return;
     }
     enum err e = credentials_of(req, takes != NULL, &given, &why);
+    if (!e && need == PERM_MAINTAIN && !given.user && (c = maintenance_credential(a, given.token))) {
+        guard_finish(a, req, PERM_SCOPED, OK, NULL, c, done, arg);
+        credential_unref(c);
+        return;
+    }
     if (!e && given.form) {
         if ((c = key_check(a, req, &given, takes, arg))) {
             guard_finish(a, req, need, OK, NULL, c, done, arg);

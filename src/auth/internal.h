@@ -216,6 +216,10 @@ struct auth {
     struct sso *sso;              /* documents of OpenID providers; NULL: none yet */
 };
 
+/* --- maintenance.c --- */
+/* A new credential without any permission if `token` is the node's maintenance token; otherwise NULL. */
+struct credential *maintenance_credential(struct auth *a, const char *token);
+
 /* --- key_pair.c --- */
 struct key_pair {
     char kid[37];
