@@ -1,11 +1,15 @@
 # Made by scripts/chart-doc --values from values.schema.json.
 # Number of nodes. A change adds or removes members of the cluster.
 replicas: 3
+# Begins the name of every object, instead of the release's name. Set it at the installation: another name means other volumes.
+fullnameOverride: ""
 image:
   # The image without its tag. `packaging/image` builds it; push it to a registry that your nodes can reach.
   repository: "localhost/pantera"
   # Default: the chart's `appVersion`.
   tag: ""
+  # `sha256:` and 64 digits. The tag is not used then.
+  digest: ""
   pullPolicy: "IfNotPresent"
   # Names of secrets with credentials for the registry.
   pullSecrets: []
@@ -65,13 +69,17 @@ ingress:
   className: ""
   # The secret with the certificate for the host.
   tlsSecret: ""
-  # The default lets ingress-nginx pass uploads of any size on at once.
-  annotations: {"nginx.ingress.kubernetes.io/proxy-body-size": "0", "nginx.ingress.kubernetes.io/proxy-request-buffering": "off"}
+  # The default lets ingress-nginx pass uploads of any size on at once, and wait ten minutes for an answer.
+  annotations: {"nginx.ingress.kubernetes.io/proxy-body-size": "0", "nginx.ingress.kubernetes.io/proxy-request-buffering": "off", "nginx.ingress.kubernetes.io/proxy-read-timeout": "600", "nginx.ingress.kubernetes.io/proxy-send-timeout": "600"}
 httpRoute:
   # Host name of an HTTPRoute of the Gateway API; without it there is none.
   host: ""
   # The gateways that serve it.
   parentRefs: []
+  # Of both rules. `0s` means no limit, because some gateways otherwise end a transfer after 15 s. Set it to `null` for a gateway that has no timeouts.
+  timeouts: {"request": "0s"}
+  # With `tls.existingSecret`: a ConfigMap whose `ca.crt` signed the pods' certificate. The chart then adds a BackendTLSPolicy (Gateway API 1.4).
+  backendAuthority: ""
 # Networks of the ingress or load balancer. Only their headers name the client.
 trustedProxies: []
 networkPolicy:
@@ -96,6 +104,20 @@ backup:
   storage: "backups"
   # Number of backups that stay.
   keep: 14
+jobs:
+  # A secret whose key `token` has at least 32 random characters: the credential of the jobs for backups and resizing. Default: a random one, unless `admin.existingSecret` is set and the certificates are not `generated`.
+  existingSecret: ""
+  # Resources of the containers of these jobs and of `helm test`. They only send requests; the nodes do the work.
+  resources: {"requests": {"cpu": "10m", "memory": "32Mi"}}
+  # Default: `nodeSelector`.
+  nodeSelector: {}
+  # Default: `tolerations`.
+  tolerations: []
+  # Default: the `nodeAffinity` of `affinity`.
+  affinity: {}
+test:
+  # `helm test` stores and finds a file, with the first administrator's password. `false`: it only asks for the cluster's status, with the jobs' credential.
+  roundTrip: true
 serviceAccount:
   # An existing service account; without it the chart makes one.
   name: ""
@@ -107,6 +129,11 @@ podAnnotations: {}
 spread: "ScheduleAnyway"
 nodeSelector: {}
 tolerations: []
+affinity: {}
+# Of all pods. For OpenShift, set `runAsUser`, `runAsGroup` and `fsGroup` to `null`.
+podSecurityContext: {"runAsNonRoot": true, "runAsUser": 10001, "runAsGroup": 10001, "fsGroup": 10001, "fsGroupChangePolicy": "OnRootMismatch", "seccompProfile": {"type": "RuntimeDefault"}}
+# Of all containers.
+securityContext: {"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": {"drop": ["ALL"]}}
 priorityClassName: ""
 # More environment variables of the container.
 env: []

@@ -107,3 +107,41 @@ def test_upgrade_from_the_first_version(registry):
     assert load.result["failures"] == []
     wait_until("the new schema", lambda: old.status()["schema"] > 11)
     old.uninstall()
+
+
+def test_any_user_id_and_the_jobs_credential(registry):
+    """As in OpenShift: a user that the image does not know, in the group 0. Backups and resizing go on after
+    the first administrator's password has changed."""
+    with open(registry.values, encoding="utf-8") as f:
+        values = json.load(f)
+    values["replicas"] = 1
+    values["storage"]["prefix"] = "any-user"
+    values["podSecurityContext"] = {"runAsUser": 1000730000, "runAsGroup": 0, "fsGroup": None}
+    values["backup"] = {"schedule": "0 3 29 2 *"}
+    with open(f"{STATE}/any-user.json", "w", encoding="utf-8") as f:
+        json.dump(values, f)
+    other = Registry(f"{STATE}/any-user.json", "any")
+    run("helm", "test", "any", "--timeout", "3m")
+    assert kubectl("get", "pod", f"{other.name}-1", "-o", "jsonpath={.spec.securityContext.runAsUser}") == (
+        "1000730000")
+    token = other.token()
+
+    def api(method, path, body):
+        run("curl", "-sSf", "-X", method, f"http://{other.address}:8086/api/v1{path}", "-d", json.dumps(body),
+            "-H", f"Authorization: Bearer {token}", "-H", "Content-Type: application/json")
+
+    s3 = values["storage"]
+    api("PUT", "/storages/backups", {
+        "type": "s3", "bucket": s3["bucket"], "region": s3["region"], "endpoint": s3["endpoint"],
+        "path-style": True, "prefix": "any-user-backups",
+        "credentials": {"type": "basic", "accessKeyId": s3["accessKeyId"],
+                        "secretAccessKey": s3["secretAccessKey"]}})
+    password = kubectl("get", "secret", f"{other.name}-admin", "-o",
+                       "go-template={{.data.password | base64decode}}")
+    api("POST", "/users/admin/password", {"old_pass": password, "new_pass": "Another-Password-2"})
+    other.upgrade("replicas=3", "test.roundTrip=false")
+    run("helm", "test", "any", "--timeout", "3m")
+    kubectl("create", "job", "any-backup", f"--from=cronjob/{other.name}-backup")
+    kubectl("wait", "--for=condition=complete", "job/any-backup", "--timeout=120s")
+    kubectl("delete", "job", "any-backup")
+    other.uninstall()

@@ -121,3 +121,105 @@ def test_dashboard_is_complete():
     with open(f"{CHART}/files/dashboard.json", encoding="utf-8") as f:
         panels = json.load(f)["panels"]
     assert len({p["id"] for p in panels}) == len(panels) and all(p["targets"] for p in panels)
+
+
+def pods(objects):
+    """The specifications of the pods of the nodes, the backup and the test."""
+    return (objects["StatefulSet/r-pantera"]["spec"]["template"]["spec"],
+            objects["CronJob/r-pantera-backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"],
+            objects["Pod/r-pantera-test"]["spec"])
+
+
+def containers(pod):
+    return pod.get("initContainers", []) + pod["containers"]
+
+
+def secrets_in(pod):
+    """{variable: the secret that fills it}"""
+    return {variable["name"]: variable["valueFrom"]["secretKeyRef"]["name"]
+            for container in containers(pod) for variable in container["env"]
+            if "secretKeyRef" in variable.get("valueFrom", {})}
+
+
+BACKUP = [*S3, "backup.schedule=0 3 * * *"]
+OWN_SECRETS = ["admin.existingSecret=boss", "certificates.source=existing", "certificates.existingSecret=n"]
+
+
+def test_no_fixed_user(render):
+    """OpenShift refuses a pod that names a user or a group outside the project's range."""
+    assert {pod["securityContext"]["runAsUser"] for pod in pods(render(*BACKUP))} == {10001}
+    free = pods(render(*BACKUP, *(f"podSecurityContext.{key}=null"
+                                  for key in ("runAsUser", "runAsGroup", "fsGroup"))))
+    for pod in free:
+        assert set(pod["securityContext"]) == {"runAsNonRoot", "fsGroupChangePolicy", "seccompProfile"}
+        assert all(c["securityContext"]["readOnlyRootFilesystem"] for c in containers(pod))
+    assert [v["secret"]["defaultMode"] for v in free[0]["volumes"] if "secret" in v] == [0o444]
+    assert [pod["securityContext"] for pod in pods(render(*BACKUP, "podSecurityContext=null"))] == [{}] * 3
+
+
+def test_values_of_an_older_chart(render):
+    """--reuse-values leaves the newer values out. The pods must keep their user, or lose their files."""
+    newer = ["fullnameOverride", "affinity", "podSecurityContext", "securityContext", "jobs", "test",
+             "image.digest", "httpRoute.timeouts", "httpRoute.backendAuthority"]
+    old, new = pods(render(*BACKUP, *(f"{key}=null" for key in newer))), pods(render(*BACKUP))
+    assert old[0] == new[0] and secrets_in(old[1]) == secrets_in(new[1])
+
+
+def test_placement(render):
+    """Jobs run where the nodes do, unless they have values of their own."""
+    common = [*BACKUP, "nodeSelector.pool=registry", "tolerations[0].key=dedicated",
+              "affinity.nodeAffinity.x=1", "affinity.podAntiAffinity.y=2", "jobs.resources.limits.memory=1Gi"]
+    nodes, *jobs = pods(render(*common))
+    assert set(nodes["affinity"]) == {"nodeAffinity", "podAntiAffinity"}
+    for job in jobs:
+        assert (job["nodeSelector"], job["tolerations"]) == ({"pool": "registry"}, [{"key": "dedicated"}])
+        assert job["affinity"] == {"nodeAffinity": {"x": 1}}
+        assert all(c["resources"]["limits"] == {"memory": "1Gi"} for c in containers(job))
+    nodes, job, _ = pods(render(*common, "jobs.nodeSelector.pool=batch", "jobs.tolerations[0].key=spot",
+                                "jobs.affinity.podAffinity.z=3"))
+    assert (job["nodeSelector"], job["tolerations"]) == ({"pool": "batch"}, [{"key": "spot"}])
+    assert job["affinity"] == {"podAffinity": {"z": 3}} and nodes["nodeSelector"] == {"pool": "registry"}
+
+
+def test_digest_and_name(render, helm):
+    digest = "sha256:" + "a" * 64
+    images = {c["image"] for pod in pods(render(*BACKUP, f"image.digest={digest}")) for c in containers(pod)}
+    assert images == {f"localhost/pantera@{digest}"}
+    objects = render(*BACKUP, "fullnameOverride=depot")
+    assert all(name.split("/")[1].startswith("depot") for name in objects)
+    assert "r-pantera" not in json.dumps(objects)
+    for wrong in ("image.digest=abc", "fullnameOverride=Not_A_Name"):
+        assert wrong.split("=")[0].split(".")[-1] in helm(["template", "r"], [*S3, wrong]).stderr
+
+
+def test_routes(render):
+    """No gateway cuts a long transfer, and proxies learn that the pods speak TLS."""
+    routes = [*S3, "ingress.host=a.example", "httpRoute.host=b.example", "httpRoute.parentRefs[0].name=gate",
+              "httpRoute.backendAuthority=ca"]
+    protocol = "nginx.ingress.kubernetes.io/backend-protocol"
+    plain, secure = render(*routes), render(*routes, "tls.existingSecret=tls", "httpRoute.timeouts=null")
+    assert [r["timeouts"] for r in plain["HTTPRoute/r-pantera"]["spec"]["rules"]] == [{"request": "0s"}] * 2
+    assert not any("timeouts" in rule for rule in secure["HTTPRoute/r-pantera"]["spec"]["rules"])
+    assert protocol not in plain["Ingress/r-pantera"]["metadata"]["annotations"]
+    assert secure["Ingress/r-pantera"]["metadata"]["annotations"][protocol] == "HTTPS"
+    for objects, expected in ((plain, None), (secure, "https")):
+        assert {port.get("appProtocol") for port in objects["Service/r-pantera"]["spec"]["ports"]} == {expected}
+    assert "BackendTLSPolicy/r-pantera" not in plain
+    assert secure["BackendTLSPolicy/r-pantera"]["spec"]["validation"]["hostname"] == "r-pantera.default.svc"
+
+
+@pytest.mark.parametrize("values, secret", [
+    ([], "r-pantera-jobs"), (["admin.existingSecret=boss"], "r-pantera-jobs"),
+    ([*OWN_SECRETS, "jobs.existingSecret=mine"], "mine")])
+def test_jobs_have_their_own_credential(render, values, secret):
+    objects = render(*BACKUP, "test.roundTrip=false", *values)
+    nodes, *jobs = pods(objects)
+    assert secrets_in(nodes)["PANTERA_NODE_MAINTENANCE_TOKEN"] == secret
+    assert [secrets_in(job) for job in jobs] == [{"PANTERA_TOKEN": secret}] * 2
+    assert ("Secret/r-pantera-jobs" in objects) == (secret != "mine")
+
+
+def test_a_rendered_release_gets_no_random_token(render):
+    """Argo CD would replace it at each sync, while the nodes keep the old one."""
+    assert render(*BACKUP, *OWN_SECRETS) == render(*BACKUP, *OWN_SECRETS)
+    assert set(secrets_in(pods(render(*BACKUP, *OWN_SECRETS))[1]).values()) == {"boss"}

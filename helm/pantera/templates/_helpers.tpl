@@ -1,6 +1,7 @@
 {{- /* Name of everything that belongs to this release. */ -}}
 {{- define "pantera.name" -}}
-{{- if contains .Chart.Name .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}{{ else }}{{ printf "%s-%s" .Release.Name .Chart.Name | trunc 40 | trimSuffix "-" }}{{ end }}
+{{- if .Values.fullnameOverride }}{{ .Values.fullnameOverride }}
+{{- else if contains .Chart.Name .Release.Name }}{{ .Release.Name | trunc 40 | trimSuffix "-" }}{{ else }}{{ printf "%s-%s" .Release.Name .Chart.Name | trunc 40 | trimSuffix "-" }}{{ end }}
 {{- end -}}
 
 {{- define "pantera.selector" -}}
@@ -16,11 +17,19 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 
 {{- define "pantera.image" -}}
-{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ .Values.image.repository }}{{ with .Values.image.digest }}@{{ . }}{{ else }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ end }}
 {{- end -}}
 
 {{- define "pantera.adminSecret" -}}
 {{ .Values.admin.existingSecret | default (printf "%s-admin" (include "pantera.name" .)) }}
+{{- end -}}
+
+{{- /* The secret with the jobs' token. Empty: there is none. A release that brings all other secrets may be rendered
+by a tool that cannot look the old token up, and that would make a new one each time. */ -}}
+{{- define "pantera.jobSecret" -}}
+{{- if (.Values.jobs).existingSecret }}{{ .Values.jobs.existingSecret }}
+{{- else if or (not .Values.admin.existingSecret) (eq .Values.certificates.source "generated") }}{{ include "pantera.name" . }}-jobs
+{{- end }}
 {{- end -}}
 
 {{- define "pantera.certificateSecret" -}}
@@ -101,16 +110,24 @@ path: /var/lib/pantera/artifacts
 - {name: PANTERA_USER_PASS, valueFrom: {secretKeyRef: {name: {{ include "pantera.adminSecret" . }}, key: password}}}
 {{- end -}}
 
-{{- /* A pod that runs `pantera` with each list of words, one after the other. Arguments: the context, the lists. */ -}}
+{{- /* A pod that runs `pantera` with each list of words, one after the other. Arguments: the context, the lists, and
+the secret with the token, or "" for the first administrator's password. */ -}}
 {{- define "pantera.commands" -}}
 {{- $ := index . 0 -}}
+{{- $jobs := $.Values.jobs | default dict -}}
+{{- $env := include "pantera.account" $ | fromYamlArray -}}
+{{- with index . 2 -}}
+{{- $token := dict "name" "PANTERA_TOKEN" "valueFrom" (dict "secretKeyRef" (dict "name" . "key" "token")) -}}
+{{- $env = list (dict "name" "PANTERA_URL" "value" (include "pantera.url" $)) $token -}}
+{{- end -}}
 {{- $tls := $.Values.tls.existingSecret -}}
 {{- $containers := list -}}
 {{- range $i, $words := index . 1 -}}
 {{- $container := dict "name" (printf "step-%d" (add1 $i)) "image" (include "pantera.image" $) -}}
 {{- $_ := set $container "imagePullPolicy" $.Values.image.pullPolicy -}}
 {{- $_ := set $container "command" (concat (list "/usr/bin/pantera") $words (empty $tls | ternary list (list "--ca" "/etc/pantera/tls/ca.crt"))) -}}
-{{- $_ := set $container "env" (include "pantera.account" $ | fromYamlArray) -}}
+{{- $_ := set $container "env" $env -}}
+{{- $_ := set $container "resources" ($jobs.resources | default dict) -}}
 {{- $_ := set $container "securityContext" (include "pantera.containerSecurity" $ | fromYaml) -}}
 {{- if $tls -}}
 {{- $_ := set $container "volumeMounts" (list (dict "name" "tls" "mountPath" "/etc/pantera/tls")) -}}
@@ -124,6 +141,15 @@ securityContext: {{ include "pantera.podSecurity" $ }}
 {{- with $.Values.image.pullSecrets }}
 imagePullSecrets: [{{ range . }}{name: {{ . }}}, {{ end }}]
 {{- end }}
+{{- with $jobs.nodeSelector | default $.Values.nodeSelector }}
+nodeSelector: {{ toJson . }}
+{{- end }}
+{{- with $jobs.tolerations | default $.Values.tolerations }}
+tolerations: {{ toJson . }}
+{{- end }}
+{{- with $jobs.affinity | default (pick ($.Values.affinity | default dict) "nodeAffinity") }}
+affinity: {{ toJson . }}
+{{- end }}
 {{- with initial $containers }}
 initContainers: {{- toYaml . | nindent 2 }}
 {{- end }}
@@ -133,10 +159,36 @@ volumes: [{name: tls, secret: {secretName: {{ $tls }}}}]
 {{- end }}
 {{- end -}}
 
+{{- /* Empty after `helm upgrade --reuse-values` from an older chart, which leaves out all newer defaults. A missing
+security context then means the one that the release had, and not that somebody has removed it. */ -}}
+{{- define "pantera.hasDefaults" -}}
+{{ if and (hasKey .Values "affinity") (hasKey .Values "fullnameOverride") (hasKey .Values "test") }}true{{ end }}
+{{- end -}}
+
 {{- define "pantera.podSecurity" -}}
+{{- if or .Values.podSecurityContext (include "pantera.hasDefaults" .) -}}
+{{ include "pantera.withoutNulls" .Values.podSecurityContext }}
+{{- else -}}
 {runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}}
+{{- end -}}
 {{- end -}}
 
 {{- define "pantera.containerSecurity" -}}
+{{- if or .Values.securityContext (include "pantera.hasDefaults" .) -}}
+{{ include "pantera.withoutNulls" .Values.securityContext }}
+{{- else -}}
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+{{- end -}}
+{{- end -}}
+
+{{- /* An object as JSON. Helm removes a member that is null only if the chart has a default for it. */ -}}
+{{- define "pantera.withoutNulls" -}}
+{{- $kept := dict -}}
+{{- range $key, $value := . }}{{ if not (kindIs "invalid" $value) }}{{ $_ := set $kept $key $value }}{{ end }}{{ end -}}
+{{ toJson $kept }}
+{{- end -}}
+
+{{- /* Mounted secrets belong to root, and to the pod's fsGroup if it has one. */ -}}
+{{- define "pantera.secretMode" -}}
+{{ hasKey (include "pantera.podSecurity" . | fromYaml) "fsGroup" | ternary "0440" "0444" }}
 {{- end -}}

@@ -14,6 +14,6 @@ spec:
       backoffLimit: 0 # the cluster itself repeats a backup whose node dies
       template:
         spec:
-          {{- include "pantera.commands" (list $ (list (list "backup" "create" .storage "--keep" (toString .keep)))) | nindent 10 }}
+          {{- include "pantera.commands" (list $ (list (list "backup" "create" .storage "--keep" (toString .keep))) (include "pantera.jobSecret" $)) | nindent 10 }}
 {{- end }}
 {{- end }}

@@ -26,7 +26,8 @@ kind: Ingress
 metadata:
   name: {{ $name }}
   labels: {{- include "pantera.labels" $ | nindent 4 }}
-  annotations: {{ toJson .annotations }}
+  {{- $backend := empty $.Values.tls.existingSecret | ternary dict (dict "nginx.ingress.kubernetes.io/backend-protocol" "HTTPS") }}
+  annotations: {{ merge dict (.annotations | default dict) $backend | toJson }}
 spec:
   {{- with .className }}
   ingressClassName: {{ . }}
@@ -58,7 +59,26 @@ spec:
   rules:
     - matches: [{path: {type: PathPrefix, value: /api/v1}}, {path: {type: PathPrefix, value: /console}}]
       backendRefs: [{name: {{ $name }}, port: 8086}]
+      {{- with .timeouts }}
+      timeouts: {{ toJson . }}
+      {{- end }}
     - matches: [{path: {type: PathPrefix, value: /}}]
       backendRefs: [{name: {{ $name }}, port: 8080}]
+      {{- with .timeouts }}
+      timeouts: {{ toJson . }}
+      {{- end }}
+{{- if and $.Values.tls.existingSecret .backendAuthority }}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: BackendTLSPolicy
+metadata:
+  name: {{ $name }}
+  labels: {{- include "pantera.labels" $ | nindent 4 }}
+spec:
+  targetRefs: [{group: "", kind: Service, name: {{ $name }}}]
+  validation:
+    caCertificateRefs: [{group: "", kind: ConfigMap, name: {{ .backendAuthority }}}]
+    hostname: {{ $name }}.{{ $.Release.Namespace }}.svc
+{{- end }}
 {{- end }}
 {{- end }}

@@ -11,6 +11,17 @@ data:
   username: {{ .Values.admin.username | b64enc }}
   password: {{ .Values.admin.password | default (dig "data" "password" "" $old | b64dec) | default (randAlphaNum 24) | b64enc }}
 {{- end }}
+{{- if and (include "pantera.jobSecret" .) (not (.Values.jobs).existingSecret) }}
+{{- $old := lookup "v1" "Secret" .Release.Namespace (printf "%s-jobs" $name) }}
+---
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}-jobs
+  labels: {{- include "pantera.labels" . | nindent 4 }}
+data:
+  token: {{ dig "data" "token" "" $old | default (randAlphaNum 48 | b64enc) }}
+{{- end }}
 {{- if and (include "pantera.keySecret" .) (not .Values.storage.existingSecret) }}
 ---
 apiVersion: v1

@@ -1,4 +1,5 @@
 {{- $name := include "pantera.name" . }}
+{{- $protocol := empty .Values.tls.existingSecret | ternary "" ", appProtocol: https" }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,8 +11,8 @@ spec:
   ipFamilyPolicy: PreferDualStack
   selector: {{- include "pantera.selector" . | nindent 4 }}
   ports:
-    - {name: repositories, port: 8080, targetPort: repositories}
-    - {name: api, port: 8086, targetPort: api}
+    - {name: repositories, port: 8080, targetPort: repositories{{ $protocol }}}
+    - {name: api, port: 8086, targetPort: api{{ $protocol }}}
 ---
 # The nodes' own names. They must find each other before any of them is ready.
 apiVersion: v1

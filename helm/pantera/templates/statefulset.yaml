@@ -39,6 +39,9 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{ toJson . }}
       {{- end }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
       topologySpreadConstraints:
         {{- range $key, $when := dict "kubernetes.io/hostname" .Values.spread "topology.kubernetes.io/zone" "ScheduleAnyway" }}
         - maxSkew: 1
@@ -57,6 +60,10 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
             # The first start creates this administrator; `kubectl exec POD -- pantera ...` signs in as it.
             {{- include "pantera.account" . | nindent 12 }}
+            {{- with include "pantera.jobSecret" . }}
+            - name: PANTERA_NODE_MAINTENANCE_TOKEN
+              valueFrom: {secretKeyRef: {name: {{ . }}, key: token}}
+            {{- end }}
             {{- with include "pantera.keySecret" . }}
             - name: PANTERA_STORAGE_CREDENTIALS_ACCESSKEYID
               valueFrom: {secretKeyRef: {name: {{ . }}, key: accessKeyId}}
@@ -103,12 +110,12 @@ spec:
         - name: configuration
           configMap: {name: {{ $name }}}
         - name: nodes
-          secret: {secretName: {{ include "pantera.certificateSecret" . }}, defaultMode: 0440}
+          secret: {secretName: {{ include "pantera.certificateSecret" . }}, defaultMode: {{ include "pantera.secretMode" $ }}}
         - name: tmp
           emptyDir: {}
         {{- with .Values.tls.existingSecret }}
         - name: tls
-          secret: {secretName: {{ . }}, defaultMode: 0440}
+          secret: {secretName: {{ . }}, defaultMode: {{ include "pantera.secretMode" $ }}}
         {{- end }}
         {{- with .Values.storage.existingClaim }}
         - name: artifacts

@@ -5,6 +5,12 @@
   (list "import" "/usr/share/doc/pantera" "helm-test")
   (list "search" "repo:helm-test")
   (list "repo" "delete" "helm-test") }}
+{{- /* The jobs' token may not touch repositories. */}}
+{{- $secret := "" }}
+{{- if not (dig "roundTrip" true (.Values.test | default dict)) }}
+{{- $steps = list (first $steps) }}
+{{- $secret = include "pantera.jobSecret" . }}
+{{- end }}
 # One step after the other, each through the service and therefore on any node.
 apiVersion: v1
 kind: Pod
@@ -12,4 +18,4 @@ metadata:
   name: {{ $name }}-test
   annotations: {helm.sh/hook: test, helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded"}
 spec:
-  {{- include "pantera.commands" (list . $steps) | nindent 2 }}
+  {{- include "pantera.commands" (list . $steps $secret) | nindent 2 }}
