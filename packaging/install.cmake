@@ -30,8 +30,8 @@ install(FILES ${GENERATED}/pantera.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fis
 install(FILES ${GENERATED}/pantera.service DESTINATION lib/systemd/system)
 install(FILES packaging/sysusers.conf DESTINATION lib/sysusers.d RENAME pantera.conf)
 
-# The configuration is /etc/pantera/pantera.yml under every prefix, unless the user may not write there: then it
-# is below the prefix. An existing one is the operator's.
+# The configuration is /etc/pantera/pantera.yml under every prefix, unless the user may not write there:
+# then it is below the prefix. An existing one is the operator's.
 install(CODE "
   set(file \$ENV{DESTDIR}/etc/pantera/pantera.yml)
   execute_process(COMMAND sh -c [[mkdir -p \"$0\" && test -w \"$0\"]] \$ENV{DESTDIR}/etc/pantera
