@@ -340,7 +340,8 @@ def oci_get(site, path):
 
 
 def oci_has(site, *paths):
-    return [oci_get(site, path).status == 200 for path in paths]
+    """With HEAD, because a download keeps a part for another day."""
+    return [site.client.repo("HEAD", f"/v2/{site.repo}/app/{path}").status == 200 for path in paths]
 
 
 def referrers(site, image):
