@@ -145,6 +145,25 @@ static const char *version_sent(const char *package, const json_t *body)
     return found;
 }
 
+/* Clients could not install a version whose dependencies are anything else. */
+static enum err dependencies_check(const json_t *manifest, struct why *why)
+{
+    static const char *const keys[] = { "dependencies", "optionalDependencies", "peerDependencies" };
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        json_t *all = json_object_get(manifest, keys[i]), *range;
+        bool good = !all || json_is_null(all) || json_is_object(all) ||
+                    json_is_array(all); /* old packages have lists */
+        const char *name;
+        json_object_foreach (all, name, range)
+            good = good && json_is_string(range);
+        if (!good)
+            return fail(why, ERR_BAD_REQUEST, "'%s' must map names to ranges, as in {\"lib\": \"^1.0.0\"}",
+                        keys[i]);
+    }
+    return OK;
+}
+
 static enum err release_read(const json_t *body, struct npm_release *r, struct why *why)
 {
     const json_t *readme = json_object_get(body, "readme");
@@ -164,7 +183,7 @@ static enum err release_read(const json_t *body, struct npm_release *r, struct w
     if (strcmp(text_in(r->manifest, "version"), r->version) != 0)
         return fail(why, ERR_BAD_REQUEST, "the version says that it is '%.60s', not '%.60s'",
                     text_in(r->manifest, "version"), r->version);
-    return OK;
+    return dependencies_check(r->manifest, why);
 }
 
 static enum err document_inspect(struct upload *u, int fd, struct why *why)

@@ -24,6 +24,43 @@ static bool segment_good(const char *name)
     return true;
 }
 
+static void texts_keep(json_t *object)
+{
+    const char *key;
+    json_t *value;
+    void *next;
+
+    json_object_foreach_safe (object, next, key, value)
+        if (!json_is_string(value))
+            json_object_del(object, key);
+}
+
+/* Removes values of other types than PEP 691 gives them. One such value makes uv refuse the whole page. */
+static void file_mend(json_t *file)
+{
+    static const char *const metadata_keys[] = { "core-metadata", "dist-info-metadata" };
+    const json_t *size = json_object_get(file, "size"), *yanked = json_object_get(file, "yanked");
+
+    if (!json_is_object(json_object_get(file, "hashes")))
+        json_object_set_new(file, "hashes", json_object());
+    texts_keep(json_object_get(file, "hashes"));
+    if (!json_is_integer(size) || json_integer_value(size) < 0)
+        json_object_del(file, "size");
+    if (!json_is_boolean(yanked) && !json_is_string(yanked))
+        json_object_del(file, "yanked");
+    if (!json_is_string(json_object_get(file, "requires-python")))
+        json_object_del(file, "requires-python");
+    if (!rfc3339_ms(json_string_value(json_object_get(file, "upload-time"))))
+        json_object_del(file, "upload-time");
+    for (size_t i = 0; i < sizeof metadata_keys / sizeof *metadata_keys; i++) {
+        json_t *metadata = json_object_get(file, metadata_keys[i]);
+        if (json_is_object(metadata))
+            texts_keep(metadata);
+        else if (!json_is_boolean(metadata))
+            json_object_del(file, metadata_keys[i]);
+    }
+}
+
 /* False for files whose name cannot be used in a path. They are left out. */
 static bool file_good(json_t *file)
 {
@@ -31,8 +68,7 @@ static bool file_good(json_t *file)
 
     if (!name || !segment_good(name))
         return false;
-    if (!json_is_object(json_object_get(file, "hashes")))
-        json_object_set_new(file, "hashes", json_object());
+    file_mend(file);
     return true;
 }
 
