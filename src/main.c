@@ -18,6 +18,7 @@
 #include "pantera/jobs.h"
 #include "pantera/log.h"
 #include "pantera/markdown.h"
+#include "pantera/rebuild.h"
 #include "pantera/registry.h"
 #include "pantera/suite.h"
 #include "pantera/tls.h"
@@ -526,6 +527,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     meta_set_hidden(roles_hidden);
     meta_set_formats(format_rules);
     suite_set_kinds(format_suite);
+    registry_set_rebuild(format_rebuild);
     if (!e)
         e = start_cluster(&p, &why);
     if (e) {

@@ -2,7 +2,8 @@
 /* pantera/meta_index_queue.h: packages that have changed since the indexes of their repository were
  * written last (suite.h).
  * Ops:     items of artifact.commit: "queue" {path: the package}: it has changed. "indexed" {path,
- *            serial}: the indexes contain its change `serial`.
+ *            serial}: the indexes contain its change `serial`. "queue_all" {path, suffix}: as "queue" for
+ *            each package that has a file at path + package + suffix.
  * Threads: the reader's. */
 #ifndef PANTERA_META_INDEX_QUEUE_H
 #define PANTERA_META_INDEX_QUEUE_H

@@ -51,8 +51,22 @@ static void show(struct cli *cli, const json_t *job)
         puts(line_of(cli, job));
 }
 
+/* What a check could not recover when it rebuilt indexes. */
+static void notes_show(const json_t *progress)
+{
+    const json_t *notes = json_object_get(progress, "notes"), *note;
+    size_t i;
+
+    json_array_foreach (notes, i, note)
+        cli_say("%s%s%s: %s", text_of(note, "repository"), *text_of(note, "package") ? "/" : "",
+                text_of(note, "package"), text_of(note, "note"));
+    if (json_integer_value(json_object_get(progress, "incomplete")) > (json_int_t)json_array_size(notes))
+        cli_say("the log of the leader has the notes about the other packages");
+}
+
 static int ended(struct cli *cli, const json_t *job)
 {
+    notes_show(json_object_get(job, "progress"));
     bool done = strcmp(text_of(job, "state"), "done") == 0;
     if (done && json_integer_value(json_object_get(json_object_get(job, "progress"), "lost")) == 0) {
         show(cli, job);

@@ -5,6 +5,7 @@
  *   for each store, for each of its 256 folders:
  *     list the objects, then read the rows → read the objects that rows name → repair the bad ones
  *                                          → objects without a row are surplus
+ *   then rebuild the store's lost indexes from the files (rebuild.c)
  *
  * A key gets its row before its object is written, so the list must be read first. The progress names the
  * folder, so the next attempt begins there. */
@@ -13,12 +14,19 @@
 #include <string.h>
 
 #include "pantera/log.h"
+#include "pantera/mend.h"
 #include "pantera/meta_alias.h"
 #include "pantera/registry.h"
 #include "pantera/text.h"
 #include "src/jobs/check.h"
 
 enum { SHOWN = 20, ADOPTED_AT_A_TIME = 500 };
+
+struct unrepaired { /* an object of which there is no good copy */
+    struct unrepaired *next;
+    struct bad_object object;
+    struct blob_user user;
+};
 
 struct check {
     struct job *job;
@@ -27,6 +35,7 @@ struct check {
     /* the store that is compared */
     const char *name;
     struct blob_store *store;
+    struct unrepaired *unrepaired;
     /* the folder */
     struct arena arena;
     char folder[32];
@@ -97,36 +106,43 @@ static enum err compare(struct check *c, struct transfers *all, struct why *why)
     return e;
 }
 
-static void note_problem(struct check *c, const struct bad_object *bad, const char *from)
+static struct blob_user first_user(struct check *c, struct arena *a, const struct bad_object *bad)
+{
+    struct blob_user user = { .repo = "?", .path = "?" };
+
+    (void)blob_users(c->job->worker.reader, a, c->name, bad->sha256, 1, &user);
+    return user;
+}
+
+static void note_problem(struct check *c, const struct bad_object *bad, const struct blob_user *user,
+                         const char *from)
 {
     json_t *shown = json_object_get(c->job->progress, "problems");
     const char *what = bad->damaged ? "damaged" : "missing";
-    struct blob_user user = { .repo = "?", .path = "?" };
 
-    (void)blob_users(c->job->worker.reader, &c->arena, c->name, bad->sha256, 1, &user);
     job_add(c->job, what, 1);
     if (from)
         job_add(c->job, "repaired", 1);
     else
-        job_lose(c->job, "%s/%s", user.repo, user.path);
+        job_lose(c->job, "%s/%s", user->repo, user->path);
     log_write(from ? LOG_WARN : LOG_ERROR, "jobs",
-              "check: object %s/%s of store '%s' is %s; '%s/%s' needs it%s%s", c->folder, bad->name, c->name,
-              what, user.repo, user.path, from ? ": repaired from " : "", from ? from : "");
+              "check: object blobs/%.2s/%s of store '%s' is %s; '%s/%s' needs it%s%s", bad->name, bad->name,
+              c->name, what, user->repo, user->path, from ? ": repaired from " : "", from ? from : "");
     if (!shown)
         json_object_set_new(c->job->progress, "problems", shown = json_array());
     if (json_array_size(shown) < SHOWN)
         json_array_append_new(shown, json_pack("{s:s, s:s, s:s++, s:s?}", "problem", what, "store", c->name,
-                                               "path", user.repo, "/", user.path, "repaired_from", from));
+                                               "path", user->repo, "/", user->path, "repaired_from", from));
 }
 
-/* The row may have changed while the object was read. */
-static bool still_named(struct check *c, const struct bad_object *bad)
+/* An index is rebuilt from files, so it waits until the files of its store have been repaired. */
+static void rebuild_later(struct check *c, const struct bad_object *bad)
 {
-    const char *key;
-    int64_t size;
+    struct unrepaired *later = arena_alloc(&c->job->arena, sizeof *later);
 
-    return blob_find(c->job->worker.reader, &c->arena, c->name, bad->sha256, &key, &size) == OK &&
-           strcmp(key + strlen(c->folder) + 1, bad->name) == 0;
+    *later = (struct unrepaired){ c->unrepaired, *bad, first_user(c, &c->job->arena, bad) };
+    c->unrepaired = later;
+    job_add(c->job, "to_rebuild", 1);
 }
 
 static enum err handle_bad(struct check *c, struct why *why)
@@ -135,14 +151,38 @@ static enum err handle_bad(struct check *c, struct why *why)
 
     for (const struct bad_object *bad = c->bad; bad && !e; bad = bad->next) {
         const char *from = NULL;
-        if (!still_named(c, bad))
+        if (!object_is_needed(c->job, c->name, bad)) /* the row may have changed while the object was read */
             continue;
+        struct blob_user user = first_user(c, &c->arena, bad);
+        if (bad->damaged)
+            object_note_damaged(arena_printf(&c->arena, "%s/%s", c->folder, bad->name));
         if (c->repairs)
             e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
-        if (!e)
-            note_problem(c, bad, from);
+        if (!e && !from && c->repairs)
+            rebuild_later(c, bad);
+        else if (!e)
+            note_problem(c, bad, &user, from);
         e = e ? e : job_step(c->job, why);
     }
+    return e;
+}
+
+static enum err rebuild_unrepaired(struct check *c, struct why *why)
+{
+    enum err e = OK;
+
+    for (; c->unrepaired && !e; c->unrepaired = c->unrepaired->next) {
+        const struct bad_object *bad = &c->unrepaired->object;
+        const char *from = "the files";
+        e = rebuild_object(c->job, c->name, bad, why);
+        if (!e && object_is_needed(c->job, c->name, bad)) /* perhaps only by proxies now */
+            e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
+        if (!e)
+            note_problem(c, bad, &c->unrepaired->user, from);
+        job_add(c->job, "to_rebuild", -1);
+    }
+    if (!e)
+        json_object_del(c->job->progress, "to_rebuild");
     return e;
 }
 
@@ -227,6 +267,7 @@ static enum err check_store(struct check *c, unsigned first, struct why *why)
         e = job_step(c->job, why);
         e = e ? e : check_folder(c, first, why);
     }
+    e = e ? e : rebuild_unrepaired(c, why);
     blob_store_close(c->store);
     c->store = NULL;
     return e;
@@ -247,12 +288,16 @@ enum err job_check(struct job *j, struct why *why)
     unsigned first = (unsigned)json_integer_value(json_object_get(j->progress, "folder"));
     enum err e = repair_open(&c.repair, j, json_string_value(json_object_get(j->args, "backups")), why);
 
+    /* The list of objects to rebuild ended with the earlier attempt, so this one must find them again. */
+    if (json_object_del(j->progress, "to_rebuild") == 0)
+        first = 0;
     begun = begun ? arena_strdup(&j->arena, begun) : "";
     for (unsigned i = 0; i < c.repair.store_count && !e; i++) {
         c.name = c.repair.stores[i];
         if (strcmp(c.name, begun) >= 0)
             e = check_store(&c, strcmp(c.name, begun) == 0 ? first : 0, why);
     }
+    e = e ? e : rebuild_notes(j, c.repairs, why);
     repair_close(&c.repair);
     return e;
 }

@@ -32,4 +32,12 @@ void repair_close(struct repair *r);
 enum err repair_object(struct repair *r, struct blob_store *to, const char *store,
                        const struct bad_object *bad, const char **ret_from, struct why *why);
 
+/* rebuild.c */
+/* False: the object was replaced, or no row needs it any more. */
+bool object_is_needed(struct job *j, const char *store, const struct bad_object *bad);
+/* Computes the files of hosted repositories again that consist of the object, as far as that is possible. */
+enum err rebuild_object(struct job *j, const char *store, const struct bad_object *bad, struct why *why);
+/* Adds to the job's progress what rebuilds could not recover. `clears`: later checks do not repeat it. */
+enum err rebuild_notes(struct job *j, bool clears, struct why *why);
+
 #endif

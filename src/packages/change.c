@@ -158,7 +158,7 @@ static void on_document(struct http_request *req, enum err e, const struct why *
     struct folder *f = req->context;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &f->repo);
 
-    if (e || !repo)
+    if ((e && e != ERR_NOT_FOUND) || !repo) /* NOT_FOUND: files can be left that no document names */
         f->done(req, e ? e : ERR_NOT_FOUND, why);
     else
         registry_delete_tree(req, repo, arena_printf(&req->arena, ".packages/%s", f->path), on_documents);

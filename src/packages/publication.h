@@ -60,7 +60,14 @@ void publication_end(struct publication *p, enum err e, const struct why *why);
 /* NULL: the repository was deleted, or nobody waits for the result. The publication has ended. */
 const struct repo *publication_repo(struct publication *p);
 
+/* For replay.c, which inspects stored files again without entering a state. `kind` as in the struct. */
+struct publication *publication_new(struct worker *w, const struct repo *repo, const char *path,
+                                    const struct publish *kind);
+void publication_free(struct publication *p);
+stage_look_fn publication_inspect; /* `arg` is the publication */
+
 /* store.c */
+void publication_choose_document(struct publication *p); /* the list of releases, unless it has another */
 void compare_enter(struct publication *p);
 void store_enter(struct publication *p);
 void commit_enter(struct publication *p);

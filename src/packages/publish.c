@@ -176,7 +176,7 @@ void publication_enter(struct publication *p, enum publication_state next)
     states[next].enter(p);
 }
 
-static void publication_free(struct publication *p)
+void publication_free(struct publication *p)
 {
     stage_drop(p->file);
     for (unsigned i = 0; i < p->name_count; i++)
@@ -250,7 +250,7 @@ static enum err text_read(struct publication *p, int fd, struct why *why)
     return e == ERR_TOO_BIG ? ERR_BAD_REQUEST : e;
 }
 
-static enum err inspect(int fd, struct why *why, void *arg)
+enum err publication_inspect(int fd, struct why *why, void *arg)
 {
     struct publication *p = arg;
     struct upload *u = &p->upload;
@@ -284,7 +284,7 @@ static void inspect_unread(struct work *work)
 {
     struct publication *p = container_of(work, struct publication, work);
 
-    p->err = inspect(-1, &p->why, p);
+    p->err = publication_inspect(-1, &p->why, p);
 }
 
 static void on_unread_inspected(struct work *work)
@@ -303,7 +303,7 @@ static void inspect_enter(struct publication *p)
         u->digests = stage_digests(p->file);
     }
     if (p->file && !p->kind->file_unread)
-        stage_look(p->file, INT64_MAX, inspect, on_inspected, p);
+        stage_look(p->file, INT64_MAX, publication_inspect, on_inspected, p);
     else
         work_submit(&p->work, &p->worker->loop, inspect_unread, on_unread_inspected);
 }
@@ -415,8 +415,8 @@ static void on_gone(void *job)
 
 /* --- entrance --- */
 
-static struct publication *publication_new(struct worker *w, const struct repo *repo, const char *path,
-                                           const struct publish *kind)
+struct publication *publication_new(struct worker *w, const struct repo *repo, const char *path,
+                                    const struct publish *kind)
 {
     struct publication *p = tether_new(sizeof *p);
     struct upload *u = &p->upload;

@@ -67,6 +67,16 @@ static enum err releases_replace(struct upload *u, const char *data, size_t size
 const struct package_document releases_replaced = { "application/x-ndjson", RELEASES_LIMIT,
                                                     releases_replace };
 
+void publication_choose_document(struct publication *p)
+{
+    struct upload *u = &p->upload;
+
+    if (!p->document && u->release.entry) {
+        p->document = &releases_document;
+        u->document = releases_path(&u->arena, u->package);
+    }
+}
+
 /* --- COMPARE --- */
 
 static bool has_bytes(struct publication *p, const struct repo *repo, const char *path, const struct named *n)
@@ -153,10 +163,7 @@ void compare_enter(struct publication *p)
     u->already = false;
     p->expected_count = 0;
     p->taking = false;
-    if (!p->document && u->release.entry) {
-        p->document = &releases_document;
-        u->document = releases_path(&u->arena, u->package);
-    }
+    publication_choose_document(p);
     if (p->kind && p->kind->compare)
         e = p->kind->compare(u, p->worker, repo, &p->why);
     bool held = !p->deleted_count && !p->taking;

@@ -16,11 +16,12 @@
 #include "pantera/clock.h"
 #include "pantera/ids.h"
 #include "pantera/log.h"
+#include "pantera/mend.h"
 #include "pantera/meta_time.h"
 #include "pantera/text.h"
 #include "src/packages/suite_build.h"
 
-enum { CLAIM_MS = 10000, PARALLEL = 8 };
+enum { CLAIM_MS = 10000, PARALLEL = 8, MENDS_MOST = 8 };
 #define CLAIM_PATH ".suites"
 #define FILE_MOST MIB(128)
 
@@ -34,6 +35,8 @@ struct build {
     struct work work;
     struct task task;
     unsigned next_file, busy; /* in LOAD and STORE */
+    bool mended;              /* LOAD has rebuilt a lost file (mend.h), so the build begins again */
+    unsigned mends;           /* how often it did so since the last commit */
     enum err err;
     struct why why;
 };
@@ -127,6 +130,7 @@ static void on_committed(enum err e, const struct why *why, void *arg)
 {
     struct build *b = arg;
 
+    b->mends = 0;
     for (unsigned i = 0; i < b->make.output_count && !e; i++)
         b->make.outputs[i].stage = NULL; /* the commit took it */
     if (e && e != ERR_PRECONDITION)
@@ -221,14 +225,32 @@ struct loading {
 static void build_make(struct build *b);
 static void load_more(struct build *b);
 
+static void on_rebuilt(enum err e, const struct why *why, void *arg)
+{
+    struct build *b = arg;
+
+    b->busy--;
+    b->mended = true;
+    if (e && !b->err) {
+        b->err = e;
+        b->why = *why;
+    }
+    load_more(b);
+}
+
 static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
                       const struct digest_values *digests, void *arg)
 {
     struct loading *l = arg;
     struct build *b = l->build;
     struct suite_file *f = l->file;
+    const struct repo *repo = repo_ref_get(b->worker->registry, &b->repo);
 
     free(l);
+    if (e == ERR_DIGEST_MISMATCH && repo && b->mends < MENDS_MOST) {
+        registry_rebuild(b->worker, repo, f->path, digests->sha256, on_rebuilt, b);
+        return;
+    }
     b->busy--;
     f->state = e ? FILE_MISSING : FILE_HERE;
     if (!e) {
@@ -254,12 +276,14 @@ static void load_more(struct build *b)
         check(l != NULL);
         *l = (struct loading){ b, m->files[b->next_file] };
         b->busy++;
-        registry_load(b->worker, repo, l->file->path, FILE_MOST, on_loaded, l);
+        registry_load_intact(b->worker, repo, l->file->path, FILE_MOST, on_loaded, l);
     }
     if (b->busy)
         return;
     if (b->err || !repo)
         build_end(b, b->err, &b->why);
+    else if (b->mended)
+        build_begin(b);
     else
         build_make(b);
 }
@@ -314,6 +338,8 @@ static void build_begin(struct build *b)
 
     if (!repo)
         return;
+    b->mends += b->mended;
+    b->mended = false;
     suite_make_free(m);
     *m = (struct suite_make){ .kind = kind,
                               .repo = b->repo.name,

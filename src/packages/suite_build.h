@@ -76,6 +76,7 @@ bool suite_read(struct suite_make *m, const char *path, const struct buf **ret);
 struct suite_output *suite_output(struct suite_make *m, const char *path, const char *content_type,
                                   size_t limit);
 void suite_retire(struct suite_make *m, const char *path); /* clients may still read the file for a while */
+bool suite_is_retired(const json_t *state, const char *path);
 enum err suite_state_read(struct suite_make *m, const struct buf *data, struct why *why);
 void suite_state_write(struct suite_make *m); /* as the last output */
 

@@ -23,6 +23,15 @@ static const char *told_path(struct arena *a, const char *package)
     return arena_printf(a, ".suites/told/%s", package);
 }
 
+/* As suite_read. After a reset the text is empty, and the old file is retired: then *ret is NULL. */
+static bool told_read(struct suite_make *m, const char *package, const struct buf **ret)
+{
+    const char *path = told_path(&m->arena, package);
+
+    *ret = NULL;
+    return suite_is_retired(m->state, path) || suite_read(m, path, ret);
+}
+
 static enum err tell_package(struct suite_make *m, const char *package, struct why *why)
 {
     struct arena *a = &m->arena;
@@ -30,8 +39,8 @@ static enum err tell_package(struct suite_make *m, const char *package, struct w
     struct releases all;
 
     (void)suite_read(m, releases_path(a, package), &document);
-    (void)suite_read(m, told_path(a, package), &before);
-    const char *told = before->data ? before->data : "", *now = told;
+    (void)told_read(m, package, &before);
+    const char *told = before && before->data ? before->data : "", *now = told;
     releases_init(&all, a);
     enum err e = releases_read(&all, document->data, document->length, why);
     if (!e)
@@ -45,15 +54,17 @@ static enum err tell_all(struct suite_make *m, struct why *why)
 {
     const struct buf *state, *file;
     bool waits = !suite_read(m, SUITE_STATE, &state);
+    enum err e = waits || m->state ? OK : suite_state_read(m, state, why);
 
+    if (e)
+        return e;
     for (unsigned i = 0; i < m->row_count; i++) {
         waits = !suite_read(m, releases_path(&m->arena, m->rows[i].package), &file) || waits;
-        waits = !suite_read(m, told_path(&m->arena, m->rows[i].package), &file) || waits;
+        waits = !m->state || !told_read(m, m->rows[i].package, &file) || waits;
     }
     if (waits)
         return ERR_AGAIN;
     buf_init(&m->lines, TEXT_MOST);
-    enum err e = suite_state_read(m, state, why);
     for (unsigned i = 0; i < m->row_count && !e; i++)
         e = tell_package(m, m->rows[i].package, why);
     m->placed = !e;

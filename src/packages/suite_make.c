@@ -65,6 +65,26 @@ bool suite_read(struct suite_make *m, const char *path, const struct buf **ret)
     return f->state == FILE_HERE || f->state == FILE_MISSING;
 }
 
+/* A file can get the name of a retired one: an index with the same content, or any file after a reset. */
+static void unretire(struct suite_make *m, const char *path)
+{
+    json_t *retired = json_object_get(m->state, "retired");
+
+    for (size_t i = json_array_size(retired); i-- > 0;)
+        if (strcmp(json_string_value(json_array_get(json_array_get(retired, i), 0)), path) == 0)
+            json_array_remove(retired, i);
+}
+
+bool suite_is_retired(const json_t *state, const char *path)
+{
+    const json_t *retired = json_object_get(state, "retired");
+
+    for (size_t i = 0; i < json_array_size(retired); i++)
+        if (strcmp(json_string_value(json_array_get(json_array_get(retired, i), 0)), path) == 0)
+            return true;
+    return false;
+}
+
 struct suite_output *suite_output(struct suite_make *m, const char *path, const char *content_type,
                                   size_t limit)
 {
@@ -76,6 +96,7 @@ struct suite_output *suite_output(struct suite_make *m, const char *path, const 
     struct suite_output *o = &m->outputs[m->output_count++];
     *o = (struct suite_output){ .path = arena_strdup(&m->arena, path), .content_type = content_type };
     buf_init(&o->data, limit);
+    unretire(m, path);
     return o;
 }
 
@@ -312,16 +333,6 @@ static enum err index_begin(struct suite_make *m, struct index_work *x, struct w
     return OK;
 }
 
-/* If an index has the same content as an earlier one, it also has its name. */
-static void unretire(struct suite_make *m, const char *path)
-{
-    json_t *retired = json_object_get(m->state, "retired");
-
-    for (size_t i = json_array_size(retired); i-- > 0;)
-        if (strcmp(json_string_value(json_array_get(json_array_get(retired, i), 0)), path) == 0)
-            json_array_remove(retired, i);
-}
-
 void suite_file(struct suite_places *p, const char *suite, const char *content_type, const void *data,
                 size_t size)
 {
@@ -336,7 +347,6 @@ void suite_file(struct suite_places *p, const char *suite, const char *content_t
     const char *text = arena_printf(a, "%s %s\n", hex, package), *path = own_file(m, a, suite, text);
     entry_add(m, index_of(m, suite, m->kind->file_index), p->row,
               &(struct shard_entry){ arena_printf(a, "%s ", package), text, strlen(text) });
-    unretire(m, path);
     (void)buf_add(&suite_output(m, path, content_type, size)->data, data, size);
 }
 
@@ -354,9 +364,10 @@ static void index_store(struct suite_make *m, struct index_work *x)
     const char *path = m->kind->path(a, x->suite, x->name, packed);
     if (old && strcmp(old, path) != 0)
         suite_retire(m, old);
-    unretire(m, path);
     struct suite_output *o = suite_output(m, path, SUITE_INDEX_TYPE, DOCUMENT_MOST);
     o->alias = m->kind->path(a, x->suite, x->name, NULL);
+    if (o->alias)
+        unretire(m, o->alias);
     check(!shards_write(&x->shards, &o->data));
     if (!suite)
         json_object_set_new(suites, x->suite, suite = json_object());

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/limits.h"
+#include "pantera/mend.h"
 #include "pantera/restore.h"
 #include "pantera/session.h"
 #include "pantera/text.h"
@@ -140,6 +141,11 @@ void commit_unchanged(struct commit *c, const char *package, int64_t files, int6
 void commit_queue(struct commit *c, const char *package)
 {
     commit_add(c, json_pack("{s:s, s:b}", "path", package, "hidden", 1), "queue");
+}
+
+void commit_queue_all(struct commit *c, const char *before, const char *after)
+{
+    commit_add(c, json_pack("{s:s, s:s, s:b}", "path", before, "suffix", after, "hidden", 1), "queue_all");
 }
 
 void commit_indexed(struct commit *c, const char *package, int64_t serial)

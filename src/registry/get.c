@@ -81,6 +81,8 @@ static bool get_lost(struct get *g, const struct why *reason, enum err *ret, str
     struct second *s = NULL;
 
     *ret = object_lost(g->path, row->store, row->key, reason, why);
+    if (row->hidden && *g->path == '.' && !g->copy_of) /* other hidden files are uploads, such as layers */
+        *ret = index_lost(g->path, row->store, why);
     if (!g->copy_of)
         return false;
     *ret = fail(why, ERR_UNAVAILABLE,

@@ -223,6 +223,8 @@ enum err object_lost(const char *path, const char *store, const char *key, const
  * `done` (or NULL) runs later. */
 void copy_forget(struct worker *w, int64_t repo_id, const char *path, const char *key,
                  void (*done)(void *arg), void *arg);
+/* The error for a lost index of a hosted repository. IO, because to clients NOT_FOUND means no versions. */
+enum err index_lost(const char *path, const char *store, struct why *why);
 uint64_t objects_lost(void); /* how often object_lost was called */
 
 #endif

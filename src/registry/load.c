@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "pantera/limits.h"
+#include "pantera/mend.h"
 #include "src/registry/staging.h"
 
 enum err registry_stat(struct registry *r, struct arena *a, const struct repo *repo, const char *path,
@@ -39,6 +40,8 @@ struct load {
     char *path;               /* NULL: staged bytes */
     int64_t copy_of;          /* the proxy's id, if this is a proxy's copy; or 0 */
     bool open, want_fd, keep; /* keep: the bytes become the caller's */
+    bool hidden;              /* an index: its digest is compared, so that damage does not spread */
+    bool tells_lost;          /* a lost object gives DIGEST_MISMATCH */
     struct digest_values digests;
     int64_t size;
     struct buf data;
@@ -100,6 +103,20 @@ static void load_end_later(struct load *l, enum err e)
 
 /* --- on the pool, because the disk may block --- */
 
+static void digest_compare(struct work *work)
+{
+    struct load *l = container_of(work, struct load, work);
+    unsigned char digest[32];
+
+    if (!l->hidden)
+        return;
+    sha256(l->data.data, l->data.length, digest);
+    if (memcmp(digest, l->digests.sha256, sizeof digest) == 0)
+        return;
+    object_note_damaged(l->key);
+    l->err = fail(&l->why, ERR_NOT_FOUND, "its bytes have another digest");
+}
+
 static void read_file(struct work *work)
 {
     struct load *l = container_of(work, struct load, work);
@@ -118,15 +135,20 @@ static void read_file(struct work *work)
         got += n;
     }
     buf_advance(&l->data, (size_t)l->size);
+    digest_compare(work);
 }
+
+static enum err load_judge(struct load *l, enum err e, const struct why *why, struct why *ret);
 
 static void on_read(struct work *work)
 {
     struct load *l = container_of(work, struct load, work);
+    struct why text;
 
-    close(l->fd);
+    if (l->fd >= 0)
+        close(l->fd);
     l->fd = -1;
-    load_end(l, l->err, &l->why);
+    load_end(l, load_judge(l, l->err, &l->why, &text), &text);
 }
 
 static void write_piece(struct work *work)
@@ -197,8 +219,10 @@ static enum err load_judge(struct load *l, enum err e, const struct why *why, st
     if (e != ERR_NOT_FOUND)
         return e;
     object_lost(l->path, l->store->name, l->key, why, ret);
+    if (l->hidden && *l->path == '.' && !l->copy_of)
+        (void)index_lost(l->path, l->store->name, ret);
     if (!l->copy_of)
-        return ERR_IO;
+        return l->tells_lost ? ERR_DIGEST_MISMATCH : ERR_IO;
     copy_forget(l->worker, l->copy_of, l->path, l->key, NULL, NULL);
     return ERR_UNAVAILABLE;
 }
@@ -209,7 +233,10 @@ static void on_end(struct blob_get *get, enum err e, const struct why *why, void
     struct why text;
 
     (void)get;
-    load_end(l, load_judge(l, e, why, &text), &text);
+    if (!e && l->hidden && !l->want_fd)
+        work_submit(&l->work, &l->worker->loop, digest_compare, on_read);
+    else
+        load_end(l, load_judge(l, e, why, &text), &text);
 }
 
 /* An unlinked file for a copy of the object. */
@@ -282,6 +309,7 @@ static void load_path(struct load *l, const struct repo *repo, const char *path,
         check(l->path != NULL);
         l->copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0;
         l->size = row.size;
+        l->hidden = row.hidden;
         l->digests = row.digests;
         load_begin(l, row.store, row.key, limit);
     }
@@ -315,6 +343,26 @@ void registry_fd(struct worker *w, const struct repo *repo, const char *path, in
     l->want_fd = true;
     l->done_fd = done;
     load_path(l, repo, path, limit);
+}
+
+void registry_load_intact(struct worker *w, const struct repo *repo, const char *path, size_t limit,
+                          registry_load_cb *done, void *arg)
+{
+    struct load *l = load_new(w, arg);
+
+    l->tells_lost = true;
+    l->done = done;
+    load_path(l, repo, path, (int64_t)limit);
+}
+
+void registry_fd_intact(struct worker *w, const struct repo *repo, const char *path, registry_fd_cb *done,
+                        void *arg)
+{
+    struct load *l = load_new(w, arg);
+
+    l->tells_lost = l->want_fd = true;
+    l->done_fd = done;
+    load_path(l, repo, path, INT64_MAX);
 }
 
 void stage_fd(struct stage *s, int64_t limit, registry_fd_cb *done, void *arg)

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/registry/lost.c: rows whose objects are missing from their store: somebody or a lifecycle rule deleted
  * them, or the metadata is older than the store. The log and a metric report each one that a request meets.
- * The next upload of the same bytes repairs it (stage.c). A proxy forgets its copy and fetches it again. */
+ * The next upload of the same bytes repairs it (stage.c). A proxy forgets its copy and fetches it again. An
+ * index is rebuilt by the next change of its package, or by a check (mend.h). */
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/log.h"
+#include "pantera/mend.h"
 #include "src/registry/internal.h"
 
 static atomic_ullong lost;
@@ -16,6 +18,14 @@ uint64_t objects_lost(void)
     return atomic_load(&lost);
 }
 
+enum err index_lost(const char *path, const char *store, struct why *why)
+{
+    return fail(why, ERR_IO,
+                "the index '%.150s' is missing or damaged in storage '%.60s'; ask an administrator to run "
+                "'pantera check --repair', which rebuilds it from the files",
+                path, store);
+}
+
 enum err object_lost(const char *path, const char *store, const char *key, const struct why *reason,
                      struct why *why)
 {
@@ -23,10 +33,41 @@ enum err object_lost(const char *path, const char *store, const char *key, const
     log_error("registry", "object %s of store '%s' is missing; '%s' needs it: %s", key, store,
               path ? path : "an older upload", reason->text);
     return fail(why, ERR_NOT_FOUND,
-                "the content of '%.180s' is missing from storage '%.60s'; upload the "
-                "file again",
+                "the content of '%.180s' is missing from storage '%.60s'; upload the file again, or ask an "
+                "administrator to run 'pantera check --repair'",
                 path ? path : key, store);
 }
+
+/* --- damaged objects --- */
+
+static uv_once_t once = UV_ONCE_INIT;
+static uv_mutex_t lock;
+static json_t *damaged; /* its members are the keys; no key is used for another object later */
+
+static void init(void)
+{
+    check(uv_mutex_init(&lock) == 0);
+    damaged = json_object();
+}
+
+void object_note_damaged(const char *key)
+{
+    uv_once(&once, init);
+    uv_mutex_lock(&lock);
+    json_object_set_new(damaged, key, json_true());
+    uv_mutex_unlock(&lock);
+}
+
+bool object_is_damaged(const char *key)
+{
+    uv_once(&once, init);
+    uv_mutex_lock(&lock);
+    bool found = json_object_get(damaged, key) != NULL;
+    uv_mutex_unlock(&lock);
+    return found;
+}
+
+/* --- copies of proxies --- */
 
 struct forget {
     struct proposal proposal;

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "pantera/limits.h"
+#include "pantera/mend.h"
 #include "pantera/meta_blob.h"
 #include "pantera/text.h"
 #include "src/registry/internal.h"
@@ -161,7 +162,7 @@ static void on_twin(struct blob_check *twin, enum err e, const struct why *why)
     struct why text;
 
     s->checking = false;
-    if (e) {
+    if (e || object_is_damaged(twin->key)) {
         if (e == ERR_NOT_FOUND)
             object_lost(NULL, s->store_name, twin->key, why, &text);
         memcpy(s->missing, twin->key, KEY_SIZE);

@@ -7,18 +7,21 @@
  *
  *   QUEUE   waits on earlier updates of the same document in this process
  *   LOAD    waits on the current bytes         APPLY   waits on the pool
- *   STAGE   waits on the store                 COMMIT  waits on artifact.commit */
+ *   STAGE   waits on the store                 COMMIT  waits on artifact.commit
+ *
+ * If LOAD finds the document lost, it is rebuilt first (mend.h), so that its other entries stay. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/budget.h"
 #include "pantera/clock.h"
 #include "pantera/ids.h"
+#include "pantera/mend.h"
 #include "pantera/text.h"
 #include "src/registry/staging.h"
 
 /* Our replica may be some milliseconds behind the leader. */
-enum { AGAIN_MS = 5, PATIENCE_MS = 15000 };
+enum { AGAIN_MS = 5, PATIENCE_MS = 15000, REBUILDS_MOST = 3 };
 
 struct update {
     struct update *next; /* in its document's queue */
@@ -29,7 +32,7 @@ struct update {
     const char *owner;
     json_t *audit;
     uint64_t deadline_ms;
-    unsigned attempts;
+    unsigned attempts, rebuilds;
     /* of this attempt */
     char *data; /* NULL: the document does not exist */
     size_t size;
@@ -244,11 +247,37 @@ static void apply(struct work *work)
     u->applied = budget_end(e, "the stored index", &u->why);
 }
 
+static void on_rebuilt(enum err e, const struct why *why, void *arg)
+{
+    struct update *u = arg;
+
+    if (e) {
+        update_end(u, e == ERR_NOT_IMPLEMENTED ? ERR_IO : e, why);
+        return;
+    }
+    u->deadline_ms = clock_mono_ms() + PATIENCE_MS;
+    uv_timer_start(&u->timer, on_timer, AGAIN_MS, 0);
+}
+
+static void update_rebuild(struct update *u, const unsigned char lost_sha256[32], const struct why *why)
+{
+    const struct repo *repo = update_repo(u);
+
+    if (repo && u->rebuilds++ == REBUILDS_MOST)
+        update_end(u, ERR_IO, why);
+    else if (repo)
+        registry_rebuild(u->worker, repo, u->order.path, lost_sha256, on_rebuilt, u);
+}
+
 static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
                       const struct digest_values *digests, void *arg)
 {
     struct update *u = arg;
 
+    if (e == ERR_DIGEST_MISMATCH) {
+        update_rebuild(u, digests->sha256, why);
+        return;
+    }
     if (e && e != ERR_NOT_FOUND) {
         update_end(u, e, why);
         return;
@@ -272,7 +301,7 @@ static void update_load(struct update *u)
     const struct repo *repo = update_repo(u);
 
     if (repo)
-        registry_load(u->worker, repo, u->order.path, u->order.limit, on_loaded, u);
+        registry_load_intact(u->worker, repo, u->order.path, u->order.limit, on_loaded, u);
 }
 
 static void update_start(struct task *task)

@@ -462,6 +462,8 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
                                  why);
     if (strcmp(what, "queue") == 0)
         return index_queue_add(t, p.repo_id, p.path, why);
+    if (strcmp(what, "queue_all") == 0 && arg_text(item, "suffix"))
+        return index_queue_add_all(t, p.repo_id, p.path, arg_text(item, "suffix"), why);
     if (strcmp(what, "indexed") == 0) {
         index_queue_remove(t, p.repo_id, p.path, arg_int(item, "serial", 0));
         return OK;

@@ -100,6 +100,8 @@ void repo_keys_drop(struct txn *t, int64_t repo_id);
 /* index_queue.c: a package has changed (UNAVAILABLE during an upgrade); the indexes contain its
  * change `serial`; the repository was deleted. */
 enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, struct why *why);
+enum err index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
+                             struct why *why);
 void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial);
 void index_queue_drop(struct txn *t, int64_t repo_id);
 void retention_drop(struct txn *t, int64_t repo_id); /* retention.c: the repository was deleted */

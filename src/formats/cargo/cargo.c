@@ -181,7 +181,7 @@ static void published(struct http_request *req, const struct upload *u)
         json_pack("{s:{s:[], s:[], s:[]}}", "warnings", "invalid_categories", "invalid_badges", "other"));
 }
 
-static const struct publish crate_publish = {
+const struct publish crate_publish = {
     .body = PUBLISH_FRAMES,
     .file_limit = CRATE_BYTES,
     .text_limit = MIB(4),

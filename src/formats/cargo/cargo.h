@@ -24,4 +24,6 @@ json_t *crate_describe(struct arena *a, const char *package, const char *data, s
  * NULL --- */
 const char *crate_line(struct upload *u, const json_t *sent, const json_t *manifest);
 
+extern const struct publish crate_publish; /* cargo.c */
+
 #endif

@@ -206,7 +206,7 @@ static enum err info_inspect(struct upload *u, int fd, struct why *why)
 static const struct package_document packages_document = { "application/json", MIB(32),
                                                            conan_packages_change };
 
-static const struct publish file_publish = {
+const struct publish conan_file_publish = {
     .body = PUBLISH_FILE,
     .file_limit = -1,
     .digests = DIGEST_SHA1,
@@ -214,7 +214,7 @@ static const struct publish file_publish = {
     .inspect = file_inspect,
     .fail = reply_fail,
 };
-static const struct publish info_publish = {
+const struct publish conan_info_publish = {
     .body = PUBLISH_FILE,
     .file_limit = MIB(1),
     .digests = DIGEST_SHA1,
@@ -232,7 +232,8 @@ static void conan_put(struct http_request *req, const struct repo *repo, const c
         missing(req, path);
     else
         package_publish(req, repo, path,
-                        p.package_id && strcmp(p.file, "conaninfo.txt") == 0 ? &info_publish : &file_publish);
+                        p.package_id && strcmp(p.file, "conaninfo.txt") == 0 ? &conan_info_publish
+                                                                             : &conan_file_publish);
 }
 
 /* --- deletions --- */

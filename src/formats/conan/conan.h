@@ -32,4 +32,7 @@ struct conan_info {
 enum err conan_packages_change(struct upload *u, const char *data, size_t size, struct buf *ret,
                                struct why *why);
 
+/* conan.c: the upload of any file, and of a binary package's conaninfo.txt */
+extern const struct publish conan_file_publish, conan_info_publish;
+
 #endif

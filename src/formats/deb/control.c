@@ -149,6 +149,8 @@ void deb_entry(struct upload *u, const char *kind, const char *text)
 
     u->release.variant = arena_printf(&u->arena, "%s %s/%s", kind, place.suite, place.component);
     u->release.entry = arena_printf(&u->arena, "%s %s %s\n%s", place.suite, place.component, kind, text);
+    if (u->release.file_count) /* the path of a list has its place already */
+        deb_place_mark(u, &place);
 }
 
 /* --- binary packages --- */

@@ -65,4 +65,7 @@ int deb_version_compare(const char *a, const char *b);
 /* remote.c: answers a GET of a proxy or a group. */
 void deb_remote_get(struct http_request *req, const struct repo *repo, const char *path);
 
+/* rebuild.c: adds a hidden file to the release whose name records the suite and component. */
+void deb_place_mark(struct upload *u, const struct deb_place *place);
+
 #endif

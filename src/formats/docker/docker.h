@@ -155,6 +155,7 @@ void oci_blob(struct oci_call *c, const struct repo *repo);    /* blobs.c */
 void oci_uploads(struct oci_call *c, const struct repo *repo); /* uploads.c */
 void oci_upload(struct oci_call *c, const struct repo *repo);
 void oci_manifest(struct oci_call *c, const struct repo *repo);        /* manifests.c */
+extern const struct publish oci_manifest_publish;                      /* push.c */
 void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c */
 void oci_manifest_delete(struct oci_call *c, const struct repo *repo); /* unpush.c */
 struct format_needs;

@@ -23,14 +23,19 @@ struct push { /* upload.format */
 
 static void begin(struct upload *u, struct http_request *req, const struct repo *repo)
 {
-    const struct oci_call *c = req->context;
     struct push *p = arena_alloc(&u->arena, sizeof *p);
 
+    u->format = p;
+    if (!req) { /* a rebuild replays the manifest as IMAGE@DIGEST */
+        *p = (struct push){ .reference = strchr(u->path, '@') + 1, .query = "" };
+        u->package = arena_strndup(&u->arena, u->path, strcspn(u->path, "@"));
+        return;
+    }
+    const struct oci_call *c = req->context;
     p->reference = arena_strdup(&u->arena, c->reference);
     p->query = arena_strdup(&u->arena, req->query);
     p->may_overwrite = oci_may(req, repo->name, c->image, OCI_OVERWRITE);
     u->package = arena_strdup(&u->arena, c->image);
-    u->format = p;
 }
 
 /* --- on the pool --- */
@@ -172,19 +177,22 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
         oci_fail_as(req, e, why, "MANIFEST_BLOB_UNKNOWN");
 }
 
+static const struct package_document referrers = { TYPE_OCI_INDEX, REFERRERS_LIMIT, referrer_add };
+
+const struct publish oci_manifest_publish = {
+    .body = PUBLISH_TEXT,
+    .text_limit = MANIFEST_LIMIT,
+    .digests = DIGEST_SHA512,
+    .begin = begin,
+    .inspect = inspect,
+    .compare = compare,
+    .document = &referrers,
+    .answer = answer,
+    .fail = refuse,
+};
+
 void oci_manifest_put(struct oci_call *c, const struct repo *repo)
 {
-    static const struct package_document referrers = { TYPE_OCI_INDEX, REFERRERS_LIMIT, referrer_add };
-    static const struct publish manifest = { .body = PUBLISH_TEXT,
-                                             .text_limit = MANIFEST_LIMIT,
-                                             .digests = DIGEST_SHA512,
-                                             .begin = begin,
-                                             .inspect = inspect,
-                                             .compare = compare,
-                                             .document = &referrers,
-                                             .answer = answer,
-                                             .fail = refuse };
-
     c->req->context = c;
-    package_publish(c->req, repo, "", &manifest);
+    package_publish(c->req, repo, "", &oci_manifest_publish);
 }

@@ -165,7 +165,7 @@ static void published(struct http_request *req, const struct upload *u)
                           u->package, number));
 }
 
-static const struct publish gem_publish = {
+const struct publish gem_publish = {
     .body = PUBLISH_FILE,
     .file_limit = MIB(2048),
     .inspect = gem_inspect,

@@ -46,4 +46,6 @@ enum err gem_marshal_spec(const struct gem_spec *s, struct buf *ret);
 void gem_marshal_list(struct buf *ret, unsigned count);
 void gem_marshal_gem(struct buf *ret, const char *name, const char *version, const char *platform);
 
+extern const struct publish gem_publish; /* gem.c */
+
 #endif

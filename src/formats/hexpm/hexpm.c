@@ -180,7 +180,7 @@ static void documented(struct http_request *req, const struct upload *u)
     uploaded(req, u, "docs", ".tar.gz");
 }
 
-static const struct publish package_upload = {
+const struct publish hexpm_upload = {
     .body = PUBLISH_FILE,
     .file_limit = MIB(256),
     .inspect = hexpm_inspect,
@@ -191,7 +191,7 @@ static const struct publish package_upload = {
 static void publish(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     (void)values;
-    package_publish(req, repo, "", &package_upload);
+    package_publish(req, repo, "", &hexpm_upload);
 }
 
 static const char *file_path(struct arena *a, const char *const *values, const char *suffix)
@@ -246,7 +246,7 @@ static enum err docs_extend(struct upload *u, struct release *known, struct why 
     return OK;
 }
 
-static const struct publish docs_upload = {
+const struct publish hexpm_docs_upload = {
     .body = PUBLISH_FILE,
     .file_limit = MIB(256),
     .file_unread = true,
@@ -259,7 +259,7 @@ static const struct publish docs_upload = {
 
 static void docs_put(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    package_publish(req, repo, arena_printf(&req->arena, "%s/%s", values[0], values[1]), &docs_upload);
+    package_publish(req, repo, arena_printf(&req->arena, "%s/%s", values[0], values[1]), &hexpm_docs_upload);
 }
 
 /* --- changes --- */
@@ -415,7 +415,7 @@ static enum err hexpm_check(const json_t *config, struct why *why)
 
 static void hexpm_import(struct imported *m)
 {
-    package_import(m, &package_upload);
+    package_import(m, &hexpm_upload);
 }
 
 static const char *const aliases[] = { "hex", NULL };

@@ -41,4 +41,7 @@ void protobuf_add_number(struct buf *b, unsigned field, uint64_t value);
 void protobuf_add(struct buf *b, unsigned field, const void *data, size_t size);
 void protobuf_add_text(struct buf *b, unsigned field, const char *text);
 
+extern const struct publish hexpm_upload;      /* hexpm.c */
+extern const struct publish hexpm_docs_upload; /* hexpm.c; its path is PACKAGE/VERSION */
+
 #endif

@@ -98,7 +98,7 @@ static void package_get(struct http_request *req, const struct repo *repo, const
 
 /* --- uploads and changes --- */
 
-static const struct publish nupkg_publish = {
+const struct publish nupkg_publish = {
     .body = PUBLISH_FORM,
     .file_limit = MIB(2048),
     .text_limit = KIB(64),

@@ -20,4 +20,6 @@ struct document nuget_document(struct arena *a, const struct package_index *kind
                                const char *variant);
 enum err nuget_amend(struct release *r, struct arena *a, struct why *why);
 
+extern const struct publish nupkg_publish; /* nuget.c */
+
 #endif

@@ -142,6 +142,7 @@ struct registering { /* the request's memory */
     json_t *known;
     /* Runs when the registration is known and the caller may change the package. */
     void (*then)(struct http_request *req, const struct repo *repo, struct registering *r);
+    bool mended; /* the registration was lost */
 };
 
 static void registered(struct http_request *req, enum err e, const struct why *why)
@@ -218,7 +219,7 @@ static void published(struct http_request *req, const struct upload *u)
                          registry_signed_url(req, repo, HTTP_M_GET | HTTP_M_HEAD, path, URL_SECONDS)));
 }
 
-static const struct publish bundle_publish = {
+const struct publish pakx_publish = {
     .body = PUBLISH_FILE,
     .file_limit = BUNDLE_BYTES,
     .begin = publish_begin,
@@ -227,6 +228,20 @@ static const struct publish bundle_publish = {
     .fail = reply_fail,
 };
 
+static void registration_read(struct http_request *req, const struct repo *repo, struct registering *r);
+
+static void on_mended(struct http_request *req, enum err e, const struct why *why)
+{
+    struct registering *r = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &r->repo);
+
+    r->mended = true;
+    if (e || !repo)
+        reply_fail(req, e ? e : ERR_NOT_FOUND, why);
+    else
+        registration_read(req, repo, r);
+}
+
 static void on_known(struct http_request *req, enum err e, const struct why *why, const char *data,
                      size_t size, void *arg)
 {
@@ -234,6 +249,11 @@ static void on_known(struct http_request *req, enum err e, const struct why *why
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &r->repo);
     struct why refusal;
 
+    if (e == ERR_IO && repo && !r->mended) {
+        req->context = r;
+        pakx_registration_mend(req, repo, registration(&req->arena, r->package).path, on_mended);
+        return;
+    }
     if ((e && e != ERR_NOT_FOUND) || !repo) {
         reply_fail(req, e ? e : ERR_NOT_FOUND, why);
         return;
@@ -248,7 +268,7 @@ static void on_known(struct http_request *req, enum err e, const struct why *why
 
 static void publish(struct http_request *req, const struct repo *repo, struct registering *r)
 {
-    package_publish(req, repo, arena_printf(&req->arena, "%s/%s", r->package, r->version), &bundle_publish);
+    package_publish(req, repo, arena_printf(&req->arena, "%s/%s", r->package, r->version), &pakx_publish);
 }
 
 static void registration_read(struct http_request *req, const struct repo *repo, struct registering *r)
@@ -574,7 +594,7 @@ static void on_import_known(enum err e, const struct why *why, const char *data,
     else if (pakx_may_change(m->req, repo, imported_package(m), known, &refusal))
         imported_end(m, ERR_FORBIDDEN, &refusal);
     else
-        package_import(m, &bundle_publish);
+        package_import(m, &pakx_publish);
 }
 
 static void pakx_import(struct imported *m)

@@ -120,7 +120,7 @@ static void archive_get(struct http_request *req, const struct repo *repo, const
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' is not a package", package);
 }
 
-static const struct publish archive_publish = {
+const struct publish php_publish = {
     .body = PUBLISH_FILE,
     .file_limit = MIB(2048),
     .digests = DIGEST_SHA1,
@@ -139,7 +139,7 @@ static const struct publish text_publish = {
 
 static void publish(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    package_publish(req, repo, *values, **values ? &archive_publish : &text_publish);
+    package_publish(req, repo, *values, **values ? &php_publish : &text_publish);
 }
 
 static void archive_delete(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -227,7 +227,7 @@ static void php_handle(struct http_request *req, const struct repo *repo, const 
 
 static void php_import(struct imported *m)
 {
-    package_import(m, &archive_publish);
+    package_import(m, &php_publish);
 }
 
 static const char *const php_aliases[] = { "composer", NULL };

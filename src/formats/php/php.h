@@ -26,4 +26,6 @@ enum err php_render(const struct document_request *q, const struct releases *all
 /* A result of a search, from the list of releases. */
 json_t *php_describe(struct arena *a, const char *package, const char *data, size_t size);
 
+extern const struct publish php_publish; /* php.c */
+
 #endif

@@ -349,7 +349,7 @@ static void mirror_get(struct http_request *req, const struct repo *repo, const 
 
 /* --- changes --- */
 
-static const struct publish archive_publish = {
+const struct publish terraform_publish = {
     .body = PUBLISH_FILE,
     .file_limit = MIB(2048),
     .inspect = terraform_inspect,
@@ -358,7 +358,7 @@ static const struct publish archive_publish = {
 
 static void publish(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    package_publish(req, repo, *values, &archive_publish);
+    package_publish(req, repo, *values, &terraform_publish);
 }
 
 static void archive_delete(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -368,7 +368,7 @@ static void archive_delete(struct http_request *req, const struct repo *repo, co
 
 static void terraform_import(struct imported *m)
 {
-    package_import(m, &archive_publish);
+    package_import(m, &terraform_publish);
 }
 
 /* --- the format --- */

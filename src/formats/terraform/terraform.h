@@ -38,4 +38,6 @@ struct document terraform_document(struct arena *a, const struct package_index *
 enum err terraform_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                           struct file_facts *ret, struct why *why);
 
+extern const struct publish terraform_publish; /* terraform.c */
+
 #endif

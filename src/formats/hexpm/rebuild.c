@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/hexpm/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
+#include "pantera/rebuild.h"
+
+#include "pantera/text.h"
+#include "src/formats/hexpm/hexpm.h"
+
+static void uploads(struct rebuild *r, struct rebuild_upload *upload)
+{
+    const struct stored_file *file = upload->file;
+
+    if (text_has_suffix(file->path, ".tar.gz")) {
+        upload->kind = &hexpm_docs_upload;
+        upload->path = arena_printf(&r->arena, "%s/%s", file->name, file->version);
+    }
+    rebuild_add(r, upload);
+}
+
+const struct rebuild_kind hexpm_rebuild = {
+    .publish = &hexpm_upload,
+    .loses = "retirements",
+    .uploads = uploads,
+};

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/maven/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h).
+ *
+ * maven-metadata.xml is computed from the rows, except for the list of a group's plugins. The jar of each
+ * plugin has the same facts in its descriptor. */
+#include "pantera/rebuild.h"
+
+#include <string.h>
+
+#include "pantera/archive.h"
+#include "pantera/text.h"
+#include "pantera/xml.h"
+#include "src/formats/maven/maven.h"
+#include "src/formats/maven/metadata.h"
+
+#define DESCRIPTOR "META-INF/maven/plugin.xml"
+#define DESCRIPTOR_MOST MIB(16)
+
+static bool plan(struct rebuild *r)
+{
+    const char *group = rebuild_between(r, ".maven/plugins/", ".xml");
+
+    if (group)
+        r->plan = (struct rebuild_plan){ group, { group }, "prefixes of plugins that have no jar here" };
+    return group || r->lost.hidden; /* a checksum that waits for its file is dropped */
+}
+
+/* --- a plugin's jar --- */
+
+struct descriptor {
+    struct arena *arena;
+    struct maven_plugin plugin;
+};
+
+static void on_element(void *arg, const char *path, const char *text)
+{
+    struct descriptor *d = arg;
+
+    if (strcmp(path, "plugin/name") == 0)
+        d->plugin.name = arena_strdup(d->arena, text);
+    else if (strcmp(path, "plugin/goalPrefix") == 0)
+        d->plugin.prefix = arena_strdup(d->arena, text);
+    else if (strcmp(path, "plugin/artifactId") == 0)
+        d->plugin.artifact_id = arena_strdup(d->arena, text);
+}
+
+static enum err jar_inspect(struct upload *u, int fd, struct why *why)
+{
+    struct descriptor *d = arena_alloc(&u->arena, sizeof *d);
+    const struct xml_reader reader = { .on_close = on_element, .arg = d, .text_limit = MIB(1) };
+    struct buf text;
+
+    d->arena = &u->arena;
+    buf_init(&text, DESCRIPTOR_MOST);
+    enum err e = archive_find(fd, ARCHIVE_ZIP, NULL, archive_is_exactly, (char *)DESCRIPTOR, &text, why);
+    if (!e)
+        e = xml_read(text.data, text.length, &reader, why);
+    buf_free(&text);
+    if (!e && d->plugin.prefix && d->plugin.artifact_id) {
+        u->format = &d->plugin;
+        u->document = maven_plugins_path(&u->arena, u->path);
+    }
+    return e == ERR_NOT_FOUND || e == ERR_BAD_REQUEST ? OK : e; /* most jars are not plugins */
+}
+
+static enum err plugin_add(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
+{
+    struct maven_metadata m;
+
+    maven_metadata_init(&m, &u->arena);
+    enum err e = data ? maven_metadata_read(&m, data, size, why) : OK;
+    if (e)
+        return e;
+    maven_metadata_add_plugin(&m, u->format);
+    maven_metadata_finish(&m);
+    maven_metadata_render(&m, ret);
+    return buf_err(ret);
+}
+
+/* Replays the jars at GROUP/ARTIFACT/VERSION/FILE. Deeper ones belong to other groups. */
+static void uploads(struct rebuild *r, struct rebuild_upload *upload)
+{
+    static const struct package_document plugins = { "text/xml", MAVEN_METADATA_LIMIT, plugin_add };
+    static const struct publish jar = { .inspect = jar_inspect, .document = &plugins };
+    unsigned slashes = 0;
+
+    for (const char *at = upload->path + strlen(r->plan.package); *at; at++)
+        slashes += *at == '/';
+    if (slashes != 3 || !text_has_suffix(upload->path, ".jar"))
+        return;
+    upload->kind = &jar;
+    upload->path = r->plan.package;
+    rebuild_add(r, upload);
+}
+
+const struct rebuild_kind maven_rebuild = { .plan = plan, .uploads = uploads };
+const struct rebuild_kind gradle_rebuild = { .plan = plan, .uploads = uploads };

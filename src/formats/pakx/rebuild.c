@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/pakx/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
+#include "pantera/rebuild.h"
+
+#include <string.h>
+
+#include "pantera/json.h"
+#include "src/formats/pakx/pakx.h"
+
+static const char *registered_package(struct rebuild *r)
+{
+    return rebuild_between(r, ".pakx/", ".json");
+}
+
+static bool plan(struct rebuild *r)
+{
+    const char *package = registered_package(r);
+
+    if (!package)
+        return rebuild_plan_releases(r);
+    r->plan = (struct rebuild_plan){ package,
+                                     { NULL },
+                                     "the kind, description and sponsors of the package's registration" };
+    return true;
+}
+
+/* A package keeps its owner, because users register packages only under their own name. */
+static enum err finish(struct rebuild *r, struct buf *document, struct why *why)
+{
+    const char *package = registered_package(r);
+
+    (void)why;
+    if (!package)
+        return OK;
+    json_t *registration = json_pack("{s:s%}", "publisher", package, strcspn(package, "/"));
+    return json_write(document, json_in(&r->arena, registration), 0);
+}
+
+const struct rebuild_kind pakx_rebuild = {
+    .publish = &pakx_publish,
+    .loses = "deprecations, and the kind, description and sponsors that each version was published with",
+    .plan = plan,
+    .finish = finish,
+};
+
+static enum err leave(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
+{
+    (void)u, (void)data, (void)size, (void)ret, (void)why;
+    return ERR_AGAIN;
+}
+
+/* Every change rebuilds its document if that is lost, also a change that leaves it as it is. */
+void pakx_registration_mend(struct http_request *req, const struct repo *repo, const char *path,
+                            registry_done_cb *done)
+{
+    static const struct package_document unchanged = { "application/json", KIB(64), leave };
+    struct upload *u = package_change(req, repo, done);
+
+    u->document = arena_strdup(&u->arena, path);
+    package_change_run(u, &unchanged);
+}

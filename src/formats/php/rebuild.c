@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/php/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
+#include "pantera/rebuild.h"
+
+#include "pantera/text.h"
+#include "src/formats/php/php.h"
+
+/* Most archives do not contain their version, but the row has it. */
+static void uploads(struct rebuild *r, struct rebuild_upload *upload)
+{
+    upload->query =
+        arena_printf(&r->arena, "version=%s", percent_encode(&r->arena, upload->file->version, false));
+    rebuild_add(r, upload);
+}
+
+const struct rebuild_kind php_rebuild = {
+    .publish = &php_publish,
+    .loses = "versions whose archive is stored elsewhere",
+    .uploads = uploads,
+};

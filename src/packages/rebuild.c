@@ -1,0 +1,331 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/packages/rebuild.c: computes one lost file again (pantera/rebuild.h).
+ *
+ *   PLAN → LIST → CHOOSE → REPLAY → FINISH → NOTE → STORE   LIST             waits for turns of the loop
+ *     ↓                                                     CHOOSE, FINISH   wait for a pool thread
+ *   suite_reset.c                                           REPLAY           replay.c
+ *                                                           NOTE, STORE      wait for store and cluster
+ *
+ * Nothing is locked. Each change of a package's files also changes its index, so the condition that the
+ * index still has the lost bytes makes STORE fail if the rows were out of date. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/json.h"
+#include "pantera/log.h"
+#include "pantera/text.h"
+#include "src/packages/rebuilding.h"
+#include "src/packages/suite_build.h"
+
+/* --- what a format calls --- */
+
+void rebuild_add(struct rebuild *r, const struct rebuild_upload *upload)
+{
+    struct rebuilding *b = container_of(r, struct rebuilding, rebuild);
+
+    check(upload->kind != NULL);
+    b->uploads = arena_grow(&r->arena, b->uploads, b->upload_count, sizeof *upload);
+    b->uploads[b->upload_count++] = *upload;
+}
+
+const struct stored_file *rebuild_file(const struct rebuild *r, const char *path)
+{
+    for (unsigned i = 0; i < r->file_count; i++)
+        if (strcmp(r->files[i].path, path) == 0)
+            return &r->files[i];
+    return NULL;
+}
+
+void rebuild_note(struct rebuild *r, const char *format, ...)
+{
+    struct rebuilding *b = container_of(r, struct rebuilding, rebuild);
+    char text[1024];
+    va_list values;
+
+    va_start(values, format);
+    vsnprintf(text, sizeof text, format, values);
+    va_end(values);
+    strbuf_printf(&b->note, "%s%s", b->note.length ? "; " : "", text);
+}
+
+const char *rebuild_between(struct rebuild *r, const char *before, const char *after)
+{
+    size_t length = strlen(before);
+
+    return strncmp(r->lost.path, before, length) == 0
+               ? text_without_suffix(&r->arena, r->lost.path + length, after)
+               : NULL;
+}
+
+bool rebuild_plan_releases(struct rebuild *r)
+{
+    const struct rebuilding *b = container_of(r, struct rebuilding, rebuild);
+    const char *path = r->lost.path, *slash = strrchr(path, '/');
+    const char *package = releases_package(&r->arena, path);
+
+    if (package)
+        r->plan = (struct rebuild_plan){ package, { package }, b->order.kind->loses };
+    else if (r->lost.hidden && *path != '.' && slash)
+        r->plan =
+            (struct rebuild_plan){ .package = r->lost.name,
+                                   .folders = { arena_strndup(&r->arena, path, (size_t)(slash - path)) } };
+    return r->plan.folders[0] != NULL;
+}
+
+bool rebuild_plan_nothing(struct rebuild *r)
+{
+    (void)r;
+    return false;
+}
+
+/* --- the end --- */
+
+void rebuilding_end(struct rebuilding *b, enum err e, const struct why *why)
+{
+    struct why text = why ? *why : (struct why){ "" };
+
+    b->order.done(e == ERR_PRECONDITION ? OK : e, &text, b->order.arg);
+    stage_drop(b->note_stage);
+    buf_free(&b->result);
+    arena_release(&b->rebuild.arena);
+    free(b);
+}
+
+const struct repo *rebuilding_repo(struct rebuilding *b)
+{
+    const struct repo *repo = repo_ref_get(b->worker->registry, &b->repo);
+
+    if (!repo)
+        rebuilding_end(b, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+    return repo;
+}
+
+static void refuse(struct rebuilding *b)
+{
+    struct why why;
+
+    rebuilding_end(
+        b,
+        fail(&why, ERR_NOT_IMPLEMENTED, "'%.200s' cannot be computed from other files", b->rebuild.lost.path),
+        &why);
+}
+
+/* --- STORE --- */
+
+static void on_stored(enum err e, const struct why *why, void *arg)
+{
+    struct rebuilding *b = arg;
+    const struct repo *repo = repo_ref_get(b->worker->registry, &b->repo);
+
+    if (!e)
+        log_warn("packages", "the lost '%s' of repository '%s' was rebuilt from the files%s%s",
+                 b->rebuild.lost.path, b->repo.name, b->note.length ? ": " : "", b->note.text);
+    if (!e && repo && suite_kind_of(repo))
+        suite_build(b->worker, &b->repo);
+    rebuilding_end(b, e, why);
+}
+
+static void result_store(struct rebuilding *b)
+{
+    struct rebuild *r = &b->rebuild;
+    const struct repo *repo = rebuilding_repo(b);
+    const char *data = b->result.length ? b->result.data : r->lost.size ? NULL : "";
+
+    if (repo)
+        registry_mend(b->worker, repo, &r->lost, data, b->result.length,
+                      suite_kind_of(repo) ? releases_package(&r->arena, r->lost.path) : NULL, on_stored, b);
+}
+
+/* --- NOTE: it is stored first, so that no index changes without a report --- */
+
+static void on_noted(enum err e, const struct why *why, void *arg)
+{
+    struct rebuilding *b = arg;
+
+    if (e) {
+        rebuilding_end(b, e, why);
+        return;
+    }
+    b->note_stage = NULL; /* the commit took it */
+    result_store(b);
+}
+
+static void on_note_staged(struct stage *s, enum err e, const struct why *why, void *arg)
+{
+    struct rebuilding *b = arg;
+    struct rebuild *r = &b->rebuild;
+    unsigned char digest[32];
+    char name[33];
+
+    if (e) {
+        rebuilding_end(b, e, why);
+        return;
+    }
+    const struct repo *repo = rebuilding_repo(b);
+    if (!repo)
+        return;
+    /* Nodes that rebuild the same index at once write the same note. */
+    const char *both = arena_printf(&r->arena, "%s\n%s", r->lost.path, b->note.text);
+    sha256(both, strlen(both), digest);
+    hex_encode(digest, 16, name);
+    const json_t *text = json_in(&r->arena, json_text_foreign(b->note.text, b->note.length));
+    struct commit *c = commit_new(b->worker, repo, NULL);
+    commit_put(c, arena_printf(&r->arena, REBUILD_NOTES "/%s", name), s,
+               &(struct commit_what){ .name = r->plan.package ? r->plan.package : r->lost.path,
+                                      .version = json_string_value(text),
+                                      .hidden = true });
+    commit_run(c, on_noted, b);
+}
+
+static void on_finished(struct work *work)
+{
+    struct rebuilding *b = container_of(work, struct rebuilding, work);
+    const struct repo *repo = rebuilding_repo(b);
+
+    if (!repo)
+        return;
+    if (b->err == ERR_NOT_IMPLEMENTED)
+        refuse(b);
+    else if (b->err)
+        rebuilding_end(b, b->err, &b->why);
+    else if (b->note.length)
+        b->note_stage = stage_bytes(b->worker, repo, "", 0, 0, on_note_staged, b);
+    else
+        result_store(b);
+}
+
+/* --- FINISH --- */
+
+static void finish(struct work *work)
+{
+    struct rebuilding *b = container_of(work, struct rebuilding, work);
+    struct rebuild *r = &b->rebuild;
+    unsigned char digest[32];
+
+    b->err = b->order.kind->finish ? b->order.kind->finish(r, &b->result, &b->why) : OK;
+    sha256(b->result.data ? b->result.data : "", b->result.length, digest);
+    if (b->err || memcmp(digest, b->lost_sha256, sizeof digest) == 0)
+        return;
+    /* Only indexes may disappear. A release needs its other files, even if nothing could replace them. */
+    bool is_index = r->lost.hidden && (*r->lost.path == '.' || !r->plan.folders[0]);
+    if (b->is_final || (!b->result.length && !is_index))
+        b->err = ERR_NOT_IMPLEMENTED;
+    else if (r->plan.loses)
+        rebuild_note(r, "not recovered, if there were any: %s", r->plan.loses);
+}
+
+void rebuilding_replayed(struct rebuilding *b)
+{
+    work_submit(&b->work, &b->worker->loop, finish, on_finished);
+}
+
+/* --- CHOOSE --- */
+
+static int by_age(const void *x, const void *y)
+{
+    const struct stored_file *a = x, *b = y;
+
+    if (a->created_ms != b->created_ms)
+        return a->created_ms < b->created_ms ? -1 : 1;
+    return strcmp(a->path, b->path);
+}
+
+static void choose(struct work *work)
+{
+    struct rebuilding *b = container_of(work, struct rebuilding, work);
+    struct rebuild *r = &b->rebuild;
+
+    if (r->file_count)
+        qsort(r->files, r->file_count, sizeof *r->files, by_age);
+    for (unsigned i = 0; i < r->file_count; i++) {
+        const struct stored_file *file = &r->files[i];
+        struct rebuild_upload upload = { file, file->path, "", file->created_ms, b->order.kind->publish };
+        if (file->hidden || strcmp(file->path, r->lost.path) == 0)
+            continue;
+        if (b->order.kind->uploads)
+            b->order.kind->uploads(r, &upload);
+        else
+            rebuild_add(r, &upload);
+    }
+}
+
+static void on_chosen(struct work *work)
+{
+    replay_all(container_of(work, struct rebuilding, work));
+}
+
+/* --- LIST --- */
+
+static const char *copy_of(struct arena *a, const char *text)
+{
+    return text ? arena_strdup(a, text) : NULL;
+}
+
+static void on_file(const struct stored_file *file, void *arg)
+{
+    struct rebuild *r = &((struct rebuilding *)arg)->rebuild;
+    struct stored_file copy = *file;
+
+    copy.path = copy_of(&r->arena, file->path);
+    copy.content_type = copy_of(&r->arena, file->content_type);
+    copy.owner = copy_of(&r->arena, file->owner);
+    copy.name = copy_of(&r->arena, file->name);
+    copy.version = copy_of(&r->arena, file->version);
+    r->files = arena_grow(&r->arena, r->files, r->file_count, sizeof copy);
+    r->files[r->file_count++] = copy;
+}
+
+static void list_next(void *arg)
+{
+    struct rebuilding *b = arg;
+    const char *folder = b->folder < REBUILD_FOLDERS ? b->rebuild.plan.folders[b->folder++] : NULL;
+
+    if (folder)
+        stored_files_each(b->worker, b->repo.id, folder, on_file, list_next, b);
+    else
+        work_submit(&b->work, &b->worker->loop, choose, on_chosen);
+}
+
+/* --- PLAN --- */
+
+static void on_start(struct task *task)
+{
+    struct rebuilding *b = container_of(task, struct rebuilding, task);
+    struct rebuild *r = &b->rebuild;
+    const struct rebuild_kind *kind = b->order.kind;
+    const struct repo *repo = rebuilding_repo(b);
+
+    if (!repo)
+        return;
+    r->config = json_in(&r->arena, json_deep_copy(json_object_get(repo->config, "repo")));
+    if (stored_file_get(b->worker, &r->arena, repo->id, b->order.path, &r->lost) ||
+        memcmp(r->lost.digests.sha256, b->lost_sha256, sizeof b->lost_sha256) != 0)
+        rebuilding_end(b, OK, NULL);
+    else if (r->lost.hidden && !r->lost.size) /* a note or a mark: the row is all that matters */
+        result_store(b);
+    else if (suite_kind_of(repo) && suite_owns(kind, &r->lost))
+        suite_reset(b);
+    else if (repository_kind(repo) == REPO_LOCAL && (kind->plan ? kind->plan : rebuild_plan_releases)(r))
+        list_next(b);
+    else
+        refuse(b);
+}
+
+void package_rebuild(struct worker *w, const struct repo *repo, const struct rebuild_order *order)
+{
+    struct rebuilding *b = calloc(1, sizeof *b);
+
+    check(b != NULL);
+    arena_init(&b->rebuild.arena);
+    buf_init(&b->result, RELEASES_LIMIT);
+    b->order = *order;
+    b->order.path = arena_strdup(&b->rebuild.arena, order->path);
+    b->order.lost_sha256 = memcpy(b->lost_sha256, order->lost_sha256, sizeof b->lost_sha256);
+    b->worker = w;
+    b->repo = repo_ref_of(repo);
+    b->note = strbuf_in(&b->rebuild.arena);
+    b->task.run = on_start;
+    loop_post(&w->loop, &b->task);
+}
