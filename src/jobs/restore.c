@@ -85,7 +85,7 @@ static enum err read_keys(struct restore *r, struct why *why)
                     "cluster.key of the cluster that was backed up",
                     id ? id : "?", r->keys[0].id);
     struct seal_key first = r->keys[at];
-    r->keys[at] = r->keys[0];
+    memmove(r->keys + 1, r->keys, at * sizeof *r->keys); /* the oldest keys stay at the end */
     r->keys[0] = first;
     for (unsigned i = 1; i < count; i++)
         r->keys[i - 1].next = &r->keys[i];
