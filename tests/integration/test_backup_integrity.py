@@ -275,6 +275,19 @@ def test_backups_verify_in_turn(make_site):
 
 
 @pytest.mark.long
+def test_the_longest_key_file_restores(site, make_site):
+    """At the limit a rotation is refused, so that no key is dropped."""
+    site.back_up()
+    for _ in range(199):
+        site.admin.must("POST", "/cluster/rotate-key")
+    refused = site.admin.api("POST", "/cluster/rotate-key")
+    assert refused.status == 409 and b"200 keys" in refused.body
+    new = make_site()
+    new.restore(site)
+    assert len(new.key().splitlines()) == 200 and new.admin.get("/files/precious").body == b"precious"
+
+
+@pytest.mark.long
 def test_many_backups_and_jobs(site):
     """The list has more than one page, and the result of a backup outlives the list of the last jobs."""
     name = site.back_up()
