@@ -2,8 +2,8 @@
 /* Which versions the retention rules delete, and that a later run only looks at what can have changed. */
 #include "pantera/meta_retention.h"
 
-#include "fx_meta.h"
 #include "src/jobs/verdict.h"
+#include "tests/unit/storage/fx_meta.h"
 
 #define DAYS(n) ((n)*DAY_MS)
 
