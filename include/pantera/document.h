@@ -254,6 +254,7 @@ struct document {
     package_owns *owns; /* NULL: the default, see package_owns */
     bool composed;      /* `locate` reads the result of compose; false: upstream's bytes */
     bool optional;      /* a part that the repository lacks is empty; false: it fails the whole source */
+    bool per_remote;    /* as file_facts.next: it must come from the remote that gave the index before it */
     bool forever;       /* its bytes never change, so a cached copy is never revalidated */
     /* upstream splits it into pages (Link, RFC 8288); a proxy's source is all pages together, at most
      * DOCUMENT_PAGES */

@@ -599,6 +599,16 @@ static unsigned index_remote(const struct flight *f, const struct repo_rules *ru
     return 0;
 }
 
+/* What to ask the current remote for. NULL: nothing. */
+static const char *url_at_remote(const struct flight *f)
+{
+    if (f->page)
+        return f->next_page;
+    if (f->facts.url)
+        return f->facts.url;
+    return f->order.urls ? f->order.urls->list[f->remote] : f->order.url_path;
+}
+
 void flight_next(struct flight *f)
 {
     const struct repo *repo = flight_repo(f);
@@ -612,6 +622,8 @@ void flight_next(struct flight *f)
         flight_end(f, repo ? ERR_UNAVAILABLE : ERR_NOT_FOUND, &why);
         return;
     }
+    while (f->remote < rules->remote_count && !url_at_remote(f))
+        f->remote++;
     if (f->remote >= rules->remote_count || (f->facts.url && f->remote != index_remote(f, rules))) {
         flight_none(f);
         return;
@@ -626,9 +638,7 @@ void flight_next(struct flight *f)
         conditions_add(f, headers, &n);
     f->request = (struct upstream_request){
         .remote = remote,
-        .path = f->page        ? f->next_page
-                : f->facts.url ? f->facts.url
-                               : f->order.url_path,
+        .path = url_at_remote(f),
         .headers = headers,
         .method = flight_bodiless(f) && !f->bodily ? "HEAD" : NULL,
         .may_ask = may_ask,
@@ -664,6 +674,8 @@ void flight_fetch(struct flight *f)
         flight_end(f, e, &why);
         return;
     }
+    if (f->order.urls && f->order.urls->err && f->order.urls->err != ERR_NOT_FOUND)
+        note_worst(f, f->order.urls->err, &f->order.urls->why);
     f->state = FLIGHT_FETCH;
     f->remote = f->facts.url && repo ? index_remote(f, &repo_entry_of(repo)->rules) : 0;
     if (f->known && f->order.resumed)

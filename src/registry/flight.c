@@ -303,6 +303,12 @@ static void order_copy(struct flight *f, const struct flight_order *o)
     f->order.content_type = copied(a, o->content_type);
     f->order.package = copied(a, o->package);
     f->order.version = copied(a, o->version);
+    if (o->urls) {
+        struct remote_urls *urls = arena_memdup(a, o->urls, sizeof *urls);
+        for (unsigned i = 0; i < urls->count; i++)
+            urls->list[i] = copied(a, urls->list[i]);
+        f->order.urls = urls;
+    }
     if (o->facts) {
         f->facts = file_facts_copy(a, o->facts);
         f->order.facts = &f->facts;

@@ -15,6 +15,14 @@
 #include "pantera/document.h"
 #include "src/registry/internal.h"
 
+/* Where each remote of a proxy has a document. */
+struct remote_urls {
+    const char *list[UPSTREAM_REMOTES]; /* in the order of the remotes; NULL: it is not asked */
+    unsigned count;
+    enum err err; /* why one has no URL. Unless that is NOT_FOUND, it may have the document */
+    struct why why;
+};
+
 /* What to fetch. flight_join copies it. */
 struct flight_order {
     const char *path;
@@ -25,6 +33,7 @@ struct flight_order {
     bool may_be_html; /* as in document_kind */
     bool resumed;     /* document_kind.resumed: fetch only what was added to the cached copy */
     const char *url_path, *accept, *content_type;
+    const struct remote_urls *urls; /* instead of url_path; or NULL */
     unsigned kinds;
     struct digest_values expected;
     const char *digest_header, *body_header; /* as in document_kind */

@@ -143,7 +143,8 @@ static void locate_next(struct locating *l)
     l->trail.count = (unsigned)(level - l->levels) + 1;
     l->index = level->list[level->tried++];
     l->facts = level->facts;
-    (void)source_open(l->worker, repo, &l->index, on_index_opened, l);
+    (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
+                         on_index_opened, l);
 }
 
 /* This document does not lead to the file. An index that cannot be read outweighs one without the file. */
@@ -275,7 +276,7 @@ static void on_index_opened(struct source *s, void *arg)
     if (s->concealed && (l->want.index_optional || l->want.named_by_index))
         s->err = ERR_NOT_FOUND;
     l->concealed = s->concealed;
-    l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->document->path);
+    l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->path);
     l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);
     if (!s->err && l->index.composed) {
         part_keep(l);

@@ -42,7 +42,9 @@ static const char *path_of(struct source *s)
 {
     const struct document *d = s->document;
 
-    return s->pub.proxied || !d->kind->hosted ? d->path : d->kind->hosted(&s->arena, d->path, d->package);
+    return s->pub.proxied     ? s->path
+           : !d->kind->hosted ? d->path
+                              : d->kind->hosted(&s->arena, d->path, d->package);
 }
 
 /* --- bytes --- */
@@ -174,7 +176,7 @@ static void open_cached(struct source *s, const struct repo *repo)
     struct why why = { "" };
     enum err e = open_artifact(s, repo, &why);
 
-    s->stale = stale_known(s->repo.id, s->document->path);
+    s->stale = stale_known(s->repo.id, s->path);
     if (!e) {
         if (!s->pub.url)
             s->pub.url = default_url(s, repo);
@@ -198,7 +200,6 @@ static void open_instead(struct source *s, const struct repo *repo, enum err e, 
         return;
     }
     s->document = arena_memdup(&s->arena, &other, sizeof other);
-    s->url_path = other.url_path;
     s->pub.kind = other.kind;
     open_proxy(s, repo);
 }
@@ -219,8 +220,7 @@ static void on_wake(struct follower *f)
         source_done(s, ERR_NOT_FOUND, NULL);
     } else if (!v.err) {
         open_cached(s, repo);
-    } else if (v.err == ERR_NOT_FOUND ||
-               entry_get(s->worker->registry, s->repo.id, s->document->path, &entry)) {
+    } else if (v.err == ERR_NOT_FOUND || entry_get(s->worker->registry, s->repo.id, s->path, &entry)) {
         /* A 401 for an index of many packages says that the remote needs credentials. */
         s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
         open_instead(s, repo, v.err, &v.why);
@@ -228,8 +228,8 @@ static void on_wake(struct follower *f)
         int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms;
         warm_release(entry);
         figure_add(repo, FIGURE_STALE, 1);
-        stale_note(s->repo.id, s->document->path);
-        fresh_note_at(s->repo.id, s->document->path, clock_wall_ms() - (ttl > STALE_MS ? ttl - STALE_MS : 0));
+        stale_note(s->repo.id, s->path);
+        fresh_note_at(s->repo.id, s->path, clock_wall_ms() - (ttl > STALE_MS ? ttl - STALE_MS : 0));
         open_cached(s, repo);
     }
 }
@@ -237,9 +237,10 @@ static void on_wake(struct follower *f)
 static void ask_document(struct source *s, const struct repo *repo)
 {
     const struct document *d = s->document;
-    struct flight_order o = { .path = d->path,
+    struct flight_order o = { .path = s->path,
                               .document = true,
-                              .url_path = s->url_path,
+                              .url_path = d->url_path,
+                              .urls = s->urls,
                               .accept = d->accept,
                               .limit = d->kind->limit,
                               .digest_header = d->kind->digest_header,
@@ -259,76 +260,117 @@ static void ask_document(struct source *s, const struct repo *repo)
     flight_join(s->worker, repo, &o, &s->chase->follower);
 }
 
+/* --- documents whose URL each remote tells in a root document --- */
+
+static enum err link_find(struct source *s, const struct source *root, const char **ret_url, struct why *why)
+{
+    const struct document_link *link = s->document->link;
+
+    if (root->err) {
+        *why = root->why;
+        return root->err;
+    }
+    if (root->pub.data[strspn(root->pub.data, " \t\r\n\xef\xbb\xbf")] != '{')
+        return fail(why, ERR_UPSTREAM, "'%.100s' of '%.60s' is not JSON", link->root->path, s->repo.name);
+    const char *url = link->find(&root->pub, s->document, &s->arena);
+    if (!url)
+        return fail(why, ERR_NOT_FOUND, "'%.100s' of '%.60s' does not say where '%.80s' is", link->root->path,
+                    s->repo.name, s->document->path);
+    *ret_url = arena_strdup(&s->arena, url_resolve(&s->arena, root->pub.url ? root->pub.url : "", url));
+    return OK;
+}
+
+static void link_next(struct source *s);
+
 static void on_root_read(struct source *root, void *arg)
 {
     struct source *s = arg;
-    const struct document_link *link = s->document->link;
-    const struct repo *repo = source_repo(s);
-    struct why why;
+    struct remote_urls *urls = s->urls;
+    struct why why = { "" };
+    enum err e = link_find(s, root, &urls->list[urls->count++], &why);
 
-    if (root->err || !repo) {
-        source_done(s, root->err ? root->err : ERR_NOT_FOUND, &root->why);
-        return;
+    if (e && (!urls->err || urls->err == ERR_NOT_FOUND)) {
+        urls->err = e;
+        urls->why = why;
     }
-    if (root->pub.data[strspn(root->pub.data, " \t\r\n\xef\xbb\xbf")] != '{') {
-        source_done(
-            s, fail(&why, ERR_UPSTREAM, "'%.100s' of '%.60s' is not JSON", link->root->path, s->repo.name),
-            &why);
-        return;
-    }
-    const char *url = link->find(&root->pub, s->document, &s->arena);
-    if (!url) {
-        source_done(s,
-                    fail(&why, ERR_NOT_FOUND, "'%.100s' of '%.60s' does not say where '%.80s' is",
-                         link->root->path, s->repo.name, s->document->path),
-                    &why);
-        return;
-    }
-    s->url_path = url_resolve(&s->arena, root->pub.url ? root->pub.url : "", url);
-    ask_document(s, repo);
+    source_free(root);
+    link_next(s);
 }
 
 static void on_root_opened(struct source *root, void *arg)
 {
-    ((struct source *)arg)->root = root;
     source_read(root, on_root_read, arg);
+}
+
+/* Reads the root document of the next remote. After the last, asks those that have told a URL. */
+static void link_next(struct source *s)
+{
+    const struct repo *repo = source_repo(s);
+    const struct repo_rules *rules = repo ? &repo_entry_of(repo)->rules : NULL;
+    const struct remote_urls *urls = s->urls;
+    bool found = false;
+
+    if (rules && urls->count < rules->remote_count) {
+        (void)source_open_at(s->worker, repo, s->document->link->root, rules->remotes[urls->count].url,
+                             on_root_opened, s);
+        return;
+    }
+    for (unsigned i = 0; i < urls->count; i++)
+        found = found || urls->list[i];
+    if (repo && found)
+        ask_document(s, repo);
+    else
+        source_done(s, urls->err ? urls->err : ERR_NOT_FOUND, &urls->why);
 }
 
 static void ask_upstream(struct source *s, const struct repo *repo)
 {
-    if (s->document->link)
-        (void)source_open(s->worker, repo, s->document->link->root, on_root_opened, s);
-    else
-        ask_document(s, repo);
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+    const struct document *d = s->document;
+
+    s->urls = d->link || s->only_remote ? arena_alloc(&s->arena, sizeof *s->urls) : NULL;
+    if (d->link) {
+        link_next(s);
+        return;
+    }
+    for (unsigned i = 0; s->urls && i < rules->remote_count; i++, s->urls->count++)
+        if (strcmp(rules->remotes[i].url, s->only_remote) == 0)
+            s->urls->list[i] = d->url_path ? d->url_path : percent_encode(&s->arena, d->path, true);
+    ask_document(s, repo);
 }
+
+/* --- opening --- */
 
 static bool is_fresh(struct source *s, const struct repo *repo)
 {
     int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms, now = clock_wall_ms();
-    int64_t checked = fresh_ms(s->repo.id, s->document->path);
+    int64_t checked = fresh_ms(s->repo.id, s->path);
     struct upstream_row row;
     struct warm_entry *entry;
 
-    if (entry_get(s->worker->registry, s->repo.id, s->document->path, &entry))
+    if (entry_get(s->worker->registry, s->repo.id, s->path, &entry))
         return false;
     warm_release(entry);
     if (s->document->forever || (now - checked < ttl && checked <= now))
         return true;
-    if (upstream_row_get(s->worker->reader, &s->arena, s->repo.id, s->document->path, &row))
+    if (upstream_row_get(s->worker->reader, &s->arena, s->repo.id, s->path, &row))
         return false;
     if (row.checked_ms > now || now - row.checked_ms >= ttl)
         return false;
-    fresh_note_at(s->repo.id, s->document->path, row.checked_ms); /* saves reading the row again */
+    fresh_note_at(s->repo.id, s->path, row.checked_ms); /* saves reading the row again */
     return true;
 }
 
 static void open_proxy(struct source *s, const struct repo *repo)
 {
     s->pub.proxied = true;
+    s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",
+                                            (unsigned long long)hash_text(s->only_remote), s->document->path)
+                             : s->document->path;
     if (is_fresh(s, repo)) {
         figure_add(repo, FIGURE_HIT, 1);
         open_cached(s, repo);
-    } else if (missing_known(repo->id, s->document->path)) {
+    } else if (missing_known(repo->id, s->path)) {
         figure_add(repo, FIGURE_NEGATIVE, 1);
         open_instead(s, repo, ERR_NOT_FOUND, NULL);
     } else {
@@ -339,6 +381,12 @@ static void open_proxy(struct source *s, const struct repo *repo)
 struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
                            source_cb *done, void *arg)
 {
+    return source_open_at(w, repo, d, NULL, done, arg);
+}
+
+struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
+                              const char *remote, source_cb *done, void *arg)
+{
     struct source *s = calloc(1, sizeof *s);
     struct why why = { "" };
 
@@ -347,7 +395,9 @@ struct source *source_open(struct worker *w, const struct repo *repo, const stru
     s->worker = w;
     s->repo = repo_ref_of(repo);
     s->document = d;
-    s->url_path = d->url_path;
+    s->path = d->path;
+    if (remote && repo_entry_of(repo)->rules.remote_count > 1)
+        s->only_remote = arena_strdup(&s->arena, remote);
     s->done = done;
     s->arg = arg;
     s->pub.repo = s->repo.name;
@@ -381,7 +431,6 @@ void source_free(struct source *s)
 {
     if (!s)
         return;
-    source_free(s->root);
     parts_free(s->parts);
     policy_view_flush(s->worker, s->policy);
     policy_view_release(s->policy);

@@ -29,9 +29,10 @@ struct source {
     const struct document *document; /* outlives the source */
     char *data;
     struct source_chase *chase;
-    struct parts *parts;  /* parts.h; or NULL */
-    struct source *root;  /* the document that document.link reads; or NULL */
-    const char *url_path; /* the URL that it gives, or document.url_path */
+    struct parts *parts;      /* parts.h; or NULL */
+    const char *path;         /* of a proxy's copy */
+    const char *only_remote;  /* the URL of the one remote to ask; NULL: all */
+    struct remote_urls *urls; /* NULL: each remote has the document at its url_path */
     source_cb *done;
     void *arg;
 };
@@ -40,6 +41,10 @@ struct source {
  * sha256 are set. */
 struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
                            source_cb *done, void *arg);
+/* The same for a document that describes one remote of a proxy: asks only the remote with that URL (NULL:
+ * all), and keeps a copy for each. */
+struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
+                              const char *remote, source_cb *done, void *arg);
 /* Loads the bytes of an open source. `done` runs once, maybe inside the call. */
 void source_read(struct source *s, source_cb *done, void *arg);
 void source_free(struct source *s); /* not while a `done` is still to run */

@@ -130,9 +130,9 @@ static const char *download_url(struct arena *a, const char *dl, const struct fi
     return text_replace(a, dl, "{sha256-checksum}", hex);
 }
 
-static const struct document upstream_config = { .kind = &config_kind,
-                                                 .path = ".index/config.json",
-                                                 .url_path = "config.json" };
+static const struct document upstream_config = {
+    .kind = &config_kind, .path = ".index/config.json", .url_path = "config.json", .per_remote = true
+};
 
 static enum err crate_locate(const struct document_source *index, const struct file_want *want,
                              struct arena *a, struct file_facts *ret, struct why *why)
