@@ -9,24 +9,65 @@
 #include "pantera/json.h"
 #include "pantera/meta_block.h"
 #include "pantera/meta_cooldown.h"
+#include "pantera/meta_notation.h"
+#include "pantera/meta_package.h"
 #include "pantera/text.h"
 
 /* --- reading --- */
 
-static json_t *block_json(const struct block_row *row, int64_t now)
+struct matching {
+    struct http_request *req;
+    const struct block *block;
+    json_t *versions; /* as keys */
+};
+
+static void on_stored(const struct package_stored *s, void *arg)
+{
+    struct matching *m = arg;
+    struct arena *a = &m->req->arena;
+    const struct block *b = m->block;
+    const struct meta_format *rules = package_rules(a, b->kind, b->key);
+    bool of_stem = rules != package_rules(a, b->kind, s->name);
+    const char *version = of_stem ? package_stem(a, b->kind, s->name).versions : s->version;
+
+    if ((*version || !rules->notation) && block_applies(b, s->repo_id, s->type) &&
+        may_repo(principal_of(m->req), s->repo, REPO_READ) && range_contains(rules, b->versions, version))
+        json_object_set_new_nocheck(m->versions, version, json_null());
+}
+
+/* Adds how many versions in the caller's repositories a block of a package matches, and why it does not
+ * work if that is so. */
+static json_t *with_effect(struct http_request *req, const struct block *b, json_t *item)
+{
+    struct matching m = { req, b, json_object() };
+    struct why why;
+
+    package_find(worker_of(req)->reader, &req->arena, b->kind, b->key, on_stored, &m);
+    json_object_set_new(item, "matches", json_integer((json_int_t)json_object_size(m.versions)));
+    json_decref(m.versions);
+    if (block_check(&req->arena, b, &why))
+        json_object_set_new(
+            item, "problem",
+            json_string(utf8_valid(why.text, strlen(why.text)) ? why.text : "not understood"));
+    return item;
+}
+
+static json_t *block_json(struct http_request *req, const struct block_row *row, int64_t now)
 {
     const struct block *b = &row->block;
     bool digest = strcmp(b->kind, BLOCK_DIGEST) == 0, upstream = strcmp(b->kind, BLOCK_UPSTREAM) == 0;
     bool package = !digest && !upstream;
     char created[32];
 
-    return json_pack("{s:I, s:s?, s:s?, s:s?, s:s?, s:s?, s:s, s:o, s:b, s:o, s:s, s:s?}", "id",
-                     (json_int_t)b->id, "format", package ? b->kind : NULL, "package",
-                     package ? b->package : NULL, "versions", package ? b->versions : NULL, "digest",
-                     digest ? b->package : NULL, "upstream", upstream ? b->package : NULL, "reason",
-                     b->reason, "expires", api_time(b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms),
-                     "active", b->until_ms > now, "exempt", row->exempt, "created_date",
-                     clock_rfc3339(b->created_ms, created), "created_by", b->by);
+    json_t *item = json_pack(
+        "{s:I, s:s?, s:s?, s:s?, s:s?, s:s?, s:s, s:o, s:b, s:o, s:s, s:s?}", "id", (json_int_t)b->id,
+        "format", package ? b->kind : NULL, "package", package ? b->package : NULL, "versions",
+        package ? b->versions : NULL, "digest", digest ? b->package : NULL, "upstream",
+        upstream ? b->package : NULL, "reason", b->reason, "expires",
+        api_time(b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms), "active", b->until_ms > now, "exempt",
+        row->exempt, "created_date", clock_rfc3339(b->created_ms, created), "created_by", b->by);
+
+    return package ? with_effect(req, b, item) : item;
 }
 
 void blocks_get(struct http_request *req)
@@ -41,7 +82,7 @@ void blocks_get(struct http_request *req)
     block_list(worker_of(req)->reader, &req->arena, 0, query_get(&req->arena, req->query, "search"),
                page.page * page.size, page.size, &rows, &count, &total);
     for (unsigned i = 0; i < count; i++)
-        json_array_append_new(items, block_json(&rows[i], now));
+        json_array_append_new(items, block_json(req, &rows[i], now));
     reply_json(req, 200, api_page_json(&page, items, total));
 }
 
@@ -72,7 +113,7 @@ void blocks_get_one(struct http_request *req)
     if (id)
         block_list(worker_of(req)->reader, &req->arena, id, NULL, 0, 1, &rows, &count, &total);
     if (count)
-        reply_json(req, 200, block_json(&rows[0], clock_wall_ms()));
+        reply_json(req, 200, block_json(req, &rows[0], clock_wall_ms()));
     else
         missing(req);
 }
@@ -119,14 +160,43 @@ static bool args_read(struct http_request *req, const json_t *body, const char *
     return true;
 }
 
+/* Answers with the block as it was understood, or with its id alone if somebody has removed it already. */
 static void created(struct http_request *req, json_t *result)
 {
-    reply_done(req, 201, json_incref(result));
+    struct block_row *rows;
+    unsigned count;
+    int64_t total;
+
+    block_list(worker_of(req)->reader, &req->arena, json_integer_value(json_object_get(result, "id")), NULL,
+               0, 1, &rows, &count, &total);
+    reply_done(req, 201, count ? block_json(req, &rows[0], clock_wall_ms()) : json_incref(result));
 }
 
 static void done_204(struct http_request *req, json_t *result)
 {
     reply_done(req, 204, NULL);
+}
+
+/* Gives `args` our name of the format, also from a package URL or from "FORMAT:PACKAGE". False: the error
+ * response has been sent. */
+static bool package_resolve(struct http_request *req, json_t *args)
+{
+    struct arena *a = &req->arena;
+    const char *format = json_string_value(json_object_get(args, "format"));
+    const char *package = json_string_value(json_object_get(args, "package"));
+    json_t *subject = NULL;
+    struct why why;
+
+    if (!package)
+        return true;
+    enum err e = format_written_subject(a, format, package, &subject, &why);
+    if (!e && json_object_get(subject, "versions") && json_object_get(args, "versions"))
+        e = fail(&why, ERR_BAD_REQUEST, "the package URL already names a version; give it only once");
+    if (e)
+        reply_refuse(req, e, &why);
+    else
+        json_object_update(args, subject);
+    return !e;
 }
 
 static void post_body(struct http_request *req, json_t *body)
@@ -136,7 +206,7 @@ static void post_body(struct http_request *req, json_t *body)
     };
     json_t *args = json_pack("{s:s}", "by", principal_of(req)->name);
 
-    if (args_read(req, body, texts, args))
+    if (args_read(req, body, texts, args) && package_resolve(req, args))
         api_propose(req, "block.add", args, created);
     else
         json_decref(args);

@@ -178,13 +178,13 @@ static void unblock_body(struct http_request *req, json_t *body)
 {
     bool bad = false;
     const char *artifact = api_string(body, "artifact", &bad), *version = api_string(body, "version", &bad);
-    if (bad || !artifact || !version) {
+    if (bad || !artifact) {
         reply_fail_text(req, ERR_BAD_REQUEST, "'artifact' and 'version' are required and must be strings");
         return;
     }
     if (repository_seen(req))
         api_propose(req, "cooldown.unblock",
-                    json_pack("{s:s, s:s, s:s, s:s}", "repo", req->params[0], "package", artifact, "version",
+                    json_pack("{s:s, s:s, s:s*, s:s}", "repo", req->params[0], "package", artifact, "version",
                               version, "by", principal_of(req)->name),
                     done_204);
 }

@@ -8,6 +8,7 @@
 #include "api/repositories.h"
 #include "pantera/clock.h"
 #include "pantera/meta_cooldown.h"
+#include "pantera/meta_notation.h"
 #include "pantera/text.h"
 
 /* The caller may see exemptions of readable repositories, and those that apply to all proxies. To
@@ -79,6 +80,42 @@ static bool repo_granted(struct http_request *req, const char *repo)
     return repo ? api_repository(req, repo, &row) : may_everywhere(req);
 }
 
+struct trial {
+    struct arena *arena;
+    const struct cooldown_exemption *exemption;
+    bool usable;
+};
+
+static void type_try(const char *type, void *arg)
+{
+    struct trial *t = arg;
+
+    t->usable = t->usable || (package_rules(t->arena, type, "")->version_compare &&
+                              !exemption_usable(t->arena, type, t->exemption, NULL));
+}
+
+/* An exemption for every proxy must make sense in one format at least. False: the error response has been
+ * sent. */
+static bool understood(struct http_request *req, const struct cooldown_exemption *e)
+{
+    const struct repo *repo = e->repo ? registry_repo(worker_of(req)->registry, e->repo) : NULL;
+    struct trial t = { &req->arena, e, false };
+    struct why why;
+
+    if (repo) {
+        t.usable = !exemption_usable(&req->arena, repo->type, e, &why);
+    } else {
+        format_each_type(type_try, &t);
+        fail(&why, ERR_BAD_REQUEST,
+             "no format understands '%.60s' with the versions '%.60s'; write 1.2.3, "
+             "1.* or >=1.2 <1.4.7",
+             e->package, e->version);
+    }
+    if (!t.usable)
+        reply_refuse(req, ERR_BAD_REQUEST, &why);
+    return t.usable;
+}
+
 static void created(struct http_request *req, json_t *result)
 {
     reply_done(req, 201, json_incref(result));
@@ -99,7 +136,9 @@ static void post_body(struct http_request *req, json_t *body)
                         "be strings");
     } else if (!api_expiry(json_object_get(body, "expires"), &until)) {
         reply_fail_text(req, ERR_BAD_REQUEST, "'expires' must be " API_EXPIRY);
-    } else if (repo_granted(req, repo)) {
+    } else if (repo_granted(req, repo) &&
+               understood(req, &(struct cooldown_exemption){
+                                   .repo = repo, .package = package, .version = version ? version : "*" })) {
         api_propose(req, "cooldown.exempt",
                     json_pack("{s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "package", package, "version",
                               version ? version : "*", "reason", reason, "until_ms", (json_int_t)until, "by",

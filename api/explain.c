@@ -8,6 +8,7 @@
  * would tell him too. Only files are not fetched from upstream, which is asked with HEAD. */
 #include <string.h>
 
+#include "api/explain_policy.h"
 #include "api/internal.h"
 #include "pantera/explain.h"
 #include "pantera/limits.h"
@@ -18,6 +19,7 @@ struct asked { /* the request as it came, and the explained one */
     const struct http_header *headers;
     unsigned header_count;
     struct explanation explanation;
+    const char *repository, *package; /* NULL: the question was a URL */
 };
 
 /* --- what would help --- */
@@ -115,15 +117,38 @@ static json_t *steps_json(struct http_request *req, const struct explanation *e,
     return steps;
 }
 
+/* An index that leaves versions out is answered with 200, so the rehearsal does not show the policy. */
+static void policy_steps_add(struct http_request *req, struct asked *asked, json_t *steps)
+{
+    const struct explanation *e = &asked->explanation;
+    const struct repo *repo = registry_repo(worker_of(req)->registry, asked->repository);
+    size_t first = e->count;
+
+    if (repo && may_repo(principal_of(req), repo->name, REPO_READ))
+        explain_policy(req, repo, asked->package);
+    for (size_t i = first; i < e->count; i++) {
+        const struct explain_step *s = &e->steps[i];
+        bool seen = may_see(principal_of(req), s->repo);
+        if (seen || s->verdict == EXPLAIN_REFUSED) /* a download would give the reason too */
+            json_array_append_new(steps,
+                                  step_json(s->name, s->verdict, seen ? s->repo : NULL,
+                                            readable(&req->arena, s->text), seen ? fix_of(req, e, s) : NULL));
+    }
+}
+
 /* See http_instead_cb. */
 static void explained(struct http_request *req, int status, const void *body, size_t size, void *arg)
 {
-    const struct asked *asked = arg;
+    struct asked *asked = arg;
     const struct explanation *e = &asked->explanation;
     const char *text = status < 400 ? NULL
                        : e->error   ? e->error
                                     : arena_strndup(&req->arena, body ? body : "", size < 500 ? size : 500);
 
+    json_t *steps = steps_json(req, e, status, readable(&req->arena, text));
+
+    if (asked->package && status != 401)
+        policy_steps_add(req, asked, steps);
     req->explanation = NULL;
     req->error_form = NULL;
     req->target = asked->target;
@@ -133,8 +158,8 @@ static void explained(struct http_request *req, int status, const void *body, si
     text = readable(&req->arena, text);
     reply_json(req, 200,
                json_pack("{s:s, s:i, s:s*, s:s*, s:s*, s:o}", "url", readable(&req->arena, asked->url),
-                         "status", status, "error", text, "package", e->package, "version", e->version,
-                         "steps", steps_json(req, e, status, text)));
+                         "status", status, "error", text, "package", readable(&req->arena, e->package),
+                         "version", readable(&req->arena, e->version), "steps", steps));
 }
 
 /* The path and query of a URL; also of one without scheme and host. */
@@ -154,7 +179,10 @@ static const char *index_url(struct http_request *req, const char *repository, c
     const struct repo *repo =
         may_see(principal_of(req), repository) ? registry_repo(worker_of(req)->registry, repository) : NULL;
 
-    return format_index(&req->arena, repo ? repo->format : "", repository, package);
+    if (!repo)
+        return format_index(&req->arena, "", repository, package);
+    struct written w = explain_package(req, repo, package);
+    return format_index(&req->arena, repo->format, repository, w.name);
 }
 
 void explain_get(struct http_request *req)
@@ -165,7 +193,8 @@ void explain_get(struct http_request *req)
     struct asked *asked;
     size_t n;
 
-    if (!url && repository && *repository && package && *package)
+    bool by_name = !url && repository && *repository && package && *package;
+    if (by_name)
         url = index_url(req, repository, package);
     if (!url || !*url || strlen(url) > LIMIT_PATH * 3) {
         reply_fail_text(req, ERR_BAD_REQUEST, "'url' is required, or 'repository' and 'package'");
@@ -176,7 +205,9 @@ void explain_get(struct http_request *req)
                              .query = req->query,
                              .url = path_of(&req->arena, url),
                              .headers = req->headers,
-                             .header_count = req->header_count };
+                             .header_count = req->header_count,
+                             .repository = by_name ? repository : NULL,
+                             .package = by_name ? package : NULL };
     n = strcspn(asked->url, "?");
     req->target = arena_strndup(&req->arena, asked->url, n);
     req->query = asked->url[n] ? asked->url + n + 1 : "";

@@ -15,12 +15,14 @@
 #include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/meta_cooldown.h"
+#include "pantera/meta_notation.h"
 #include "pantera/meta_package.h"
+#include "pantera/meta_upstream.h"
 #include "pantera/package.h"
 #include "pantera/tether.h"
 #include "pantera/text.h"
 
-enum { LIST_MOST = 1000, FILES_MOST = 1000 };
+enum { LIST_MOST = 1000, FILES_MOST = 1000, LONG_AGO_MS = 1 };
 #define OPENED_MOST MIB(16) /* larger files are not unpacked for a page */
 
 static void set_date(json_t *object, const char *name, int64_t ms)
@@ -49,19 +51,25 @@ static int by_name(const void *a, const void *b)
     return strcmp(((const struct package_row *)a)->name, ((const struct package_row *)b)->name);
 }
 
-/* A page of each member, merged: a name counts once, with the date of the first member that has it. */
-static json_t *list_merge(struct package_row *rows, unsigned count, unsigned limit, bool *ret_more)
+/* A page of each member, merged: a name counts once, with the latest version and date of all members. */
+static json_t *list_merge(const struct meta_format *rules, struct package_row *rows, unsigned count,
+                          unsigned limit, bool *ret_more)
 {
     json_t *items = json_array();
     unsigned i = 0;
 
     qsort(rows, count, sizeof *rows, by_name);
-    for (; i < count && json_array_size(items) < limit; i++) {
-        if (i && strcmp(rows[i].name, rows[i - 1].name) == 0)
-            continue;
-        json_t *item = json_pack("{s:s}", "name", rows[i].name);
-        set_text(item, "latest", rows[i].latest);
-        set_date(item, "updated", rows[i].updated_ms);
+    while (i < count && json_array_size(items) < limit) {
+        struct package_row row = rows[i];
+        for (i++; i < count && strcmp(rows[i].name, row.name) == 0; i++) {
+            if (rules->version_compare ? version_latest_compare(rules, rows[i].latest, row.latest) > 0
+                                       : rows[i].updated_ms > row.updated_ms)
+                row.latest = rows[i].latest;
+            row.updated_ms = rows[i].updated_ms > row.updated_ms ? rows[i].updated_ms : row.updated_ms;
+        }
+        json_t *item = json_pack("{s:s}", "name", row.name);
+        set_text(item, "latest", row.latest);
+        set_date(item, "updated", row.updated_ms);
         json_array_append_new(items, item);
     }
     *ret_more = i < count;
@@ -90,7 +98,7 @@ void packages_list(struct http_request *req)
     for (; *member; member++)
         count += package_list(worker_of(req)->reader, a, (*member)->id, prefix ? prefix : "",
                               after && *after ? after : NULL, (unsigned)limit + 1, rows + count);
-    json_t *items = list_merge(rows, count, (unsigned)limit, &more);
+    json_t *items = list_merge(format_rules(repo->type), rows, count, (unsigned)limit, &more);
     reply_json(req, 200, json_pack("{s:o, s:b}", "items", items, "hasMore", more));
 }
 
@@ -99,10 +107,12 @@ void packages_list(struct http_request *req)
 struct view {
     struct repo_ref asked, member; /* a group, and its member that has the package */
     const char *package, *version; /* version NULL: all */
+    const struct meta_format *rules;
     struct package_file_row *files;
     unsigned file_count;
     bool has_more;    /* there are older files than `files` */
     json_t *versions; /* by name */
+    json_t *released; /* by version: the time that upstream gives, in ms; the cooldown judges by it */
 };
 
 /* The object about a version; NULL: the caller did not ask for it. */
@@ -110,18 +120,50 @@ static json_t *version_of(const struct view *v, const char *version)
 {
     json_t *item = json_object_get(v->versions, version);
 
-    if (item || (v->version && strcmp(v->version, version) != 0))
+    if (item || (v->version && (json_object_size(v->versions) || !version_is(v->rules, version, v->version))))
         return item;
     item = json_pack("{s:s}", "version", version);
     json_object_set_new(v->versions, version, item);
     return item;
 }
 
+/* Files that describe others, such as a wheel's metadata, have the package's name and no version. */
+static bool has_versions(const struct view *v)
+{
+    for (unsigned i = 0; i < v->file_count; i++)
+        if (*v->files[i].version)
+            return true;
+    return false;
+}
+
+static void released_set(const struct view *v, const char *version, int64_t ms)
+{
+    if (ms <= 0)
+        return;
+    json_object_set_new(v->released, version, json_integer(ms));
+    set_date(json_object_get(v->versions, version), "published", ms);
+}
+
+/* The time of caching says nothing about the age of a version. */
+static void upstream_dates_add(struct http_request *req, const struct repo *member, const struct view *v)
+{
+    struct upstream_row row;
+
+    for (unsigned i = 0; repository_kind(member) == REPO_PROXY && i < v->file_count; i++)
+        if (json_object_get(v->versions, v->files[i].version) &&
+            !upstream_row_get(worker_of(req)->reader, &req->arena, member->id, v->files[i].path, &row))
+            released_set(v, v->files[i].version, row.released_ms);
+}
+
 /* The oldest file tells who published a version, and when: files are sorted by date, newest first. */
 static void files_add(struct http_request *req, const struct repo *asked, const struct view *v)
 {
+    bool versioned = has_versions(v);
+
     for (unsigned i = 0; i < v->file_count; i++) {
         const struct package_file_row *f = &v->files[i];
+        if (versioned && !*f->version)
+            continue;
         json_t *item = version_of(v, f->version), *list = json_object_get(item, "files"), *file;
         set_date(item, "published", f->created_ms);
         set_text(item, "by", f->owner);
@@ -148,7 +190,7 @@ static void releases_show(struct http_request *req, const struct repo *asked, co
         json_t *item = version_of(v, r->version);
         if (!item)
             continue;
-        set_date(item, "published", r->released_ms);
+        released_set(v, r->version, r->released_ms);
         set_text(item, "state", r->state == RELEASE_LISTED ? NULL : release_state_name(r->state));
         set_text(item, "reason", r->state == RELEASE_LISTED ? NULL : r->reason);
         if (v->version && !json_object_get(item, "install"))
@@ -175,12 +217,13 @@ static void blocks_add(struct http_request *req, const struct repo *member, cons
     cooldown_rows(w->reader, member->id, package_key(&req->arena, member->type, v->package), decided_add,
                   (void *)(uintptr_t)v);
     json_object_foreach (v->versions, version, item) {
-        const char *date = json_string_value(json_object_get(item, "published"));
+        int64_t released_ms = json_integer_value(json_object_get(v->released, version));
         struct cooldown_verdict verdict;
-        int64_t released_ms;
-        if (!date || !clock_parse_rfc3339(date, &released_ms))
-            released_ms = 0;
-        cooldown_decide(w->registry, &req->arena, member, v->package, version, released_ms, &verdict);
+        if (*version)
+            cooldown_decide(w->registry, &req->arena, member, v->package, version, released_ms, &verdict);
+        else /* a block names such a file by its path, and no age applies */
+            cooldown_decide(w->registry, &req->arena, member, v->file_count ? v->files[0].path : v->package,
+                            "", LONG_AGO_MS, &verdict);
         if (verdict.allowed)
             continue;
         json_t *blocked = json_pack("{s:s}", "reason", verdict.reason);
@@ -189,16 +232,24 @@ static void blocks_add(struct http_request *req, const struct repo *member, cons
     }
 }
 
-static int by_date(const void *a, const void *b)
+static const char *text_of(const void *item, const char *key)
 {
-    const char *first = json_string_value(json_object_get(*(json_t *const *)a, "published"));
-    const char *second = json_string_value(json_object_get(*(json_t *const *)b, "published"));
+    const char *text = json_string_value(json_object_get(*(json_t *const *)item, key));
 
-    return strcmp(second ? second : "", first ? first : "");
+    return text ? text : "";
 }
 
-/* The newest versions first. */
-static json_t *versions_sort(struct arena *a, json_t *versions)
+static int newest_first(const void *a, const void *b, void *arg)
+{
+    const struct meta_format *rules = arg;
+    int order =
+        rules->version_compare ? rules->version_compare(text_of(b, "version"), text_of(a, "version")) : 0;
+
+    return order ? order : strcmp(text_of(b, "published"), text_of(a, "published"));
+}
+
+/* The highest versions first, or the newest if versions have no order. */
+static json_t *versions_sort(struct arena *a, const struct meta_format *rules, json_t *versions)
 {
     const char *name;
     json_t *item, *list = json_array(), **sorted;
@@ -207,7 +258,7 @@ static json_t *versions_sort(struct arena *a, json_t *versions)
     sorted = arena_alloc(a, (json_object_size(versions) + 1) * sizeof(json_t *));
     json_object_foreach (versions, name, item)
         sorted[n++] = item;
-    qsort(sorted, n, sizeof(json_t *), by_date);
+    qsort_r(sorted, n, sizeof(json_t *), newest_first, (void *)(uintptr_t)rules);
     for (size_t i = 0; i < n; i++)
         json_array_append(list, sorted[i]);
     return list;
@@ -300,14 +351,16 @@ static void on_about(struct http_request *req, const struct package_about *about
         return;
     }
     v->versions = json_object();
+    v->released = json_in(&req->arena, json_object());
     files_add(req, asked, v);
+    upstream_dates_add(req, member, v);
     releases_show(req, asked, v, &about->releases);
     tags_add(v, about->tags);
     blocks_add(req, member, v);
     if (json_object_size(v->versions)) {
         json_t *body =
             json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository",
-                      member->name, "versions", versions_sort(&req->arena, v->versions));
+                      member->name, "versions", versions_sort(&req->arena, v->rules, v->versions));
         json_object_set_new(body, "hasMore", json_boolean(v->has_more));
         set_text(body, "summary", about->summary);
         set_text(body, "readme", v->version ? NULL : about->readme);
@@ -324,8 +377,10 @@ static void note_any(const struct cooldown_row_of *row, void *arg)
     *(bool *)arg = true;
 }
 
-/* The first member of a group that has files of the package, or has blocked it. */
-static const struct repo *member_find(struct http_request *req, const struct repo *repo, struct view *v)
+/* The first member of a group that has files of the package, or has blocked it. Gives the view the member's
+ * spelling of the name and the version. */
+static const struct repo *member_find(struct http_request *req, const struct repo *repo, struct written asked,
+                                      struct view *v)
 {
     struct worker *w = worker_of(req);
     struct arena *a = &req->arena;
@@ -333,6 +388,9 @@ static const struct repo *member_find(struct http_request *req, const struct rep
     v->files = arena_alloc(a, (FILES_MOST + 1) * sizeof *v->files);
     for (const struct repo **m = registry_members(w->registry, a, repo, REPO_GROUP); *m; m++) {
         bool known = false;
+        v->package = asked.name;
+        v->version = asked.versions;
+        package_respell(w->reader, a, (*m)->id, (*m)->type, &v->package, &v->version);
         v->file_count =
             package_files(w->reader, a, (*m)->id, v->package, v->version, FILES_MOST + 1, v->files);
         v->has_more = v->file_count > FILES_MOST;
@@ -356,12 +414,18 @@ void packages_get(struct http_request *req)
 
     if (!repo)
         return;
-    v->package = req->rest;
-    v->version = query_get(&req->arena, req->query, "version");
-    if (!(member = member_find(req, repo, v))) {
-        artifacts_missing(req, v->package);
+    const char *version = query_get(&req->arena, req->query, "version");
+    struct written typed = package_split(&req->arena, repo->type, req->rest);
+    if (version)
+        typed.versions = version;
+    else if (typed.versions) /* a range shows all versions */
+        typed.versions = version_single(&req->arena, format_rules(repo->type), typed.versions);
+    if (!(member = member_find(req, repo, (struct written){ req->rest, version }, v)) &&
+        !(member = member_find(req, repo, typed, v))) {
+        artifacts_missing(req, req->rest);
         return;
     }
+    v->rules = format_rules(member->type);
     v->asked = repo_ref_of(repo);
     v->member = repo_ref_of(member);
     format = format_find(member->format);

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* /api/v1/search: reads the query, and answers with pages. pantera/search.h has the query grammar,
  * pantera/meta_search.h the index and pantera/search_job.h the way in which a search runs. */
+#include <ctype.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <string.h>
 
 #include "api/artifacts.h"
 #include "api/internal.h"
 #include "pantera/clock.h"
 #include "pantera/search_job.h"
+#include "pantera/json.h"
+#include "pantera/meta_notation.h"
 #include "pantera/text.h"
 
 /* --- GET /search --- */
@@ -66,6 +70,54 @@ static const struct search_node *narrowed(struct http_request *req, struct arena
         const char *text = query_get(a, req->query, filters[i].name);
         if (text && *text)
             root = search_also(a, root, filters[i].field, text);
+    }
+    return root;
+}
+
+static const struct search_node *either(struct arena *a, const struct search_node *one,
+                                        const struct search_node *other)
+{
+    struct search_node node = { .kind = SEARCH_OR, .text = "", .a = one, .b = other };
+
+    return arena_memdup(a, &node, sizeof node);
+}
+
+/* Adds what `text` means in one format, if that differs from the text. */
+static const struct search_node *spelling_add(struct arena *a, const struct search_node *root,
+                                              const char *format, const char *text)
+{
+    struct written w = package_split(a, format, text);
+    const char *version = w.versions ? version_single(a, package_rules(a, format, w.name), w.versions) : NULL;
+    const char *names[] = { w.name, package_key(a, format, w.name) };
+
+    if (w.versions && !version)
+        return root;
+    if (version && strncmp(version, w.versions, strlen(w.versions)) == 0) /* "1.2" also finds 1.2.3 */
+        version = w.versions;
+    for (unsigned i = 0; i < 2; i++) {
+        if (strcasecmp(names[i], i ? names[0] : text) == 0 || !names[i][strspn(names[i], "/-._ ")])
+            continue;
+        const struct search_node *named = search_also(a, NULL, SEARCH_NAME, names[i]);
+        if (version)
+            named = search_also(a, named, SEARCH_VERSION, version);
+        root = either(a, root, search_also(a, named, SEARCH_TYPE, format));
+    }
+    return root;
+}
+
+/* A query of one word is also a package as each format writes it: "pad@1.3.0", "org.example:lib". */
+static const struct search_node *with_spellings(struct search_job *j, const struct search_node *root)
+{
+    json_t *formats = json_in(&j->arena, json_object());
+    const char *text = root->text;
+
+    if (root->kind != SEARCH_TERM || root->field != SEARCH_ANY || isdigit((unsigned char)*text))
+        return root;
+    for (unsigned i = 0; i < j->repo_count; i++) {
+        const char *format = arena_strndup(&j->arena, j->repos[i].type, type_format_length(j->repos[i].type));
+        if (!json_object_get(formats, format))
+            root = spelling_add(&j->arena, root, format, text);
+        json_object_set_new(formats, format, json_true());
     }
     return root;
 }
@@ -157,7 +209,7 @@ void search_get(struct http_request *req)
         search_job_free(j);
         return;
     }
-    j->query.root = narrowed(req, &j->arena, j->query.root);
+    j->query.root = narrowed(req, &j->arena, with_spellings(j, j->query.root));
     j->query.facets = page.page == 0 && !j->query.after.doc && !(facets && strcmp(facets, "false") == 0);
     j->query.offset = page.page * page.size;
     j->query.limit = page.size;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which versions are blocked, what may pass nevertheless, and the rules for all repositories.
-import {get} from './api.js';
+import {call, get} from './api.js';
 import {
   action,
   buttons,
@@ -15,6 +15,7 @@ import {
   section,
   tabs,
   tag,
+  tell,
   time
 } from './components.js';
 import {h} from './dom.js';
@@ -69,9 +70,15 @@ async function newBlock(reader) {
     {name: 'reason', type: 'text', required: true},
     {name: 'expires', type: 'time'},
   ];
-  formDialog(t('new block'), fields, ({subject, ...rest}) => {
-    const key = subject.startsWith('sha256:') ? 'digest' : subject.includes('://') ? 'upstream' : 'package';
-    return reader.send('POST', '/blocks', {[key]: subject, ...rest});
+  formDialog(t('new block'), fields, async ({subject, ...rest}) => {
+    const what = subject.trim();
+    const key = what.startsWith('sha256:') ? 'digest' : /^https?:\/\//.test(what) ? 'upstream' : 'package';
+    const block = await call('POST', '/blocks', {[key]: what, ...rest});
+    const versions = block.versions === '*' ? t('block.all versions') : block.versions;
+    tell(
+        block.package ? t('block.understood', {name: block.package, versions, n: block.matches}) :
+                        t('saved'));
+    await reader.reload();
   });
 }
 
@@ -81,6 +88,8 @@ const blockRow = (reader) => (item) => {
   return row(
       h('strong', null, name), h('span', {class: 'version'}, item.versions), item.format && tag(item.format),
       !item.active && tag(t('expired'), 'warn'),
+      item.problem ? tag(t('block.problem'), 'bad', item.problem) :
+                     item.package && tag(t('block.matches', {n: item.matches})),
       h('span', {class: 'quiet'}, item.reason, ' · ', t('by', {name: item.created_by}), until(item.expires)),
       mayChange(reader) &&
           carefully(

@@ -15,5 +15,6 @@ UPDATE OR IGNORE cooldown_seen SET key = lower(key) WHERE key <> lower(key) AND 
     (SELECT id FROM repository WHERE replace(replace(type, '-proxy', ''), '-group', '')
         IN ('conda', 'deb', 'docker', 'hexpm', 'php', 'terraform'));
 -- A name that begins with a slash is a folder, whose case counts.
-UPDATE OR IGNORE retired_name SET name = lower(name) WHERE name <> lower(name) AND name NOT LIKE '/%' AND repo_id IN
+UPDATE OR IGNORE retired_name SET name = lower(name)
+WHERE name <> lower(name) AND name NOT LIKE '/%' AND repo_id IN
     (SELECT id FROM repository WHERE type IN ('conda', 'deb', 'docker', 'hexpm', 'php', 'terraform'));

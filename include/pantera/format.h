@@ -182,7 +182,13 @@ json_t *format_contents(const char *format, const char *path, int fd);
  *     operation block.add takes it. --- */
 /* The subject of a package URL, "pkg:npm/%40scope/lib@1.0.0"; the arena's. BAD_REQUEST. */
 enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, struct why *why);
-/* The subjects that an OSV record lists as affected, without those of unknown ecosystems: a new array. */
+/* The subject that a person names: a package URL, "FORMAT:PACKAGE" if `format` is NULL, or a package of
+ * `format`. Formats also go by the names that security tools use. Only a package URL with a version gives
+ * `versions`. The result is the arena's. BAD_REQUEST. */
+enum err format_written_subject(struct arena *a, const char *format, const char *package, json_t **ret,
+                                struct why *why);
+/* The subjects that an OSV record lists as affected: a new array. An entry that gives no subject, as for an
+ * unknown ecosystem, is an empty object, which block.feed counts as invalid. */
 json_t *format_osv_subjects(struct arena *a, const json_t *record);
 
 enum { SETUP_FILES = 8 };

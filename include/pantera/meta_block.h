@@ -2,13 +2,14 @@
 /* pantera/meta_block.h: blocks: what this cluster serves to nobody, whether it is hosted, cached or
  * upstream. A block names a package and its versions, a file by its SHA-256, or an upstream.
  * Ops:     block.add {format, package, versions?, reason, until_ms?, exempt?: [repository], by?} → {id}
- *            or, instead of the first three, digest: hex or upstream: URL. `versions`: a range
- *            (meta_format.h); without it all. until_ms 0: until somebody removes the block.
+ *            or, instead of the first three, digest: hex or upstream: URL. `package` and `versions`
+ *            are read by package_read (meta_notation.h). until_ms 0: until somebody removes the block.
  *          block.change {id, reason?, until_ms?, exempt?}: changes what is given. NOT_FOUND.
  *          block.remove {id}. NOT_FOUND.
  *          block.feed {records: [{id, reason, blocks: [{format, package, versions}]}]}
- *            → {added, removed, invalid}: afterwards each record has exactly these blocks. It skips and
- *            counts invalid ones, because one mistake in a public feed must not stop the rest.
+ *            → {added, removed, invalid}: afterwards each record has exactly these blocks, whose ranges
+ *            are plain. It skips and counts invalid ones, because one mistake in a public feed must not
+ *            stop the rest.
  * Sources: `by` is a user's name, "feed:ID" or "indicator:ID" (meta_threat.h); user names have no colon.
  *          A source changes only its own blocks.
  * Lookups: by kind and key, which is the order of the table, so they cost the same with any number of
@@ -35,6 +36,14 @@ bool block_exempts(const struct block *b, int64_t repo_id);
 /* Feeds describe public registries. Attackers publish the names of companies' internal packages there, so a
  * feed's block must not apply to a hosted package of the same name. */
 bool block_is_from_feed(const struct block *b);
+
+/* Checks that a block of a package has the effect that its text suggests. BAD_REQUEST: releases up to 0.2.0
+ * stored any text. */
+enum err block_check(struct arena *a, const struct block *b, struct why *why);
+/* The key whose generation (gen_block_hash) changes with the blocks of a package. */
+uint64_t blocks_hash(struct arena *a, const char *type, const char *key);
+/* True if a block of a package applies in a repository. */
+bool block_applies(const struct block *b, int64_t repo_id, const char *type);
 
 /* What a block is about. */
 struct block_subject {

@@ -92,7 +92,8 @@ void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const struct cooldown_row_of *row, void *arg), void *arg);
 
 /* Exempts versions from blocks by age, but not from blocks by lists. `package` and `version` are
- * patterns with * and ?. */
+ * patterns with * and ?, or what a block accepts (meta_notation.h). They are stored as they were written,
+ * because an exemption for every proxy has no format. */
 struct cooldown_exemption {
     int64_t id, repo_id; /* repo_id 0: for every proxy */
     const char *repo;    /* NULL: for every proxy */
@@ -104,6 +105,21 @@ enum { COOLDOWN_EXEMPTIONS = 1000 };
 void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id,
                          struct cooldown_exemption **ret, unsigned *ret_count);
 bool cooldown_pattern_fits(const char *pattern, const char *text);
+
+/* An exemption as the repositories of one type read it. Strings are the arena's. */
+struct exempted {
+    const char *key, *versions; /* patterns */
+    const char *range;          /* `versions` as a plain range; NULL: they are not a range */
+};
+struct exempted exempted_read(struct arena *a, const char *type, const struct cooldown_exemption *e);
+/* BAD_REQUEST: the exemption can have no effect in repositories of this type. */
+enum err exemption_usable(struct arena *a, const char *type, const struct cooldown_exemption *e,
+                          struct why *why);
+/* True if the exemption is about the package with this key. */
+bool exemption_names(struct arena *a, const char *type, const struct cooldown_exemption *e, const char *key);
+bool exempted_covers(struct arena *a, const char *type, const struct exempted *e, const char *key,
+                     const char *version);
+
 /* Lists when this cluster first saw versions without a date. `version` is borrowed until `each`
  * returns. */
 void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,

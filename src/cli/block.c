@@ -1,8 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera block ...`: what the cluster serves to nobody. */
+#include <stdio.h>
 #include <string.h>
 
 #include "src/cli/cli.h"
+
+static const char *text_of(const json_t *block, const char *key)
+{
+    const char *text = json_string_value(json_object_get(block, key));
+
+    return text ? text : "";
+}
+
+static void problems_say(struct cli *cli, const json_t *rows)
+{
+    const json_t *row;
+    size_t i;
+
+    json_array_foreach (rows, i, row) {
+        char *problem = arena_strdup(&cli->arena, text_of(row, "problem"));
+        cli_tame(problem);
+        if (*problem)
+            cli_say("warning: block %lld does not work as written: %s. Remove it and add it again.",
+                    (long long)json_integer_value(json_object_get(row, "id")), problem);
+    }
+}
 
 int cli_block_list(struct cli *cli, int argc, char **argv)
 {
@@ -13,6 +35,7 @@ int cli_block_list(struct cli *cli, int argc, char **argv)
     json_t *rows = cli_pages(cli, cli_query(cli, "/blocks", names), &code);
     if (!rows)
         return code;
+    problems_say(cli, rows);
     if (!cli->json)
         json_array_foreach (rows, i, row) /* one column for what is blocked */
             for (const char *const *key = (const char *const[]){ "digest", "upstream", NULL }; *key; key++)
@@ -20,30 +43,60 @@ int cli_block_list(struct cli *cli, int argc, char **argv)
                     json_object_set(row, "package", json_object_get(row, *key));
     return cli_show(cli, rows,
                     (const char *const[]){ "ID:id", "FORMAT:format", "WHAT:package", "VERSIONS:versions",
-                                           "UNTIL:expires", "EXEMPT:exempt", "REASON:reason", NULL });
+                                           "UNTIL:expires", "EXEMPT:exempt", "REASON:reason",
+                                           "MATCHES:matches", NULL });
 }
 
-/* WHAT is FORMAT:PACKAGE, sha256:DIGEST or a URL. */
+/* Says how the server understood the block. Takes `block`. */
+static void understood(struct cli *cli, json_t *block)
+{
+    const json_t *matches = json_object_get(block, "matches");
+    const char *versions = text_of(block, "versions");
+
+    if (cli->json) {
+        cli_print_json(block);
+    } else if (matches) {
+        char *what =
+            arena_printf(&cli->arena, "%s package %s, %s%s", text_of(block, "format"),
+                         text_of(block, "package"), strcmp(versions, "*") == 0 ? "all versions" : "versions ",
+                         strcmp(versions, "*") == 0 ? "" : versions);
+        cli_tame(what);
+        printf("Block %lld: %s. It matches %lld stored version%s.\n",
+               (long long)json_integer_value(json_object_get(block, "id")), what,
+               (long long)json_integer_value(matches), json_integer_value(matches) == 1 ? "" : "s");
+    }
+    json_decref(block);
+}
+
+/* WHAT is FORMAT:PACKAGE, a package URL, sha256:DIGEST or the URL of an upstream. */
 int cli_block_add(struct cli *cli, int argc, char **argv)
 {
-    const char *what = argv[0], *colon = strchr(what, ':');
-    json_t *exempt = cli_option_list(cli, "exempt");
-    json_t *body =
-        json_pack("{s:s*, s:s*, s:s*, s:o*}", "reason", cli_option(cli, "reason"), "versions",
-                  cli_option(cli, "versions"), "expires", cli_option(cli, "expires"), "exempt", exempt);
-    if (strncmp(what, "sha256:", 7) == 0) {
-        json_object_set_new(body, "digest", json_string(what));
-    } else if (strstr(what, "://")) {
-        json_object_set_new(body, "upstream", json_string(what));
-    } else if (colon) {
-        json_object_set_new(body, "format", json_stringn(what, (size_t)(colon - what)));
-        json_object_set_new(body, "package", json_string(colon + 1));
-    } else {
-        cli_say("'%s' must be FORMAT:PACKAGE, sha256:DIGEST or the URL of an upstream", what);
-        json_decref(body);
+    const char *what = argv[0] + strspn(argv[0], " "), *colon = strchr(what, ':');
+    int code;
+
+    if (!colon) {
+        cli_say("'%s' must be FORMAT:PACKAGE, FORMAT:PACKAGE@VERSIONS, a package URL, sha256:DIGEST or the "
+                "URL of an upstream",
+                what);
         return CLI_USAGE;
     }
-    return cli_do(cli, "POST", "/blocks", body);
+    bool is_url = strncmp(colon, "://", 3) == 0 && strncmp(what, "pkg:", 4) != 0;
+    json_t *body = json_pack("{s:s*, s:s*, s:s*, s:o*}", "reason", cli_option(cli, "reason"), "versions",
+                             cli_option(cli, "versions"), "expires", cli_option(cli, "expires"), "exempt",
+                             cli_option_list(cli, "exempt"));
+    json_object_set_new(body,
+                        strncmp(what, "sha256:", 7) == 0 ? "digest"
+                        : is_url                         ? "upstream"
+                                                         : "package",
+                        json_string(what));
+    if (json_object_get(body, "package") && strncmp(what, "pkg:", 4) != 0) { /* as every release takes it */
+        json_object_set_new(body, "format", json_stringn(what, (size_t)(colon - what)));
+        json_object_set_new(body, "package", json_string(colon + 1));
+    }
+    json_t *block = cli_must(cli, "POST", "/blocks", body, &code);
+    if (block)
+        understood(cli, block);
+    return code;
 }
 
 int cli_block_remove(struct cli *cli, int argc, char **argv)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fts.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 #include "pantera/archive.h"
@@ -24,10 +25,15 @@ struct feed {
     int code;
 };
 
+static bool is_json(const char *path)
+{
+    const char *dot = strrchr(path, '.');
+    return dot && strcasecmp(dot, ".json") == 0;
+}
+
 static bool is_record(const char *path)
 {
-    const char *name = path_file_name(path), *dot = strrchr(name, '.');
-    return strncmp(name, "MAL-", 4) == 0 && dot && strcmp(dot, ".json") == 0;
+    return strncmp(path_file_name(path), "MAL-", 4) == 0 && is_json(path);
 }
 
 static void batch_send(struct feed *f)
@@ -44,9 +50,24 @@ static void batch_send(struct feed *f)
     f->batch_bytes = 0;
 }
 
-/* Takes `record`; NULL: the file is not JSON. Most of a record is prose, which the server does not need. */
-static void record_add(struct feed *f, const char *path, json_t *record)
+static void not_a_record(struct feed *f, const char *path, const json_error_t *error)
 {
+    char *shown = error->line > 0 && *error->text
+                      ? arena_printf(&f->cli->arena, "%s (line %d: %s)", path, error->line, error->text)
+                      : arena_strdup(&f->cli->arena, path);
+    cli_tame(shown);
+    cli_say("warning: %s is not an OSV record", shown);
+    f->invalid++;
+}
+
+/* Adds the record in f->file. Most of a record is prose, which the server does not need. */
+static void record_add(struct feed *f, const char *path)
+{
+    const char *text = f->file.length ? (const char *)f->file.data : "";
+    size_t mark = f->file.length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* of byte order */
+    json_error_t error = { 0 };
+    json_t *record = json_read_foreign(text + mark, f->file.length - mark, 0, &error);
+    buf_clear(&f->file);
     json_t *affected = json_object_get(record, "affected"), *item;
     size_t i;
     json_array_foreach (affected, i, item)
@@ -55,10 +76,7 @@ static void record_add(struct feed *f, const char *path, json_t *record)
                                "withdrawn", json_object_get(record, "withdrawn"), "affected", affected);
     json_decref(record);
     if (!needed) {
-        char *shown = arena_strdup(&f->cli->arena, path);
-        cli_tame(shown);
-        cli_say("warning: %s is not an OSV record", shown);
-        f->invalid++;
+        not_a_record(f, path, &error);
         return;
     }
     size_t size = json_dumpb(needed, NULL, 0, JSON_COMPACT);
@@ -81,8 +99,7 @@ static enum err on_data(const struct archive_member *m, const void *data, size_t
     struct feed *f = arg;
     if (data)
         return buf_add(&f->file, data, size);
-    record_add(f, m->path, f->file.length ? json_read_foreign(f->file.data, f->file.length, 0, NULL) : NULL);
-    buf_clear(&f->file);
+    record_add(f, m->path);
     return OK;
 }
 
@@ -110,13 +127,29 @@ static void archive_import(struct feed *f, const char *source)
     fclose(file);
 }
 
+static void file_import(struct feed *f, const char *path)
+{
+    FILE *file = fopen(path, "re");
+    char piece[4096];
+    size_t size;
+    if (!file) {
+        cli_say("%s: %s", path, strerror(errno));
+        f->code = CLI_FAILED;
+        return;
+    }
+    while ((size = fread(piece, 1, sizeof piece, file)) > 0 && !buf_add(&f->file, piece, size))
+        ;
+    fclose(file);
+    record_add(f, path);
+}
+
 static void folder_import(struct feed *f, char *folder)
 {
     FTS *tree = fts_open((char *[]){ folder, NULL }, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     check(tree != NULL);
     for (const FTSENT *entry; !f->code && (entry = fts_read(tree));) {
         if (entry->fts_info == FTS_F && is_record(entry->fts_name)) {
-            record_add(f, entry->fts_path, json_load_file(entry->fts_path, 0, NULL));
+            file_import(f, entry->fts_path);
         } else if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS) {
             cli_say("%s: %s", entry->fts_path, strerror(entry->fts_errno));
             f->code = CLI_FAILED;
@@ -130,8 +163,11 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
     struct feed f = { .cli = cli, .batch = json_in(&cli->arena, json_array()) };
     struct stat st;
     buf_init(&f.file, MIB(16));
-    if (stat(argv[0], &st) == 0 && (S_ISDIR(st.st_mode) || is_record(argv[0])))
+    bool exists = stat(argv[0], &st) == 0;
+    if (exists && S_ISDIR(st.st_mode))
         folder_import(&f, argv[0]);
+    else if (exists && is_json(argv[0]))
+        file_import(&f, argv[0]);
     else
         archive_import(&f, argv[0]);
     batch_send(&f);
@@ -142,6 +178,10 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
         cli_say("%s has no records of malicious packages (MAL-*.json)", argv[0]);
         return CLI_FAILED;
     }
+    if (f.invalid)
+        cli_say("warning: %lld entries gave no block: they are not valid, name no versions, or belong to an "
+                "ecosystem that has no format here",
+                (long long)f.invalid);
     return cli_show(cli,
                     json_pack("[{s:I, s:I, s:I, s:I}]", "records", f.records, "added", f.added, "removed",
                               f.removed, "invalid", f.invalid),

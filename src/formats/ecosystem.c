@@ -6,8 +6,10 @@
 
 #include "pantera/format.h"
 #include "pantera/json.h"
+#include "pantera/meta_notation.h"
 #include "pantera/text.h"
 
+enum { VERSION_BYTES = 240 };
 enum { RANGE_BYTES = 1000 }; /* a longer list of versions continues in another subject */
 
 static const struct ecosystem {
@@ -17,20 +19,28 @@ static const struct ecosystem {
     const char *separator;      /* between namespace and name; NULL: the namespace only names a vendor */
     const char *version_prefix; /* which OSV leaves out */
 } ecosystems[] = {
-    { "cargo", "cargo", "crates", "/", "" }, { "conda", "conda", "", "/", "" },
-    { "deb", "deb", "", NULL, "" },          { "docker", "docker", "", "/", "" },
-    { "file", "generic", "", "/", "" },      { "gem", "gem", "RubyGems", "/", "" },
-    { "go", "golang", "Go", "/", "v" },      { "hexpm", "hex", "Hex", NULL, "" },
-    { "maven", "maven", "Maven", ":", "" },  { "npm", "npm", "npm", "/", "" },
-    { "nuget", "nuget", "NuGet", "/", "" },  { "php", "composer", "Packagist", "/", "" },
-    { "pypi", "pypi", "PyPI", "/", "" },     { "rpm", "rpm", "", NULL, "" },
+    { "cargo", "cargo", "crates", "/", "" },
+    { "conda", "conda", "", "/", "" },
+    { "deb", "deb", "", NULL, "" },
+    { "docker", "docker", "", "/", "" },
+    { "file", "generic", "", "/", "" },
+    { "gem", "gem", "RubyGems", "/", "" },
+    { "go", "golang", "Go", "/", "v" },
+    { "hexpm", "hex", "Hex", NULL, "" },
+    { "maven", "maven", "Maven", ":", "" },
+    { "npm", "npm", "npm", "/", "" },
+    { "nuget", "nuget", "NuGet", "/", "" },
+    { "php", "composer", "Packagist", "/", "" },
+    { "pypi", "pypi", "PyPI", "/", "" },
+    { "rpm", "rpm", "", NULL, "" },
+    { "conan", "conan", "ConanCenter", "/", "" },
 };
 enum { ECOSYSTEMS = sizeof ecosystems / sizeof *ecosystems };
 
 /* A version that would mean more than itself inside a range (meta_format.h) is refused. */
 static bool is_one_version(const char *version)
 {
-    return version && *version && !strpbrk(version, " |<>=*");
+    return version && *version && strlen(version) <= VERSION_BYTES && !strpbrk(version, " |<>=*");
 }
 
 /* --- package URLs: pkg:TYPE/NAMESPACE/NAME@VERSION?QUALIFIERS#SUBPATH --- */
@@ -81,6 +91,55 @@ enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, st
     return OK;
 }
 
+/* --- what people write --- */
+
+static const char *format_named(struct arena *a, const char *name)
+{
+    name = text_lower(a, name);
+    for (unsigned i = 0; *name && i < ECOSYSTEMS; i++)
+        if (strcmp(ecosystems[i].purl, name) == 0 || strcasecmp(ecosystems[i].osv, name) == 0)
+            return ecosystems[i].format;
+    return format_find(name) ? name : NULL;
+}
+
+static enum err purl_written(struct arena *a, const char *format, const char *purl, json_t **ret,
+                             struct why *why)
+{
+    enum err e = format_purl_subject(a, arena_strndup(a, purl, strcspn(purl, " \t\r\n")), ret, why);
+    const char *type = e ? NULL : json_string_value(json_object_get(*ret, "format"));
+
+    if (e)
+        return e;
+    if (format && !types_fit(format, type))
+        return fail(why, ERR_BAD_REQUEST, "the package URL is of the format %s, not %s", type, format);
+    if (strcmp(json_string_value(json_object_get(*ret, "versions")), "*") == 0)
+        json_object_del(*ret, "versions");
+    return OK;
+}
+
+enum err format_written_subject(struct arena *a, const char *format, const char *package, json_t **ret,
+                                struct why *why)
+{
+    const char *text = package + strspn(package, " \t"), *colon = strchr(text, ':');
+    bool is_purl = strncasecmp(text, "pkg:", 4) == 0 && strchr(text, '/');
+
+    if (!format && !is_purl && colon) {
+        format = arena_strndup(a, text, (size_t)(colon - text));
+        package = colon + 1;
+    }
+    if (!format && !is_purl)
+        return fail(why, ERR_BAD_REQUEST,
+                    "the format is missing: give 'format', or write npm:left-pad or pkg:npm/left-pad");
+    const char *known = format ? format_named(a, format) : NULL;
+    if (format && !known)
+        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages; the formats are %s", format,
+                    format_types(a));
+    if (is_purl)
+        return purl_written(a, known, text, ret, why);
+    *ret = json_in(a, json_pack("{s:s, s:s}", "format", known, "package", package));
+    return OK;
+}
+
 /* --- OSV: "affected" has packages, each with "versions" and "ranges" --- */
 
 struct affected {
@@ -121,7 +180,7 @@ static void alternative_add(struct affected *f, const char *conditions)
     }
 }
 
-static const char *version_read(const struct affected *f, const char *version)
+static const char *osv_version(const struct affected *f, const char *version)
 {
     const char *prefix = f->system->version_prefix;
 
@@ -131,21 +190,50 @@ static const char *version_read(const struct affected *f, const char *version)
                                                          : arena_printf(f->arena, "%s%s", prefix, version);
 }
 
+/* ConanCenter names recipes, whose versions have rules of their own. */
+static const struct meta_format *rules_of(const struct affected *f)
+{
+    const struct meta_format *rules = format_rules(f->system->format);
+
+    return rules->notation && rules->notation->stem_rules ? rules->notation->stem_rules : rules;
+}
+
+static int compare(const struct affected *f, const char *a, const char *b)
+{
+    return rules_of(f)->version_compare(a, b);
+}
+
+/* A version is affected only if it is below one of the limits, so the highest counts. NULL: no limit. */
+static const char *limit_of(const struct affected *f, const json_t *events)
+{
+    const char *highest = NULL;
+    const json_t *event;
+    size_t i;
+
+    json_array_foreach (events, i, event) {
+        const char *text = text_of(event, "limit"), *limit = osv_version(f, text);
+        if (text && !limit) /* "*" */
+            return NULL;
+        if (limit && (!highest || compare(f, limit, highest) > 0))
+            highest = limit;
+    }
+    return highest;
+}
+
 /* The condition for the first event that ends the interval from `first` on (NULL: from the beginning), or
  * NULL. The schema does not demand that events are sorted. */
 static const char *interval_end(const struct affected *f, const json_t *events, const char *first)
 {
-    int (*compare)(const char *, const char *) = format_find(f->system->format)->rules.version_compare;
-    const char *end = NULL, *sign = NULL;
+    const char *end = limit_of(f, events), *sign = "<";
     const json_t *event;
     size_t i;
 
     json_array_foreach (events, i, event) {
         const char *fixed = text_of(event, "fixed");
-        const char *version = version_read(f, fixed ? fixed : text_of(event, "last_affected"));
-        if (!version || (end && compare(version, end) >= 0))
+        const char *version = osv_version(f, fixed ? fixed : text_of(event, "last_affected"));
+        if (!version || (end && compare(f, version, end) >= 0))
             continue;
-        int order = first ? compare(version, first) : 1;
+        int order = first ? compare(f, version, first) : 1;
         if (order > 0 || (order == 0 && !fixed)) {
             end = version;
             sign = fixed ? "<" : "<=";
@@ -165,7 +253,7 @@ static bool events_read(struct affected *f, const json_t *events)
         const char *introduced = text_of(event, "introduced");
         if (!is_one_version(introduced) || i >= EVENTS_MOST)
             continue;
-        const char *first = strcmp(introduced, "0") == 0 ? NULL : version_read(f, introduced);
+        const char *first = strcmp(introduced, "0") == 0 ? NULL : osv_version(f, introduced);
         const char *end = interval_end(f, events, first);
         if (!first && !end)
             return true;
@@ -188,7 +276,7 @@ static void affected_read(struct affected *f, const json_t *affected)
         }
     }
     json_array_foreach (json_object_get(affected, "versions"), i, item) {
-        const char *version = version_read(f, json_string_value(item));
+        const char *version = osv_version(f, json_string_value(item));
         if (version)
             alternative_add(f, version);
     }
@@ -208,8 +296,11 @@ json_t *format_osv_subjects(struct arena *a, const json_t *record)
                               .system = by_osv_name(text_of(package, "ecosystem")),
                               .package = text_of(package, "name"),
                               .subjects = subjects };
-        if (f.system && f.package)
+        size_t before = json_array_size(subjects);
+        if (f.system && f.package && rules_of(&f)->version_compare)
             affected_read(&f, affected);
+        if (json_array_size(subjects) == before)
+            json_array_append_new(subjects, json_object());
     }
     return subjects;
 }

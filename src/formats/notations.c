@@ -7,7 +7,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/notation.h"
+#include "pantera/meta_notation.h"
 #include "pantera/text.h"
 #include "src/formats/semver.h"
 
@@ -59,8 +59,11 @@ static struct written go_split(struct arena *a, const char *text)
     size_t length = strcspn(text, "@ \t");
     char *name = arena_strndup(a, text, length), *to = name;
 
-    for (const char *from = name; *from; from++)
-        *to++ = *from == '!' && islower((unsigned char)from[1]) ? (char)toupper(*++from) : *from;
+    for (const char *from = name; *from; from++, to++) {
+        *to = *from;
+        if (*from == '!' && islower((unsigned char)from[1]))
+            *to = (char)toupper((unsigned char)*++from);
+    }
     *to = 0;
     return (struct written){ name, text[length] ? text + length + 1 : NULL };
 }

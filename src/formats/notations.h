@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/notations.h: how the users of each format write names and ranges (pantera/notation.h). */
+/* src/formats/notations.h: how the users of each format write names and ranges (pantera/meta_notation.h). */
 #ifndef FORMATS_NOTATIONS_H
 #define FORMATS_NOTATIONS_H
 

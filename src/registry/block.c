@@ -120,7 +120,7 @@ enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_en
         struct arena a;
         arena_init(&a);
         const char *key = package_key(&a, repo->type, subject_of(e, &version));
-        e->block_hash = gen_block_hash(type_family(&a, repo->type), key);
+        e->block_hash = blocks_hash(&a, repo->type, key);
         e->digest_hash = gen_block_hash(BLOCK_DIGEST, hex);
         e->decided_hash = gen_artifact_hash(repo->id, key);
         arena_release(&a);

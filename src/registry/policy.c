@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "pantera/clock.h"
+#include "pantera/meta_notation.h"
 #include "src/registry/policy_view.h"
 
 unsigned policy_rows_from(const struct policy_view *v, const char *version)
@@ -52,13 +53,13 @@ static unsigned blocks_from(const struct policy_view *v, const char *key)
 
 /* The first block of a package that is in force for the version. A decision that was made at decided_ms
  * overrules older blocks only. */
-static struct cooldown_verdict judge_blocks(const struct policy_view *v, const char *key, const char *version,
-                                            int64_t decided_ms, int64_t now)
+static struct cooldown_verdict judge_blocks(const struct policy_view *v, struct arena *a, const char *key,
+                                            const char *version, int64_t decided_ms, int64_t now)
 {
     for (unsigned i = blocks_from(v, key); i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++) {
         const struct policy_block *b = &v->blocks[i];
         if (b->until_ms > now && b->created_ms > decided_ms &&
-            version_in_range(v->type, version, b->versions))
+            range_contains(package_rules(a, v->type, key), b->versions, version))
             return (struct cooldown_verdict){
                 .reason = b->reason,
                 .until_ms = b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms,
@@ -76,29 +77,45 @@ static int64_t decided(const struct policy_view *v, const char *version)
     return n && row->allowed ? row->released_ms : 0;
 }
 
+/* In a view of all packages, a question is "PACKAGE VERSION". */
+static struct written question_read(const struct policy_view *v, struct arena *a, const char *question)
+{
+    const char *space = *v->package ? NULL : strrchr(question, ' ');
+    const char *package = space ? arena_strndup(a, question, (size_t)(space - question)) : v->package;
+
+    return (struct written){ package_key(a, v->type, package), space ? space + 1 : question };
+}
+
 struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const char *version, int64_t now)
 {
-    const char *space = *v->package ? NULL : strrchr(version, ' '); /* "PACKAGE VERSION" */
     struct cooldown_verdict verdict = { .allowed = true };
     struct arena a;
 
     if (!v->block_count)
         return verdict;
     arena_init(&a);
-    const char *package = space ? arena_strndup(&a, version, (size_t)(space - version)) : v->package;
-    verdict = judge_blocks(v, package_key(&a, v->type, package), space ? space + 1 : version,
-                           decided(v, version), now);
+    struct written asked = question_read(v, &a, version), stem = package_stem(&a, v->type, asked.name);
+    verdict = judge_blocks(v, &a, asked.name, asked.versions, decided(v, version), now);
+    if (verdict.allowed && stem.name)
+        verdict = judge_blocks(v, &a, stem.name, stem.versions, decided(v, version), now);
     arena_release(&a);
     return verdict;
 }
 
 static bool exempt(const struct policy_view *v, const char *version, int64_t now)
 {
-    for (unsigned i = 0; i < v->exemption_count; i++)
-        if ((!v->exemptions[i].until_ms || v->exemptions[i].until_ms > now) &&
-            cooldown_pattern_fits(v->exemptions[i].version, version))
-            return true;
-    return false;
+    bool found = false;
+    struct arena a;
+
+    if (!v->exemption_count)
+        return false;
+    arena_init(&a);
+    struct written asked = question_read(v, &a, version);
+    for (unsigned i = 0; !found && i < v->exemption_count; i++)
+        found = (!v->exemptions[i].until_ms || v->exemptions[i].until_ms > now) &&
+                exempted_covers(&a, v->type, &v->exemptions[i].what, asked.name, asked.versions);
+    arena_release(&a);
+    return found;
 }
 
 /* `block`: the row of an earlier block by age, or NULL. `seen_ms`: since when a version without

@@ -8,6 +8,7 @@
 #include "pantera/clock.h"
 #include "pantera/gen.h"
 #include "pantera/meta_block.h"
+#include "pantera/meta_notation.h"
 #include "pantera/meta_setting.h"
 #include "pantera/meta_upstream.h"
 #include "src/registry/policy_view.h"
@@ -76,7 +77,7 @@ static void add_block(const struct block *b, void *arg)
 {
     struct policy_view *v = arg;
 
-    if (block_exempts(b, v->repo_id) || (block_is_from_feed(b) && !type_is_proxy(v->type)))
+    if (!block_applies(b, v->repo_id, v->type))
         return;
     if (v->block_count == v->block_capacity) {
         v->block_capacity = v->block_capacity ? 2 * v->block_capacity : 4;
@@ -102,11 +103,9 @@ static void exemptions_load(struct policy_view *v, struct meta_reader *r, const 
     cooldown_exemptions(r, &a, v->repo_id, &list, &count);
     v->exemptions = arena_alloc(&v->arena, (count + 1) * sizeof *v->exemptions);
     for (unsigned i = 0; i < count; i++) {
-        const char *package = package_key(&a, v->type, list[i].package);
-        const char *version = *key ? list[i].version : arena_printf(&a, "%s %s", package, list[i].version);
-        if (!*key || cooldown_pattern_fits(package, key))
+        if (!*key || exemption_names(&a, v->type, &list[i], key))
             v->exemptions[v->exemption_count++] =
-                (struct policy_exemption){ arena_strdup(&v->arena, version), list[i].until_ms };
+                (struct policy_exemption){ exempted_read(&v->arena, v->type, &list[i]), list[i].until_ms };
     }
     arena_release(&a);
 }
@@ -134,7 +133,7 @@ static struct policy_view *view_load(struct registry *r, const struct repo *repo
     /* Take the stamps before reading the rows. */
     family = type_family(&v->arena, repo->type);
     v->hash = hash;
-    v->block_hash = gen_block_hash(family, key);
+    v->block_hash = blocks_hash(&v->arena, repo->type, key);
     v->block_stamp = gen_get(GEN_BLOCK, v->block_hash);
     v->rows_stamp = gen_get(GEN_COOLDOWN, hash);
     v->setting_stamp = gen_get(GEN_POLICY, 0);
@@ -144,6 +143,9 @@ static struct policy_view *view_load(struct registry *r, const struct repo *repo
     if ((contact = cooldown_contact(setting_now(r->worker->reader, COOLDOWN_SETTING))))
         v->contact = arena_strdup(&v->arena, contact);
     cooldown_rows(r->worker->reader, repo->id, key, add_row, v);
+    const char *stem = package_stem(&v->arena, repo->type, key).name;
+    if (stem) /* sorts before the key, which it begins */
+        blocks_of(r->worker->reader, family, stem, add_block, v);
     blocks_of(r->worker->reader, family, *key ? key : NULL, add_block, v);
     if (v->rule.enabled)
         exemptions_load(v, r->worker->reader, key);

@@ -15,8 +15,8 @@ struct policy_row {
     int64_t seen_ms;               /* not a block: since when this undated version is known; or 0 */
 };
 struct policy_exemption {
-    const char *version; /* a pattern; it holds for the view's package */
-    int64_t until_ms;    /* 0: until somebody removes it */
+    struct exempted what;
+    int64_t until_ms; /* 0: until somebody removes it */
 };
 struct policy_block { /* a block of the package for the whole cluster (meta_block.h) */
     const char *key, *versions, *reason;

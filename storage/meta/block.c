@@ -6,10 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/gen.h"
 #include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/meta_cooldown.h"
-#include "pantera/notation.h"
+#include "pantera/meta_notation.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "storage/meta/objects.h"
@@ -33,6 +34,27 @@ bool block_exempts(const struct block *b, int64_t repo_id)
 bool block_is_from_feed(const struct block *b)
 {
     return b->by && strncmp(b->by, FEED, strlen(FEED)) == 0;
+}
+
+bool block_applies(const struct block *b, int64_t repo_id, const char *type)
+{
+    return !block_exempts(b, repo_id) && (type_is_proxy(type) || !block_is_from_feed(b));
+}
+
+/* The blocks of a stem have another key, so a package with a stem follows the whole kind. */
+uint64_t blocks_hash(struct arena *a, const char *type, const char *key)
+{
+    return gen_block_hash(type_family(a, type), package_stem(a, type, key).name ? "" : key);
+}
+
+enum err block_check(struct arena *a, const struct block *b, struct why *why)
+{
+    struct written w;
+    enum err e = package_read(a, b->kind, b->package, NULL, &w, why);
+
+    if (!e && strcmp(package_key(a, b->kind, w.name), b->key) != 0)
+        e = fail(why, ERR_BAD_REQUEST, "no package has the name '%.100s'", b->package);
+    return e ? e : range_check(a, package_rules(a, b->kind, b->key), b->versions, why);
 }
 
 bool blocks_ready(struct meta_reader *r)
@@ -143,8 +165,7 @@ static enum err upstream_read(const char *url, struct block_subject *ret, struct
 static enum err format_check(const char *format, struct why *why)
 {
     if (!format || !type_exists(format) || format[type_format_length(format)])
-        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages, such as npm, pypi or maven",
-                    format ? format : "");
+        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages", format ? format : "");
     return OK;
 }
 

@@ -10,6 +10,7 @@
 
 #include "pantera/limits.h"
 #include "pantera/meta_block.h"
+#include "pantera/meta_notation.h"
 #include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 
@@ -378,19 +379,78 @@ static void allow(struct txn *t, int64_t repo_id, const char *key, const char *v
                   repo_id, key, version));
 }
 
+/* Rows have a version as the index spells it. Allows the known spellings of `w`, and returns their number. */
+static size_t spellings_allow(struct txn *t, int64_t repo_id, const char *type, struct written w,
+                              const char *by)
+{
+    struct arena *a = txn_arena(t);
+    const char *key = package_key(a, type, w.name), **found = NULL;
+    size_t count = 0;
+    struct sql *q = sql_txn(t, "SELECT version FROM cooldown_block WHERE repo_id = ?1 AND key = ?2 UNION "
+                               "SELECT version FROM cooldown_seen WHERE repo_id = ?1 AND key = ?2 UNION "
+                               "SELECT version FROM artifact INDEXED BY artifact_by_name "
+                               "WHERE repo_id = ?1 AND name IN (?2, ?3) AND doc IS NOT NULL");
+
+    sql_bind(q, "iss", repo_id, key, w.name);
+    while (sql_row(q))
+        if (*sql_str(q, 0, NULL) && version_is(type_rules(type), sql_str(q, 0, NULL), w.versions)) {
+            found = arena_grow(a, found, count, sizeof *found);
+            found[count++] = sql_str(q, 0, a);
+        }
+    sql_end(q);
+    for (size_t i = 0; i < count; i++)
+        allow(t, repo_id, key, found[i], by);
+    return count;
+}
+
+/* Reads one version of one package, in the forms that a block accepts. Upstream can have versions outside
+ * its format's grammar, so only text that means several versions is refused. */
+static enum err decided_read(struct arena *a, const char *type, const json_t *args, struct written *ret,
+                             struct why *why)
+{
+    const char *package = arg_text(args, "package"), *version = arg_text(args, "version"), *plain;
+    struct written w = package_split(a, type, package ? package : "");
+
+    if (version && w.versions)
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' already names a version; give it only once", package);
+    w.versions = version ? version : w.versions;
+    enum err e = names_check(w.name, w.versions, why);
+    if (e)
+        return e;
+    const struct meta_format *rules = package_rules(a, type, w.name);
+    if (type_rules(type) && rules != type_rules(type))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' stands for several packages; name one as in %s", package,
+                    type_rules(type)->notation->name_example);
+    const char *single = version_single(a, rules, w.versions);
+    if (!single && !range_read(a, rules, w.versions, &plain, NULL))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' stands for several versions; unblock one, or add an exemption", w.versions);
+    *ret = (struct written){ w.name, single ? single : w.versions };
+    return OK;
+}
+
 enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    const char *repo = arg_text(args, "repo"), *package = arg_text(args, "package");
-    const char *version = arg_text(args, "version"), *type;
+    const char *repo = arg_text(args, "repo"), *version = arg_text(args, "version"), *type;
+    const char *by = arg_text(args, "by");
+    struct arena *a = txn_arena(t);
+    struct written w = { "", "" };
     int64_t id;
     enum err e = schema_require(t, "cooldown_decision", why);
 
     (void)ret_result;
-    if (e || (e = names_check(package, version, why)))
+    if (e)
         return e;
     if (!repo || !repo_by_name(t, repo, &id, &type))
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
-    allow(t, id, package_key(txn_arena(t), type, package), version, arg_text(args, "by"));
+    if ((e = decided_read(a, type, args, &w, why)))
+        return e;
+    if (spellings_allow(t, id, type, w, by))
+        return OK;
+    /* The version is not known yet, so upstream may spell it in either way. */
+    allow(t, id, package_key(a, type, w.name), w.versions, by);
+    if (version && version_read(a, package_rules(a, type, w.name), version))
+        allow(t, id, package_key(a, type, w.name), version, by);
     return OK;
 }
 

@@ -5,6 +5,7 @@
 
 #include "pantera/limits.h"
 #include "pantera/meta_cooldown.h"
+#include "pantera/meta_notation.h"
 #include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 
@@ -34,6 +35,62 @@ bool cooldown_pattern_fits(const char *pattern, const char *text)
     while (*pattern == '*')
         pattern++;
     return !*pattern;
+}
+
+/* A pattern that begins with a star is complete, so it gets no prefix and loses no part. */
+static struct written exemption_split(struct arena *a, const char *type, const struct cooldown_exemption *e)
+{
+    struct written w =
+        *e->package == '*' ? (struct written){ e->package, NULL } : package_split(a, type, e->package);
+
+    if (w.versions && strcmp(e->version, "*") != 0) /* both name versions: the name is meant literally */
+        w = (struct written){ e->package, NULL };
+    return (struct written){ package_key(a, type, w.name), w.versions ? w.versions : e->version };
+}
+
+struct exempted exempted_read(struct arena *a, const char *type, const struct cooldown_exemption *e)
+{
+    struct written w = exemption_split(a, type, e);
+    struct exempted read = { arena_strdup(a, w.name), arena_strdup(a, w.versions), NULL };
+
+    if (range_read(a, package_rules(a, type, read.key), read.versions, &read.range, NULL))
+        read.range = NULL;
+    return read;
+}
+
+enum err exemption_usable(struct arena *a, const char *type, const struct cooldown_exemption *e,
+                          struct why *why)
+{
+    struct written w = exemption_split(a, type, e);
+    const struct meta_format *rules = package_rules(a, type, w.name);
+    const char *range;
+
+    if (rules->notation && strpbrk(w.name, " ,=<>"))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a name or a pattern of names", e->package);
+    if (strpbrk(w.versions, "*?") && !strpbrk(w.versions, " ,|<>=^"))
+        return OK;
+    return range_read(a, rules, w.versions, &range, why);
+}
+
+bool exemption_names(struct arena *a, const char *type, const struct cooldown_exemption *e, const char *key)
+{
+    const char *pattern = exemption_split(a, type, e).name, *stem = package_stem(a, type, key).name;
+
+    return cooldown_pattern_fits(pattern, key) || (stem && cooldown_pattern_fits(pattern, stem));
+}
+
+static bool covers(struct arena *a, const char *type, const struct exempted *e, struct written w)
+{
+    return w.name && cooldown_pattern_fits(e->key, w.name) &&
+           (cooldown_pattern_fits(e->versions, w.versions) ||
+            (e->range && range_contains(package_rules(a, type, w.name), e->range, w.versions)));
+}
+
+bool exempted_covers(struct arena *a, const char *type, const struct exempted *e, const char *key,
+                     const char *version)
+{
+    return covers(a, type, e, (struct written){ key, version }) ||
+           covers(a, type, e, package_stem(a, type, key));
 }
 
 #define COLUMNS                                                                                              \

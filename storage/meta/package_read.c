@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/package_read.c: reads the name of a package, and versions that are written with it
- * (pantera/notation.h). Blocks, exemptions, decisions, package pages and explanations all read names here. */
+ * (pantera/meta_notation.h). Blocks, exemptions, decisions, package pages and explanations all read names
+ * here. */
 #include <string.h>
 
-#include "pantera/notation.h"
+#include "pantera/meta_notation.h"
 #include "pantera/text.h"
 #include "storage/meta/objects.h"
 

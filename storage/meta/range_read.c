@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/range_read.c: translates a range from the notation of a format's client into a plain range
- * (pantera/notation.h). Every condition becomes a set of intervals, and conditions that must all hold
+ * (pantera/meta_notation.h). Every condition becomes a set of intervals, and conditions that must all hold
  * intersect their sets. An empty result shows that no version can match.
  *
  *   range       = alternative { ("||" | "|" | "or") alternative }
@@ -13,13 +13,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/notation.h"
+#include "pantera/meta_notation.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
 
 #define DIGITS "0123456789"
 #define SIGNS "<>=!~^"
-enum { VERSION_MOST = 255, NUMBERS_MOST = 8, DIGITS_MOST = 18, INTERVALS_MOST = 64 };
+enum { VERSION_MOST = 240 }; /* leaves room for a suffix in the 255 bytes that a plain range allows */
+enum { NUMBERS_MOST = 8, DIGITS_MOST = 18, INTERVALS_MOST = 64 };
 
 struct end {
     const char *version; /* NULL: the interval is unlimited on this side */
@@ -436,4 +437,11 @@ enum err range_read(struct arena *a, const struct meta_format *rules, const char
                     "no version can satisfy all conditions of '%.80s'; write || between alternatives", text);
     *ret = strchr(r.plain.text, '*') ? "*" : r.plain.text;
     return OK;
+}
+
+const char *version_single(struct arena *a, const struct meta_format *rules, const char *text)
+{
+    const char *version = version_read(a, rules, text);
+
+    return version || range_read(a, rules, text, &text, NULL) ? version : version_read(a, rules, text);
 }

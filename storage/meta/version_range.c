@@ -4,8 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/notation.h"
-#include "storage/meta/objects.h"
+#include "pantera/meta_notation.h"
 
 enum { VERSION_MOST = 255 };
 
@@ -91,11 +90,6 @@ bool range_contains(const struct meta_format *rules, const char *range, const ch
             return true;
     }
     return false;
-}
-
-bool version_in_range(const char *type, const char *version, const char *range)
-{
-    return range_contains(type_rules(type), range, version);
 }
 
 /* --- checking --- */

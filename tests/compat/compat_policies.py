@@ -2,12 +2,13 @@
 """What administrators decide: settings, cooldowns, blocks, retention, signing keys and read-only marks."""
 import os
 
-from compat_packages import DRIVERS, VERSIONS, content, remote
+from compat_packages import DRIVERS, VERSIONS, content, publish, remote
 from oci import sha
 from pantera import wait_until
 
 COOLING = ("held-proxy", "released-proxy", "exempt-proxy")
 PUBLIC_KEYS = ["/deb-hosted/key.asc", "/deb-group/key.asc", "/rpm-hosted/key.asc", "/hexpm-hosted/public_key"]
+MIXED_CASE = "modules/Acme/Spelled/aws"
 PROVIDER = "/terraform-hosted/v1/providers/a1/google-beta/1.0.0/download/linux/amd64"
 
 
@@ -20,6 +21,7 @@ def fill(site, upstream):
     fill_cooldown(site, upstream)
     if site.release.at_least("0.2.0"):
         fill_blocks(site)
+        fill_spellings(site)
         fill_retention(site)
         admin.must("POST", "/repositories/deb-hosted/signing-keys")  # a second key, as during a rotation
         site.put_repository("frozen", "file")
@@ -61,6 +63,24 @@ def fill_blocks(site):
     admin.must("POST", "/block-imports", {"records": [{"id": "MAL-1", "affected": [affected]}]})
 
 
+def fill_spellings(site):
+    """A block and a decision under a name whose key has changed its case since."""
+    block = {"format": "terraform", "package": MIXED_CASE, "versions": "1.0.0", "reason": "by name"}
+    site.put_repository("spelled", "terraform")
+    site.put_repository("spelled-free", "terraform")
+    site.admin.must("POST", "/blocks", block)
+    for repo in ("spelled", "spelled-free"):
+        publish(site.admin, DRIVERS["terraform"], repo, MIXED_CASE, "1.0.0")
+    decision = {"artifact": MIXED_CASE, "version": "1.0.0"}
+    site.admin.must("POST", "/repositories/spelled-free/cooldown/unblock", decision)
+    assert spelled_downloads(site) == [403, 200]
+
+
+def spelled_downloads(site):
+    download = DRIVERS["terraform"].download
+    return [download(site.admin, repo, MIXED_CASE, "1.0.0").status for repo in ("spelled", "spelled-free")]
+
+
 def fill_retention(site):
     site.run_job("/retention")  # now the daily run is not due, and cannot start during the comparison
     site.put_repository("tidy", "file", keep_deleted="7d", quota=1000, retention=[{"older_than": "300d"}])
@@ -78,6 +98,8 @@ def look(site):
         seen |= {path: admin.get(path).body for path in PUBLIC_KEYS}
         seen[PROVIDER] = admin.get(PROVIDER).json()["signing_keys"]
         seen["a blocked file"] = admin.repo("GET", "/file-hosted/blocked").status
+        seen["a name in mixed case"] = spelled_downloads(site)
+        seen |= site.pages([f"/repositories/spelled/packages/{MIXED_CASE}", "/search?q=Acme/Spelled"])
         seen["an upload above the quota"] = admin.repo("PUT", "/tidy/large", b"x" * 2000).status
         seen |= site.pages(["/blocks", "/repositories/tidy", "/repositories/tidy/deleted",
                             "/repositories/tidy/retention", "/repositories/deb-hosted/signing-keys"])

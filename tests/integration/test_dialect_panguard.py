@@ -168,7 +168,7 @@ def test_records_become_ranges(make_node, tmp_path):
     record(feed, "GHSA-1", "npm", "only-vulnerable", ["introduced 0"])
     (feed / "osv/MAL-8.json").write_text("{")
     [result] = cli.json("block", "import", str(feed))
-    assert (result["records"], result["invalid"]) == (7, 2) and "MAL-8" in cli.err
+    assert (result["records"], result["invalid"]) == (7, 3) and "MAL-8" in cli.err
     blocks = cli.json("block", "list")
     assert {(b["format"], b["package"], b["versions"]) for b in blocks if b["package"] != "many"} == {
         ("npm", "@evil/all", "*"), ("pypi", "some", "1.0 || 1.1"), ("gem", "old", "<2 || >=3 <=3"),

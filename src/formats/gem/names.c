@@ -77,13 +77,25 @@ static int part_compare(const char *x, size_t nx, const char *y, size_t ny)
     return order ? order : nx > ny ? 1 : nx < ny ? -1 : 0;
 }
 
+static bool is_word(const char *rest)
+{
+    rest += strspn(rest, ".");
+    return *rest && !isdigit((unsigned char)*rest);
+}
+
 int gem_version_compare(const char *x, const char *y)
 {
+    bool early = false; /* both sides are in their pre-release parts */
     int order = 0;
 
     while (!order && (*x || *y)) {
-        size_t nx, ny;
-        const char *one = part_next(&x, &nx), *other = part_next(&y, &ny);
+        size_t nx = 0, ny = 0;
+        /* Zeros before the first word do not count ("2.0.rc1" is "2.rc1"), so a side that has reached its
+         * first word waits while the other side has numbers. */
+        bool word_x = is_word(x), word_y = is_word(y);
+        bool wait_x = !early && word_x && *y && !word_y, wait_y = !early && word_y && *x && !word_x;
+        const char *one = wait_x ? "" : part_next(&x, &nx), *other = wait_y ? "" : part_next(&y, &ny);
+        early = early || (word_x && word_y);
         order = part_compare(one, nx, other, ny);
     }
     return order;

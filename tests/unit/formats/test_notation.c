@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "pantera/format.h"
-#include "pantera/notation.h"
+#include "pantera/meta_notation.h"
 
 #include "tests/support/fx_arena.h"
 
@@ -139,8 +139,8 @@ static void plain_ranges_match_every_spelling(void **state)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
-        if (!version_in_range(cases[i].type, cases[i].in, cases[i].range) ||
-            version_in_range(cases[i].type, cases[i].out, cases[i].range))
+        if (!range_contains(format_rules(cases[i].type), cases[i].range, cases[i].in) ||
+            range_contains(format_rules(cases[i].type), cases[i].range, cases[i].out))
             fail_msg("%s '%s'", cases[i].type, cases[i].range);
 }
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* pantera/notation.h: reads packages and versions as people write them for a format's own client.
+/* pantera/meta_notation.h: reads packages and versions as people write them for a format's own client.
  * What:      "pad@^1.2.0" becomes the name "pad" and the plain range ">=1.2.0 <2.0.0-0". Only plain ranges
  *            (meta_format.h) are stored and matched, so nodes of every release agree on their meaning.
  * Not here:  the notation of each format, which is a table in src/formats/notations.c.
  * Threads:   any.
  * Ownership: results belong to the arena or to the arguments.
  * Errors:    BAD_REQUEST, with an example of what the format accepts. */
-#ifndef PANTERA_NOTATION_H
-#define PANTERA_NOTATION_H
+#ifndef PANTERA_META_NOTATION_H
+#define PANTERA_META_NOTATION_H
 
 #include "pantera/meta_format.h"
 
@@ -79,9 +79,10 @@ enum err range_read(struct arena *a, const struct meta_format *rules, const char
                     struct why *why);
 /* The format's spelling of a single version; NULL: `text` is not a version. */
 const char *version_read(struct arena *a, const struct meta_format *rules, const char *text);
+/* The same, but it also takes a range of one version, as in "== 1.0". */
+const char *version_single(struct arena *a, const struct meta_format *rules, const char *text);
 /* True if `version` is the version `wanted`, in any spelling. */
 bool version_is(const struct meta_format *rules, const char *version, const char *wanted);
-bool range_contains(const struct meta_format *rules, const char *range, const char *version);
 /* Checks a plain range. BAD_REQUEST: a part of it is not a version, or no version can satisfy it. */
 enum err range_check(struct arena *a, const struct meta_format *rules, const char *range, struct why *why);
 /* Orders versions by their claim to be the latest: a release comes after every pre-release. */

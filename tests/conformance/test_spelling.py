@@ -1,0 +1,262 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One package has one verdict, however people spell its name and its version.
+
+Every format is tried as hosted, proxy and group. A verdict is read from the download, the index, the package
+page and the explanation, which must agree."""
+
+from dataclasses import dataclass
+from urllib.parse import quote, urlencode
+
+import pytest
+
+from conftest import Place
+from drivers import FORMATS
+from pantera import Node, wait_until
+
+PLAIN = ("1.2.0", "1.3.0", "2.0.0")
+
+
+@dataclass
+class Spelling:
+    package: str  # as it is published
+    name: str  # another spelling of the name
+    version: str  # with every part of the format's grammar, as it is published
+    written: str  # the package with this version, in another spelling
+    ranges: tuple = ()  # each has 1.2.0 and 1.3.0, but not 2.0.0
+    other: tuple = ("9.0.0", "9.1.0")  # versions that no block names
+
+
+NODE_RANGES = ("^1.2.0", "1.x", "1.2.0 - 1.9", ">=1.2.0,<2.0.0", "~1.2 || ~1.3")
+MAVEN = Spelling(
+    "org.example:lib",
+    "org.example.lib",
+    "3.0-RC-1",
+    "org.example:lib:jar:3.0.0-cr1",
+    ("[1.2,2.0)", "(,1.3]", "1.+"),
+)
+SPELLINGS = {
+    "cargo": Spelling(
+        "Mixed_Name", "mixed-name", "3.0.0-rc.1+b.7", "MIXED-name@3.0.0-rc.1", ("^1.2", "1.*", ">=1.2, <2")
+    ),
+    "conan": Spelling(
+        "lib/1.0/acme/stable", "lib/1.0@acme/stable", "0cca8b2c", "lib/1.0@acme/stable#0cca8b2c"
+    ),
+    "conda": Spelling("r-base.x", "R-Base.x", "1!3.0rc1+x_2", "R-base.x==1!3.0RC1+x.2", ("=1", "1.2.*|1.3")),
+    "deb": Spelling("libx++6", "LibX++6", "3.0~rc1+dfsg-1", "LIBX++6=0:3.0~rc1+dfsg-1", ("(>= 1.2, << 2)",)),
+    "docker": Spelling("team/app", "Team/App", "V3.0_rc-1", "Team/app:V3.0_rc-1"),
+    "file": Spelling("a/with space", "", "3.0", "/a/with space/with space-3.0.bin"),
+    "gem": Spelling(
+        "Lib_2.x", " Lib_2.x", "3.0.0.rc.1", "Lib_2.x (= 3.0.0.rc1)", ("~> 1.2", ">= 1.2, != 2, < 3")
+    ),
+    "go": Spelling(
+        "example.com/Upper/lib",
+        "example.com/!upper/lib",
+        "1.9.0-rc.1",
+        "example.com/!upper/lib@1.9.0-rc.1",
+        (">=v1.2 <v1.4", "v1.2, v1.3"),
+        ("1.20.0", "1.21.0"),
+    ),
+    "gradle": MAVEN,
+    "helm": Spelling("lib-2x", "lib-2x ", "v3.0.0-rc.1", "lib-2x:3.0.0-rc.1+b7", NODE_RANGES),
+    "hexpm": Spelling(
+        "lib_2x", "Lib_2x", "3.0.0-rc.1", "Lib_2x == 3.0.0-rc.1+b7", ("~> 1.2", ">= 1.2.0 and < 2.0.0")
+    ),
+    "maven": MAVEN,
+    "npm": Spelling("@scope/lib", " @scope/lib ", "3.0.0-rc.1", "@scope/lib@v3.0.0-rc.1+b7", NODE_RANGES),
+    "nuget": Spelling(
+        "Company.Product",
+        "COMPANY.product",
+        "3.0.0.1-beta.1",
+        "company.PRODUCT@3.00.0.1-BETA.1+b7",
+        ("[1.2,2.0)", "1.*"),
+    ),
+    "pakx": Spelling("team/lib", "team/lib ", "3.0.0-rc.1", "team/lib@v3.0.0-rc.1", NODE_RANGES),
+    "php": Spelling(
+        "acme/lib", "Acme/Lib", "3.0.0-RC1", "ACME/lib:v3.0-rc.1", ("~1.2", "^1.2", "1.2.* | 1.3.*")
+    ),
+    "pypi": Spelling(
+        "zope.interface",
+        "Zope_Interface",
+        "3.0rc1.post2.dev3",
+        "ZOPE-interface==3.0.0-C1-r2-dev3",
+        ("~=1.2", "==1.*", ">=1.2,!=2.0"),
+    ),
+    "rpm": Spelling(
+        "libX++6", "libX++6 ", "3.0~rc1^git1", "libX++6 = 0:3.0~rc1^git1-1", (">= 1.2, < 2", "1.*")
+    ),
+    "terraform": Spelling(
+        "modules/Acme/lib/aws",
+        "tf.example/acme/LIB/aws",
+        "3.0.0-rc.1",
+        "acme/lib/aws@v3.0.0-rc.1",
+        ("~> 1.2", ">= 1.2, < 2"),
+    ),
+}
+
+every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("spelling")
+    node = Node(str(folder / "node"))
+    node.start()
+    place = Place([node], folder)
+    place.admin.must("PUT", "/cooldown/config", {"enabled": False, "minimum_allowed_age": "30d"})
+    yield place
+    node.stop()
+
+
+@pytest.fixture(autouse=True)
+def no_policy_stays(site):
+    yield
+    for block in site.admin.must("GET", "/blocks?size=100")["items"]:
+        site.admin.must("DELETE", f"/blocks/{block['id']}")
+
+
+class Scene:
+    """A hosted repository with some versions, a proxy that has cached them, and a group of that proxy."""
+
+    def __init__(self, site, kind, versions, **proxy_keys):
+        self.admin, self.kind, self.spelling = site.admin, kind, SPELLINGS[kind.name]
+        self.hosted = site.repository(kind)
+        for version in versions:
+            published = kind.publish(self.admin, self.hosted, self.spelling.package, version)
+            assert published.status < 300, published
+        self.proxy = site.proxy(kind, self.hosted, **proxy_keys)
+        self.group = site.repository(kind, "-group", members=[self.proxy])
+        self.repos = (self.hosted, self.proxy, self.group)
+        self.cache(versions)
+
+    def cache(self, versions):
+        """A proxy answers before it has stored its copy."""
+        served = [self.download(self.proxy, version) for version in versions].count(200)
+        path = f"/repositories/{self.proxy}/packages/{quote(self.spelling.name)}"
+        if served and self.has_pages(self.proxy):
+            wait_until(
+                "the copies",
+                lambda: (
+                    served == sum("size" in v for v in self.admin.api("GET", path).json().get("versions", ()))
+                ),
+            )
+
+    def named(self, repo, text):
+        return text if repo == self.hosted else self.kind.proxied(self.hosted, text)
+
+    def download(self, repo, version):
+        return self.kind.download(self.admin, repo, self.named(repo, self.spelling.package), version).status
+
+    def block(self, text, **more):
+        """Blocks the package under the names that it has in the repositories. Returns the first answer."""
+        names = dict.fromkeys(self.named(repo, text) for repo in self.repos)
+        body = {"format": self.kind.name, "reason": "INC-4711", **more}
+        return [self.admin.must("POST", "/blocks", {"package": name, **body}) for name in names][0]
+
+    def explained(self, repo, text):
+        query = urlencode({"repository": repo, "package": self.named(repo, text)})
+        steps = self.admin.must("GET", f"/explain?{query}")["steps"]
+        return " ".join(s["text"] for s in steps if s["step"] == "policy" and s["verdict"] == "refused")
+
+    def page(self, repo, text):
+        return self.admin.must("GET", f"/repositories/{repo}/packages/{quote(self.named(repo, text))}")[
+            "versions"
+        ]
+
+    def has_pages(self, repo):
+        return self.kind.has_versions and (repo == self.hosted or self.kind.proxy_has_versions)
+
+    def listed(self, repo):
+        return self.kind.versions(self.admin, repo, self.named(repo, self.spelling.package))
+
+
+def test_every_format_has_its_spellings():
+    assert sorted(SPELLINGS) == sorted(kind.name for kind in FORMATS)
+
+
+@every_format
+def test_another_spelling_gets_the_same_verdict(site, kind):
+    s = SPELLINGS[kind.name]
+    scene = Scene(site, kind, (s.version, s.other[0]))
+    before = {repo: scene.listed(repo) for repo in scene.repos if kind.has_index}
+    for repo in scene.repos:
+        assert scene.download(repo, s.version) == 200
+        assert not scene.explained(repo, s.written)
+
+    block = scene.block(s.written)
+    assert block["matches"] == 1 and "problem" not in block, block
+    for repo in scene.repos:
+        assert (scene.download(repo, s.version), scene.download(repo, s.other[0])) == (403, 200), repo
+        assert "INC-4711" in scene.explained(repo, s.written), repo
+        if kind.has_index and kind.index_is_filtered:
+            assert len(before[repo] - scene.listed(repo)) == 1, repo
+        if scene.has_pages(repo):
+            assert "INC-4711" in scene.explained(repo, s.name), repo
+            assert [v["blocked"]["reason"] for v in scene.page(repo, s.name) if "blocked" in v] == [
+                "INC-4711"
+            ]
+            assert ["blocked" in v for v in scene.page(repo, s.written)] == [True], repo
+
+
+@pytest.mark.parametrize("kind", [k for k in FORMATS if SPELLINGS[k.name].ranges], ids=str)
+def test_ranges_are_read_in_the_notation_of_the_client(site, kind):
+    s = SPELLINGS[kind.name]
+    versions = (*PLAIN[:2], "1.20.0" if kind.name == "go" else PLAIN[2])  # Go's v2 is another module
+    scene = Scene(site, kind, (versions[2], *versions[:2]))
+    for text in s.ranges:
+        block = scene.block(s.name, versions=text)
+        for repo in scene.repos:
+            assert [scene.download(repo, v) for v in versions] == [403, 403, 200], (repo, text, block)
+            assert ["blocked" in v for v in scene.page(repo, s.name)][-3:] == [False, True, True], (
+                repo,
+                text,
+            )
+        assert block["matches"] >= 2, block
+        site.admin.must("DELETE", f"/blocks/{block['id']}")
+    (item,) = [
+        i for i in site.admin.must("GET", f"/repositories/{scene.hosted}/packages")["items"] if "latest" in i
+    ]
+    assert versions[2] in item["latest"], "the latest version is the highest, not the last upload"
+
+
+@pytest.mark.parametrize("kind", [k for k in FORMATS if k.has_versions and k.proxy_has_versions], ids=str)
+@pytest.mark.parametrize("how", ["unblock", pytest.param("exempt", marks=pytest.mark.long)])
+def test_decisions_read_the_same_spellings(site, kind, how):
+    s = SPELLINGS[kind.name]
+    scene = Scene(site, kind, (s.version, s.other[0]), cooldown={"enabled": True})
+    assert scene.download(scene.group, s.version) == 403
+    held = f"/cooldown/blocked?search={scene.proxy}&size=100"
+    wait_until(
+        "the held versions",
+        lambda: sum(item["repo"] == scene.proxy for item in site.admin.must("GET", held)["items"]) >= 2,
+    )
+    assert "is blocked" in scene.explained(scene.group, s.written)
+
+    if how == "unblock":
+        site.admin.must("POST", f"/repositories/{scene.proxy}/cooldown/unblock", {"artifact": s.written})
+    else:
+        site.admin.must(
+            "POST", "/cooldown/exemptions", {"repo": scene.proxy, "package": s.written, "reason": "ok"}
+        )
+    scene.cache([s.version])
+    for repo in (scene.proxy, scene.group):
+        assert (scene.download(repo, s.version), scene.download(repo, s.other[0])) == (200, 403), repo
+        assert not scene.explained(repo, s.written), repo
+        assert ["blocked" in v for v in scene.page(repo, s.written)] == [False], repo
+
+
+def test_a_conan_block_without_a_user_holds_for_every_reference(site):
+    (kind,) = [k for k in FORMATS if k.name == "conan"]
+    scene = Scene(site, kind, ("0cca8b2c",))
+    for text, status in (
+        ("lib/1.1", 200),
+        ("lib/[>1.0]", 200),
+        ("lib/[~1]", 403),
+        ("lib/1", 403),
+        ("lib", 403),
+    ):
+        block = scene.block(text)
+        assert block["matches"] == (status == 403), block
+        for repo in scene.repos:
+            assert scene.download(repo, "0cca8b2c") == status, (repo, text)
+            assert bool(scene.explained(repo, "lib/1.0@acme/stable")) == (status == 403), (repo, text)
+        site.admin.must("DELETE", f"/blocks/{block['id']}")
