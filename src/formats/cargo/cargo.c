@@ -207,7 +207,7 @@ static void publish(struct http_request *req, const struct repo *repo, const cha
 static void yank(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     struct package_state s = { .package = crate_key(&req->arena, values[0]),
-                               .key = values[1],
+                               .key = semver_key(&req->arena, values[1]),
                                .state = req->method == HTTP_M_DELETE ? RELEASE_YANKED : RELEASE_LISTED,
                                .amend = crate_amend };
 
@@ -320,6 +320,23 @@ static void cargo_import(struct imported *m)
     package_import(m, &crate_publish);
 }
 
+static const struct repo_field cargo_fields[] = {
+    { "default_registry", FIELD_TEXT, IN_LOCAL,
+      .help = "For imports: the address of the index of cargo's default registry" },
+    { 0 },
+};
+
+static enum err cargo_check(const json_t *config, struct why *why)
+{
+    const char *address = json_string_value(json_object_get(config, "default_registry"));
+
+    if (!address || (strstr(address, "://") && strncmp(address, "registry+", 9) != 0))
+        return OK;
+    return fail(why, ERR_BAD_REQUEST,
+                "'default_registry' must be the address of an index, as 'source' in a Cargo.lock has it "
+                "after 'registry+'");
+}
+
 static const struct account_route account_routes[] = {
 #include "src/formats/cargo/routes.def"
     { 0 },
@@ -333,9 +350,12 @@ const struct format cargo_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .rules.package_key = crate_key,
     .keys = KEY_ALONE,
+    .rules.bare_tokens = true,
     .error = cargo_error,
     .handle = cargo_handle,
     .account_routes = account_routes,
+    .fields = cargo_fields,
+    .check = cargo_check,
     .remove = package_remove,
     .refused = cargo_refused,
     .import = cargo_import,

@@ -21,8 +21,15 @@ enum err crate_lines_render(const struct document_request *q, const struct relea
 json_t *crate_describe(struct arena *a, const char *package, const char *data, size_t size);
 
 /* --- manifest.c: the line of the index for an upload. `sent`: what the request says about the crate, or
- * NULL --- */
-const char *crate_line(struct upload *u, const json_t *sent, const json_t *manifest);
+ * NULL. A new reference --- */
+json_t *crate_line(struct upload *u, const json_t *sent, const json_t *manifest);
+
+/* --- import.c: adds the registries that the manifest leaves out to the line of an import, or sets
+ * u->omitted. Pure --- */
+void crate_registries_find(struct upload *u, int fd, json_t *line);
+
+/* --- check.c: BAD_REQUEST: cargo could not read the line that crate_line has made. Pure --- */
+enum err crate_line_check(const json_t *line, struct why *why);
 
 extern const struct publish crate_publish; /* cargo.c */
 

@@ -87,11 +87,16 @@ enum err crate_inspect(struct upload *u, int fd, struct why *why)
     e = names_check(name ? name : "", version ? version : "", folder, sent, why);
     if (e)
         return e;
+    json_t *line = json_in(&u->arena, crate_line(u, sent, manifest));
+    if ((e = crate_line_check(line, why)))
+        return e;
+    if (u->imported)
+        crate_registries_find(u, fd, line);
     u->package = crate_key(&u->arena, name);
     u->release.version = version;
     u->release.key = semver_key(&u->arena, version);
     u->release.summary = string_of(package, "description");
-    u->release.entry = crate_line(u, sent, manifest);
+    u->release.entry = json_text(&u->arena, json_incref(line));
     upload_name(u, arena_printf(&u->arena, "%s-%s.crate", name, version), "application/gzip");
     return OK;
 }
@@ -117,8 +122,8 @@ static void line_parse(struct releases *ret, const char *package, const char *te
     const char *sum = string_of(line, "cksum"), *time = string_of(line, "pubtime");
     struct release_file file = { .size = -1 };
 
-    if (name && crate_name_valid(name) && version && semver_valid(version) && sum && strlen(sum) == 64 &&
-        hex_decode(sum, 64, file.digests.sha256)) {
+    if (name && crate_name_valid(name) && strcmp(crate_key(a, name), package) == 0 && version &&
+        semver_valid(version) && sum && strlen(sum) == 64 && hex_decode(sum, 64, file.digests.sha256)) {
         struct release r = { .version = arena_strdup(a, version),
                              .key = semver_key(a, version),
                              .released_ms = time ? rfc3339_ms(time) : 0,

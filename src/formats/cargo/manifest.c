@@ -84,7 +84,7 @@ static void dependencies_add(json_t *list, const struct upload *u, const json_t 
         }
 }
 
-const char *crate_line(struct upload *u, const json_t *sent, const json_t *manifest)
+json_t *crate_line(struct upload *u, const json_t *sent, const json_t *manifest)
 {
     const json_t *package = json_object_get(manifest, "package");
     json_t *dependencies = json_array(), *features = json_object_get(manifest, "features"), *tables;
@@ -96,11 +96,9 @@ const char *crate_line(struct upload *u, const json_t *sent, const json_t *manif
     json_object_foreach (json_object_get(manifest, "target"), target, tables)
         dependencies_add(dependencies, u, by_name, tables, target);
     hex_encode(u->digests->sha256, 32, sum);
-    return json_text(&u->arena, json_pack("{s:s, s:s, s:o, s:s, s:o, s:b, s:s?, s:s?, s:s}", "name",
-                                          text_of(package, "name"), "vers", text_of(package, "version"),
-                                          "deps", dependencies, "cksum", sum, "features",
-                                          json_is_object(features) ? json_incref(features) : json_object(),
-                                          "yanked", 0, "links", text_of(package, "links"), "rust_version",
-                                          text_of(package, "rust-version"), "pubtime",
-                                          clock_rfc3339(u->released_ms, time)));
+    return json_pack("{s:s, s:s, s:o, s:s, s:o, s:b, s:s?, s:s?, s:s}", "name", text_of(package, "name"),
+                     "vers", text_of(package, "version"), "deps", dependencies, "cksum", sum, "features",
+                     json_is_object(features) ? json_incref(features) : json_object(), "yanked", 0, "links",
+                     text_of(package, "links"), "rust_version", text_of(package, "rust-version"), "pubtime",
+                     clock_rfc3339(u->released_ms, time));
 }
