@@ -123,6 +123,22 @@ static void key_get(struct http_request *req, const struct repo *repo, const cha
         suite_key_get(req, repo, SUITE_KEY_PEM);
 }
 
+/* The registry does not name documentation, so it has the date of its release and no digest. */
+static enum err file_locate(const struct document_source *index, const struct file_want *want,
+                            struct arena *a, struct file_facts *ret, struct why *why)
+{
+    const char *tarball = text_without_suffix(a, want->path, ".gz");
+    struct file_want release = *want;
+    struct file_facts facts = { 0 };
+
+    if (!tarball)
+        return package_locate(index, want, a, ret, why);
+    release.path = tarball;
+    enum err e = package_locate(index, &release, a, &facts, why);
+    ret->released_ms = facts.released_ms;
+    return e;
+}
+
 /* "FOLDER/NAME-VERSION.SUFFIX". Names have no '-'. */
 static void file_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file,
                      const char *suffix)
@@ -143,7 +159,7 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
                               .url_path = arena_printf(a, "%s/%s", folder, percent_encode(a, file, false)),
                               .content_type = "application/octet-stream",
                               .index = &index,
-                              .locate = package_locate };
+                              .locate = file_locate };
     registry_file(req, repo, &want, reply_fail);
 }
 
@@ -434,6 +450,8 @@ const struct format hexpm_format = {
     .aliases = aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys = KEY_ALONE,
+    .rules.bare_tokens = true,
+    .absent_path = "/installs/hex-1.x.csv", /* mix looks there for a newer Hex */
     .error = hexpm_error,
     .handle = hexpm_handle,
     .account_routes = account_routes,

@@ -8,6 +8,7 @@
 
 /* --- package.c: uploads --- */
 bool hexpm_name_valid(const char *name);
+bool hexpm_requirement_valid(const char *requirement);
 enum err hexpm_inspect(struct upload *u, int fd, struct why *why);
 
 /* --- registry.c: what clients read about one package --- */

@@ -19,6 +19,46 @@ bool hexpm_name_valid(const char *name)
     return *name >= 'a' && *name <= 'z' && !name[n] && n <= NAME_MOST;
 }
 
+/* The end of a version. After "~>" the third number can be missing. NULL: there is no version. */
+static const char *version_end(const char *s, bool approximate)
+{
+    unsigned numbers = 1;
+
+    for (s = semver_number_end(s); s && *s == '.' && numbers < 3; numbers++)
+        s = semver_number_end(s + 1);
+    if (!s || numbers < (approximate ? 2 : 3))
+        return NULL;
+    if (*s == '-')
+        s = semver_identifiers_end(s + 1, false);
+    return s && *s == '+' ? semver_identifiers_end(s + 1, true) : s;
+}
+
+/* The length of the first of `words` with which `s` begins, or 0. */
+static size_t word_length(const char *s, const char *const *words)
+{
+    while (*words && strncmp(s, *words, strlen(*words)) != 0)
+        words++;
+    return *words ? strlen(*words) : 0;
+}
+
+/* Conditions between "and" and "or" ("Requirements" in the documentation of Elixir's Version). */
+bool hexpm_requirement_valid(const char *requirement)
+{
+    static const char *const operators[] = { "~>", ">=", "<=", "==", "!=", ">", "<", NULL };
+    static const char *const joints[] = { "and ", "or ", NULL };
+
+    for (const char *s = requirement;; s += word_length(s, joints)) {
+        s += strspn(s, " ");
+        bool approximate = strncmp(s, "~>", 2) == 0;
+        s += word_length(s, operators);
+        if (!(s = version_end(s + strspn(s, " "), approximate)))
+            return false;
+        s += strspn(s, " ");
+        if (!word_length(s, joints))
+            return !*s;
+    }
+}
+
 /* --- the archive --- */
 
 static enum err member_read(int fd, const char *name, struct buf *ret, struct why *why)
@@ -112,7 +152,7 @@ static bool dependency_add(struct buf *release, const char *name, const json_t *
         protobuf_add_text(&b, 5, repository);
     protobuf_add(release, 3, b.data, b.length);
     buf_free(&b);
-    return hexpm_name_valid(name);
+    return hexpm_name_valid(name) && (!*requirement || hexpm_requirement_valid(requirement));
 }
 
 /* `[{Name, Facts}]`, or as older clients write it: `[Facts]` with the name among them. */
@@ -166,7 +206,9 @@ enum err hexpm_inspect(struct upload *u, int fd, struct why *why)
     u->release.summary = text_of(metadata, "description");
     u->release.entry = release_message(u, metadata, inner);
     if (!u->release.entry)
-        return fail(why, ERR_BAD_REQUEST, "the package has a dependency that is not valid");
+        return fail(why, ERR_BAD_REQUEST,
+                    "the package has a dependency that is not valid: it needs a package's name and a "
+                    "requirement such as \"~> 1.2\" or \">= 1.2.0 and < 1.5.0\"");
     upload_name(u, arena_printf(&u->arena, "%s-%s.tar", name, version), "application/octet-stream");
     return OK;
 }
