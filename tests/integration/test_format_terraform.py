@@ -281,7 +281,7 @@ def test_a_public_registry_as_upstream(admin):
     up.files["m/a/vpc/aws/versions"] = json.dumps(versions).encode()
     up.faults["m/a/vpc/aws/1.0.0/download"] = lambda h: h.answer(204, b"", {"X-Terraform-Get": git})
     up.files["m/a/vpc/aws/1.1.0/download"] = b'{"location": "/files/vpc.tar.gz//*/net?archive=tar.gz"}'
-    up.files["files/vpc.tar.gz?archive=tar.gz"] = sources
+    up.files["files/vpc.tar.gz"] = sources
     put_repo(admin, "public", "-proxy", remotes=[{"url": up.url}])
     platforms = [{"os": "linux", "arch": "amd64"}]
     assert answer(admin, "/public/v1/providers/hashicorp/aws/versions") == {

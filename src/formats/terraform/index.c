@@ -35,36 +35,6 @@ static bool is_wanted(const char *variant, const char *version)
     return !variant || (strncmp(variant, version, n) == 0 && (!variant[n] || variant[n] == '/'));
 }
 
-/* --- modules: where upstream has the sources --- */
-
-/* The URL of an archive with the module; NULL: it is not in an archive. *ret_folder: "", or "//FOLDER" in the
- * archive. Public registries name repositories of GitHub, which also offers them as archives. */
-static const char *module_url(struct arena *a, const char *location, const char **ret_folder)
-{
-    static const char github[] = "git::https://github.com/";
-    bool git = strncmp(location, github, strlen(github)) == 0;
-    const char *start = git ? location + strlen("git::") : location, *query = start + strcspn(start, "?");
-    const char *scheme = strstr(start, "://"), *folder = strstr(scheme ? scheme + 3 : start, "//");
-
-    if (!folder || folder > query)
-        folder = query;
-    const char *url = arena_strndup(a, start, (size_t)(folder - start));
-    *ret_folder = arena_strndup(a, folder, (size_t)(query - folder));
-    if (git) {
-        const char *reference = *query ? query_get(a, query + 1, "ref") : NULL;
-        size_t n = strlen(url);
-        *ret_folder = arena_printf(a, "//*%s", **ret_folder ? *ret_folder + 1 : "");
-        if (strcmp(url + n - 4, ".git") == 0)
-            n -= 4;
-        return reference ? arena_printf(a, "%.*s/archive/%s.tar.gz", (int)n, url, reference) : NULL;
-    }
-    bool archive = strstr(start, ".tar.gz") || strstr(start, ".tgz") || strstr(start, ".zip") ||
-                   strstr(start, "archive=");
-    return archive && (strncmp(start, "http", 4) == 0 || strchr("./", *start))
-               ? arena_printf(a, "%s%s", url, query)
-               : NULL;
-}
-
 /* --- upstream's documents --- */
 
 static const struct document_kind discovery = { .name = "terraform-discovery",
@@ -91,6 +61,14 @@ static const struct document_kind download = {
     .name = "terraform-download", .limit = MIB(1), .body_header = "x-terraform-get", .compose = document_pass
 };
 
+/* NULL: the object has no valid list. Clients refuse the whole answer if one version has another type. */
+static json_t *protocols_of(const json_t *object)
+{
+    json_t *protocols = json_object_get(object, "protocols");
+
+    return terraform_protocols_valid(protocols) ? protocols : NULL;
+}
+
 /* Adds a release for each archive in a list of versions. */
 static enum err list_read(const struct document_source *s, const char *package, const char *variant,
                           struct releases *ret, struct why *why)
@@ -109,11 +87,13 @@ static enum err list_read(const struct document_source *s, const char *package, 
         struct release r = { .version = string_of(version, "version"),
                              .released_ms = rfc3339_ms(string_of(version, "published_at")),
                              .entry = "{}" };
+        if (terraform_is_module(package))
+            r.version = terraform_module_version(a, r.version);
         if (!semver_valid(r.version) || !is_wanted(variant, r.version))
             continue;
         if (terraform_is_module(package))
             releases_add(ret, &r);
-        r.entry = json_text(a, json_pack("{s:O*}", "protocols", json_object_get(version, "protocols")));
+        r.entry = json_text(a, json_pack("{s:O*}", "protocols", protocols_of(version)));
         json_array_foreach (json_object_get(version, "platforms"), k, platform) {
             const char *os = string_of(platform, "os"), *arch = string_of(platform, "arch");
             if (budget_spent())
@@ -149,18 +129,20 @@ static unsigned list_parts(const struct document_source *s, const struct documen
             .url_path = url_resolve(
                 a, s->url, arena_printf(a, "%s/download%s%s", r->version, *platform ? "/" : "", platform)),
             .forever = true,
+            .optional = true, /* a platform without archive must not take the others along */
         };
     }
     return i;
 }
 
 /* Where a module is: in an object, or the value of the header. */
-static const char *location_of(struct arena *a, const struct document_source *s)
+static struct module_location location_of(struct arena *a, const struct document_source *s)
 {
     const json_t *json = json_in(a, json_read_foreign(s->data, s->size, 0, NULL));
+    const char *location = json ? string_of(json, "location")
+                                : json_string_value(json_in(a, json_text_foreign(s->data, s->size)));
 
-    return json ? string_of(json, "location")
-                : json_string_value(json_in(a, json_text_foreign(s->data, s->size)));
+    return terraform_location(a, s->url, location);
 }
 
 /* Adds what such a document says about its archive. */
@@ -169,18 +151,18 @@ static void archive_read(struct release *r, struct arena *a, const char *package
 {
     const json_t *json = json_in(a, json_read_foreign(part->data, part->size, 0, NULL));
     const json_t *more = json_object_get(json_object_get(json, "packages"), r->variant ? r->variant : "");
-    const char *sum = string_of(json, "shasum"), *folder = "";
+    const char *sum = string_of(json, "shasum");
     struct release_file file = { .path = terraform_file(a, package, r->version, r->variant),
                                  .url = arena_strdup(a, part->url),
                                  .size = json_integer_value(json_object_get(more, "package_size")) };
-    json_t *hash, *protocols = json_object_get(json, "protocols"), *h1 = NULL;
+    json_t *hash, *protocols = protocols_of(json), *h1 = NULL;
     size_t i;
 
     if (!r->variant) {
-        const char *location = location_of(a, part), *url = module_url(a, location, &folder);
-        file.path = arena_printf(a, "%s%s", file.path, url && strstr(url, ".zip") ? ".zip" : ".tar.gz");
-        r->entry = json_text(a, json_pack("{s:s, s:s}", "location", location, "folder", folder));
-        if (url)
+        struct module_location module = location_of(a, part);
+        file.path = arena_printf(a, "%s%s", file.path, module.url ? module.suffix : "");
+        r->entry = json_text(a, json_pack("{s:s, s:s}", "location", module.whole, "folder", module.folder));
+        if (module.url)
             release_add_file(r, a, &file);
         return;
     }
@@ -200,21 +182,32 @@ static enum err list_parse(const struct document_source *s, const struct documen
     enum err e = list_read(s, q->package, q->variant, ret, why);
 
     for (unsigned i = 0; !e && i < ret->count && i < s->part_count; i++)
-        archive_read(&ret->list[i], ret->arena, q->package, &s->parts[i]);
+        if (s->parts[i].size)
+            archive_read(&ret->list[i], ret->arena, q->package, &s->parts[i]);
     return e;
+}
+
+static enum err archive_locate(const struct document_source *index, const struct file_want *want,
+                               struct arena *a, struct file_facts *ret, struct why *why)
+{
+    if (terraform_is_module(want->path)) {
+        struct module_location module = location_of(a, index);
+        ret->url = module.url;
+        ret->digests = module.digests;
+    } else {
+        ret->url =
+            string_of(json_in(a, json_read_foreign(index->data, index->size, 0, NULL)), "download_url");
+    }
+    return ret->url && *ret->url
+               ? OK
+               : fail(why, ERR_UPSTREAM, "upstream does not say where '%.150s' is", want->path);
 }
 
 enum err terraform_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                           struct file_facts *ret, struct why *why)
 {
-    const char *folder;
-
-    if (want->index->kind == &download) {
-        const json_t *json = json_in(a, json_read_foreign(index->data, index->size, 0, NULL));
-        const char *url = string_of(json, "download_url");
-        ret->url = *url ? url : module_url(a, location_of(a, index), &folder);
-        return ret->url ? OK : fail(why, ERR_UPSTREAM, "upstream does not say where '%.150s' is", want->path);
-    }
+    if (want->index->kind == &download)
+        return archive_locate(index, want, a, ret, why);
     enum err e = package_locate(index, want, a, ret, why);
     if (!e) {
         struct document *d = arena_alloc(a, sizeof *d);

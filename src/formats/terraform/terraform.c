@@ -23,6 +23,33 @@ static void missing(struct http_request *req, const char *path)
     reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 
+/* Registries ignore the case of a module's name. So a hosted module answers for every spelling, and no
+ * upstream is asked about it. Other names stay as the client wrote them. */
+static const char *hosted_spelling(struct http_request *req, const struct repo *repo, const char *package)
+{
+    struct registry *r = worker_of(req)->registry;
+    const char *other = NULL;
+
+    if (!terraform_is_module(package))
+        return package;
+    for (const struct repo **hosted = registry_members(r, &req->arena, repo, REPO_LOCAL); *hosted; hosted++) {
+        const char *spelling = registry_spelling(r, &req->arena, *hosted, package);
+        if (spelling && strcmp(spelling, package) == 0)
+            return package;
+        other = other ? other : spelling;
+    }
+    return other ? other : package;
+}
+
+static bool path_read(struct http_request *req, const struct repo *repo, const char *path,
+                      struct terraform_path *ret)
+{
+    if (!terraform_path_parse(&req->arena, path, ret))
+        return false;
+    ret->package = hosted_spelling(req, repo, ret->package);
+    return true;
+}
+
 /* --- service discovery ("Remote Service Discovery"): which repository answers for a host name --- */
 
 static void services_reply(struct http_request *req, const char *base)
@@ -231,7 +258,7 @@ static void registry_protocol(struct http_request *req, const struct repo *repo,
     struct arena *a = &req->arena;
     struct asked asked = { .answer = module_answer };
     const struct terraform_path *p = &asked.path;
-    bool good = terraform_path_parse(a, *values, &asked.path), module = good && terraform_is_module(*values);
+    bool good = path_read(req, repo, *values, &asked.path), module = good && terraform_is_module(*values);
     const char *slash = good ? strrchr(p->rest, '/') : NULL;
 
     if (good && strcmp(p->version, "versions") == 0 && !*p->rest) {
@@ -270,7 +297,7 @@ static void archive_get(struct http_request *req, const struct repo *repo, const
 {
     struct terraform_path p;
 
-    if (terraform_path_parse(&req->arena, *values, &p) && *p.rest)
+    if (path_read(req, repo, *values, &p) && *p.rest)
         file_get(req, repo, &p);
     else
         missing(req, *values);
@@ -358,7 +385,12 @@ const struct publish terraform_publish = {
 
 static void publish(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    package_publish(req, repo, *values, &terraform_publish);
+    const char *path = *values;
+    struct terraform_path p;
+
+    if (path_read(req, repo, path, &p)) /* a module keeps the spelling of its first upload */
+        path = arena_printf(&req->arena, "%s%s", p.package, path + strlen(p.package));
+    package_publish(req, repo, path, &terraform_publish);
 }
 
 static void archive_delete(struct http_request *req, const struct repo *repo, const char *const *values)

@@ -20,6 +20,21 @@ bool terraform_word_valid(const char *word, size_t length); /* a namespace, a na
 const char *terraform_file(struct arena *a, const char *package, const char *version, const char *platform);
 enum err terraform_inspect(struct upload *u, int fd, struct why *why);
 
+/* The version of a module as clients ask for it: "1.2.0" for "v1.2". Any other text stays as it is. */
+const char *terraform_module_version(struct arena *a, const char *version);
+bool terraform_protocols_valid(const json_t *protocols); /* a list like ["5.0", "6"] */
+
+/* --- location.c: where an upstream has a module. Pure --- */
+struct module_location {
+    const char *whole;  /* the address for a client that fetches the module itself; never relative */
+    const char *url;    /* of an archive with the module; NULL: there is no archive */
+    const char *suffix; /* of that archive: ".zip", ".tar.gz", ".tar.bz2" or ".tar.xz" */
+    const char *folder; /* "", or "//FOLDER" in the archive */
+    struct digest_values digests;
+};
+/* `base`: the URL of the answer that has named the location. */
+struct module_location terraform_location(struct arena *a, const char *base, const char *location);
+
 /* --- index.c: indexes, ours and those of upstream --- */
 
 /* The answer to a request for the versions of a package. */

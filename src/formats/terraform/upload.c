@@ -38,6 +38,33 @@ static const char *after(const char *path, unsigned words)
     return path;
 }
 
+const char *terraform_module_version(struct arena *a, const char *version)
+{
+    const char *start = version + (*version == 'v'), *end = semver_number_end(start);
+    unsigned numbers = 1;
+
+    for (; end && *end == '.' && numbers < 3; numbers++)
+        end = semver_number_end(end + 1);
+    if (!end)
+        return version;
+    const char *full =
+        arena_printf(a, "%.*s%.*s%s", (int)(end - start), start, 2 * (3 - (int)numbers), ".0.0", end);
+    return semver_valid(full) ? full : version;
+}
+
+bool terraform_protocols_valid(const json_t *protocols)
+{
+    for (size_t i = 0; i < json_array_size(protocols); i++) {
+        const char *end = json_string_value(json_array_get(protocols, i));
+        unsigned numbers = 0;
+        while (end && (!numbers || (*end == '.' && numbers < 3)))
+            end = semver_number_end(end + (numbers++ > 0));
+        if (!end || *end)
+            return false;
+    }
+    return json_is_array(protocols);
+}
+
 bool terraform_path_parse(struct arena *a, const char *path, struct terraform_path *ret)
 {
     bool module = terraform_is_module(path);
@@ -48,6 +75,8 @@ bool terraform_path_parse(struct arena *a, const char *path, struct terraform_pa
         return false;
     ret->package = arena_strndup(a, path, (size_t)(version - path - 1));
     ret->version = arena_strndup(a, version, strcspn(version, "/"));
+    if (module)
+        ret->version = terraform_module_version(a, ret->version);
     ret->rest = after(version, 1);
     for (unsigned i = 1; i < words; i++)
         if (!terraform_word_valid(after(ret->package, i), strcspn(after(ret->package, i), "/")))
@@ -68,6 +97,32 @@ const char *terraform_file(struct arena *a, const char *package, const char *ver
     return arena_printf(a, "%s/%s/%s", package, version, file_name(a, package, version, platform));
 }
 
+/* --- members of archives --- */
+
+/* Clients refuse to unpack an archive with such a member. */
+static bool leaves_folder(const char *path)
+{
+    for (size_t n; *path; path += n + (path[n] != 0)) {
+        n = strcspn(path, "/\\");
+        if (n == 2 && strncmp(path, "..", 2) == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum err leaving_refuse(struct why *why)
+{
+    return fail(why, ERR_BAD_REQUEST, "the archive has a path with '..', so clients would not unpack it");
+}
+
+/* Clients look only at the top of the archive, for `program` alone or before '_' or '.'. */
+static bool is_program(const char *path, const char *program)
+{
+    size_t n = strlen(program);
+
+    return strncmp(path, program, n) == 0 && !strchr(path, '/') && (!path[n] || strchr("_.", path[n]));
+}
+
 /* --- providers: the hash "h1", which lock files contain --- */
 
 struct member {
@@ -80,16 +135,17 @@ struct hashing {
     struct member *members;
     unsigned count;
     const char *program; /* how the program's name begins */
-    bool found;
+    bool found, leaves;
 };
 
 static enum archive_step on_member(const struct archive_member *m, void *arg)
 {
     struct hashing *h = arg;
 
+    h->leaves = h->leaves || leaves_folder(m->path);
     if (!m->file)
         return ARCHIVE_SKIP;
-    h->found = h->found || strncmp(m->path, h->program, strlen(h->program)) == 0;
+    h->found = h->found || is_program(m->path, h->program);
     h->members = arena_grow(h->arena, h->members, h->count, sizeof *h->members);
     h->members[h->count].path = arena_strdup(h->arena, m->path);
     digester_free(h->digester);
@@ -165,38 +221,48 @@ static enum err provider_inspect(struct upload *u, int fd, const char *name, str
     digester_free(h.digester);
     if (e)
         return e;
+    if (h.leaves)
+        return leaving_refuse(why);
     if (!h.found)
         return fail(why, ERR_BAD_REQUEST, "the archive has no program %.120s… at its top", h.program);
-    json_t *list = json_array();
+    json_t *list = json_in(a, json_array());
     for (protocols = protocols ? protocols : "5.0"; *protocols; protocols += *protocols == ',') {
         size_t n = strcspn(protocols, ",");
-        json_array_append_new(list, json_stringn(protocols, n));
+        json_array_append_new(list, json_text_foreign(protocols, n));
         protocols += n;
     }
-    u->release.entry = json_text(a, json_pack("{s:o, s:s}", "protocols", list, "h1", h1_of(&h)));
+    if (!terraform_protocols_valid(list))
+        return fail(why, ERR_BAD_REQUEST, "'protocols' must be versions between commas, such as 5.0,6.0");
+    u->release.entry = json_text(a, json_pack("{s:O, s:s}", "protocols", list, "h1", h1_of(&h)));
     upload_name(u, file_name(a, u->package, u->release.version, u->release.variant), "application/zip");
     return OK;
 }
 
 /* --- modules --- */
 
+struct sources {
+    bool found, leaves;
+};
+
 static enum archive_step on_source(const struct archive_member *m, void *arg)
 {
     static const char *const suffixes[] = { ".tf", ".tofu", ".tf.json", ".tofu.json" };
     size_t length = strlen(m->path);
+    struct sources *sources = arg;
 
+    sources->leaves = sources->leaves || leaves_folder(m->path);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
         size_t n = strlen(suffixes[i]);
         if (m->file && !strchr(m->path, '/') && length > n && strcmp(m->path + length - n, suffixes[i]) == 0)
-            *(bool *)arg = true;
+            sources->found = true;
     }
     return ARCHIVE_SKIP;
 }
 
 static enum err module_inspect(struct upload *u, int fd, struct why *why)
 {
-    bool found = false;
-    const struct archive_visit visit = { on_source, NULL, &found };
+    struct sources sources = { 0 };
+    const struct archive_visit visit = { on_source, NULL, &sources };
     struct buf start;
 
     buf_init(&start, KIB(64));
@@ -212,7 +278,9 @@ static enum err module_inspect(struct upload *u, int fd, struct why *why)
     e = archive_walk(fd, zip ? ARCHIVE_ZIP : ARCHIVE_TAR, NULL, &visit, why);
     if (e)
         return e;
-    if (!found)
+    if (sources.leaves)
+        return leaving_refuse(why);
+    if (!sources.found)
         return fail(why, ERR_BAD_REQUEST, "the archive has no .tf file at its top");
     u->release.entry = "{}";
     upload_name(u,
