@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzz target: both indexes of an upstream for RubyGems. A list can be shortened only once. */
+/* Fuzz target: the indexes of an upstream for RubyGems. A list can be shortened only once. */
 #include <stdint.h>
 #include <string.h>
 
@@ -24,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct document_source source = { .data = text, .size = strlen(text), .repo = "r", .proxied = true };
     struct document_request q = { .package = "demo", .base = "https://h.example", .arena = &a };
     (void)gem_info_parse(&source, &q, &all, &why);
+    json_decref(gem_unmarshal((const char *)data, size));
     gem_suite.shorten(text, strlen(text), &once);
     if (once.length) {
         gem_suite.shorten(once.data, once.length, &twice);

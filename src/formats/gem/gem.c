@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/account.h"
+#include "pantera/gzip.h"
 #include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
@@ -20,23 +21,27 @@ enum { FORM_MOST = 1 << 16, NAMES = 8 };
 
 /* --- indexes --- */
 
+static enum err info_compose(const struct document_request *q, const struct document_source *sources,
+                             unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    gem_answer_expire(sources, count, answer);
+    return package_compose(q, sources, count, ret, answer, why);
+}
+
 static const struct package_index info = {
-    .document = { PACKAGE_INDEX("gem-info", MIB(32)), .resumed = true },
+    .document = { .name = "gem-info",
+                  .limit = GEM_INFO_MOST,
+                  .resumed = true,
+                  .hosted = package_hosted,
+                  .compose = info_compose,
+                  .instead = gem_info_instead },
     .parse = gem_info_parse,
     .render = gem_info_render,
 };
 
-static struct document info_document(struct arena *a, const char *name)
-{
-    return (struct document){ .kind = &info.document,
-                              .path = arena_printf(a, ".index/info/%s", name),
-                              .package = name,
-                              .url_path = arena_printf(a, "info/%s", name) };
-}
-
 static void info_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    struct document d = info_document(&req->arena, values[0]);
+    struct document d = gem_info_document(&req->arena, &info.document, values[0]);
 
     if (gem_name_valid(values[0]))
         registry_document(req, repo, &d, reply_fail);
@@ -44,8 +49,8 @@ static void info_get(struct http_request *req, const struct repo *repo, const ch
         reply_fail_text(req, ERR_NOT_FOUND, "'%.80s' is not a gem's name", values[0]);
 }
 
-/* A repository without gems has an empty list. */
-static void versions_failed(struct http_request *req, enum err e, const struct why *why)
+/* A repository without gems has empty lists. */
+static void text_failed(struct http_request *req, enum err e, const struct why *why)
 {
     if (e == ERR_NOT_FOUND)
         http_reply(req, 200, "text/plain; charset=utf-8", "---\n", 4);
@@ -53,11 +58,28 @@ static void versions_failed(struct http_request *req, enum err e, const struct w
         reply_fail(req, e, why);
 }
 
-/* "versions" and what follows from it. Proxies pass on the old lists of upstream, which are very large. */
+static void specs_failed(struct http_request *req, enum err e, const struct why *why)
+{
+    struct buf list, packed;
+
+    buf_init(&list, KIB(1));
+    buf_init(&packed, KIB(1));
+    gem_marshal_list(&list, 0);
+    if (e == ERR_NOT_FOUND && !gzip_pack(list.data, list.length, &packed))
+        http_reply(req, 200, "application/gzip", arena_memdup(&req->arena, packed.data, packed.length),
+                   packed.length);
+    else
+        reply_fail(req, e, why);
+    buf_free(&list);
+    buf_free(&packed);
+}
+
+/* "versions" and what follows from it. The old lists are very large, so a proxy passes upstream's on unless a
+ * policy applies. */
 static void list_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     static const struct document_kind pass = { .name = "gem-list",
-                                               .limit = MIB(64),
+                                               .limit = GEM_LIST_MOST,
                                                .compose = document_pass };
     static const struct {
         const char *path;
@@ -77,14 +99,15 @@ static void list_get(struct http_request *req, const struct repo *repo, const ch
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", *values);
         return;
     }
-    bool passed = kind == REPO_PROXY && strstr(*values, "specs");
+    bool specs = strstr(*values, "specs") != NULL;
+    bool passed = specs && kind == REPO_PROXY && !registry_judges(worker_of(req), repo, NULL, NULL);
     const char *path = passed ? lists[i].path : "versions";
     struct document d = { .kind = passed ? &pass : lists[i].kind,
                           .path = arena_printf(&req->arena, ".index/%s", path),
                           .url_path = path };
     if (kind == REPO_GROUP)
         d.variant = registry_name_rules(worker_of(req)->registry, &req->arena, repo);
-    registry_document(req, repo, &d, kind == REPO_PROXY ? reply_fail : versions_failed);
+    registry_document(req, repo, &d, kind == REPO_PROXY ? reply_fail : specs ? specs_failed : text_failed);
 }
 
 /* `gem install` asks whether there is a compact index. */
@@ -122,7 +145,7 @@ static void file_send(struct http_request *req, const struct repo *repo, const c
     size_t n = strlen(file), tail = strlen(suffix);
     bool good = n > tail && strcmp(file + n - tail, suffix) == 0;
     struct gem_name name = good ? name_of(req, repo, file, n - tail) : (struct gem_name){ "", "" };
-    struct document index = info_document(a, name.name);
+    struct document index = gem_info_document(a, &info.document, name.name);
     struct file_want want = { .path = arena_printf(a, "%s/%s/%s", name.name, name.version, file),
                               .package = name.name,
                               .version = name.version,
@@ -130,7 +153,7 @@ static void file_send(struct http_request *req, const struct repo *repo, const c
                               .url_path = arena_printf(a, "%s/%s", folder, percent_encode(a, file, false)),
                               .content_type = "application/octet-stream",
                               .index = &index,
-                              .locate = package_locate };
+                              .locate = gem_locate };
 
     if (gem_name_valid(name.name))
         registry_file(req, repo, &want, reply_fail);

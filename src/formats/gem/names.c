@@ -9,7 +9,7 @@
 
 #define DIGITS "0123456789"
 #define WORD DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-enum { NAME_MOST = 150, VERSION_MOST = 100 };
+enum { NAME_MOST = 150, VERSION_MOST = 100, PLATFORM_MOST = 100 };
 
 bool gem_name_valid(const char *name)
 {
@@ -33,6 +33,13 @@ bool gem_version_valid(const char *version)
     size_t n = version_length(version);
 
     return n && !version[n] && n <= VERSION_MOST;
+}
+
+bool gem_platform_valid(const char *platform)
+{
+    size_t n = strspn(platform, WORD "._-");
+
+    return !platform[n] && n <= PLATFORM_MOST;
 }
 
 bool gem_version_is_early(const char *version)

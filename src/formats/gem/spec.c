@@ -19,8 +19,6 @@
 #include "src/formats/gem/gem.h"
 #include "src/formats/rfc3339.h"
 
-enum { PLATFORM_MOST = 100 };
-
 static const char *string_of(const json_t *object, const char *name)
 {
     const char *text = json_string_value(json_object_get(object, name));
@@ -52,6 +50,24 @@ static enum err metadata_read(struct upload *u, int fd, json_t **ret, struct why
     return e;
 }
 
+static enum archive_step data_find(const struct archive_member *m, void *arg)
+{
+    bool *found = arg;
+
+    *found = m->file && strcmp(m->path, "data.tar.gz") == 0;
+    return *found ? ARCHIVE_STOP : ARCHIVE_SKIP;
+}
+
+static enum err data_check(int fd, struct why *why)
+{
+    bool found = false;
+    enum err e = archive_walk(fd, ARCHIVE_TAR, NULL, &(struct archive_visit){ data_find, NULL, &found }, why);
+
+    return e || found
+               ? e
+               : fail(why, ERR_BAD_REQUEST, "clients could not install this gem: it has no data.tar.gz");
+}
+
 /* {"requirements": [[">=", {"version": "1.0"}], ...]} as ">= 1.0&< 3". NULL: it is no requirement. */
 static const char *requirement_text(struct arena *a, const json_t *requirement)
 {
@@ -66,11 +82,22 @@ static const char *requirement_text(struct arena *a, const json_t *requirement)
         unsigned o = 0;
         while (operator&& o<7 && strcmp(operators[o], operator) != 0)
             o++;
-        if (!operator|| o == 7 || !gem_version_valid(version))
+        if (budget_spent() || !operator|| o == 7 || !gem_version_valid(version))
             return NULL;
         strbuf_printf(&text, "%s%s %s", text.length ? "&" : "", operator, version);
     }
     return text.length ? text.text : ">= 0";
+}
+
+/* RubyGems before 1.3.6 wrote a dependency's requirement only under another name. */
+static void requirements_rename(const json_t *dependencies)
+{
+    json_t *one;
+    size_t i;
+
+    json_array_foreach (dependencies, i, one)
+        if (!json_is_object(json_object_get(one, "requirement")))
+            json_object_set(one, "requirement", json_object_get(one, "version_requirements"));
 }
 
 /* Only what is needed at run time. NULL: a dependency is not valid. */
@@ -97,32 +124,32 @@ static const char *need_text(struct arena *a, const char *what, const char *requ
 
 static enum err spec_check(const struct gem_spec *s, struct why *why)
 {
-    size_t n = strspn(s->platform, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-");
-
     if (!gem_name_valid(s->name))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a gem's name: letters, digits, '.', '_' and '-'",
                     s->name);
     if (!gem_version_valid(s->version))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a gem's version, such as 1.0.0 or 2.0.0.rc1",
                     s->version);
-    if (s->platform[n] || n > PLATFORM_MOST)
+    if (!gem_platform_valid(s->platform))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a platform", s->platform);
     return OK;
 }
 
-static const char *info_line(struct upload *u, const struct gem_spec *s)
+const char *gem_info_line(struct arena *a, const char *number, const struct gem_spec *s, const char *checksum,
+                          int64_t released_ms)
 {
-    struct arena *a = &u->arena;
+    requirements_rename(s->dependencies);
     const char *dependencies = dependencies_text(a, s->dependencies);
     const char *ruby = requirement_text(a, s->needs_ruby), *gems = requirement_text(a, s->needs_rubygems);
-    char sum[65], time[32];
+    char time[32];
 
     if (!dependencies || !ruby || !gems)
         return NULL;
-    hex_encode(u->digests->sha256, 32, sum);
-    return arena_printf(a, "%s %s|checksum:%s%s%s,created_at:%s", gem_number(a, s->version, s->platform),
-                        dependencies, sum, need_text(a, "ruby", ruby), need_text(a, "rubygems", gems),
-                        clock_rfc3339(u->released_ms, time));
+    const char *needs = arena_printf(a, "%s%s", need_text(a, "ruby", ruby), need_text(a, "rubygems", gems));
+    if (!checksum)
+        return arena_printf(a, "%s %s|%s", number, dependencies, needs + (*needs == ','));
+    return arena_printf(a, "%s %s|checksum:%s%s,created_at:%s", number, dependencies, checksum, needs,
+                        clock_rfc3339(released_ms, time));
 }
 
 enum err gem_inspect(struct upload *u, int fd, struct why *why)
@@ -130,6 +157,7 @@ enum err gem_inspect(struct upload *u, int fd, struct why *why)
     struct arena *a = &u->arena;
     json_t *metadata;
     struct buf packed;
+    char sum[65];
     enum err e = metadata_read(u, fd, &metadata, why);
 
     if (e)
@@ -143,14 +171,15 @@ enum err gem_inspect(struct upload *u, int fd, struct why *why)
                           .needs_ruby = json_object_get(metadata, "required_ruby_version"),
                           .needs_rubygems = json_object_get(metadata, "required_rubygems_version") };
     s.platform = *s.platform ? s.platform : GEM_PLATFORM;
-    if ((e = spec_check(&s, why)))
+    if ((e = spec_check(&s, why)) || (e = data_check(fd, why)))
         return e;
     u->package = s.name;
     u->release.version = s.version;
     u->release.key = gem_version_key(a, s.version);
     u->release.variant = s.platform;
     u->release.summary = s.summary;
-    u->release.entry = info_line(u, &s);
+    hex_encode(u->digests->sha256, 32, sum);
+    u->release.entry = gem_info_line(a, gem_number(a, s.version, s.platform), &s, sum, u->released_ms);
     if (!u->release.entry)
         return fail(why, ERR_BAD_REQUEST, "the gem has a dependency that is not valid");
     const char *file = arena_printf(a, "%s-%s", s.name, gem_number(a, s.version, s.platform));
@@ -165,6 +194,14 @@ enum err gem_inspect(struct upload *u, int fd, struct why *why)
 }
 
 /* --- /info/NAME --- */
+
+struct document gem_info_document(struct arena *a, const struct document_kind *kind, const char *name)
+{
+    return (struct document){ .kind = kind,
+                              .path = arena_printf(a, ".index/info/%s", name),
+                              .package = name,
+                              .url_path = arena_printf(a, "info/%s", name) };
+}
 
 /* The value of "KEY:" in the part behind '|', or NULL if the key is missing. */
 static const char *fact(struct arena *a, const char *line, const char *key)
@@ -205,8 +242,14 @@ static void line_parse(struct releases *ret, const char *name, const char *line)
 enum err gem_info_parse(const struct document_source *s, const struct document_request *q,
                         struct releases *ret, struct why *why)
 {
-    char *text = arena_strndup(ret->arena, s->data, s->size), *end;
+    struct buf info;
 
+    buf_init(&info, GEM_INFO_MOST);
+    enum err e = gem_info_text(s, q->package, ret->arena, &info, why);
+    char *text = arena_strdup(ret->arena, info.data ? info.data : ""), *end;
+    buf_free(&info);
+    if (e)
+        return e;
     if (strncmp(text, "---\n", 4) != 0)
         return fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not an index of gems", s->repo,
                     q->package);

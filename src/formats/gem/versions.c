@@ -18,8 +18,6 @@
 #include "pantera/text.h"
 #include "src/formats/gem/gem.h"
 
-#define VERSIONS_MOST MIB(64)
-
 /* --- writing --- */
 
 /* Appends the words of `list` that are not in `other`. Lists end at a blank. */
@@ -45,7 +43,7 @@ static void info_digest(const struct releases *all, char ret_hex[33])
     struct digest_values digests;
     struct buf info;
 
-    buf_init(&info, VERSIONS_MOST);
+    buf_init(&info, GEM_LIST_MOST);
     (void)gem_info_render(NULL, all, &info, &(struct document_answer){ 0 }, NULL);
     digester_update(d, info.data, info.length);
     digester_final(d, &digests);
@@ -62,8 +60,8 @@ static enum err versions_tell(const struct releases *all, const char *package, c
     char md5[33];
 
     (void)why;
-    buf_init(&now, VERSIONS_MOST);
-    buf_init(&changes, VERSIONS_MOST);
+    buf_init(&now, GEM_LIST_MOST);
+    buf_init(&changes, GEM_LIST_MOST);
     for (unsigned i = 0; i < all->count; i++)
         if (all->list[i].state != RELEASE_YANKED)
             (void)buf_printf(&now, "%s%s", now.length ? "," : "",
@@ -239,30 +237,74 @@ static void add_hosted(struct buf *ret, const struct document_source *s, json_t 
     }
 }
 
+/* Appends the lines of an upstream, each with its line break. */
+static enum err add_upstream(struct buf *ret, const struct document_source *s, struct arena *a,
+                             struct why *why)
+{
+    if (gem_is_classic(s))
+        return gem_classic_versions(s, a, ret, why);
+    if (body_of(s->data) == s->data)
+        return fail(why, ERR_UPSTREAM, "the /versions of '%.60s' is not a list of gems", s->repo);
+    (void)buf_puts(ret, body_of(s->data));
+    return buf_puts(ret, ret->length && ret->data[ret->length - 1] != '\n' ? "\n" : "");
+}
+
+/* `hosted`: the names of a group's hosted members so far; NULL: the repository is no group. */
+static enum err add_member(const struct document_request *q, const struct document_source *s, json_t *hosted,
+                           struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    struct buf lines, foreign;
+    const struct buf *taken = s->proxied && hosted ? &foreign : &lines;
+    enum err e = OK;
+
+    buf_init(&lines, 2 * GEM_LIST_MOST);
+    buf_init(&foreign, 2 * GEM_LIST_MOST);
+    if (s->proxied)
+        e = add_upstream(&lines, s, q->arena, why);
+    else
+        add_hosted(&lines, s, hosted);
+    e = e ? e : buf_err(&lines);
+    if (!e && taken == &foreign && lines.length)
+        add_foreign(&foreign, lines.data, hosted, q->variant);
+    if (!e && taken->length)
+        gem_lines_allowed(s, taken->data, q->arena, ret, answer);
+    buf_free(&lines);
+    buf_free(&foreign);
+    return e;
+}
+
 /* `variant`: the name rules of a group. */
 static enum err versions_compose(const struct document_request *q, const struct document_source *sources,
                                  unsigned count, struct buf *ret, struct document_answer *answer,
                                  struct why *why)
 {
-    (void)why;
+    json_t *hosted = q->variant ? json_in(q->arena, json_object()) : NULL;
+    unsigned failed = 0;
+
     answer->content_type = "text/plain; charset=utf-8";
-    if (!q->variant && sources->proxied) /* as it is: clients have its beginning */
-        return buf_add(ret, sources->data, sources->size);
-    json_t *hosted = q->variant ? json_object() : NULL;
-    (void)buf_puts(ret, "---\n");
-    for (unsigned i = 0; i < count; i++)
-        if (!sources[i].proxied)
-            add_hosted(ret, &sources[i], hosted);
-    for (unsigned i = 0; i < count; i++)
-        if (sources[i].proxied)
-            add_foreign(ret, body_of(sources[i].data), hosted, q->variant);
-    json_decref(hosted);
+    if (!hosted && sources->proxied && !gem_is_classic(sources)) { /* clients have upstream's beginning */
+        gem_lines_allowed(sources, sources->data, q->arena, ret, answer);
+    } else {
+        (void)buf_puts(ret, "---\n");
+        for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
+            for (const struct document_source *s = sources; s < sources + count; s++) {
+                enum err e = s->proxied == (pass == 1) ? add_member(q, s, hosted, ret, answer, why) : OK;
+                if (e && (q->whole || ++failed == count))
+                    return e;
+                if (e)
+                    document_leave_out(q, s, answer);
+            }
+    }
+    gem_answer_expire(sources, count, answer);
     return buf_err(ret);
 }
 
-const struct document_kind gem_versions = {
-    .name = "gem-versions", .limit = VERSIONS_MOST, .resumed = true, SUITE_LOG, .compose = versions_compose
-};
+/* Members of the kind of every document whose source is /versions. */
+#define LIST(its_name)                                                                                       \
+    .name = (its_name), .limit = GEM_LIST_MOST, .catalog = true, .instead = gem_versions_instead
+
+const struct document_kind gem_versions = { LIST("gem-versions"), .resumed = true, SUITE_LOG,
+                                            .compose = versions_compose };
 
 /* --- what follows from /versions --- */
 
@@ -272,7 +314,7 @@ static enum err versions_read(const struct document_request *q, const struct doc
 {
     struct buf text;
 
-    buf_init(&text, 4 * VERSIONS_MOST);
+    buf_init(&text, 4 * GEM_LIST_MOST);
     enum err e = versions_compose(q, sources, count, &text, answer, why);
     if (!e)
         lines_read(ret, text.data ? text.data : "");
@@ -297,9 +339,8 @@ static enum err names_compose(const struct document_request *q, const struct doc
     return buf_err(ret);
 }
 
-const struct document_kind gem_names = {
-    .name = "gem-names", .limit = VERSIONS_MOST, .resumed = true, SUITE_LOG, .compose = names_compose
-};
+const struct document_kind gem_names = { LIST("gem-names"), .resumed = true, SUITE_LOG,
+                                         .compose = names_compose };
 
 struct specs { /* a list of gems that is written */
     enum { SPECS_RELEASED, SPECS_LATEST, SPECS_EARLY } which;
@@ -361,8 +402,8 @@ static enum err specs_compose(const struct document_request *q, const struct doc
 
     if (e)
         return e;
-    buf_init(&s.list, 4 * VERSIONS_MOST);
-    buf_init(&whole, 5 * VERSIONS_MOST);
+    buf_init(&s.list, 4 * GEM_LIST_MOST);
+    buf_init(&whole, 5 * GEM_LIST_MOST);
     for (unsigned i = 0; i < all.count; i++) {
         *s.latest = 0;
         (void)each_version(all.list[i], spec_see, &s);
@@ -382,7 +423,7 @@ static enum err specs_compose(const struct document_request *q, const struct doc
 
 #define SPECS(its_name)                                                                                      \
     {                                                                                                        \
-        .name = (its_name), .limit = VERSIONS_MOST, SUITE_LOG, .compose = specs_compose                      \
+        LIST(its_name), .hosted = suite_log_path, .parts = gem_dated_parts, .compose = specs_compose         \
     }
 const struct document_kind gem_specs = SPECS("gem-specs");
 const struct document_kind gem_latest_specs = SPECS("gem-latest-specs");
