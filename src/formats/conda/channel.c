@@ -109,7 +109,7 @@ static const char *conda_path(struct arena *a, const char *subdir, const char *i
 
 const char *conda_shard_path(struct arena *a, const char *subdir, const char *sha256)
 {
-    return arena_printf(a, "%s/shards/%s.msgpack.zst", subdir, sha256);
+    return arena_printf(a, "%s/shards/%s" CONDA_SHARD_SUFFIX, subdir, sha256);
 }
 
 const struct suite_kind conda_suite = {
@@ -119,9 +119,3 @@ const struct suite_kind conda_suite = {
     .file_index = CONDA_SHARDS,
     .file = conda_shard_path,
 };
-
-const char *conda_index_path(struct arena *a, const char *path, const char *package)
-{
-    (void)package;
-    return arena_printf(a, "%s/current", path);
-}

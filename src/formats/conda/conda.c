@@ -12,50 +12,90 @@
 #include "src/formats/notations.h"
 #include "src/formats/retention.h"
 
-static void package_get(struct http_request *req, const struct repo *repo, const char *subdir,
+static void missing(struct http_request *req, const char *path)
+{
+    reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+}
+
+static bool is_among(const char *file, const char *const *names)
+{
+    while (*names && strcmp(file, *names) != 0)
+        names++;
+    return *names != NULL;
+}
+
+/* A proxy's record says what the file is. The file's name only gives the path, and a guess. */
+static void package_get(struct http_request *req, const struct repo *repo, const char *folder,
                         const char *file)
 {
     struct arena *a = &req->arena;
+    struct document index = conda_locate_index(a, folder, conda_repodata_passes(req, repo));
+    struct file_want want = { .path = arena_printf(a, "%s/%s", folder, file),
+                              .index = &index,
+                              .locate = conda_locate,
+                              .named_by_index = true };
     struct conda_file f;
 
-    if (!conda_subdir(subdir) || !conda_file_read(a, file, &f)) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.60s/%.200s' not found", subdir, file);
-        return;
+    want.url_path = percent_encode(a, want.path, true);
+    if (conda_file_read(a, file, &f)) {
+        want.path = conda_file_path(a, &f, folder, file);
+        want.package = f.name;
+        want.version = f.version;
     }
-    struct file_want want = { .path = conda_file_path(a, &f, subdir, file),
-                              .package = f.name,
-                              .version = f.version,
-                              .url_path = percent_encode(a, arena_printf(a, "%s/%s", subdir, file), true) };
     registry_file(req, repo, &want, reply_fail);
 }
 
-/* SUBDIR/FILE */
+/* What a channel says besides its records. Solvers do not use it, so a proxy passes it on unchanged. */
+static void extra_get(struct http_request *req, const struct repo *repo, const char *path)
+{
+    static const struct document_kind kind = { .name = "conda-extra",
+                                               .limit = CONDA_REPODATA_MOST,
+                                               .compose = document_pass };
+    struct document d = { .kind = &kind,
+                          .path = arena_printf(&req->arena, ".index/%s", path),
+                          .url_path = percent_encode(&req->arena, path, true) };
+
+    if (repository_kind(repo) == REPO_PROXY)
+        registry_document(req, repo, &d, reply_fail);
+    else
+        missing(req, path);
+}
+
+/* A file is also served at the path where it is stored, NAME/VERSION/FOLDER/FILE. */
+static const char *without_package(struct arena *a, const char *folder, const char *file)
+{
+    struct conda_file f;
+    const char *package = conda_file_read(a, file, &f) ? arena_printf(a, "%s/%s/", f.name, f.version) : "";
+
+    return strncmp(folder, package, strlen(package)) == 0 ? folder + strlen(package) : folder;
+}
+
+/* FOLDER/FILE, FOLDER/shards/FILE, or a file at the top of a channel or label */
 static void channel_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     static const char *const indexes[] = { "repodata.json", "repodata.json.zst", "current_repodata.json",
-                                           "current_repodata.json.zst" };
-    const char *subdir = values[0], *file = values[1];
+                                           "current_repodata.json.zst", NULL };
+    static const char *const extras[] = { "channeldata.json", "notices.json", "run_exports.json",
+                                          "run_exports.json.zst", NULL };
+    struct arena *a = &req->arena;
+    const char *path = *values, *file = path_file_name(path);
+    const char *folder = arena_strndup(a, path, file > path ? (size_t)(file - path) - 1 : 0);
+    const char *of_shards = text_without_suffix(a, folder, "/shards");
 
-    for (unsigned i = 0; i < sizeof indexes / sizeof *indexes; i++)
-        if (strcmp(file, indexes[i]) == 0 && conda_subdir(subdir)) {
-            conda_repodata_get(req, repo, subdir, file);
-            return;
-        }
-    if (strcmp(file, "repodata_shards.msgpack.zst") == 0 && conda_subdir(subdir))
-        conda_shards_get(req, repo, subdir);
+    if (is_among(file, extras))
+        extra_get(req, repo, path);
+    else if (!conda_folder(folder))
+        missing(req, path);
+    else if (is_among(file, indexes))
+        conda_repodata_get(req, repo, folder, file);
+    else if (strcmp(file, CONDA_SHARD_LIST) == 0)
+        conda_shards_get(req, repo, folder);
+    else if (of_shards && text_has_suffix(file, CONDA_SHARD_SUFFIX))
+        conda_shard_get(req, repo, of_shards, file);
+    else if (text_has_suffix(file, ".conda") || text_has_suffix(file, ".tar.bz2"))
+        package_get(req, repo, without_package(a, folder, file), file);
     else
-        package_get(req, repo, subdir, file);
-}
-
-static void shard_get(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    conda_shard_get(req, repo, values[0], values[1]);
-}
-
-/* NAME/VERSION/SUBDIR/FILE, where the file is stored */
-static void stored_get(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    package_get(req, repo, values[2], values[3]);
+        missing(req, path);
 }
 
 static void package_put(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -77,9 +117,7 @@ static void package_delete(struct http_request *req, const struct repo *repo, co
 static void conda_handle(struct http_request *req, const struct repo *repo, const char *path)
 {
     static const struct format_route routes[] = {
-        { HTTP_M_GET | HTTP_M_HEAD, REPO_READ, ":subdir/:file", channel_get },
-        { HTTP_M_GET | HTTP_M_HEAD, REPO_READ, ":subdir/shards/:file", shard_get },
-        { HTTP_M_GET | HTTP_M_HEAD, REPO_READ, ":name/:version/:subdir/:file", stored_get },
+        { HTTP_M_GET | HTTP_M_HEAD, REPO_READ, "...", channel_get },
         { HTTP_M_DELETE, REPO_DELETE, ":subdir/:file", package_delete },
         { HTTP_M_PUT | HTTP_M_POST, REPO_WRITE, "...", package_put },
         { 0 },

@@ -4,7 +4,9 @@
 #ifndef FORMATS_CONDA_H
 #define FORMATS_CONDA_H
 
+#include "pantera/limits.h"
 #include "pantera/suite.h"
+#include "src/formats/span.h"
 
 /* names.c: rules of CEP 26. */
 bool conda_name(const char *s);
@@ -12,6 +14,8 @@ bool conda_version(const char *s);
 int conda_version_compare(const char *a, const char *b); /* version.c: any text */
 bool conda_build(const char *s);
 bool conda_subdir(const char *s);
+/* A subdir, perhaps below a label or a channel of upstream: "noarch", "label/dev/noarch". */
+bool conda_folder(const char *s);
 
 /* "NAME-VERSION-BUILD.conda" or ".tar.bz2" */
 struct conda_file {
@@ -19,9 +23,22 @@ struct conda_file {
     const char *suffix; /* ".conda" */
 };
 bool conda_file_read(struct arena *a, const char *file, struct conda_file *ret);
-/* Where the file is stored: NAME/VERSION/SUBDIR/FILE */
-const char *conda_file_path(struct arena *a, const struct conda_file *f, const char *subdir,
+/* Where the file is stored: NAME/VERSION/FOLDER/FILE */
+const char *conda_file_path(struct arena *a, const struct conda_file *f, const char *folder,
                             const char *file);
+
+/* record.c: what a channel says about one file. Pure. */
+enum { CONDA_WORD_MOST = 64 };
+struct conda_record {
+    char name[CONDA_WORD_MOST + 1], version[CONDA_WORD_MOST + 1];
+    int64_t size, released_ms; /* 0: unknown */
+    struct digest_values digests;
+};
+/* BAD_REQUEST: clients could not read the record, and some would then refuse the whole channel. `upload`:
+ * also refuses what only the strictest clients cannot read. `why` may be NULL. */
+enum err conda_record_read(struct span record, bool upload, struct conda_record *ret, struct why *why);
+/* The same for a record in a shard. False: it has no valid name and version. */
+bool conda_record_unpack(struct cursor *c, struct conda_record *ret);
 
 /* package.c: describes an uploaded package. The entry of a release is a line `"FILE":RECORD,`. */
 extern const struct publish conda_publish;
@@ -31,17 +48,57 @@ extern const struct suite_kind conda_suite;
 #define CONDA_RECORDS "records" /* an index: the entries */
 #define CONDA_SHARDS "shards"   /* an index: lines "DIGEST PACKAGE" */
 #define CONDA_SHARD_TYPE "application/octet-stream"
+#define CONDA_SHARD_SUFFIX ".msgpack.zst"
+#define CONDA_SHARD_LIST "repodata_shards" CONDA_SHARD_SUFFIX
+#define CONDA_LIST_MOST MIB(64)
+#define CONDA_REPODATA_MOST MIB(256)
 const char *conda_shard_path(struct arena *a, const char *subdir, const char *sha256);
-/* For documents whose path is ".index/SUBDIR/INDEX" and whose source is one of them. */
-const char *conda_index_path(struct arena *a, const char *path, const char *package);
-#define CONDA_INDEX .hosted = conda_index_path, .parts = suite_index_parts
+
+/* sources.c: the indexes of a channel as sources of documents. Pure. */
+/* The document ".index/FOLDER/INDEX", which upstream has at FOLDER/FILE. */
+struct document conda_document(struct arena *a, const struct document_kind *kind, const char *folder,
+                               const char *index, const char *file);
+const char *conda_folder_of(struct arena *a, const char *document_path);
+/* mamba ignores "no-cache": without max-age it uses its copy of an index for an hour. */
+#define CONDA_CACHE_CONTROL "no-cache, max-age=0"
+void conda_answer(struct document_answer *answer, const char *content_type); /* with that header */
+/* Members of the kind of such a document, so that the next two functions can read a hosted member. */
+#define CONDA_INDEX .hosted = suite_log_path, .parts = conda_index_parts
+unsigned conda_index_parts(const struct document_source *s, const struct document *d, struct arena *a,
+                           struct document *ret, unsigned room);
+/* Appends the text of the index. NOT_FOUND: the member has no such subdir. */
+enum err conda_hosted_read(const struct document_source *s, struct arena *a, struct buf *ret,
+                           struct why *why);
+/* An object whose keys are the packages that hosted members have in any subdir. The arena owns it. */
+enum err conda_hosted_names(const struct document_source *sources, unsigned count, struct arena *a,
+                            json_t **ret, struct why *why);
 
 /* repodata.c: repodata.json, also packed, made of all records. */
-void conda_repodata_get(struct http_request *req, const struct repo *repo, const char *subdir,
+void conda_repodata_get(struct http_request *req, const struct repo *repo, const char *folder,
                         const char *file);
+/* True: clients of `repo` get upstream's repodata.json, because nothing is merged or left out. On the loop.
+ */
+bool conda_repodata_passes(struct http_request *req, const struct repo *repo);
+/* passed.c: upstream's repodata.json in any form, with all downloads pointing at the proxy. */
+extern const struct document_kind conda_passed_repodata;
 
 /* shards.c: the list of shards, and one shard. */
-void conda_shards_get(struct http_request *req, const struct repo *repo, const char *subdir);
-void conda_shard_get(struct http_request *req, const struct repo *repo, const char *subdir, const char *file);
+void conda_shards_get(struct http_request *req, const struct repo *repo, const char *folder);
+void conda_shard_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file);
+struct shard_reader {
+    /* Called for every package. Optional. */
+    void (*each)(struct shard_reader *r, const char *package, const unsigned char digest[32]);
+    struct arena *arena;
+    const char *files_base, *shards_base; /* results: base_url and shards_base_url, or NULL */
+};
+/* Reads the list of a hosted member or of an upstream. NOT_FOUND: the member has no such subdir. Pure. */
+enum err conda_shards_read(struct shard_reader *r, const struct document_source *s, struct why *why);
+/* The URL of a file in the folder `base`, which may lack its last slash. */
+const char *conda_url(struct arena *a, const char *base, const char *file);
+
+/* locate.c: finds the record of a proxy's file, for file_want. `passes`: conda_repodata_passes. Pure. */
+struct document conda_locate_index(struct arena *a, const char *folder, bool passes);
+enum err conda_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
+                      struct file_facts *ret, struct why *why);
 
 #endif

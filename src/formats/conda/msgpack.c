@@ -117,6 +117,18 @@ static const struct {
     [0x1f] = { MSGPACK_MAP, 4, 0 },
 };
 
+/* The bytes behind the heads 0xcc to 0xcf are unsigned, those behind 0xd0 to 0xd3 signed. */
+static int64_t integer_read(uint8_t head, const unsigned char *bytes, unsigned size)
+{
+    uint64_t value = 0;
+
+    if (!bytes || head < 0xcc || head > 0xd3 || (head >= 0xd0 && *bytes & 0x80))
+        return 0;
+    for (unsigned i = 0; i < size; i++)
+        value = value << 8 | bytes[i];
+    return value > INT64_MAX ? 0 : (int64_t)value;
+}
+
 static struct msgpack_item head_read(struct cursor *c)
 {
     uint8_t head = cursor_u8(c);
@@ -126,10 +138,12 @@ static struct msgpack_item head_read(struct cursor *c)
         i.type = heads[head & 31].type;
         for (unsigned n = 0; n < heads[head & 31].length; n++)
             i.size = i.size << 8 | cursor_u8(c);
-        (void)cursor_bytes(c, heads[head & 31].more);
+        i.number = integer_read(head, cursor_bytes(c, heads[head & 31].more), heads[head & 31].more);
     } else if (head >= 0x80 && head < 0xc0) {
         i.type = head < 0x90 ? MSGPACK_MAP : head < 0xa0 ? MSGPACK_ARRAY : MSGPACK_TEXT;
         i.size = head & (head < 0xa0 ? 15 : 31);
+    } else if (head < 0x80) {
+        i.number = head;
     }
     return i;
 }

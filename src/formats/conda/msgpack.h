@@ -24,6 +24,7 @@ struct msgpack_item {
     enum msgpack_type type;
     uint32_t size; /* bytes of `data`, or the number of values or pairs that follow */
     const char *data;
+    int64_t number; /* the value of an integer that is not negative; otherwise 0 */
 };
 /* For maps and arrays only the head. */
 struct msgpack_item msgpack_next(struct cursor *c);

@@ -35,6 +35,14 @@ bool conda_subdir(const char *s)
     return consists_of(s, "_-", false);
 }
 
+bool conda_folder(const char *s)
+{
+    for (const char *slash; (slash = strchr(s, '/')); s = slash + 1)
+        if (slash == s || *s == '.')
+            return false;
+    return conda_subdir(s);
+}
+
 bool conda_file_read(struct arena *a, const char *file, struct conda_file *ret)
 {
     static const char *const suffixes[] = { ".conda", ".tar.bz2" };
@@ -58,7 +66,7 @@ bool conda_file_read(struct arena *a, const char *file, struct conda_file *ret)
     return false;
 }
 
-const char *conda_file_path(struct arena *a, const struct conda_file *f, const char *subdir, const char *file)
+const char *conda_file_path(struct arena *a, const struct conda_file *f, const char *folder, const char *file)
 {
-    return arena_printf(a, "%s/%s/%s/%s", f->name, f->version, subdir, file);
+    return arena_printf(a, "%s/%s/%s/%s", f->name, f->version, folder, file);
 }

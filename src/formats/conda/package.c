@@ -82,6 +82,17 @@ static void index_clean(json_t *index)
         json_object_del(index, unused[i]);
 }
 
+/* One record that a client cannot read would break the channel for all packages. */
+static enum err record_check(const char *text, struct why *why)
+{
+    struct conda_record unused;
+    struct span record;
+
+    if (!span_read(text, strlen(text), &record))
+        return fail(why, ERR_BAD_REQUEST, INDEX " is nested too deeply for clients");
+    return conda_record_read(record, true, &unused, why);
+}
+
 static enum err conda_inspect(struct upload *u, int fd, struct why *why)
 {
     struct arena *a = &u->arena;
@@ -102,10 +113,13 @@ static enum err conda_inspect(struct upload *u, int fd, struct why *why)
     json_object_update_new(index, json_pack("{s:s, s:s, s:I, s:I}", "md5", md5, "sha256", sha256, "size",
                                             (json_int_t)u->file_size, "indexed_timestamp", /* CEP 47 */
                                             (json_int_t)u->released_ms));
+    const char *record = json_text(a, json_incref(index));
+    if ((e = record_check(record, why)))
+        return e;
     u->package = f.name;
     u->release.version = f.version;
     u->release.variant = arena_printf(a, "%s/%s%s", subdir, f.build, f.suffix);
-    u->release.entry = arena_printf(a, "\"%s\":%s,\n", file, json_text(a, json_incref(index)));
+    u->release.entry = arena_printf(a, "\"%s\":%s,\n", file, record);
     upload_name(u, arena_printf(a, "%s/%s", subdir, file), "application/octet-stream");
     return OK;
 }

@@ -11,28 +11,19 @@
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
 
-#define LIST_MOST MIB(64)
-#define SUFFIX ".msgpack.zst"
-
 /* --- reading lists --- */
-
-/* Calls `each` for every package. */
-struct shard_reader {
-    void (*each)(struct shard_reader *r, const char *package, const unsigned char digest[32]);
-    const char *base; /* result: shards_base_url, or NULL */
-    struct arena *arena;
-};
 
 static void info_read(struct shard_reader *r, struct cursor *c, uint32_t pairs)
 {
     while (pairs-- && !c->bad) {
         struct msgpack_item name = msgpack_next(c);
-        if (!msgpack_is(&name, "shards_base_url")) {
-            msgpack_skip(c);
-            continue;
-        }
-        struct msgpack_item value = msgpack_next(c);
-        r->base = value.type == MSGPACK_TEXT ? arena_strndup(r->arena, value.data, value.size) : NULL;
+        struct cursor ahead = *c;
+        struct msgpack_item value = msgpack_next(&ahead);
+        msgpack_skip(c);
+        if (value.type == MSGPACK_TEXT && msgpack_is(&name, "shards_base_url"))
+            r->shards_base = arena_strndup(r->arena, value.data, value.size);
+        else if (value.type == MSGPACK_TEXT && msgpack_is(&name, "base_url"))
+            r->files_base = arena_strndup(r->arena, value.data, value.size);
     }
 }
 
@@ -41,10 +32,12 @@ static void shards_read_all(struct shard_reader *r, struct cursor *c, uint32_t p
     char package[65];
 
     while (pairs-- && !c->bad && !budget_spent()) {
-        struct msgpack_item name = msgpack_next(c), digest = msgpack_next(c);
-        if (name.type != MSGPACK_TEXT || digest.type != MSGPACK_BYTES) {
-            c->bad = true;
-        } else if (r->each && name.size < sizeof package && digest.size == 32) {
+        struct msgpack_item name = msgpack_next(c);
+        struct cursor ahead = *c;
+        struct msgpack_item digest = msgpack_next(&ahead);
+        msgpack_skip(c);
+        if (r->each && name.type == MSGPACK_TEXT && name.size < sizeof package &&
+            digest.type == MSGPACK_BYTES && digest.size == 32) {
             memcpy(package, name.data, name.size);
             package[name.size] = 0;
             if (conda_name(package))
@@ -85,13 +78,13 @@ static void hosted_read(struct shard_reader *r, char *text)
             r->each(r, line + 65, digest);
 }
 
-static enum err list_read(struct shard_reader *r, const struct document_source *s, struct why *why)
+enum err conda_shards_read(struct shard_reader *r, const struct document_source *s, struct why *why)
 {
     struct buf text;
 
-    buf_init(&text, LIST_MOST);
-    enum err e =
-        s->proxied ? archive_unpack(s->data, s->size, &text, why) : suite_index_read(s, r->arena, &text, why);
+    buf_init(&text, CONDA_LIST_MOST);
+    enum err e = s->proxied ? archive_unpack(s->data, s->size, &text, why)
+                            : conda_hosted_read(s, r->arena, &text, why);
     (void)buf_puts(&text, "");
     if (!e && !s->proxied)
         hosted_read(r, text.data);
@@ -106,6 +99,7 @@ static enum err list_read(struct shard_reader *r, const struct document_source *
 struct merge {
     struct shard_reader reader;
     const char *rules; /* registry_name_rules */
+    json_t *hosted;    /* conda_hosted_names */
     json_t *seen;
     bool proxied;
     uint32_t count;
@@ -117,7 +111,8 @@ static void merge_each(struct shard_reader *r, const char *package, const unsign
 {
     struct merge *m = container_of(r, struct merge, reader);
 
-    if (json_object_get(m->seen, package) || (m->proxied && !name_rules_allow(m->rules, package, false)))
+    if (json_object_get(m->seen, package) ||
+        (m->proxied && !name_rules_allow(m->rules, package, json_object_get(m->hosted, package) != NULL)))
         return;
     json_object_set_new(m->seen, package, json_true());
     msgpack_text(&m->shards, package);
@@ -129,7 +124,7 @@ static enum err render(const struct merge *m, const char *subdir, struct buf *re
 {
     struct buf all;
 
-    buf_init(&all, LIST_MOST);
+    buf_init(&all, CONDA_LIST_MOST);
     msgpack_map(&all, 3);
     msgpack_text(&all, "version");
     buf_u8(&all, 1);
@@ -149,82 +144,113 @@ static enum err render(const struct merge *m, const char *subdir, struct buf *re
     return e;
 }
 
-/* The variant: "SUBDIR\n" and registry_name_rules. */
+/* The source of a member whose upstream has the subdir, but no shards. */
+static const struct document_kind unsharded_kind = { .name = "conda-unsharded",
+                                                     .limit = CONDA_REPODATA_MOST };
+
+/* Hosted members come first. NOT_FOUND: no member has the subdir, or one has no shards. Clients then read
+ * repodata.json, which has all members. */
+static enum err members_merge(struct merge *m, const struct document_source *sources, unsigned count,
+                              struct why *why)
+{
+    unsigned read = 0;
+
+    for (unsigned pass = 0; pass < 2; pass++)
+        for (const struct document_source *s = sources; s < sources + count; s++) {
+            if (s->kind == &unsharded_kind)
+                return fail(why, ERR_NOT_FOUND,
+                            "'%.60s', a member, has no shards, so clients read repodata.json", s->repo);
+            if ((m->proxied = s->proxied) != (pass == 1))
+                continue;
+            enum err e = conda_shards_read(&m->reader, s, why);
+            if (e && e != ERR_NOT_FOUND)
+                return e;
+            read += !e;
+        }
+    return read ? OK : ERR_NOT_FOUND;
+}
+
+/* The variant: registry_name_rules. */
 static enum err list_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    size_t subdir = strcspn(q->variant, "\n");
     struct merge m = { .reader = { .each = merge_each, .arena = q->arena },
-                       .rules = q->variant + subdir + 1,
+                       .rules = q->variant,
                        .seen = json_object() };
-    enum err e = OK;
 
-    buf_init(&m.shards, LIST_MOST);
-    for (unsigned pass = 0; pass < 2 && !e; pass++) /* hosted members first */
-        for (unsigned i = 0; i < count && !e; i++) {
-            m.proxied = sources[i].proxied;
-            if (m.proxied == (pass == 1))
-                e = list_read(&m.reader, &sources[i], why);
-        }
+    buf_init(&m.shards, CONDA_LIST_MOST);
+    enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
     if (!e)
-        e = render(&m, arena_strndup(q->arena, q->variant, subdir), ret);
+        e = members_merge(&m, sources, count, why);
+    if (!e)
+        e = render(&m, path_file_name(conda_folder_of(q->arena, q->path)), ret);
     buf_free(&m.shards);
     json_decref(m.seen);
-    answer->content_type = CONDA_SHARD_TYPE;
+    conda_answer(answer, CONDA_SHARD_TYPE);
     return e;
 }
 
-static const struct document_kind list_kind = {
-    .name = "conda-shards", .limit = LIST_MOST, CONDA_INDEX, .compose = list_compose
-};
-
-static struct document list_of(struct arena *a, const char *subdir)
+static bool repodata_instead(const struct document *d, struct arena *a, struct document *ret)
 {
-    return (struct document){ .kind = &list_kind,
-                              .path = arena_printf(a, ".index/%s/" CONDA_SHARDS, subdir),
-                              .url_path = arena_printf(a, "%s/repodata_shards.msgpack.zst", subdir) };
+    *ret = conda_document(a, &unsharded_kind, conda_folder_of(a, d->path), CONDA_RECORDS, "repodata.json");
+    return true;
 }
 
-void conda_shards_get(struct http_request *req, const struct repo *repo, const char *subdir)
+static const struct document_kind list_kind = {
+    .name = "conda-shards", .limit = CONDA_LIST_MOST, CONDA_INDEX, .compose = list_compose
+};
+static const struct document_kind group_list_kind = { .name = "conda-group-shards",
+                                                      .limit = CONDA_LIST_MOST,
+                                                      CONDA_INDEX,
+                                                      .compose = list_compose,
+                                                      .instead = repodata_instead };
+
+void conda_shards_get(struct http_request *req, const struct repo *repo, const char *folder)
 {
     struct arena *a = &req->arena;
-    struct document d = list_of(a, subdir);
+    struct document d = conda_document(a, repository_kind(repo) == REPO_GROUP ? &group_list_kind : &list_kind,
+                                       folder, CONDA_SHARDS, CONDA_SHARD_LIST);
 
     /* A shard without the blocked versions would have another digest, so the list would need every shard. */
     if (registry_judges(worker_of(req), repo, NULL, NULL)) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.60s' has a cooldown, so its clients read repodata.json",
+        reply_fail_text(req, ERR_NOT_FOUND,
+                        "a block or a cooldown applies to '%.60s', so its clients read repodata.json",
                         repo->name);
         return;
     }
-    d.variant = arena_printf(a, "%s\n%s", subdir, registry_name_rules(worker_of(req)->registry, a, repo));
+    d.variant = registry_name_rules(worker_of(req)->registry, a, repo);
     registry_document(req, repo, &d, reply_fail);
 }
 
 /* --- one shard --- */
+
+const char *conda_url(struct arena *a, const char *base, const char *file)
+{
+    return arena_printf(a, "%s%s%s", base, !*base || base[strlen(base) - 1] == '/' ? "" : "/", file);
+}
 
 /* Upstream's list says where the shards are, perhaps on another server. */
 static enum err shard_locate(const struct document_source *index, const struct file_want *want,
                              struct arena *a, struct file_facts *ret, struct why *why)
 {
     struct shard_reader r = { .arena = a };
-    enum err e = list_read(&r, index, why);
-    const char *base = r.base ? r.base : "./shards/", *file = strrchr(want->path, '/') + 1;
+    enum err e = conda_shards_read(&r, index, why);
 
-    ret->url = arena_printf(a, "%s%s%s", base, base[strlen(base) - (*base != 0)] == '/' ? "" : "/", file);
+    ret->url = conda_url(a, r.shards_base ? r.shards_base : "./shards/", path_file_name(want->path));
     return e;
 }
 
-void conda_shard_get(struct http_request *req, const struct repo *repo, const char *subdir, const char *file)
+void conda_shard_get(struct http_request *req, const struct repo *repo, const char *folder, const char *file)
 {
     struct arena *a = &req->arena;
-    struct document list = list_of(a, subdir);
-    struct file_want want = { .path = arena_printf(a, "%s/shards/%s", subdir, file),
+    struct document list = conda_document(a, &list_kind, folder, CONDA_SHARDS, CONDA_SHARD_LIST);
+    struct file_want want = { .path = arena_printf(a, "%s/shards/%s", folder, file),
                               .hidden = true,
                               .expected = { .kinds = DIGEST_SHA256 },
                               .index = &list,
                               .locate = shard_locate };
 
-    if (strlen(file) != 64 + strlen(SUFFIX) || strcmp(file + 64, SUFFIX) != 0 ||
+    if (strlen(file) != 64 + strlen(CONDA_SHARD_SUFFIX) || strcmp(file + 64, CONDA_SHARD_SUFFIX) != 0 ||
         !hex_decode(file, 64, want.expected.sha256)) {
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", file);
         return;
