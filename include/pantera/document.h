@@ -167,11 +167,7 @@ struct document_answer {
     int64_t valid_until_ms;    /* when the next block ends, which changes the result; 0: never */
     const struct document_file *files;
     unsigned file_count;
-    const char *left_out; /* see document_leave_out */
 };
-/* For `compose`: tells the client in the header X-Pantera-Partial that an unreadable source is left out. */
-void document_leave_out(const struct document_request *q, const struct document_source *s,
-                        struct document_answer *answer);
 
 struct document;
 struct document_kind { /* static const; one for each kind of index */

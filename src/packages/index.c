@@ -63,9 +63,7 @@ enum err package_compose(const struct document_request *q, const struct document
             e = source_read(&sources[i], q, &one, why);
             if (e && q->whole)
                 return e;
-            if (e) {
-                document_leave_out(q, &sources[i], answer);
-            } else {
+            if (!e) {
                 merge(&all, &sources[i], &one, answer);
                 read++;
             }

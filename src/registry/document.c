@@ -430,13 +430,6 @@ enum err document_pass(const struct document_request *q, const struct document_s
                                                       : OK;
 }
 
-void document_leave_out(const struct document_request *q, const struct document_source *s,
-                        struct document_answer *answer)
-{
-    answer->left_out =
-        answer->left_out ? arena_printf(q->arena, "%s, %s", answer->left_out, s->repo) : s->repo;
-}
-
 enum err document_json(json_t *json, struct buf *ret, struct document_answer *answer)
 {
     enum err e = json_write(ret, json, 0);

@@ -281,7 +281,8 @@ INPUTS = {
         index_limit=4, dense=empty_objects),
     "conda": Inputs(
         upload=lambda v, n: conda_upload(v, depends=[f"d{i}" for i in range(n)]),
-        index=plain("noarch/repodata.json", '"lib-1.0.#-0.conda":{"name":"lib","timestamp":1}',
+        index=plain("noarch/repodata.json",
+                    '"lib-1.0.#-0.conda":{"name":"lib","version":"1.0.#","timestamp":1}',
                     '{"packages.conda":{', ",", "}}"),
         too_large=lambda: conda_upload("1.0", license="x" * MIB),
         index_limit=256, proxy={"cooldown": {"enabled": True}}),

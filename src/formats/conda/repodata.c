@@ -88,7 +88,6 @@ static enum err hosted_take(struct merge *m, struct why *why)
 static enum err members_take(struct merge *m, const struct document_source *sources, unsigned count,
                              struct why *why)
 {
-    enum err failure = ERR_NOT_FOUND;
     unsigned read = 0;
 
     for (unsigned pass = 0; pass < 2; pass++)
@@ -97,15 +96,11 @@ static enum err members_take(struct merge *m, const struct document_source *sour
             if (m->from->proxied != (pass == 1))
                 continue;
             enum err e = m->from->proxied ? upstream_take(m, why) : hosted_take(m, why);
-            read += !e;
-            if (!e || e == ERR_NOT_FOUND)
-                continue;
-            if (m->q->whole)
+            if (e && e != ERR_NOT_FOUND)
                 return e;
-            document_leave_out(m->q, m->from, m->answer);
-            failure = e;
+            read += !e;
         }
-    return read ? OK : failure;
+    return read ? OK : ERR_NOT_FOUND;
 }
 
 static enum err render(const char *folder, const struct buf *packages, const struct buf *conda, bool packed,

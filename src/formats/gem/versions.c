@@ -279,7 +279,6 @@ static enum err versions_compose(const struct document_request *q, const struct 
                                  struct why *why)
 {
     json_t *hosted = q->variant ? json_in(q->arena, json_object()) : NULL;
-    unsigned failed = 0;
 
     answer->content_type = "text/plain; charset=utf-8";
     if (!hosted && sources->proxied && !gem_is_classic(sources)) { /* clients have upstream's beginning */
@@ -289,10 +288,8 @@ static enum err versions_compose(const struct document_request *q, const struct 
         for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
             for (const struct document_source *s = sources; s < sources + count; s++) {
                 enum err e = s->proxied == (pass == 1) ? add_member(q, s, hosted, ret, answer, why) : OK;
-                if (e && (q->whole || ++failed == count))
-                    return e;
                 if (e)
-                    document_leave_out(q, s, answer);
+                    return e;
             }
     }
     gem_answer_expire(sources, count, answer);
