@@ -10,6 +10,7 @@ import os
 import re
 import sqlite3
 import zipfile
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
@@ -127,7 +128,8 @@ class Recording:
         body = gzip.decompress(response.body) if response.body[:2] == b"\x1f\x8b" else response.body
         if path.endswith("repomd.xml") or b"\0" in body or not is_text(body):
             return response  # such answers contain digests or signatures of the dates
-        text = re.sub(r"127\.0\.0\.1:\d+", "", self.VARYING.sub("", body.decode()))
+        # Composer's index leaves out a time that is equal to the one before it.
+        text = re.sub(r'127\.0\.0\.1:\d+|,"time":""', "", self.VARYING.sub("", body.decode()))
         self.texts[re.sub(r"[0-9a-f]{64}", "", path)] = text
         return response
 
@@ -366,6 +368,33 @@ def test_a_deb_package_without_a_mark_is_never_promoted(site, suites, found):
     assert ("recovered/main" in notes.get((repo, "lib"), "")) == (found == "recovered")
 
 
+def test_a_suite_without_packages_stays(site):
+    kind = KINDS["deb"]
+    repo = site.filled(kind, ["lib"])
+    assert site.admin.repo("PUT", f"/{repo}/?suite=old", small_deb("gone", "1")).status == 201
+    assert kind.delete(site.admin, repo, "gone", "1").status < 300
+    assert site.harm(lose, repo, "dists/%")
+    site.repair()
+    assert deb_packages(site.admin, "old", repo=repo) == []
+    assert kind.versions(site.admin, repo, "lib") == set(VERSIONS)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", ["deb", "helm"])
+def test_more_packages_than_one_step_takes(site, name):
+    """A set of indexes takes 256 changed packages, and a turn of the loop lists 256 rows."""
+    kind, names = KINDS[name], [f"p{n}x" for n in range(270)]
+    repo, token = site.repository(kind), site.admin.clients[0].authorization.split()[1]
+    with ThreadPoolExecutor(8) as pool:
+        uploads = pool.map(lambda p: kind.publish(site.client(token=token), repo, p, "1.0.0"), names)
+        assert {response.status for response in uploads} == {201}
+    site.harm(lose, repo)
+    site.repair()
+    listed = (str(deb_packages(site.admin, "stable", repo=repo)) if name == "deb"
+              else kind.index(site.admin, repo, "").body.decode())
+    assert set(re.findall(r"p\d+x", listed)) == set(names)
+
+
 def jar_of_plugin(name):
     out = io.BytesIO()
     with zipfile.ZipFile(out, "w") as z:
@@ -446,9 +475,11 @@ def test_a_pakx_package_keeps_its_owner(site):
                       {"Content-Type": "application/json"}).status == 201
     assert kind.publish(owner, repo, "owner/lib", "1.0.0").status == 201
     site.harm(lose, repo)
+    import_file(site.admin, "pakx", f"{repo}/{kind.file('owner/lib', '0.9.0')}",
+                kind.archive(site.admin, "owner/lib", "0.9.0"))
     assert kind.publish(stranger, repo, "owner/lib", "1.1.0").status == 403
     assert kind.publish(owner, repo, "owner/lib", "1.1.0").status == 201
-    assert kind.versions(owner, repo, "owner/lib") == set(VERSIONS)
+    assert kind.versions(owner, repo, "owner/lib") == {"0.9.0", *VERSIONS}
 
 
 # --- real clients ---

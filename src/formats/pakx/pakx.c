@@ -587,7 +587,9 @@ static void on_import_known(enum err e, const struct why *why, const char *data,
     struct why refusal;
 
     (void)digests;
-    if (e && e != ERR_NOT_FOUND)
+    if (e == ERR_IO) /* the registration is lost, and an import only needs its owner */
+        known = pakx_registration_bare(&m->arena, imported_package(m));
+    if (e && e != ERR_NOT_FOUND && e != ERR_IO)
         imported_end(m, e, why);
     else if (!repo || !m->req) /* without the request, the caller's rights are not known */
         imported_end(m, ERR_NOT_FOUND, NULL);

@@ -58,7 +58,9 @@ void pakx_body(struct http_request *req, void (*then)(struct http_request *req, 
 enum err pakx_may_change(struct http_request *req, const struct repo *repo, const char *package,
                          const json_t *registration, struct why *why);
 
-/* rebuild.c: rebuilds the registration at `path` if it is lost, because a publisher needs its owner. */
+/* rebuild.c: a registration that only has the package's owner; the arena's. */
+json_t *pakx_registration_bare(struct arena *a, const char *package);
+/* Rebuilds the registration at `path` if it is lost, because a publisher needs its owner. */
 void pakx_registration_mend(struct http_request *req, const struct repo *repo, const char *path,
                             registry_done_cb *done);
 

@@ -24,16 +24,18 @@ static bool plan(struct rebuild *r)
     return true;
 }
 
-/* A package keeps its owner, because users register packages only under their own name. */
+/* The owner is known, because users register packages only under their own name. */
+json_t *pakx_registration_bare(struct arena *a, const char *package)
+{
+    return json_in(a, json_pack("{s:s%}", "publisher", package, strcspn(package, "/")));
+}
+
 static enum err finish(struct rebuild *r, struct buf *document, struct why *why)
 {
     const char *package = registered_package(r);
 
     (void)why;
-    if (!package)
-        return OK;
-    json_t *registration = json_pack("{s:s%}", "publisher", package, strcspn(package, "/"));
-    return json_write(document, json_in(&r->arena, registration), 0);
+    return package ? json_write(document, pakx_registration_bare(&r->arena, package), 0) : OK;
 }
 
 const struct rebuild_kind pakx_rebuild = {
