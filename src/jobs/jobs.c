@@ -107,9 +107,11 @@ enum err job_step(struct job *j, struct why *why)
     return job_confirm(j, &ignored) == ERR_CANCELED ? fail(why, ERR_CANCELED, "%s", ignored.text) : OK;
 }
 
+/* A timer that is due at once fires before the loop polls. Without uv_stop, that poll would never end. */
 static void on_pause_over(uv_timer_t *timer)
 {
     *(volatile bool *)timer->data = true;
+    uv_stop(timer->loop);
 }
 
 static void on_pause_closed(uv_handle_t *timer)
