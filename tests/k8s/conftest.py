@@ -13,6 +13,7 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 STATE = os.environ.get("PANTERA_K8S_DIR", f"{ROOT}/build/k8s")
 TOOLS = os.environ.get("PANTERA_TOOLS") or f"{ROOT}/build/tools"
 NAME = "registry-pantera"
+CHART = f"{ROOT}/helm/pantera"
 
 
 def call(*command, check=True, **env):
@@ -60,13 +61,13 @@ class Load:
 class Registry:
     """An installation of the chart."""
 
-    def __init__(self, values, release="registry"):
-        self.values, self.release, self.name = values, release, f"{release}-pantera"
+    def __init__(self, values, release="registry", chart=CHART):
+        self.values, self.release, self.name, self.chart = values, release, f"{release}-pantera", chart
         self.helm("upgrade", "--install", "--wait", "--timeout", "5m")
         self.address = kubectl("get", "service", self.name, "-o", "jsonpath={.spec.clusterIP}")
 
     def helm(self, command, *words):
-        return run("helm", command, self.release, f"{ROOT}/helm/pantera", "-f", self.values, *words)
+        return run("helm", command, self.release, self.chart, "-f", self.values, *words)
 
     def uninstall(self):
         run("helm", "uninstall", self.release, "--wait")

@@ -4,9 +4,10 @@ import json
 import os
 import shutil
 
-from conftest import HERE, NAME, ROOT, STATE, TOOLS, Load, Registry, call, kubectl, run, wait_until
+from conftest import CHART, HERE, NAME, ROOT, STATE, TOOLS, Load, Registry, call, kubectl, run, wait_until
 
 FIRST = "b8826bf"  # version 0.1.0, with schema 11
+OLD_CHART = "69b88bb"  # its jobs sign in as the first administrator
 
 
 def test_helm_test(registry):
@@ -109,39 +110,70 @@ def test_upgrade_from_the_first_version(registry):
     old.uninstall()
 
 
+def one_node(registry, release, chart=CHART, **more):
+    """Another installation, with a storage and a CronJob for backups."""
+    with open(registry.values, encoding="utf-8") as f:
+        values = {**json.load(f), "replicas": 1, "backup": {"schedule": "0 3 29 2 *"}, **more}
+    s3 = values["storage"]
+    s3["prefix"] = release
+    with open(f"{STATE}/{release}.json", "w", encoding="utf-8") as f:
+        json.dump(values, f)
+    other = Registry(f"{STATE}/{release}.json", release, chart)
+    api(other, "PUT", "/storages/backups", {
+        "type": "s3", "bucket": s3["bucket"], "region": s3["region"], "endpoint": s3["endpoint"],
+        "path-style": True, "prefix": f"{release}-backups",
+        "credentials": {"type": "basic", "accessKeyId": s3["accessKeyId"],
+                        "secretAccessKey": s3["secretAccessKey"]}})
+    return other
+
+
+def api(registry, method, path, body):
+    run("curl", "-sSf", "-X", method, f"http://{registry.address}:8086/api/v1{path}", "-d", json.dumps(body),
+        "-H", f"Authorization: Bearer {registry.token()}", "-H", "Content-Type: application/json")
+
+
+def change_password(registry):
+    password = kubectl("get", "secret", f"{registry.name}-admin", "-o",
+                       "go-template={{.data.password | base64decode}}")
+    api(registry, "POST", "/users/admin/password", {"old_pass": password, "new_pass": "Another-Password-2"})
+
+
+def back_up(registry):
+    kubectl("create", "job", "backup-now", f"--from=cronjob/{registry.name}-backup")
+    kubectl("wait", "--for=condition=complete", "job/backup-now", "--timeout=120s")
+    kubectl("delete", "job", "backup-now")
+
+
+def user_of(registry):
+    field = "jsonpath={.spec.securityContext.runAsUser}"
+    return int(kubectl("get", "pod", f"{registry.name}-1", "-o", field))
+
+
 def test_any_user_id_and_the_jobs_credential(registry):
     """As in OpenShift: a user that the image does not know, in the group 0. Backups and resizing go on after
     the first administrator's password has changed."""
-    with open(registry.values, encoding="utf-8") as f:
-        values = json.load(f)
-    values["replicas"] = 1
-    values["storage"]["prefix"] = "any-user"
-    values["podSecurityContext"] = {"runAsUser": 1000730000, "runAsGroup": 0, "fsGroup": None}
-    values["backup"] = {"schedule": "0 3 29 2 *"}
-    with open(f"{STATE}/any-user.json", "w", encoding="utf-8") as f:
-        json.dump(values, f)
-    other = Registry(f"{STATE}/any-user.json", "any")
+    context = {"runAsUser": 1000730000, "runAsGroup": 0, "fsGroup": None}
+    other = one_node(registry, "any", podSecurityContext=context)
     run("helm", "test", "any", "--timeout", "3m")
-    assert kubectl("get", "pod", f"{other.name}-1", "-o", "jsonpath={.spec.securityContext.runAsUser}") == (
-        "1000730000")
-    token = other.token()
-
-    def api(method, path, body):
-        run("curl", "-sSf", "-X", method, f"http://{other.address}:8086/api/v1{path}", "-d", json.dumps(body),
-            "-H", f"Authorization: Bearer {token}", "-H", "Content-Type: application/json")
-
-    s3 = values["storage"]
-    api("PUT", "/storages/backups", {
-        "type": "s3", "bucket": s3["bucket"], "region": s3["region"], "endpoint": s3["endpoint"],
-        "path-style": True, "prefix": "any-user-backups",
-        "credentials": {"type": "basic", "accessKeyId": s3["accessKeyId"],
-                        "secretAccessKey": s3["secretAccessKey"]}})
-    password = kubectl("get", "secret", f"{other.name}-admin", "-o",
-                       "go-template={{.data.password | base64decode}}")
-    api("POST", "/users/admin/password", {"old_pass": password, "new_pass": "Another-Password-2"})
+    assert user_of(other) == 1000730000
+    change_password(other)
     other.upgrade("replicas=3", "test.roundTrip=false")
     run("helm", "test", "any", "--timeout", "3m")
-    kubectl("create", "job", "any-backup", f"--from=cronjob/{other.name}-backup")
-    kubectl("wait", "--for=condition=complete", "job/any-backup", "--timeout=120s")
-    kubectl("delete", "job", "any-backup")
+    back_up(other)
+    other.uninstall()
+
+
+def test_upgrade_from_an_older_chart(registry):
+    """With --reuse-values, and although the password has changed: the pods keep their user, and the jobs get
+    their token."""
+    call("git", "-C", ROOT, "archive", "-o", f"{STATE}/chart.tar", OLD_CHART, "helm")
+    call("tar", "-xf", f"{STATE}/chart.tar", "-C", STATE)
+    image = kubectl("get", "pod", f"{NAME}-1", "-o", "jsonpath={.spec.containers[0].image}")
+    other = one_node(registry, "older", f"{STATE}/helm/pantera",
+                     image={"pullPolicy": "Never", "tag": image.rpartition(":")[2]})
+    change_password(other)
+    other.chart = CHART
+    other.upgrade()
+    assert user_of(other) == 10001
+    back_up(other)
     other.uninstall()

@@ -203,7 +203,8 @@ def test_routes(render):
     assert protocol not in plain["Ingress/r-pantera"]["metadata"]["annotations"]
     assert secure["Ingress/r-pantera"]["metadata"]["annotations"][protocol] == "HTTPS"
     for objects, expected in ((plain, None), (secure, "https")):
-        assert {port.get("appProtocol") for port in objects["Service/r-pantera"]["spec"]["ports"]} == {expected}
+        ports = objects["Service/r-pantera"]["spec"]["ports"]
+        assert {port.get("appProtocol") for port in ports} == {expected}
     assert "BackendTLSPolicy/r-pantera" not in plain
     assert secure["BackendTLSPolicy/r-pantera"]["spec"]["validation"]["hostname"] == "r-pantera.default.svc"
 
