@@ -208,6 +208,9 @@ struct publish { /* static const: one for each kind of upload */
     /* A release can get more files later, for example wheels for other platforms. If this function is NULL,
      * a release never changes. Otherwise it adds the upload to the release `known`, which has a file. */
     enum err (*extend)(struct upload *u, struct release *known, struct why *why);
+    /* `extend` can put a new file in front of the release's files, as for a branch. Only the first file then
+     * counts as a repeated upload; an earlier one goes to `extend` again. */
+    bool moves;
     /* Answers a successful upload, on the loop. NULL: 201 with the address of the release. */
     void (*answer)(struct http_request *req, const struct upload *u);
     registry_fail_cb *fail; /* answers an error */
@@ -267,9 +270,15 @@ struct package_search {
      * the package out. A format that publishes with this engine uses releases_path and releases_read. */
     const char *(*path)(struct arena *a, const char *package);
     json_t *(*describe)(struct arena *a, const char *package, const char *data, size_t size);
+    /* Instead of `describe`, if a package's document decides whether it matches `query`. NULL: the package
+     * does not match, and does not count for offset and total. Up to SEARCH_SCANNED packages are all offered;
+     * in larger repositories only those with `words` in their name. */
+    json_t *(*match)(struct arena *a, const char *query, const char *data, size_t size);
+    const char *query;
     /* `found`: an array of the descriptions, borrowed; `total`: how many packages match. On the loop. */
     void (*answer)(struct http_request *req, json_t *found, int64_t total);
 };
+enum { SEARCH_SCANNED = 1000 };
 /* The words of a query, between blanks. */
 const char *const *package_search_words(struct arena *a, const char *query);
 /* The caller has checked the permission. `s` is copied. */
@@ -329,6 +338,9 @@ bool package_allowed(const struct document_source *s, const char *package, const
  * refusal of a younger file then does not count against this one. */
 bool package_file_allowed(const struct document_source *s, const char *package, const char *version,
                           int64_t released_ms, struct document_answer *answer);
+/* For `render`: tells the client in the header X-Pantera-Left-Out that the index lacks this version, because
+ * clients cannot read its entry. */
+void package_left_out(const struct document_request *q, struct document_answer *answer, const char *version);
 /* For file_want.locate: finds the file's URL, digests and date in the index. */
 enum err package_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                         struct file_facts *ret, struct why *why);

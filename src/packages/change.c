@@ -67,10 +67,17 @@ bool package_removes(const struct package_removal *r, const char *path)
     return strcmp(path, r->path) == 0 || (r->tree && strncmp(path, r->path, n) == 0 && path[n] == '/');
 }
 
-/* Does the deletion include the release's first file? Then the release goes, with all its files. */
-static bool is_deleted(const struct package_removal *r, const struct release *release)
+/* Does the deletion include the release's first file? Then the release goes, with all its files. A release
+ * without files goes with the folder that it would have. */
+static bool is_deleted(struct upload *u, const struct release *release)
 {
-    return release->file_count && package_removes(r, release->files[0].path);
+    const struct package_removal *r = u->format;
+    struct arena *a = &u->arena;
+
+    if (release->file_count)
+        return package_removes(r, release->files[0].path);
+    return r->tree &&
+           package_removes(r, arena_printf(a, "%s/%s", releases_package(a, u->document), release->version));
 }
 
 /* Pool thread. */
@@ -88,7 +95,7 @@ static enum err remove_change(struct upload *u, const char *data, size_t size, s
     enum err e = releases_read(&all, data, size, why);
     for (unsigned i = 0; !e && i < all.count; i++) {
         const struct release *release = &all.list[i];
-        if (!is_deleted(r, release)) {
+        if (!is_deleted(u, release)) {
             releases_add(&left, release);
             continue;
         }
@@ -125,9 +132,18 @@ static const char *package_at(struct registry *r, struct arena *a, const struct 
 struct folder { /* the request's memory */
     struct repo_ref repo;
     const char *path;
-    bool existed;
+    bool existed; /* the folder had files, or a document named a release in it */
     registry_done_cb *done;
+    const char *document;  /* that names the folder's files; or NULL */
+    int64_t document_size; /* before the deletion */
 };
+
+static int64_t document_size(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct registry_stat stat;
+
+    return registry_stat(worker_of(req)->registry, &req->arena, repo, path, &stat) ? 0 : stat.size;
+}
 
 static bool folder_exists(struct http_request *req, const struct repo *repo, const char *path)
 {
@@ -158,20 +174,26 @@ static void on_document(struct http_request *req, enum err e, const struct why *
     struct folder *f = req->context;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &f->repo);
 
-    if ((e && e != ERR_NOT_FOUND) || !repo) /* NOT_FOUND: files can be left that no document names */
+    if ((e && e != ERR_NOT_FOUND) || !repo) { /* NOT_FOUND: files can be left that no document names */
         f->done(req, e ? e : ERR_NOT_FOUND, why);
-    else
-        registry_delete_tree(req, repo, arena_printf(&req->arena, ".packages/%s", f->path), on_documents);
+        return;
+    }
+    f->existed = f->existed || document_size(req, repo, f->document) < f->document_size;
+    registry_delete_tree(req, repo, arena_printf(&req->arena, ".packages/%s", f->path), on_documents);
 }
 
 /* Prepares on_document and on_documents. */
 static void folder_later(struct http_request *req, const struct repo *repo, const char *path,
-                         registry_done_cb *done)
+                         const char *document, registry_done_cb *done)
 {
     struct folder *f = arena_alloc(&req->arena, sizeof *f);
 
-    *f = (struct folder){ repo_ref_of(repo), arena_strdup(&req->arena, path), folder_exists(req, repo, path),
-                          done };
+    *f = (struct folder){ .repo = repo_ref_of(repo),
+                          .path = arena_strdup(&req->arena, path),
+                          .existed = folder_exists(req, repo, path),
+                          .done = done,
+                          .document = document ? arena_strdup(&req->arena, document) : NULL,
+                          .document_size = document ? document_size(req, repo, document) : 0 };
     req->context = f;
 }
 
@@ -198,7 +220,7 @@ void package_remove_from(struct http_request *req, const struct repo *repo, cons
     if (plain_remove(req, repo, r->path, r->tree, done))
         return;
     if (r->tree)
-        folder_later(req, repo, r->path, done);
+        folder_later(req, repo, r->path, document, done);
     struct upload *u = package_change(req, repo, r->tree ? on_document : done);
     struct package_removal kept = { arena_strdup(&u->arena, r->path), r->tree };
     u->format = arena_memdup(&u->arena, &kept, sizeof kept);
@@ -211,7 +233,8 @@ void package_remove_folder(struct http_request *req, const struct repo *repo, co
 {
     if (plain_remove(req, repo, path, true, done))
         return;
-    folder_later(req, repo, path, done); /* first the documents, so that no index names a missing file */
+    /* First the documents, so that no index names a missing file. */
+    folder_later(req, repo, path, NULL, done);
     registry_delete_tree(req, repo, documents, on_documents);
 }
 

@@ -6,6 +6,7 @@
 
 #include "pantera/budget.h"
 #include "pantera/package.h"
+#include "pantera/text.h"
 
 static const struct package_index *index_of(const struct document_kind *kind)
 {
@@ -75,6 +76,18 @@ enum err package_compose(const struct document_request *q, const struct document
     return index_of(q->kind)->render(q, &all, ret, answer, why);
 }
 
+void package_left_out(const struct document_request *q, struct document_answer *answer, const char *version)
+{
+    enum { NAMED_BYTES = 200 };
+    const char **header = answer->headers[sizeof answer->headers / sizeof *answer->headers - 1];
+    const char *before = header[1] ? header[1] : "";
+
+    header[0] = "X-Pantera-Left-Out";
+    if (strlen(before) < NAMED_BYTES)
+        header[1] = arena_printf(q->arena, "%s%s%s", before, *before ? ", " : "",
+                                 percent_encode(q->arena, arena_printf(q->arena, "%.60s", version), true));
+}
+
 /* --- files --- */
 
 enum err package_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
@@ -97,7 +110,9 @@ enum err package_locate(const struct document_source *index, const struct file_w
                 continue;
             *ret = (struct file_facts){ .url = file->url,
                                         .digests = file->digests,
-                                        .released_ms = all.list[i].released_ms };
+                                        .released_ms = all.list[i].released_ms,
+                                        .package = want->package,
+                                        .version = all.list[i].version };
             return OK;
         }
     return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);

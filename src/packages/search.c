@@ -12,6 +12,7 @@
 #include "pantera/tether.h"
 
 enum { WORDS_MOST = 8 };
+enum { COUNTED_LEAST = 100 }; /* `match` sees so many packages even if the page is full, for an exact total */
 
 struct search {
     struct package_search what;
@@ -23,6 +24,9 @@ struct search {
     const char **names; /* of the packages */
     unsigned repo_count, repo_at, name_count, name_at;
     int64_t total;
+    unsigned matched; /* packages that `match` has accepted */
+    enum err err;
+    struct why why;
     char *data; /* the current document */
     size_t size;
     json_t *found;
@@ -32,7 +36,9 @@ static void search_load(struct search *s);
 
 static void search_end(struct search *s)
 {
-    if (s->req)
+    if (s->req && s->err)
+        reply_fail(s->req, s->err, &s->why);
+    else if (s->req)
         s->what.answer(s->req, s->found, s->total);
     free(s->data);
     json_decref(s->found);
@@ -47,6 +53,21 @@ static void search_next_name(struct search *s)
     search_load(s);
 }
 
+static bool is_page_full(const struct search *s)
+{
+    return json_array_size(s->found) >= s->what.limit;
+}
+
+/* With `match`, the names are only candidates, so the page is cut here. Takes `object`. */
+static void match_take(struct search *s, json_t *object)
+{
+    if (!object)
+        s->total--;
+    else if (s->matched++ >= s->what.offset && !is_page_full(s))
+        json_array_append(s->found, object);
+    json_decref(object);
+}
+
 /* Pool thread. */
 static void document_describe(struct work *work)
 {
@@ -55,10 +76,16 @@ static void document_describe(struct work *work)
 
     arena_init(&a);
     budget_begin(s->size);
-    json_t *object = s->what.describe(&a, s->names[s->name_at], s->data, s->size);
-    if (budget_end(OK, "the stored index", &(struct why){ "" }) == OK && object)
-        json_array_append(s->found, object);
-    json_decref(object);
+    json_t *object = s->what.match ? s->what.match(&a, s->what.query, s->data, s->size)
+                                   : s->what.describe(&a, s->names[s->name_at], s->data, s->size);
+    if (budget_end(OK, "the stored index", &(struct why){ "" })) {
+        json_decref(object);
+        object = NULL;
+    }
+    if (s->what.match)
+        match_take(s, object);
+    else if (object)
+        json_array_append_new(s->found, object);
     arena_release(&a);
 }
 
@@ -72,12 +99,14 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
 {
     struct search *s = arg;
 
-    (void)why, (void)digests;
+    (void)digests;
     if (e == ERR_NOT_FOUND) {
         s->repo_at++;
         search_load(s);
-    } else if (e) {
-        search_next_name(s);
+    } else if (e) { /* a shorter list would look complete */
+        s->err = fail(&s->why, e, "the index of '%.100s' cannot be read: %.120s", s->names[s->name_at],
+                      why_text(why, e));
+        search_end(s);
     } else {
         free(s->data);
         s->data = malloc(size + 1);
@@ -91,7 +120,9 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
 
 static void search_load(struct search *s)
 {
-    for (; s->req && s->name_at < s->name_count; s->name_at++, s->repo_at = 0)
+    bool enough = s->what.match && s->name_at >= COUNTED_LEAST && is_page_full(s);
+
+    for (; s->req && !enough && s->name_at < s->name_count; s->name_at++, s->repo_at = 0)
         for (; s->repo_at < s->repo_count; s->repo_at++) {
             const struct repo *repo = repo_ref_get(s->worker->registry, &s->repos[s->repo_at]);
             if (!repo)
@@ -124,7 +155,9 @@ struct order {
     struct package_search what;
     struct repo_ref *repos; /* in the order in which a group asks them */
     unsigned repo_count;
-    const char **names; /* the page of distinct names that `what` asks for */
+    unsigned offset, limit;          /* of the page of names; for `match` it has all candidates */
+    const struct search_node *every; /* the query for all packages */
+    const char **names;              /* that page of distinct names */
     unsigned name_count;
     const char *last; /* of the names so far */
     int64_t total;
@@ -138,33 +171,51 @@ static void names_take(struct order *o, struct arena *a, const struct search_res
         if (o->last && strcmp(o->last, name) == 0)
             continue;
         o->last = arena_strdup(a, name);
-        if (o->total++ < o->what.offset || o->name_count == o->what.limit)
+        if (o->total++ < o->offset || o->name_count == o->limit)
             continue;
         o->names = arena_grow(a, o->names, o->name_count, sizeof *o->names);
         o->names[o->name_count++] = o->last;
     }
 }
 
-/* Pool thread. Several artifacts have the same name, so the page cannot be cut by the query. It reads
- * until it has a name behind the page, so in a large repository the total is a lower bound. */
-static void names_run(struct search_job *j, struct meta_reader *r)
+/* Several artifacts have the same name, so the page cannot be cut by the query. It reads
+ * until it has a name behind the page, so in a large repository the total is a lower bound. False: the
+ * time ran out. */
+static bool names_read(struct search_job *j, struct meta_reader *r, const struct search_node *root,
+                       unsigned ms)
 {
     struct order *o = j->arg;
     struct search_result part = { .more = true };
-    uint64_t deadline_ms = clock_mono_ms() + NAMES_MS;
+    uint64_t deadline_ms = clock_mono_ms() + ms;
 
-    while (!j->err && part.more && o->total <= (int64_t)o->what.offset + o->what.limit) {
+    o->last = NULL;
+    o->total = o->name_count = 0;
+    j->query.root = root;
+    j->query.after = (struct search_place){ 0 };
+    while (!j->err && part.more && o->total <= (int64_t)o->offset + o->limit) {
         struct arena a;
-        if (clock_mono_ms() > deadline_ms) {
-            j->err = fail(&j->why, ERR_BAD_REQUEST, "this page is too far behind: narrow the search");
-            return;
-        }
+        if (clock_mono_ms() > deadline_ms)
+            return false;
         arena_init(&a);
         j->err = search_run(r, &a, &j->query, &part, &j->why);
         names_take(o, &j->arena, &part);
         j->query.after = (struct search_place){ o->last, part.last.doc };
         arena_release(&a);
     }
+    return true;
+}
+
+/* Pool thread. */
+static void names_run(struct search_job *j, struct meta_reader *r)
+{
+    struct order *o = j->arg;
+    const struct search_node *named = j->query.root;
+
+    if (o->what.match && named != o->every && names_read(j, r, o->every, NAMES_MS / 5) &&
+        (j->err || o->total <= SEARCH_SCANNED))
+        return;
+    if (!names_read(j, r, named, NAMES_MS) && o->total <= (int64_t)o->what.offset + o->what.limit)
+        j->err = fail(&j->why, ERR_BAD_REQUEST, "this page is too far behind: narrow the search");
 }
 
 static void names_done(struct search_job *j)
@@ -179,6 +230,7 @@ static void names_done(struct search_job *j)
     s = tether_new(sizeof *s);
     arena_init(&s->arena);
     s->what = o->what;
+    s->what.query = o->what.query ? arena_strdup(&s->arena, o->what.query) : NULL;
     s->worker = worker_of(j->req);
     s->repos = arena_memdup(&s->arena, o->repos, o->repo_count * sizeof *o->repos);
     s->repo_count = o->repo_count;
@@ -211,8 +263,11 @@ void package_search(struct http_request *req, const struct repo *repo, const str
     *o = (struct order){ .what = *what, .repos = arena_alloc(&j->arena, (count + 1) * sizeof *o->repos) };
     for (; o->repo_count < count; o->repo_count++)
         o->repos[o->repo_count] = repo_ref_of(hosted[o->repo_count]);
-    if (!*word) /* any name: all these repositories have the same type */
-        j->query.root = search_also(&j->arena, NULL, SEARCH_TYPE, repo->format);
+    o->offset = what->match ? 0 : what->offset;
+    o->limit = what->match ? what->offset + what->limit + SEARCH_SCANNED : what->limit;
+    o->every = search_also(&j->arena, NULL, SEARCH_TYPE, repo->format); /* all of them have this type */
+    if (!*word)
+        j->query.root = o->every;
     for (; *word; word++)
         j->query.root = search_also(&j->arena, j->query.root, SEARCH_NAME, *word);
     j->query.sort = SEARCH_BY_NAME;

@@ -23,7 +23,7 @@ static enum err release_repeated(struct upload *u, struct release *known, struct
     const struct publication *p = container_of(u, struct publication, upload);
     const struct release *r = &u->release;
 
-    for (unsigned i = 0; r->file_count && i < known->file_count; i++)
+    for (unsigned i = 0; r->file_count && i < known->file_count && !(i && p->kind->moves); i++)
         if (memcmp(known->files[i].digests.sha256, r->files[0].digests.sha256, 32) == 0)
             return ERR_AGAIN;
     if (p->kind->extend)
