@@ -29,7 +29,10 @@ static bool offset_read(const char *at, int64_t *ret_ms)
     if (*at != '+' && *at != '-')
         return false;
     at++;
-    if (!digits(&at, 2, &hours) || *at++ != ':' || !digits(&at, 2, &minutes))
+    if (!digits(&at, 2, &hours))
+        return false;
+    at += *at == ':'; /* servers for Conan write "+0000", as ISO 8601 allows */
+    if (!digits(&at, 2, &minutes))
         return false;
     *ret_ms = sign * (hours * 60 + minutes) * INT64_C(60000);
     return !*at;

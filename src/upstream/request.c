@@ -14,6 +14,7 @@
 #include "private.h"
 #include "pantera/clock.h"
 #include "pantera/log.h"
+#include "pantera/text.h"
 
 enum { HOPS = 6, DRAIN_MOST = 64 << 10, HEADERS_MOST = 24, SWEEP_MS = 100 };
 
@@ -486,6 +487,12 @@ static void enter(struct upstream_private *p)
     }
 }
 
+/* People copy the URL that a repository publishes, which can name its first document: ".../v3/index.json". */
+static bool names_document(struct arena *a, const char *remote_url, const char *path)
+{
+    return text_has_suffix(path, ".json") && text_has_suffix(remote_url, arena_printf(a, "/%s", path));
+}
+
 static enum err urls_read(struct upstream_private *p, struct why *why)
 {
     const struct upstream_request *r = p->request;
@@ -497,7 +504,9 @@ static enum err urls_read(struct upstream_private *p, struct why *why)
     p->origin = remote.origin;
     p->remote_host = remote.host;
     p->remote_url = remote.text;
-    if (strncmp(path, "http://", 7) != 0 && strncmp(path, "https://", 8) != 0)
+    if (names_document(&p->arena, r->remote->url, path))
+        path = r->remote->url;
+    else if (strncmp(path, "http://", 7) != 0 && strncmp(path, "https://", 8) != 0)
         path = arena_printf(&p->arena, "%s%s%s", r->remote->url,
                             *path && *path != '/' && *path != '?' ? "/" : "", path);
     if ((e = client_url(&p->arena, NULL, path, &p->url, why)))
