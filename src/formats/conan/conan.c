@@ -8,15 +8,11 @@
 #include <string.h>
 
 #include "pantera/reply.h"
-#include "pantera/clock.h"
 #include "pantera/text.h"
 #include "src/formats/account_routes.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
 #include "src/formats/retention.h"
-
-#define CONANS "v2/conans/"
-enum { WORDS_SHOWN = 1000 };
 
 static void missing(struct http_request *req, const char *path)
 {
@@ -51,36 +47,20 @@ static void credentials_check(struct http_request *req, const struct repo *repo,
 
 /* --- reading --- */
 
-static const char *revision_folder(struct arena *a, const struct conan_path *p)
+/* The row of a binary package's file names the binary package, but people block the recipe. FORBIDDEN: the
+ * hosted repository that has the file blocks its recipe. */
+static enum err recipe_judge(struct http_request *req, const struct repo *repo, const struct file_want *want,
+                             struct why *why)
 {
-    return arena_printf(a, "%s/%s%s", p->package, p->revision, p->package_id ? "" : "/export");
-}
+    struct worker *w = worker_of(req);
+    const struct policy_named recipe = { .package = want->package, .version = want->version };
+    int64_t until_ms;
 
-static struct document revisions_document(struct arena *a, const struct package_index *kind,
-                                          const struct conan_path *p)
-{
-    const char *url = p->package_id ? arena_printf(a, CONANS "%s/revisions/%s/packages/%s/revisions",
-                                                   p->recipe, p->recipe_revision, p->package_id)
-                                    : arena_printf(a, CONANS "%s/revisions", p->recipe);
-
-    return (struct document){ .kind = &kind->document,
-                              .path = arena_printf(a, ".index/%s/revisions.json", p->package),
-                              .package = p->package,
-                              .url_path = url };
-}
-
-/* The date of a file is that of its recipe's revision. */
-static enum err date_locate(const struct document_source *index, const struct file_want *want,
-                            struct arena *a, struct file_facts *ret, struct why *why)
-{
-    struct document_request q = { .arena = a, .kind = &conan_revisions.document };
-    struct releases all;
-
-    releases_init(&all, a);
-    enum err e = index->proxied ? conan_revisions.parse(index, &q, &all, why) : OK;
-    const struct release *r = e ? NULL : releases_find(&all, want->version, NULL);
-    ret->released_ms = r ? r->released_ms : 0;
-    return e;
+    for (const struct repo **hosted = registry_members(w->registry, &req->arena, repo, REPO_LOCAL); *hosted;
+         hosted++)
+        if (conan_has_file(w, &req->arena, *hosted, want->path))
+            return registry_judge(w, *hosted, &recipe, why, &until_ms);
+    return OK;
 }
 
 static void file_get(struct http_request *req, const struct repo *repo, const struct conan_path *p,
@@ -88,23 +68,28 @@ static void file_get(struct http_request *req, const struct repo *repo, const st
 {
     struct arena *a = &req->arena;
     struct conan_path recipe = { .package = p->recipe, .recipe = p->recipe };
-    struct document index = revisions_document(a, &conan_revisions, &recipe);
-    struct file_want want = { .path = arena_printf(a, "%s/%s", revision_folder(a, p), p->file),
+    struct document index = conan_revisions_document(a, &recipe, false);
+    struct file_want want = { .path = arena_printf(a, "%s/%s", conan_folder(a, p), p->file),
                               .package = p->recipe,
                               .version = p->package_id ? p->recipe_revision : p->revision,
                               .url_path = percent_encode(a, path, true),
                               .digest_kinds = DIGEST_SHA1,
                               .index = &index,
-                              .locate = date_locate };
+                              .locate = conan_date_locate };
+    struct why why;
+    enum err e = p->package_id ? recipe_judge(req, repo, &want, &why) : OK;
 
-    registry_file(req, repo, &want, reply_fail);
+    if (e)
+        reply_fail(req, e, &why);
+    else
+        registry_file(req, repo, &want, reply_fail);
 }
 
 static void conans_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct arena *a = &req->arena;
     struct conan_path p;
-    struct document d = { .url_path = path };
+    struct document d;
 
     if (!conan_path_parse(a, path + strlen(CONANS), &p) || p.what == CONAN_REVISION) {
         missing(req, path);
@@ -112,116 +97,14 @@ static void conans_get(struct http_request *req, const struct repo *repo, const 
     }
     switch (p.what) {
     case CONAN_FILE: file_get(req, repo, &p, path); return;
-    case CONAN_FILES:
-        d.kind = &conan_files;
-        d.path = arena_printf(a, ".index/%s/files.json", revision_folder(a, &p));
-        d.package = p.recipe;
-        break;
-    case CONAN_PACKAGES:
-        d.kind = &conan_packages;
-        d.path = conan_packages_path(a, p.recipe, p.revision);
-        d.package = p.recipe;
-        break;
-    default: d = revisions_document(a, p.what == CONAN_LATEST ? &conan_latest : &conan_revisions, &p);
+    case CONAN_FILES: d = conan_files_document(a, &p, path); break;
+    case CONAN_PACKAGES: d = conan_packages_document(a, &p, path); break;
+    default: d = conan_revisions_document(a, &p, p.what == CONAN_LATEST);
     }
     registry_document(req, repo, &d, reply_fail);
 }
 
-/* --- search: the client sends a reference with wildcards --- */
-
-static json_t *reference_json(struct arena *a, const char *package, const char *data, size_t size)
-{
-    char *copy = arena_strdup(a, package);
-    const char *name = strsep(&copy, "/"), *version = strsep(&copy, "/"), *user = strsep(&copy, "/");
-
-    (void)data, (void)size;
-    if (!user || !copy || strchr(copy, '/')) /* a binary package */
-        return NULL;
-    return strcmp(user, "_") == 0 ? json_sprintf("%s/%s", name, version)
-                                  : json_sprintf("%s/%s@%s/%s", name, version, user, copy);
-}
-
-static void on_found(struct http_request *req, json_t *found, int64_t total)
-{
-    (void)total;
-    reply_json(req, 200, json_pack("{s:O}", "results", found));
-}
-
-static void search_get(struct http_request *req, const struct repo *repo)
-{
-    struct arena *a = &req->arena;
-    char *q = query_get(a, req->query, "q");
-
-    for (char *c = q; c && *c; c++) /* the client filters again, so the words between wildcards suffice */
-        *c = strchr("*?@", *c) ? ' ' : *c;
-    package_search(req, repo,
-                   &(struct package_search){ .words = package_search_words(a, q ? q : ""),
-                                             .limit = WORDS_SHOWN,
-                                             .path = releases_path,
-                                             .describe = reference_json,
-                                             .answer = on_found });
-}
-
 /* --- uploads --- */
-
-static enum err file_inspect(struct upload *u, int fd, struct why *why)
-{
-    struct conan_path p;
-
-    (void)fd;
-    if (!conan_path_parse(&u->arena, u->path + strlen(CONANS), &p) || p.what != CONAN_FILE)
-        return fail(why, ERR_BAD_REQUEST, "files are PUT to " CONANS "NAME/VERSION/USER/CHANNEL/revisions/…");
-    u->package = p.package;
-    u->release.version = p.revision;
-    upload_name(u, p.package_id ? p.file : arena_printf(&u->arena, "export/%s", p.file),
-                "application/octet-stream");
-    if (strcmp(p.file, "conanmanifest.txt") == 0)
-        u->release.entry = "";
-    return OK;
-}
-
-/* The settings of a binary package are searched, so they are also in a document of the recipe. */
-static enum err info_inspect(struct upload *u, int fd, struct why *why)
-{
-    struct conan_info *info = arena_alloc(&u->arena, sizeof *info);
-    struct conan_path p;
-    struct buf text;
-    enum err e = file_inspect(u, fd, why);
-
-    if (e)
-        return e;
-    buf_init(&text, KIB(256));
-    e = look_read(fd, &text, why);
-    if (!e) {
-        conan_path_parse(&u->arena, u->path + strlen(CONANS), &p);
-        info->package_id = p.package_id;
-        info->text = arena_strndup(&u->arena, text.data, text.length);
-        u->format = info;
-        u->document = conan_packages_path(&u->arena, p.recipe, p.recipe_revision);
-    }
-    buf_free(&text);
-    return e;
-}
-
-static const struct package_document packages_document = { "application/json", MIB(32),
-                                                           conan_packages_change };
-
-const struct publish conan_file_publish = {
-    .body = PUBLISH_FILE,
-    .file_limit = -1,
-    .digests = DIGEST_SHA1,
-    .file_unread = true,
-    .inspect = file_inspect,
-    .fail = reply_fail,
-};
-const struct publish conan_info_publish = {
-    .body = PUBLISH_FILE,
-    .file_limit = MIB(1),
-    .digests = DIGEST_SHA1,
-    .inspect = info_inspect,
-    .document = &packages_document,
-    .fail = reply_fail,
-};
 
 static void conan_put(struct http_request *req, const struct repo *repo, const char *path)
 {
@@ -231,9 +114,7 @@ static void conan_put(struct http_request *req, const struct repo *repo, const c
         !conan_path_parse(&req->arena, path + strlen(CONANS), &p) || p.what != CONAN_FILE)
         missing(req, path);
     else
-        package_publish(req, repo, path,
-                        p.package_id && strcmp(p.file, "conaninfo.txt") == 0 ? &conan_info_publish
-                                                                             : &conan_file_publish);
+        conan_upload(req, repo, path, &p);
 }
 
 /* --- deletions --- */
@@ -268,7 +149,7 @@ static void conan_get(struct http_request *req, const struct repo *repo, const c
         http_set_header(req, "X-Conan-Server-Capabilities", "revisions,complex_search");
         http_reply(req, 200, NULL, NULL, 0);
     } else if (strcmp(path, CONANS "search") == 0) {
-        search_get(req, repo);
+        conan_search(req, repo);
     } else if (strncmp(path, CONANS, strlen(CONANS)) == 0) {
         conans_get(req, repo, path);
     } else {

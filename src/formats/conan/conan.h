@@ -20,19 +20,49 @@ struct conan_path {
 /* `path`: after "v2/conans/". False: clients have no such path. */
 bool conan_path_parse(struct arena *a, const char *path, struct conan_path *ret);
 
-/* --- revisions.c: the indexes of a recipe or a package --- */
-extern const struct package_index conan_revisions, conan_latest;
-extern const struct document_kind conan_files;    /* names of a revision's files */
-extern const struct document_kind conan_packages; /* a recipe's binary packages with their settings */
-const char *conan_packages_path(struct arena *a, const char *recipe, const char *revision);
-/* Adds a package, u->format, to the document of conan_packages. */
-struct conan_info {
-    const char *package_id, *text; /* of conaninfo.txt */
-};
-enum err conan_packages_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                               struct why *why);
+/* The folder of a revision's files. */
+const char *conan_folder(struct arena *a, const struct conan_path *p);
+/* A name, version, user, channel, revision or id. */
+bool conan_word_valid(const char *text);
 
-/* conan.c: the upload of any file, and of a binary package's conaninfo.txt */
-extern const struct publish conan_file_publish, conan_info_publish;
+#define CONANS "v2/conans/"
+#define CONAN_MANIFEST "conanmanifest.txt"
+
+/* --- revisions.c: the revisions of a recipe or a binary package --- */
+/* With `latest` only the newest one. */
+struct document conan_revisions_document(struct arena *a, const struct conan_path *p, bool latest);
+/* For file_want.locate: the date of a file is that of its recipe's revision. */
+enum err conan_date_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
+                           struct file_facts *ret, struct why *why);
+
+/* --- lists.c: the files of a revision, and the binary packages of a recipe's revision --- */
+struct document conan_files_document(struct arena *a, const struct conan_path *p, const char *url_path);
+struct document conan_packages_document(struct arena *a, const struct conan_path *p, const char *url_path);
+/* The stored document with the conaninfo.txt of each binary package. */
+const char *conan_packages_path(struct arena *a, const char *recipe, const char *revision);
+#define CONAN_PACKAGES_LIMIT MIB(32)
+/* BAD_REQUEST: the client cannot parse this conaninfo.txt. Pure. */
+enum err conan_info_check(struct arena *a, const char *text, size_t size, struct why *why);
+
+/* --- walk.c: lists the files below a folder of a hosted repository, in several turns of the loop --- */
+struct conan_walk {
+    const char *folder;
+    unsigned depth;     /* levels of folders to enter; 0: only the folder's own files */
+    const char *prefix; /* of the first level's names, in any case; NULL: all */
+    /* Gets the paths relative to `folder`, one a line, borrowed. A missing folder has no files. */
+    void (*done)(enum err e, const struct why *why, const char *data, size_t size, void *arg);
+    void *arg;
+};
+/* Copies `what`. Calls `done` once, later. */
+void conan_walk(struct worker *w, const struct repo *repo, const struct conan_walk *what);
+bool conan_has_file(struct worker *w, struct arena *a, const struct repo *repo, const char *path);
+
+/* --- search.c --- */
+void conan_search(struct http_request *req, const struct repo *repo);
+
+/* --- upload.c --- */
+extern const struct publish conan_manifest_publish, conan_info_publish; /* the two that change a document */
+void conan_upload(struct http_request *req, const struct repo *repo, const char *path,
+                  const struct conan_path *p);
 
 #endif

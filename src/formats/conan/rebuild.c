@@ -43,7 +43,7 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
             arena_printf(a, "%s/packages/%s/revisions/%s/files/%s", recipe, below[2], below[3], file);
     else
         return;
-    upload->kind = is_search ? &conan_info_publish : &conan_file_publish;
+    upload->kind = is_search ? &conan_info_publish : &conan_manifest_publish;
     rebuild_add(r, upload);
 }
 

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/conan/revisions.c: the paths of Conan 2, the indexes of revisions, the lists of a revision's
- * files, and the document that has the settings (conaninfo.txt) of a recipe's binary packages. */
+/* src/formats/conan/revisions.c: the paths of Conan 2, and the indexes of revisions. Pure. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/budget.h"
 #include "pantera/clock.h"
 #include "pantera/json.h"
+#include "pantera/text.h"
 #include "src/formats/conan/conan.h"
 #include "src/formats/rfc3339.h"
 
 /* --- paths --- */
 
-/* Names of recipes, users and channels; revisions and ids in hexadecimal fit as well. */
-static bool is_word(const char *text)
+bool conan_word_valid(const char *text)
 {
     size_t n = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_+.-");
 
@@ -24,7 +24,7 @@ static char *next(char **at)
 {
     char *word = strsep(at, "/");
 
-    return word && is_word(word) ? word : NULL;
+    return word && conan_word_valid(word) ? word : NULL;
 }
 
 /* "revisions", "latest", "revisions/R", "revisions/R/files", "revisions/R/files/FILE" */
@@ -79,27 +79,34 @@ bool conan_path_parse(struct arena *a, const char *path, struct conan_path *ret)
     return !at || tail_parse(a, at, ret);
 }
 
+const char *conan_folder(struct arena *a, const struct conan_path *p)
+{
+    return arena_printf(a, "%s/%s%s", p->package, p->revision, p->package_id ? "" : "/export");
+}
+
 /* --- revisions: {"revisions": [{"revision": R, "time": T}]}, the newest first --- */
 
+/* The variant of a binary package's index is its recipe's revision. The policy knows the binary package by
+ * that version, so one decision holds for a recipe and its binary packages. */
 static enum err revisions_parse(const struct document_source *s, const struct document_request *q,
                                 struct releases *ret, struct why *why)
 {
-    json_t *json = json_read(s->data, s->size, 0, NULL);
+    json_t *json = json_in(ret->arena, json_read_foreign(s->data, s->size, 0, NULL));
     const json_t *list = json_object_get(json, "revisions"), *item;
     size_t i;
 
-    (void)q;
+    if (!json_is_array(list))
+        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of revisions", s->repo);
     json_array_foreach (list, i, item) {
         const char *revision = json_string_value(json_object_get(item, "revision"));
         const char *time = json_string_value(json_object_get(item, "time"));
-        if (revision && time && is_word(revision))
-            releases_add(ret, &(struct release){ .version = arena_strdup(ret->arena, revision),
+        if (revision && conan_word_valid(revision) && !budget_spent())
+            releases_add(ret, &(struct release){ .version = q->variant ? q->variant : revision,
+                                                 .key = revision,
                                                  .released_ms = rfc3339_ms(time),
                                                  .entry = "" });
     }
-    bool good = json_is_array(list);
-    json_decref(json);
-    return good ? OK : fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of revisions", s->repo);
+    return OK;
 }
 
 /* By time, because a revision's name says nothing about its age. */
@@ -110,11 +117,14 @@ static int by_time(const void *x, const void *y)
     return a->released_ms > b->released_ms ? -1 : a->released_ms < b->released_ms;
 }
 
+/* With milliseconds, because clients compare these times to find the newer revision. */
 static json_t *revision_json(const struct release *r)
 {
     char time[32];
 
-    return json_pack("{s:s, s:s}", "revision", r->version, "time", clock_rfc3339(r->released_ms, time));
+    return json_pack(
+        "{s:s, s:o}", "revision", release_key(r), "time",
+        json_sprintf("%.19s.%03dZ", clock_rfc3339(r->released_ms, time), (int)(r->released_ms % 1000)));
 }
 
 static enum err revisions_render(const struct document_request *q, const struct releases *all,
@@ -137,115 +147,89 @@ static enum err latest_render(const struct document_request *q, const struct rel
     return document_json(revision_json(all->list), ret, answer);
 }
 
-const struct package_index conan_revisions = {
-    .document = { PACKAGE_INDEX("conan-revisions", MIB(4)) },
+/* FORBIDDEN with the reason if the policy refuses a revision of the source. */
+static enum err refusal_find(const struct document_request *q, const struct document_source *s,
+                             struct why *why)
+{
+    struct releases all;
+    struct why unread;
+
+    releases_init(&all, q->arena);
+    if (!s->policy ||
+        (s->proxied ? revisions_parse(s, q, &all, &unread) : releases_read(&all, s->data, s->size, &unread)))
+        return OK;
+    for (unsigned i = 0; i < all.count; i++) {
+        struct policy_verdict_of v = policy_judge(s->policy, all.list[i].version, all.list[i].released_ms);
+        if (!v.allowed)
+            return fail(why, ERR_FORBIDDEN, "every revision of %.100s is blocked: %.120s", q->package,
+                        v.reason);
+    }
+    return OK;
+}
+
+/* The client shows the text of a 403, but not of a 404. For a binary package it must get 404, so that it can
+ * look for a compatible one or build it. */
+static enum err latest_compose(const struct document_request *q, const struct document_source *sources,
+                               unsigned count, struct buf *ret, struct document_answer *answer,
+                               struct why *why)
+{
+    enum err e = package_compose(q, sources, count, ret, answer, why);
+
+    for (unsigned i = 0; e == ERR_NOT_FOUND && !q->variant && i < count; i++)
+        if (refusal_find(q, &sources[i], why))
+            return ERR_FORBIDDEN;
+    return e;
+}
+
+#define INDEX_HEAD ".index/"
+#define INDEX_TAIL "/revisions.json"
+
+/* `package` is always the recipe, so the path tells whose revisions these are. */
+static const char *revisions_hosted(struct arena *a, const char *path, const char *package)
+{
+    (void)package;
+    return releases_path(a, text_without_suffix(a, path + strlen(INDEX_HEAD), INDEX_TAIL));
+}
+
+static const struct package_index revisions_index = {
+    .document = { .name = "conan-revisions",
+                  .limit = MIB(4),
+                  .hosted = revisions_hosted,
+                  .compose = package_compose },
     .parse = revisions_parse,
     .render = revisions_render,
 };
-const struct package_index conan_latest = {
-    .document = { PACKAGE_INDEX("conan-latest", MIB(4)) },
+static const struct package_index latest_index = {
+    .document = { .name = "conan-latest",
+                  .limit = MIB(4),
+                  .hosted = revisions_hosted,
+                  .compose = latest_compose },
     .parse = revisions_parse,
     .render = latest_render,
 };
 
-/* --- files of a revision: {"files": {NAME: {}}} --- */
-
-struct listing {
-    json_t *files;
-    void (*give)(enum err e, const struct why *why, const char *data, size_t size, void *arg);
-    void *arg;
-};
-
-static void on_entries(const struct repo *repo, const struct registry_entry *entries, unsigned count,
-                       struct arena *a, void *arg)
+struct document conan_revisions_document(struct arena *a, const struct conan_path *p, bool latest)
 {
-    struct listing *l = arg;
+    const char *url = p->package_id ? arena_printf(a, CONANS "%s/revisions/%s/packages/%s/revisions",
+                                                   p->recipe, p->recipe_revision, p->package_id)
+                                    : arena_printf(a, CONANS "%s/revisions", p->recipe);
 
-    (void)repo, (void)a;
-    for (unsigned i = 0; i < count; i++)
-        if (!entries[i].directory)
-            json_object_set_new(l->files, entries[i].name, json_object());
+    return (struct document){ .kind = latest ? &latest_index.document : &revisions_index.document,
+                              .path = arena_printf(a, INDEX_HEAD "%s" INDEX_TAIL, p->package),
+                              .package = p->recipe,
+                              .variant = p->package_id ? p->recipe_revision : NULL,
+                              .url_path = url };
 }
 
-static void on_listed(const struct repo *repo, enum err e, void *arg)
+enum err conan_date_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
+                           struct file_facts *ret, struct why *why)
 {
-    struct listing *l = arg;
-    json_t *json = json_pack("{s:o}", "files", l->files);
-    char *text = json_dumps(json, JSON_COMPACT);
+    struct document_request q = { .arena = a };
+    struct releases all;
 
-    (void)repo;
-    l->give(e, NULL, text, text ? strlen(text) : 0, l->arg);
-    free(text);
-    json_decref(json);
-    free(l);
-}
-
-/* The document's path is ".index/FOLDER/files.json". */
-static void files_source(struct worker *w, const struct repo *repo, const char *path, const char *package,
-                         void (*give)(enum err e, const struct why *why, const char *data, size_t size,
-                                      void *arg),
-                         void *arg)
-{
-    struct listing *l = calloc(1, sizeof *l);
-    size_t head = strlen(".index/"), tail = strlen("/files.json");
-    struct arena a;
-
-    (void)package;
-    check(l != NULL);
-    *l = (struct listing){ json_object(), give, arg };
-    arena_init(&a);
-    registry_list_all(w, repo, arena_strndup(&a, path + head, strlen(path) - head - tail), on_entries,
-                      on_listed, l);
-    arena_release(&a);
-}
-
-/* The members of all objects; of equal names the first one stays. */
-static enum err objects_compose(const struct document_request *q, const struct document_source *sources,
-                                unsigned count, struct buf *ret, struct document_answer *answer,
-                                struct why *why)
-{
-    json_t *all = json_object(), *one;
-    unsigned read = 0;
-
-    for (unsigned i = 0; i < count; i++) {
-        one = json_read(sources[i].data, sources[i].size, 0, NULL);
-        if (json_is_object(one)) {
-            json_object_update_missing(all, one);
-            read++;
-        }
-        json_decref(one);
-    }
-    if (!read || (q->whole && read < count)) {
-        json_decref(all);
-        return fail(why, ERR_UPSTREAM, "'%.150s' is not a JSON object at upstream", q->path);
-    }
-    return document_json(all, ret, answer);
-}
-
-const struct document_kind conan_files = {
-    .name = "conan-files", .limit = MIB(4), .source = files_source, .compose = objects_compose
-};
-
-/* --- binary packages of a recipe's revision: {ID: {"content": "text of conaninfo.txt"}} --- */
-
-const struct document_kind conan_packages = { .name = "conan-packages",
-                                              .limit = MIB(32),
-                                              .compose = objects_compose };
-
-const char *conan_packages_path(struct arena *a, const char *recipe, const char *revision)
-{
-    return arena_printf(a, ".packages/%s/%s/search.json", recipe, revision);
-}
-
-enum err conan_packages_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                               struct why *why)
-{
-    const struct conan_info *info = u->format;
-    json_t *all = data ? json_read(data, size, 0, NULL) : json_object();
-    struct document_answer unused = { 0 };
-
-    if (!all)
-        return fail(why, ERR_INTERNAL, "the stored list of packages is damaged");
-    json_object_set_new(all, info->package_id, json_pack("{s:s}", "content", info->text));
-    return document_json(all, ret, &unused);
+    releases_init(&all, a);
+    enum err e = index->proxied ? revisions_parse(index, &q, &all, why) : OK;
+    const struct release *r = e ? NULL : releases_find(&all, want->version, NULL);
+    ret->released_ms = r ? r->released_ms : 0;
+    return e;
 }
