@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/nuget/nuget.c: NuGet packages by the V3 protocol ("NuGet Server API"): the service index, which
- * names all other URLs, then permissions, uploads, downloads and search.
+/* src/formats/nuget/nuget.c: NuGet packages by the V3 protocol ("NuGet Server API"): paths, permissions,
+ * uploads and downloads.
  * Not here: proxies, groups, cooldown. src/packages does them for every format. */
 #include "src/formats/nuget/nuget.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/reply.h"
@@ -15,38 +14,6 @@
 static void missing(struct http_request *req, const char *path)
 {
     reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
-}
-
-/* --- the service index --- */
-
-/* Clients choose one type of a resource and ignore the others, so every type must be listed. All URLs are
- * below the repository's, because newer clients send credentials only there. */
-static void service_get(struct http_request *req, const struct repo *repo)
-{
-    static const struct {
-        const char *type, *path;
-    } resources[] = {
-        { "PackagePublish/2.0.0", "package" },
-        { "PackageBaseAddress/3.0.0", "content/" },
-        { "RegistrationsBaseUrl", "registrations-semver1/" },
-        { "RegistrationsBaseUrl/3.0.0-beta", "registrations-semver1/" },
-        { "RegistrationsBaseUrl/3.0.0-rc", "registrations-semver1/" },
-        { "RegistrationsBaseUrl/3.4.0", "registrations-semver1/" },
-        { "RegistrationsBaseUrl/3.6.0", "registrations/" },
-        { "RegistrationsBaseUrl/Versioned", "registrations/" },
-        { "SearchQueryService", "query" },
-        { "SearchQueryService/3.0.0-beta", "query" },
-        { "SearchQueryService/3.0.0-rc", "query" },
-        { "SearchQueryService/3.5.0", "query" },
-    };
-    const char *base = registry_base(req, repo);
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < sizeof resources / sizeof *resources; i++)
-        json_array_append_new(list,
-                              json_pack("{s:o, s:s}", "@id", json_sprintf("%s/%s", base, resources[i].path),
-                                        "@type", resources[i].type));
-    reply_json(req, 200, json_pack("{s:s, s:o}", "version", "3.0.0", "resources", list));
 }
 
 /* --- indexes and files of a package --- */
@@ -84,9 +51,13 @@ static void package_get(struct http_request *req, const struct repo *repo, const
     const char *lower = text_lower(&req->arena, path), *slash = strchr(lower, '/');
     const char *id = slash ? arena_strndup(&req->arena, lower, (size_t)(slash - lower)) : "";
     bool index = slash && strcmp(slash + 1, "index.json") == 0, content = strcmp(resource, "content") == 0;
+    const char *leaf = slash && !content ? text_without_suffix(&req->arena, slash + 1, ".json") : NULL;
+    const char *key = leaf ? nuget_version_key(&req->arena, leaf) : NULL;
 
-    if (!nuget_id_valid(id) || (!index && !content))
+    if (!nuget_id_valid(id) || (!index && !content && !key))
         missing(req, path);
+    else if (key)
+        index_get(req, repo, &nuget_leaf, id, key);
     else if (!index)
         file_get(req, repo, id, slash + 1);
     else if (content)
@@ -158,65 +129,6 @@ static void nuget_delete(struct http_request *req, const struct repo *repo, cons
         package_remove(req, repo, path, false, on_unlisted);
 }
 
-/* --- search --- */
-
-enum { PAGE = 20, PAGE_MOST = 100 };
-
-/* The newest listed version describes the package. A pool thread. */
-static json_t *package_describe(struct arena *a, const char *id, const char *data, size_t size)
-{
-    json_t *versions = json_array();
-    const struct release *newest = NULL;
-    struct releases all;
-    struct why why;
-
-    releases_init(&all, a);
-    if (releases_read(&all, data, size, &why))
-        all.count = 0;
-    for (unsigned i = 0; i < all.count; i++) {
-        const struct release *r = &all.list[i];
-        if (r->state != RELEASE_LISTED)
-            continue;
-        json_array_append_new(versions, json_pack("{s:s, s:i}", "version", r->version, "downloads", 0));
-        if (!newest || nuget_version_compare(r->version, newest->version) > 0)
-            newest = r;
-    }
-    json_t *found = newest ? json_loads(newest->entry, 0, NULL) : NULL;
-    if (found && !json_object_get(found, "packageTypes"))
-        json_object_set_new(found, "packageTypes", json_pack("[{s:s}]", "name", "Dependency"));
-    if (found)
-        json_object_set(found, "versions", versions);
-    json_decref(versions);
-    (void)id;
-    return found;
-}
-
-static void on_found(struct http_request *req, json_t *found, int64_t total)
-{
-    reply_json(req, 200, json_pack("{s:I, s:O}", "totalHits", (json_int_t)total, "data", found));
-}
-
-static unsigned number_of(struct http_request *req, const char *name, unsigned missing_value, unsigned most)
-{
-    const char *text = query_get(&req->arena, req->query, name);
-    unsigned long n = text ? strtoul(text, NULL, 10) : missing_value;
-
-    return n < most ? (unsigned)n : most;
-}
-
-static void search_get(struct http_request *req, const struct repo *repo)
-{
-    const char *q = query_get(&req->arena, req->query, "q");
-
-    package_search(req, repo,
-                   &(struct package_search){ .words = package_search_words(&req->arena, q ? q : ""),
-                                             .offset = number_of(req, "skip", 0, 100000),
-                                             .limit = number_of(req, "take", PAGE, PAGE_MOST),
-                                             .path = releases_path,
-                                             .describe = package_describe,
-                                             .answer = on_found });
-}
-
 /* --- the format --- */
 
 static void nuget_get(struct http_request *req, const struct repo *repo, const char *path)
@@ -224,11 +136,15 @@ static void nuget_get(struct http_request *req, const struct repo *repo, const c
     static const char *const resources[] = { "content", "registrations", "registrations-semver1" };
 
     if (strcmp(path, "index.json") == 0 || strcmp(path, "v3/index.json") == 0) {
-        service_get(req, repo);
+        nuget_service_get(req, repo);
         return;
     }
     if (strcmp(path, "query") == 0) {
-        search_get(req, repo);
+        nuget_search(req, repo);
+        return;
+    }
+    if (strncmp(path, "vulnerabilities/", strlen("vulnerabilities/")) == 0) {
+        nuget_vulnerabilities_get(req, repo, path + strlen("vulnerabilities/"));
         return;
     }
     for (size_t i = 0; i < sizeof resources / sizeof *resources; i++) {

@@ -13,8 +13,51 @@ const char *nuget_version_key(struct arena *a, const char *version);
 int nuget_version_compare(const char *a, const char *b); /* of keys */
 enum err nupkg_inspect(struct upload *u, int fd, struct why *why);
 
+/* --- grammar.c: what the client can parse. One text that it cannot parse spoils a whole index. Pure --- */
+bool nuget_version_valid(const char *version);
+bool nuget_range_valid(struct arena *a, const char *range); /* "" is any version */
+/* A version needs a client that knows SemVer 2.0.0 if it has a dot in its pre-release, or build metadata. */
+bool nuget_needs_semver2(const char *version);
+
+/* --- service.c: service indexes --- */
+void nuget_service_get(struct http_request *req, const struct repo *repo);
+extern const struct document nuget_upstream_service;
+/* The URL of the first of `types` (NULL-terminated) in an upstream's service index, or NULL. */
+const char *nuget_resource(const struct document_source *service, const char *const *types, struct arena *a);
+/* A page that an index of upstream names by `url`. `state` must change with the page's content. */
+struct document nuget_page(struct arena *a, const struct document_source *index, const char *folder,
+                           const char *url, const char *state);
+/* A member of an object if it is a string, otherwise "". */
+const char *nuget_text(const json_t *object, const char *name);
+
+/* --- query.c. Pure --- */
+enum { NUGET_TERMS = 8 };
+struct nuget_term {
+    const char *text;           /* in lower case */
+    const char *const *members; /* of a catalog entry, NULL-terminated: where to look */
+    bool whole;
+};
+struct nuget_query {
+    const char *text, *type; /* type "": any */
+    bool prerelease, semver2;
+    unsigned skip, take;
+    struct nuget_term terms[NUGET_TERMS];
+    unsigned term_count;
+};
+/* `query`: the query string of a request. */
+struct nuget_query nuget_query_read(struct arena *a, const char *query);
+bool nuget_query_allows(const struct nuget_query *q, const char *version);
+json_t *nuget_match(struct arena *a, const char *query, const char *data, size_t size); /* package_search */
+
+/* --- search.c --- */
+void nuget_search(struct http_request *req, const struct repo *repo);
+
+/* --- vulnerabilities.c: `path` is below "vulnerabilities/" --- */
+void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo, const char *path);
+
 /* --- registration.c: the indexes of one package --- */
 extern const struct package_index nuget_registration; /* everything about its versions */
+extern const struct package_index nuget_leaf;         /* one version; the variant is its key */
 extern const struct package_index nuget_versions;     /* a list of its versions */
 struct document nuget_document(struct arena *a, const struct package_index *kind, const char *lower_id,
                                const char *variant);

@@ -73,6 +73,7 @@ int nuget_version_compare(const char *a, const char *b)
 struct spec {
     json_t *entry, *groups, *group; /* group: the current one */
     json_t *types;
+    bool license_is_file; /* not an expression */
 };
 
 static json_t *group_add(struct spec *s, const char *framework)
@@ -102,6 +103,8 @@ static void on_open(void *arg, const char *path, const char *const *attributes)
                                         xml_attribute(attributes, "version")));
     } else if (strcmp(path, "packageTypes/packageType") == 0) {
         json_array_append_new(s->types, json_pack("{s:s}", "name", xml_attribute(attributes, "name")));
+    } else if (strcmp(path, "license") == 0) {
+        s->license_is_file = strcasecmp(xml_attribute(attributes, "type"), "file") == 0;
     }
 }
 
@@ -118,7 +121,7 @@ static void on_close(void *arg, const char *path, const char *text)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         if (strcmp(path, texts[i]) == 0)
             json_object_set_new(s->entry, path, json_string(text));
-    if (strcmp(path, "license") == 0)
+    if (strcmp(path, "license") == 0 && !s->license_is_file)
         json_object_set_new(s->entry, "licenseExpression", json_string(text));
     if (strcmp(path, "requireLicenseAcceptance") == 0)
         json_object_set_new(s->entry, path, json_boolean(strcmp(text, "true") == 0));
@@ -152,6 +155,61 @@ static void entry_free(void *arg)
     json_decref(arg);
 }
 
+static enum err dependencies_check(struct arena *a, const json_t *entry, struct why *why)
+{
+    const json_t *group, *dependency;
+    size_t g, d;
+
+    json_array_foreach (json_object_get(entry, "dependencyGroups"), g, group)
+        json_array_foreach (json_object_get(group, "dependencies"), d, dependency) {
+            const char *id = nuget_text(dependency, "id"), *range = nuget_text(dependency, "range");
+            if (!*id)
+                return fail(why, ERR_BAD_REQUEST, "a dependency in the .nuspec has no id");
+            if (!nuget_range_valid(a, range))
+                return fail(why, ERR_BAD_REQUEST,
+                            "the dependency %.80s has '%.60s' as its version; write a range such as 1.2.0 or "
+                            "[1.2.0, 2.0.0)",
+                            id, range);
+        }
+    return OK;
+}
+
+/* A package of symbols has the id and version of its library. The newer form says what it is. The older form
+ * differs only in its file's name, ID.VERSION.symbols.nupkg. */
+static bool is_symbols(struct upload *u, const json_t *entry, const char *id, const char *key)
+{
+    const char *name = text_lower(&u->arena, u->file_name ? u->file_name : "");
+    const json_t *type;
+    size_t i;
+
+    json_array_foreach (json_object_get(entry, "packageTypes"), i, type)
+        if (strcasecmp(nuget_text(type, "name"), "SymbolsPackage") == 0)
+            return true;
+    const char *stem = text_without_suffix(&u->arena, name, ".nupkg");
+    if (!stem || !text_has_suffix(stem, ".symbols") || strcasecmp(stem, id) == 0)
+        return false;
+    return !text_has_suffix(key, ".symbols") || text_has_suffix(stem, ".symbols.symbols");
+}
+
+static enum err entry_check(struct upload *u, const json_t *entry, struct why *why)
+{
+    const char *id = nuget_text(entry, "id"), *version = nuget_text(entry, "version");
+
+    if (!nuget_id_valid(id))
+        return fail(why, ERR_BAD_REQUEST, "'%.110s' is not an id of a NuGet package", id);
+    if (!nuget_version_valid(version))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' is not a version of a NuGet package: write up to four numbers below 2147483648, "
+                    "and no leading zeros in a pre-release, as in 1.0.1-ci.7",
+                    version);
+    if (is_symbols(u, entry, id, nuget_version_key(&u->arena, version)))
+        return fail(why, ERR_BAD_REQUEST,
+                    "this is the symbols package of %.100s, which would take the place of the library; "
+                    "upload only the library",
+                    id);
+    return dependencies_check(&u->arena, entry, why);
+}
+
 enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
 {
     struct arena *a = &u->arena;
@@ -170,16 +228,9 @@ enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
     const char *spec = arena_strndup(a, text.data, text.length);
     size_t spec_size = text.length;
     buf_free(&text);
-    if (e)
+    if (e || (e = entry_check(u, entry, why)))
         return e;
-    const char *id = json_string_value(json_object_get(entry, "id"));
-    const char *version = json_string_value(json_object_get(entry, "version"));
-    const char *key = version ? nuget_version_key(a, version) : NULL;
-    if (!id || !nuget_id_valid(id))
-        return fail(why, ERR_BAD_REQUEST, "'%.110s' is not an id of a NuGet package", id ? id : "");
-    if (!key)
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version of a NuGet package",
-                    version ? version : "");
+    const char *id = nuget_text(entry, "id"), *key = nuget_version_key(a, nuget_text(entry, "version"));
     json_object_set_new(entry, "listed", json_true());
     json_object_set_new(entry, "published", json_string(clock_rfc3339(u->released_ms, time)));
     u->package = text_lower(a, id);

@@ -14,56 +14,30 @@
 
 /* --- where upstream's indexes are --- */
 
-static enum err first_compose(const struct document_request *q, const struct document_source *sources,
-                              unsigned count, struct buf *ret, struct document_answer *answer,
-                              struct why *why)
-{
-    (void)q, (void)count, (void)answer, (void)why;
-    return buf_add(ret, sources->data, sources->size);
-}
-
-static const struct document_kind plain_kind = { .name = "nuget-plain",
-                                                 .limit = MIB(16),
-                                                 .compose = first_compose };
-/* Small, because registration_find reads it on the loop. */
-static const struct document_kind service_kind = { .name = "nuget-service",
-                                                   .limit = MIB(1),
-                                                   .compose = first_compose };
-static const struct document service_index = { .kind = &service_kind,
-                                               .path = ".index/service.json",
-                                               .url_path = "index.json" };
-
 /* The registrations of all versions; older servers only have the plain type. */
 static const char *registration_find(const struct document_source *root, const struct document *d,
                                      struct arena *a)
 {
     static const char *const types[] = { "RegistrationsBaseUrl/3.6.0", "RegistrationsBaseUrl/Versioned",
-                                         "RegistrationsBaseUrl/3.4.0", "RegistrationsBaseUrl" };
-    json_t *json = json_read(root->data, root->size, 0, NULL);
-    const json_t *resource;
-    const char *base = NULL;
-    size_t i;
+                                         "RegistrationsBaseUrl/3.4.0", "RegistrationsBaseUrl", NULL };
+    const char *base = nuget_resource(root, types, a);
 
-    for (size_t t = 0; !base && t < sizeof types / sizeof *types; t++)
-        json_array_foreach (json_object_get(json, "resources"), i, resource) {
-            const char *type = json_string_value(json_object_get(resource, "@type"));
-            if (!base && type && strcmp(type, types[t]) == 0)
-                base = json_string_value(json_object_get(resource, "@id"));
-        }
-    if (base)
-        base = arena_printf(a, "%s%s%s/index.json", base, *base && base[strlen(base) - 1] == '/' ? "" : "/",
-                            d->package);
-    json_decref(json);
-    return base;
+    return base
+               ? arena_printf(a, "%s%s%s/index.json", base, text_has_suffix(base, "/") ? "" : "/", d->package)
+               : NULL;
 }
 
-static const struct document_link registration_link = { &service_index, registration_find };
+static const struct document_link registration_link = { &nuget_upstream_service, registration_find };
 
 struct document nuget_document(struct arena *a, const struct package_index *kind, const char *lower_id,
                                const char *variant)
 {
+    const char *path = arena_printf(a, ".index/%s.json", lower_id);
+
+    if (strcmp(path, nuget_upstream_service.path) == 0) /* a package with the id "Service" */
+        path = arena_printf(a, ".index/%s/index.json", lower_id);
     return (struct document){ .kind = &kind->document,
-                              .path = arena_printf(a, ".index/%s.json", lower_id),
+                              .path = path,
                               .package = lower_id,
                               .link = &registration_link,
                               .variant = variant };
@@ -71,30 +45,43 @@ struct document nuget_document(struct arena *a, const struct package_index *kind
 
 /* --- reading upstream's --- */
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
-
 /* An unlisted version has a date of 1900. Then the time of its catalog entry counts. */
 static int64_t released_ms(const json_t *item, const json_t *entry)
 {
-    int64_t published = rfc3339_ms(text_of(entry, "published"));
+    int64_t published = rfc3339_ms(nuget_text(entry, "published"));
 
-    return published > 0 ? published : rfc3339_ms(text_of(item, "commitTimeStamp"));
+    return published > 0 ? published : rfc3339_ms(nuget_text(item, "commitTimeStamp"));
+}
+
+/* The protocol requires the digest only in the catalog, but some servers repeat it here. */
+static void digest_read(struct arena *a, const json_t *entry, struct release_file *file)
+{
+    const char *text = nuget_text(entry, "packageHash");
+    size_t size = 0;
+    const void *digest = base64_decode(a, text, strlen(text), &size);
+
+    if (digest && size == sizeof file->digests.sha512 &&
+        strcasecmp(nuget_text(entry, "packageHashAlgorithm"), "SHA512") == 0) {
+        memcpy(file->digests.sha512, digest, size);
+        file->digests.kinds = DIGEST_SHA512;
+    }
 }
 
 static void item_parse(struct releases *ret, const char *lower_id, const json_t *item)
 {
     struct arena *a = ret->arena;
     const json_t *entry = json_object_get(item, "catalogEntry");
-    const char *key = nuget_version_key(a, text_of(entry, "version")), *url = text_of(item, "packageContent");
+    const char *key = nuget_version_key(a, nuget_text(entry, "version")),
+               *url = nuget_text(item, "packageContent");
     const char *slash = strrchr(url, '/');
 
-    if (!key || !slash || budget_spent())
+    if (budget_spent() || (key && !slash))
         return;
+    if (!key) { /* `render` reports it */
+        releases_add(
+            ret, &(struct release){ .version = arena_strdup(a, nuget_text(entry, "version")), .entry = "" });
+        return;
+    }
     struct release r = { .version = key,
                          .released_ms = released_ms(item, entry),
                          .entry = entry ? json_text(a, json_incref((json_t *)entry)) : "{}" };
@@ -105,6 +92,7 @@ static void item_parse(struct releases *ret, const char *lower_id, const json_t 
     struct release_file spec = { .path = arena_printf(a, "%s/%s/%s.nuspec", lower_id, key, lower_id),
                                  .url = arena_printf(a, "%.*s/%s.nuspec", (int)(slash - url), url, lower_id),
                                  .size = -1 };
+    digest_read(a, entry, &package);
     release_add_file(&r, a, &package);
     release_add_file(&r, a, &spec);
     releases_add(ret, &r);
@@ -122,7 +110,7 @@ static void page_parse(struct releases *ret, const char *lower_id, const json_t 
 static enum err registration_parse(const struct document_source *s, const struct document_request *q,
                                    struct releases *ret, struct why *why)
 {
-    json_t *json = json_read(s->data, s->size, 0, NULL);
+    json_t *json = json_read_foreign(s->data, s->size, 0, NULL);
     const json_t *pages = json_object_get(json, "items"), *page;
     size_t i;
 
@@ -135,9 +123,13 @@ static enum err registration_parse(const struct document_source *s, const struct
         page_parse(ret, q->package, page);
     json_decref(json);
     for (unsigned p = 0; p < s->part_count; p++) {
-        json = json_read(s->parts[p].data, s->parts[p].size, 0, NULL);
+        json = json_read_foreign(s->parts[p].data, s->parts[p].size, 0, NULL);
+        bool is_page = json_is_array(json_object_get(json, "items"));
         page_parse(ret, q->package, json);
         json_decref(json);
+        if (!is_page)
+            return fail(why, ERR_UPSTREAM, "'%.60s' gives a page of '%.100s' that is not a registration page",
+                        s->repo, q->package);
     }
     return OK;
 }
@@ -146,21 +138,16 @@ static enum err registration_parse(const struct document_source *s, const struct
 static unsigned registration_parts(const struct document_source *s, const struct document *d, struct arena *a,
                                    struct document *ret, unsigned room)
 {
-    json_t *json = json_read(s->data, s->size, 0, NULL);
+    json_t *json = json_read_foreign(s->data, s->size, 0, NULL);
     const json_t *page;
     unsigned count = 0;
     size_t i;
 
     json_array_foreach (json_object_get(json, "items"), i, page) {
-        const char *url = text_of(page, "@id");
+        const char *url = nuget_text(page, "@id");
         if (json_object_get(page, "items") || !*url || count == room)
             continue;
-        unsigned long long state =
-            (unsigned long long)hash_text(arena_printf(a, "%s %s", url, text_of(page, "commitTimeStamp")));
-        ret[count++] =
-            (struct document){ .kind = &plain_kind,
-                               .path = arena_printf(a, ".index/%s/%016llx.json", d->package, state),
-                               .url_path = url_resolve(a, s->url ? s->url : "", url) };
+        ret[count++] = nuget_page(a, s, d->package, url, nuget_text(page, "commitTimeStamp"));
     }
     json_decref(json);
     return count;
@@ -173,26 +160,56 @@ static int by_version(const void *x, const void *y)
     return nuget_version_compare(((const struct release *)x)->version, ((const struct release *)y)->version);
 }
 
-/* A version needs a client that knows SemVer 2.0.0 if it has a dot in its pre-release or build metadata. */
-static bool needs_semver2(const char *version)
+/* The client fails on a whole registration if it cannot parse one range. In a .nuspec it takes such a range
+ * for any version, so the registration says the same. */
+static void dependencies_mend(struct arena *a, json_t *entry)
 {
-    const char *dash = strchr(version, '-');
+    json_t *group;
+    size_t g;
 
-    return strchr(version, '+') || (dash && strchr(dash, '.'));
+    json_array_foreach (json_object_get(entry, "dependencyGroups"), g, group) {
+        json_t *list = json_object_get(group, "dependencies"), *kept = json_array(), *dependency;
+        size_t d;
+        json_array_foreach (list, d, dependency) {
+            if (!json_is_string(json_object_get(dependency, "range")) ||
+                !nuget_range_valid(a, nuget_text(dependency, "range")))
+                json_object_del(dependency, "range");
+            if (strlen(nuget_text(dependency, "range")) == 1 && *nuget_text(dependency, "range") != '*')
+                json_object_set_new(dependency, "range", /* NuGet 5 cannot parse a single digit */
+                                    json_sprintf("%s.0.0", nuget_text(dependency, "range")));
+            if (*nuget_text(dependency, "id"))
+                json_array_append(kept, dependency);
+        }
+        if (list)
+            json_object_set(group, "dependencies", kept);
+        json_decref(kept);
+    }
 }
 
-static json_t *item_render(const struct document_request *q, const struct release *r)
+/* The catalog entry with our URLs. NULL: the client cannot parse its version. */
+static json_t *entry_render(const struct document_request *q, const struct release *r)
 {
-    struct arena *a = q->arena;
     const char *id = q->package, *key = r->version;
-    const char *leaf = arena_printf(a, "%s/registrations/%s/%s.json", q->base, id, key);
-    const char *content = arena_printf(a, "%s/content/%s/%s/%s.%s.nupkg", q->base, id, key, id, key);
-    json_t *entry = json_loads(r->entry, 0, NULL);
+    json_t *entry = json_read(r->entry, strlen(r->entry), 0, NULL);
 
-    json_object_set_new(entry, "@id", json_string(leaf));
-    json_object_set_new(entry, "packageContent", json_string(content));
-    return json_pack("{s:s, s:s, s:s, s:o}", "@id", leaf, "packageContent", content, "registration",
-                     arena_printf(a, "%s/registrations/%s/index.json", q->base, id), "catalogEntry", entry);
+    if (!nuget_version_valid(nuget_text(entry, "version"))) {
+        json_decref(entry);
+        return NULL;
+    }
+    dependencies_mend(q->arena, entry);
+    json_object_set_new(entry, "@id", json_sprintf("%s/registrations/%s/%s.json", q->base, id, key));
+    json_object_set_new(entry, "packageContent",
+                        json_sprintf("%s/content/%s/%s/%s.%s.nupkg", q->base, id, key, id, key));
+    return entry;
+}
+
+/* Takes `entry`. */
+static json_t *item_render(const struct document_request *q, json_t *entry)
+{
+    return json_pack("{s:s, s:s, s:o, s:o}", "@id", nuget_text(entry, "@id"), "packageContent",
+                     nuget_text(entry, "packageContent"), "registration",
+                     json_sprintf("%s/registrations/%s/index.json", q->base, q->package), "catalogEntry",
+                     entry);
 }
 
 static enum err registration_render(const struct document_request *q, const struct releases *all,
@@ -205,9 +222,14 @@ static enum err registration_render(const struct document_request *q, const stru
 
     qsort(all->list, all->count, sizeof *all->list, by_version);
     for (unsigned i = 0; i < all->count && !budget_spent(); i++) {
-        if (old_client && needs_semver2(all->list[i].version))
+        json_t *entry = entry_render(q, &all->list[i]);
+        if (!entry)
+            package_left_out(q, answer, all->list[i].version);
+        if (!entry || (old_client && nuget_needs_semver2(nuget_text(entry, "version")))) {
+            json_decref(entry);
             continue;
-        json_array_append_new(items, item_render(q, &all->list[i]));
+        }
+        json_array_append_new(items, item_render(q, entry));
         first = first ? first : &all->list[i];
         last = &all->list[i];
     }
@@ -222,15 +244,33 @@ static enum err registration_render(const struct document_request *q, const stru
                          ret, answer);
 }
 
+static enum err leaf_render(const struct document_request *q, const struct releases *all, struct buf *ret,
+                            struct document_answer *answer, struct why *why)
+{
+    const struct release *r = releases_find(all, q->variant, NULL);
+    json_t *entry = r ? entry_render(q, r) : NULL;
+
+    if (!entry)
+        return fail(why, ERR_NOT_FOUND, "'%.100s' has no version %.80s", q->package, q->variant);
+    json_t *leaf = item_render(q, entry);
+    json_object_set_new(leaf, "listed", json_boolean(!json_is_false(json_object_get(entry, "listed"))));
+    json_object_set(leaf, "published", json_object_get(entry, "published"));
+    json_object_del(leaf, "catalogEntry"); /* in a leaf it would be a URL in the catalog, which we lack */
+    return document_json(leaf, ret, answer);
+}
+
 static enum err versions_render(const struct document_request *q, const struct releases *all, struct buf *ret,
                                 struct document_answer *answer, struct why *why)
 {
     json_t *versions = json_array();
 
-    (void)q, (void)why;
+    (void)why;
     qsort(all->list, all->count, sizeof *all->list, by_version);
     for (unsigned i = 0; i < all->count; i++)
-        json_array_append_new(versions, json_string(all->list[i].version));
+        if (nuget_version_valid(all->list[i].version))
+            json_array_append_new(versions, json_string(all->list[i].version));
+        else
+            package_left_out(q, answer, all->list[i].version);
     return document_json(json_pack("{s:o}", "versions", versions), ret, answer);
 }
 
@@ -238,6 +278,11 @@ const struct package_index nuget_registration = {
     .document = { PACKAGE_INDEX("nuget-registration", MIB(32)), .parts = registration_parts },
     .parse = registration_parse,
     .render = registration_render,
+};
+const struct package_index nuget_leaf = {
+    .document = { PACKAGE_INDEX("nuget-leaf", MIB(32)), .parts = registration_parts },
+    .parse = registration_parse,
+    .render = leaf_render,
 };
 const struct package_index nuget_versions = {
     .document = { PACKAGE_INDEX("nuget-versions", MIB(32)), .parts = registration_parts },

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* src/formats/nuget/vulnerabilities.c: the resource VulnerabilityInfo, with which a restore audits its
+ * packages. The client downloads the whole list, so upstream learns no names. The pages of all upstreams
+ * become one page, because a client accepts at most 16. */
+#include <string.h>
+
+#include "pantera/budget.h"
+#include "pantera/clock.h"
+#include "pantera/json.h"
+#include "src/formats/nuget/nuget.h"
+#include "src/formats/rfc3339.h"
+
+#define FOLDER ".vulnerabilities" /* no id begins with a dot */
+#define PAGE "all.json"
+
+/* --- upstream's index: [{"@name": N, "@id": URL, "@updated": TIME}] --- */
+
+static const char *index_find(const struct document_source *root, const struct document *d, struct arena *a)
+{
+    static const char *const types[] = { "VulnerabilityInfo/6.7.0", NULL };
+
+    (void)d;
+    return nuget_resource(root, types, a);
+}
+
+static unsigned index_parts(const struct document_source *s, const struct document *d, struct arena *a,
+                            struct document *ret, unsigned room)
+{
+    json_t *index = json_read(s->data, s->size, 0, NULL);
+    const json_t *page;
+    unsigned count = 0;
+    size_t i;
+
+    (void)d;
+    json_array_foreach (index, i, page)
+        if (*nuget_text(page, "@id") && count < room)
+            ret[count++] = nuget_page(a, s, FOLDER, nuget_text(page, "@id"), nuget_text(page, "@updated"));
+    json_decref(index);
+    return count;
+}
+
+/* --- pages: {ID: [{"url": URL, "severity": 0..3, "versions": RANGE}]} --- */
+
+struct merged {
+    struct arena *arena;
+    json_t *page;
+    json_t *seen; /* "ID URL RANGE" of the advisories in `page` */
+    int64_t updated_ms;
+};
+
+/* The client drops the whole page if it cannot parse one advisory. */
+static void advisory_add(struct merged *m, const char *id, json_t *advisory)
+{
+    const char *url = nuget_text(advisory, "url"), *range = nuget_text(advisory, "versions");
+    const char *key = arena_printf(m->arena, "%s %s %s", id, url, range);
+
+    if (!strstr(url, "://") || !*range || !nuget_range_valid(m->arena, range) ||
+        !json_is_integer(json_object_get(advisory, "severity")) || json_object_get(m->seen, key))
+        return;
+    json_object_set_new(m->seen, key, json_true());
+    if (!json_object_get(m->page, id))
+        json_object_set_new(m->page, id, json_array());
+    json_array_append(json_object_get(m->page, id), advisory);
+}
+
+/* An empty page may be written as []. */
+static bool page_add(struct merged *m, const struct document_source *s)
+{
+    json_t *page = json_in(m->arena, json_read_foreign(s->data, s->size, 0, NULL)), *list, *advisory;
+    const char *id;
+    size_t i;
+
+    json_object_foreach (page, id, list)
+        json_array_foreach (list, i, advisory)
+            if (!budget_spent())
+                advisory_add(m, id, advisory);
+    return json_is_object(page) || (json_is_array(page) && !json_array_size(page));
+}
+
+static enum err source_add(struct merged *m, const struct document_source *s, struct why *why)
+{
+    const json_t *index = json_in(m->arena, json_read(s->data, s->size, 0, NULL)), *page;
+    bool readable = json_is_array(index);
+    size_t i;
+
+    json_array_foreach (index, i, page)
+        if (rfc3339_ms(nuget_text(page, "@updated")) > m->updated_ms)
+            m->updated_ms = rfc3339_ms(nuget_text(page, "@updated"));
+    for (unsigned p = 0; p < s->part_count; p++)
+        readable = page_add(m, &s->parts[p]) && readable;
+    return readable ? OK
+                    : fail(why, ERR_UPSTREAM, "what '%.60s' gives is not a list of vulnerabilities", s->repo);
+}
+
+/* --- ours --- */
+
+static json_t *index_json(const char *base, int64_t updated_ms)
+{
+    char time[32];
+
+    return json_pack("[{s:s, s:o, s:s}]", "@name", "all", "@id",
+                     json_sprintf("%s/vulnerabilities/" PAGE, base), "@updated",
+                     clock_rfc3339(updated_ms, time));
+}
+
+/* The variant is the file's name. */
+static enum err vulnerabilities_compose(const struct document_request *q,
+                                        const struct document_source *sources, unsigned count,
+                                        struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    struct merged m = { q->arena, json_in(q->arena, json_object()), json_in(q->arena, json_object()), 0 };
+
+    for (unsigned i = 0; i < count; i++)
+        if (source_add(&m, &sources[i], why))
+            return ERR_UPSTREAM;
+    return document_json(
+        strcmp(q->variant, PAGE) == 0 ? json_incref(m.page) : index_json(q->base, m.updated_ms), ret, answer);
+}
+
+static const struct document_kind vulnerabilities_kind = {
+    .name = "nuget-vulnerabilities", .limit = MIB(1), .compose = vulnerabilities_compose, .parts = index_parts
+};
+
+/* If no upstream has the resource, the list is empty: an error would make every restore warn. */
+static void index_fail(struct http_request *req, enum err e, const struct why *why)
+{
+    if (e == ERR_NOT_FOUND)
+        reply_json(req, 200, index_json(req->context, 0));
+    else
+        reply_fail(req, e, why);
+}
+
+static void page_fail(struct http_request *req, enum err e, const struct why *why)
+{
+    if (e == ERR_NOT_FOUND)
+        reply_json(req, 200, json_object());
+    else
+        reply_fail(req, e, why);
+}
+
+void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo, const char *path)
+{
+    static const struct document_link link = { &nuget_upstream_service, index_find };
+    const struct document d = {
+        .kind = &vulnerabilities_kind, .path = ".index/" FOLDER "/index.json", .link = &link, .variant = path
+    };
+
+    req->context = arena_strdup(&req->arena, registry_base(req, repo));
+    if (strcmp(path, "index.json") == 0)
+        registry_document(req, repo, &d, index_fail);
+    else if (strcmp(path, PAGE) == 0)
+        registry_document(req, repo, &d, page_fail);
+    else
+        reply_fail_text(req, ERR_NOT_FOUND, "'vulnerabilities/%.200s' not found", path);
+}
