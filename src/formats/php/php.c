@@ -6,9 +6,7 @@
 
 #include <string.h>
 
-#include "pantera/json.h"
 #include "pantera/text.h"
-#include "src/formats/span.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
 
@@ -21,38 +19,8 @@ static void php_error(struct http_request *req, struct reply_error *e)
 
 /* --- metadata --- */
 
-static const struct document_kind root_kind = { .name = "php-root",
-                                                .limit = MIB(64),
-                                                .compose = document_pass };
-static const struct document upstream_root = { .kind = &root_kind,
-                                               .path = ".index/packages.json",
-                                               .url_path = "packages.json" };
-
-static const char *root_text(const struct document_source *root, struct arena *a, const char *name)
-{
-    struct span all;
-
-    /* This runs on the loop, and the root can contain all packages, so only the URL is parsed. */
-    if (!span_read(root->data, root->size, &all))
-        return NULL;
-    struct span url = span_get(all, name);
-    return url.size <= LIMIT_TARGET ? json_string_value(json_in(a, span_json(url))) : NULL;
-}
-
-/* An upstream names the URL of its metadata in packages.json, or has all packages there. */
-static const char *metadata_find(const struct document_source *root, const struct document *d,
-                                 struct arena *a)
-{
-    const char *url = root_text(root, a, "metadata-url");
-
-    return url ? text_replace(a, url, "%package%",
-                              arena_printf(a, "%s%s", d->package, d->variant ? "~dev" : ""))
-               : "packages.json";
-}
-
-static const struct document_link metadata_link = { &upstream_root, metadata_find };
 static const struct package_index metadata = {
-    .document = { PACKAGE_INDEX("php-metadata", MIB(64)), .dated = true },
+    .document = { PACKAGE_INDEX("php-metadata", MIB(64)), .dated = true, .parts = php_parts },
     .parse = php_parse,
     .render = php_render,
 };
@@ -64,7 +32,7 @@ static struct document metadata_of(struct arena *a, const char *package, bool de
                               .path = arena_printf(a, ".index/%s%s.json", package, dev ? "~dev" : ""),
                               .package = package,
                               .variant = dev ? "dev" : NULL,
-                              .link = &metadata_link };
+                              .link = &php_metadata_link };
 }
 
 /* "VENDOR/NAME.json" or "VENDOR/NAME~dev.json" */
@@ -106,13 +74,17 @@ static void archive_get(struct http_request *req, const struct repo *repo, const
 {
     struct arena *a = &req->arena;
     const char *package = arena_printf(a, "%s/%s", values[0], values[1]);
-    const char *normal = php_version_normal(a, values[2]);
+    const char *version = text_replace(a, values[2], PHP_FOLDER_SLASH, "/");
+    const char *normal = php_version_normal(a, version);
     struct document index = metadata_of(a, package, normal && php_version_is_dev(normal));
     struct file_want want = { .path = arena_printf(a, "%s/%s/%s", package, values[2], values[3]),
                               .package = package,
-                              .version = values[2],
+                              .version = version,
                               .index = &index,
-                              .locate = package_locate };
+                              .locate = package_locate,
+                              /* In a proxy's folders, a dash can stand for the slash of a branch. */
+                              .named_by_index =
+                                  strncmp(version, "dev-", 4) == 0 && strchr(version + 4, '-') };
 
     if (php_name_valid(package))
         registry_file(req, repo, &want, reply_fail);
@@ -126,25 +98,34 @@ const struct publish php_publish = {
     .digests = DIGEST_SHA1,
     .inspect = php_inspect,
     .extend = php_extend,
+    .moves = true,
     .fail = reply_fail,
 };
 /* A composer.json whose `dist` is an archive elsewhere. */
-static const struct publish text_publish = {
+const struct publish php_text_publish = {
     .body = PUBLISH_TEXT,
     .text_limit = MIB(1),
     .inspect = php_inspect,
     .extend = php_extend,
+    .moves = true,
     .fail = reply_fail,
 };
 
 static void publish(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    package_publish(req, repo, *values, **values ? &php_publish : &text_publish);
+    package_publish(req, repo, *values, **values ? &php_publish : &php_text_publish);
 }
 
 static void archive_delete(struct http_request *req, const struct repo *repo, const char *const *values)
 {
     package_remove(req, repo, *values, false, reply_changed);
+}
+
+/* "VENDOR/NAME/VERSION" */
+static void version_delete(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    package_remove(req, repo, arena_printf(&req->arena, "%s/%s/%s", values[0], values[1], values[2]), true,
+                   reply_changed);
 }
 
 /* --- search --- */
@@ -165,14 +146,6 @@ static void listed(struct http_request *req, json_t *packages, int64_t total)
     reply_done(req, 200, json_pack("{s:o}", "packageNames", names));
 }
 
-static const char *search_find(const struct document_source *root, const struct document *query,
-                               struct arena *a)
-{
-    const char *url = root_text(root, a, "search");
-
-    return url ? arena_printf(a, "%.*s?%s", (int)strcspn(url, "?"), url, query->url_path) : NULL;
-}
-
 static void hosted_search(struct http_request *req, const struct repo *repo, const char *query,
                           unsigned limit,
                           void (*answer)(struct http_request *req, json_t *packages, int64_t total))
@@ -187,11 +160,9 @@ static void hosted_search(struct http_request *req, const struct repo *repo, con
 
 static void search(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    static const struct document_link upstream = { &upstream_root, search_find };
-
     (void)values;
     if (repository_kind(repo) == REPO_PROXY)
-        package_search_upstream(req, repo, &upstream);
+        package_search_upstream(req, repo, &php_search_link);
     else
         hosted_search(req, repo, query_get(&req->arena, req->query, "q"), 50, found);
 }
@@ -214,10 +185,11 @@ static void php_handle(struct http_request *req, const struct repo *repo, const 
         { READ, REPO_READ, "packages.json", root_get },
         { READ, REPO_READ, "p2/:vendor/:file", metadata_get },
         { READ, REPO_READ, "artifacts/:vendor/:name/:version/:file", archive_get },
-        { READ, REPO_READ, ":vendor/:name/:version/:file", archive_get },
+        { READ, REPO_READ, ":vendor/:name/:version/...", archive_get },
         { READ, REPO_READ, "search.json", search },
         { READ, REPO_READ, "list.json", list },
         { HTTP_M_PUT, REPO_WRITE, "...", publish },
+        { HTTP_M_DELETE, REPO_DELETE, ":vendor/:name/:version", version_delete },
         { HTTP_M_DELETE, REPO_DELETE, "...", archive_delete },
         { 0 },
     };
@@ -227,7 +199,7 @@ static void php_handle(struct http_request *req, const struct repo *repo, const 
 
 static void php_import(struct imported *m)
 {
-    package_import(m, &php_publish);
+    package_import(m, text_has_suffix(m->path, ".json") ? &php_text_publish : &php_publish);
 }
 
 static const char *const php_aliases[] = { "composer", NULL };

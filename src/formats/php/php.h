@@ -12,20 +12,39 @@ const char *php_version_normal(struct arena *a, const char *version); /* NULL: n
 bool php_version_is_dev(const char *normal);
 int php_version_compare(const char *left, const char *right); /* any text */
 
-/* --- composer.c. Pure --- */
+/* --- constraint.c. Pure --- */
+bool php_constraint_valid(struct arena *a, const char *text);
+
+/* --- schema.c. Pure --- */
 enum { PHP_NAME_LIMIT = 200 };
 bool php_name_valid(const char *name); /* "vendor/name" */
-/* Versions with other letters cannot be uploaded, because they become folders. */
-#define PHP_VERSION_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._+-"
+/* BAD_REQUEST: Composer cannot load this version, and then loads no version of the package. Members that are
+ * the same values as in `checked` (or NULL) are skipped. */
+enum err php_entry_check(struct arena *a, const json_t *entry, const json_t *checked, struct why *why);
+/* A member of an object if it is a string, otherwise "". */
+const char *php_text(const json_t *object, const char *name);
+
+/* --- upload.c. Pure --- */
+/* A folder cannot have the slash of "dev-feature/login". It has this sign, which git forbids. */
+#define PHP_FOLDER_SLASH "~"
 enum err php_inspect(struct upload *u, int fd, struct why *why);
 enum err php_extend(struct upload *u, struct release *known, struct why *why);
+/* The `type` of a hosted file for Composer; NULL: it is a composer.json, not an archive. */
+const char *php_archive_type(const char *path);
+
+/* --- upstream.c: finds and reads an upstream's metadata. Pure --- */
+extern const struct document_link php_metadata_link, php_search_link;
+unsigned php_parts(const struct document_source *s, const struct document *d, struct arena *a,
+                   struct document *ret, unsigned room);
 enum err php_parse(const struct document_source *s, const struct document_request *q, struct releases *ret,
                    struct why *why);
+
+/* --- composer.c: writes our metadata. Pure --- */
 enum err php_render(const struct document_request *q, const struct releases *all, struct buf *ret,
                     struct document_answer *answer, struct why *why);
 /* A result of a search, from the list of releases. */
 json_t *php_describe(struct arena *a, const char *package, const char *data, size_t size);
 
-extern const struct publish php_publish; /* php.c */
+extern const struct publish php_publish, php_text_publish; /* php.c: an archive; a composer.json alone */
 
 #endif

@@ -10,11 +10,13 @@ static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
     upload->query =
         arena_printf(&r->arena, "version=%s", percent_encode(&r->arena, upload->file->version, false));
+    if (!php_archive_type(upload->path))
+        upload->kind = &php_text_publish;
     rebuild_add(r, upload);
 }
 
 const struct rebuild_kind php_rebuild = {
     .publish = &php_publish,
-    .loses = "versions whose archive is stored elsewhere",
+    .loses = "versions without an archive that were published before 0.3.0",
     .uploads = uploads,
 };

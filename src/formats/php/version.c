@@ -53,7 +53,7 @@ static const char *numbers_normal(struct arena *a, const char *s, const char *mi
     size_t digits = strspn(s, "0123456789");
     bool branch = *missing != '0';
 
-    if (!digits || digits > 5)
+    if (!digits || (digits > 5 && !branch)) /* more digits are a date */
         return NULL;
     for (unsigned i = 0; i < 4; i++) {
         bool more = i == 0 || (*s == '.' && s[1]);
