@@ -11,11 +11,18 @@
 #include "pantera/arena.h"
 #include "pantera/err.h"
 
-enum digest_kind { DIGEST_SHA256 = 1, DIGEST_SHA1 = 2, DIGEST_MD5 = 4, DIGEST_SHA512 = 8 };
+enum digest_kind {
+    DIGEST_SHA256 = 1,
+    DIGEST_SHA1 = 2,
+    DIGEST_MD5 = 4,
+    DIGEST_SHA512 = 8,
+    DIGEST_SHA224 = 16, /* this and the next verify downloads, and are never stored */
+    DIGEST_SHA384 = 32
+};
 
 struct digest_values {
     unsigned kinds; /* which of them are set */
-    unsigned char sha256[32], sha1[20], md5[16], sha512[64];
+    unsigned char sha256[32], sha1[20], md5[16], sha512[64], sha224[28], sha384[48];
 };
 
 struct digester;

@@ -16,7 +16,7 @@
 #include "pantera/log.h"
 #include "pantera/text.h"
 
-enum { KINDS = 4, NONCE = 12, TAG = 16 };
+enum { KINDS = 6, NONCE = 12, TAG = 16 };
 
 struct digester {
     EVP_MD_CTX *contexts[KINDS];
@@ -28,7 +28,9 @@ static const EVP_MD *algorithm(unsigned index)
     case 0: return EVP_sha256();
     case 1: return EVP_sha1();
     case 2: return EVP_md5();
-    default: return EVP_sha512();
+    case 3: return EVP_sha512();
+    case 4: return EVP_sha224();
+    default: return EVP_sha384();
     }
 }
 
@@ -74,7 +76,8 @@ void digester_sha256_so_far(const struct digester *d, unsigned char ret[32])
 
 void digester_final(struct digester *d, struct digest_values *ret)
 {
-    unsigned char *const out[KINDS] = { ret->sha256, ret->sha1, ret->md5, ret->sha512 };
+    unsigned char *const out[KINDS] = { ret->sha256, ret->sha1,   ret->md5,
+                                        ret->sha512, ret->sha224, ret->sha384 };
     ret->kinds = 0;
     for (unsigned i = 0; i < KINDS; i++)
         if (d->contexts[i]) {

@@ -157,5 +157,9 @@ enum err announced_compare(const struct digest_values *announced, const struct d
         e = digest_compare("MD5", announced->md5, got->md5, 16, why);
     if (!e && announced->kinds & DIGEST_SHA512)
         e = digest_compare("SHA-512", announced->sha512, got->sha512, 64, why);
+    if (!e && announced->kinds & DIGEST_SHA224)
+        e = digest_compare("SHA-224", announced->sha224, got->sha224, 28, why);
+    if (!e && announced->kinds & DIGEST_SHA384)
+        e = digest_compare("SHA-384", announced->sha384, got->sha384, 48, why);
     return e;
 }

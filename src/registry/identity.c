@@ -48,14 +48,15 @@ static void learning_end(struct learning *l, enum err e, const struct why *why)
 }
 
 /* A copy that has none of the index's kinds of digests does not count as the same. The next fetch computes
- * them. */
+ * them. Kinds that are never stored were checked during the fetch, and only the size is compared. */
 static bool same_bytes(const struct artifact_row *row, const struct file_facts *facts)
 {
     struct digest_values comparable = facts->digests;
+    unsigned storable = facts->digests.kinds & ~(unsigned)(DIGEST_SHA224 | DIGEST_SHA384);
     struct why why;
 
     comparable.kinds &= row->digests.kinds;
-    if ((facts->size > 0 && facts->size != row->size) || (facts->digests.kinds && !comparable.kinds))
+    if ((facts->size > 0 && facts->size != row->size) || (storable && !comparable.kinds))
         return false;
     return announced_compare(&comparable, &row->digests, &why) == OK;
 }
