@@ -39,8 +39,8 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
                            why, &until_ms);
     }
     if (!e && repo && f->order.unnamed)
-        e = policy_enforce_unnamed(f->worker, repo, f->order.path, released_ms, !f->order.peek, why,
-                                   &until_ms);
+        e = policy_enforce_unnamed(f->worker, repo, f->order.path, f->order.package, f->order.version,
+                                   released_ms, !f->order.peek, why, &until_ms);
     if (e)
         flight_changed(f, change_until, &until_ms);
     return e;

@@ -307,13 +307,43 @@ enum err policy_enforce(struct worker *w, const struct repo *repo, const char *p
     return e;
 }
 
+/* Names of files lack the epoch, so a guessed version is also judged in each epoch that a block mentions. */
+static enum err epochs_enforce(struct worker *w, const struct repo *repo, const char *package,
+                               const char *version, struct why *why, int64_t *ret_until_ms)
+{
+    struct policy_view *v = policy_view_get(w->registry, repo, package);
+    struct arena a;
+    enum err e = OK;
+
+    arena_init(&a);
+    for (unsigned i = 0; i < v->block_count && !e; i++)
+        for (const char *at = v->blocks[i].versions; !e && *(at += strspn(at, " |<=>"));
+             at += strcspn(at, " |")) {
+            size_t digits = strspn(at, "0123456789");
+            if (!digits || at[digits] != ':')
+                continue;
+            const char *full = arena_printf(&a, "%.*s:%s", (int)digits, at, version);
+            struct cooldown_verdict verdict = policy_block_verdict(v, full, clock_wall_ms());
+            if (!verdict.allowed) {
+                *ret_until_ms = verdict.until_ms;
+                e = policy_refuse(why, v, package, full, &verdict);
+            }
+        }
+    arena_release(&a);
+    policy_view_release(v);
+    return e;
+}
+
 enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,
-                                int64_t modified_ms, bool record, struct why *why, int64_t *ret_until_ms)
+                                const char *package, const char *version, int64_t modified_ms, bool record,
+                                struct why *why, int64_t *ret_until_ms)
 {
     struct why reason;
     enum err e = OK;
 
-    if (modified_ms > 0)
+    if (package && version && !strchr(version, ':'))
+        e = epochs_enforce(w, repo, package, version, &reason, ret_until_ms);
+    if (!e && modified_ms > 0)
         e = policy_enforce(w, repo, path, "unknown", modified_ms, record, &reason, ret_until_ms);
     if (!e)
         e = policy_enforce(w, repo, path, "unknown", 0, record, &reason, ret_until_ms);

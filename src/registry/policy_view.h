@@ -78,8 +78,10 @@ enum err policy_refuse(struct why *why, const struct policy_view *v, const char 
 enum err policy_enforce(struct worker *w, const struct repo *repo, const char *package, const char *version,
                         int64_t released_ms, bool record, struct why *why, int64_t *ret_until_ms);
 /* The same for a file that no index names. It counts as version "unknown" of a package that has the file's
- * path as its name. `modified_ms`: upstream's Last-Modified, or 0. */
+ * path as its name. `package` and `version`: a guess, or NULL.
+ * `modified_ms`: upstream's Last-Modified, or 0. */
 enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,
-                                int64_t modified_ms, bool record, struct why *why, int64_t *ret_until_ms);
+                                const char *package, const char *version, int64_t modified_ms, bool record,
+                                struct why *why, int64_t *ret_until_ms);
 
 #endif

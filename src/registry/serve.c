@@ -266,8 +266,8 @@ static enum cached identify_cached(struct serve *s, const struct repo *repo, str
     else if (answer->asked && !serve_identify(s))
         what = CACHED_NONE;
     else if (answer->asked && answer->err &&
-             policy_enforce_unnamed(s->worker, repo, s->want.path, entry->released_ms, !s->req->explanation,
-                                    why, ret_until_ms))
+             policy_enforce_unnamed(s->worker, repo, s->want.path, s->want.package, s->want.version,
+                                    entry->released_ms, !s->req->explanation, why, ret_until_ms))
         what = CACHED_BLOCKED;
     warm_release(entry);
     if (what == CACHED_NONE)
