@@ -115,29 +115,52 @@ void suite_key_get(struct http_request *req, const struct repo *repo, enum suite
 struct suite_part {
     const char *index;
     const char *path; /* contains the digest */
-    const char *url;  /* relative to the root document */
+    const char *url;  /* absolute, or relative to the root document */
     struct digest_values digest;
+    bool packed;
+};
+enum { SUITE_PARTS = 200 };
+struct suite_parts {
+    struct suite_part list[SUITE_PARTS];
+    unsigned count;
+};
+/* A file of a package, as an index describes it. */
+struct suite_download {
+    const char *path;    /* relative to the address that clients configure (suite_joint.base) */
+    const char *url;     /* absolute, if the file is on another server; or NULL */
+    const char *version; /* NULL: that of the entry */
+    const char *digest;  /* hexadecimal digits (suite_digest_read); or "" */
+    int64_t size;        /* 0: unknown */
 };
 struct suite_entry {
-    const char *package, *version; /* as the cooldown knows them */
+    const char *damage;            /* why clients cannot read the entry; or NULL. If set, nothing else is. */
+    const char *package, *version; /* as the entry's fields give them, with the epoch */
     const char *key;               /* unique in the index */
-    const char *path;              /* of the package; needed if there is no date */
-    int64_t released_ms;           /* 0: the index has no dates */
-    const char *text;              /* what is between it and the next entry included */
+    struct suite_download *downloads;
+    unsigned download_count; /* at least one if the index has no dates */
+    int64_t released_ms;     /* 0: the index has no dates */
+    const char *text;        /* for our index, with everything that separates it from the next entry */
     size_t size;
 };
 struct suite_joint {                /* static const */
     struct document_kind document;  /* { SUITE_JOINT(name) } */
+    struct document_kind table;     /* { SUITE_TABLE(name) } */
+    struct document_kind empty;     /* { SUITE_EMPTY(name), .source = ... }: see suite_empty_get */
     const struct suite_kind *suite; /* `path`, `frame` and `render` */
     /* The suite whose root document is at `path`. */
     const char *(*name)(struct arena *a, const char *path);
-    /* Lists the indexes that a root document names. `wanted`: see suite_joint_get. */
-    unsigned (*parts)(const struct document_source *root, const char *path, const char *wanted,
-                      struct arena *a, struct suite_part *ret, unsigned room);
+    /* The folder at which the paths of that suite's entries begin: "", or a path with a slash at its end.
+     * Only indexes without dates need it. */
+    const char *(*base)(struct arena *a, const char *path);
+    /* Lists the indexes that a root document names. `wanted`: see suite_joint_get and suite_table. UPSTREAM:
+     * the document cannot be read, or it offers a wanted index in no form that we can read. */
+    enum err (*parts)(const struct document_source *root, const char *path, const char *wanted,
+                      struct arena *a, struct suite_parts *ret, struct why *why);
     /* Reads the entry at *at and moves *at behind it. False: there is no further entry. */
     bool (*next)(struct arena *a, const char *index, const char **at, struct suite_entry *ret);
-    /* For an index without entries: adds another member's text to `ret`. Optional. */
-    void (*merge)(const char *index, const char *text, size_t size, struct buf *ret);
+    /* For an index without entries: adds a member's text to `ret`, which has that of earlier members.
+     * Optional. UPSTREAM: the text cannot be read, and `ret` is unchanged. */
+    enum err (*merge)(const char *index, const char *text, size_t size, struct buf *ret, struct why *why);
     /* Compares versions. Indexes without dates need it: the dates of the newest versions are found first. */
     int (*compare)(const char *a, const char *b);
 };
@@ -165,6 +188,42 @@ bool suite_signs(const struct repo *repo);
 /* Answers a GET of a file of the suite whose root document is at `root`. `wanted`: one line for `parts`. */
 void suite_joint_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
                      const char *root, const char *wanted, const char *file, registry_fail_cb *failed);
+
+/* Answers a GET of a file of a suite that has no package yet. `indexes`: their names, between blanks. The
+ * `source` of suite_joint.empty gives the fields of the root document, or NOT_FOUND if the hosted repository
+ * offers no such suite. */
+void suite_empty_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
+                     const char *root, const char *indexes, const char *file);
+#define SUITE_EMPTY(its_name)                                                                                \
+    .name = (its_name), .limit = 16 << 20, .is_signed = true, .dated = true, .compose = suite_empty_compose
+enum err suite_empty_compose(const struct document_request *q, const struct document_source *sources,
+                             unsigned count, struct buf *ret, struct document_answer *answer,
+                             struct why *why);
+
+/* --- downloads through proxies --- */
+
+/* A candidate for file_want.indexes: indexes of the suite whose root document is at `path`, as a table in
+ * which suite_locate finds a file without parsing them again. `wanted` chooses the indexes
+ * (suite_joint.parts); NULL: there is no root document, and `path` is the index. */
+struct document suite_table(const struct suite_joint *j, const char *path, const char *wanted);
+enum err suite_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
+                      struct file_facts *ret, struct why *why); /* for file_want.locate */
+#define SUITE_TABLE(its_name)                                                                                \
+    .name = (its_name), .limit = 256 << 20, .parts = suite_table_parts, .compose = suite_table_compose
+unsigned suite_table_parts(const struct document_source *s, const struct document *d, struct arena *a,
+                           struct document *ret, unsigned room);
+enum err suite_table_compose(const struct document_request *q, const struct document_source *sources,
+                             unsigned count, struct buf *ret, struct document_answer *answer,
+                             struct why *why);
+
+/* Answers a GET of a public key or a client's configuration that a vendor keeps beside its packages. Such
+ * files change, so the proxy revalidates them. False: `path` has another name, and nothing was sent. */
+MUST_USE bool suite_vendor_file_get(struct http_request *req, const struct repo *repo, const char *path);
+
+/* Reads a digest whose length tells its algorithm. False: the text is not such a digest. Pure. */
+bool suite_digest_read(const char *hex, size_t length, struct digest_values *ret);
+/* Returns a file's name without the suffix of its compression, or `name` itself if it has none. Pure. */
+const char *suite_unpacked_name(struct arena *a, const char *name);
 
 /* --- for the engine and the start of the program --- */
 

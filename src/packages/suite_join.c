@@ -9,73 +9,39 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/archive.h"
 #include "pantera/budget.h"
 #include "pantera/clock.h"
 #include "pantera/gzip.h"
 #include "pantera/json.h"
 #include "pantera/limits.h"
+#include "pantera/log.h"
+#include "pantera/meta_format.h"
+#include "pantera/reply.h"
+#include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "src/packages/suite_build.h"
-
-enum { INDEXES = 200 };
-#define TEXT_MOST MIB(1024) /* one index as text */
+#include "src/packages/suite_member.h"
 
 static const struct suite_joint *joint_of(const struct document_kind *kind)
 {
     return container_of((struct document_kind *)(uintptr_t)kind, struct suite_joint, document);
 }
 
-/* The variant is two lines: `wanted`, and registry_name_rules. */
-static const char *wanted_of(struct arena *a, const char *variant)
+/* The lines of the document's variant: suite_joint_get. */
+enum variant_line { WANTED, MEMBER_ORDER, HOSTED_NAMES, NAME_RULES };
+
+static char *variant_line(struct arena *a, const char *variant, enum variant_line line)
 {
+    for (unsigned i = 0; i < line; i++)
+        variant = strchr(variant, '\n') + 1;
     return arena_strndup(a, variant, strcspn(variant, "\n"));
 }
-
-/* --- the indexes of a member --- */
 
 unsigned suite_joint_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
 {
-    static const struct document_kind part = { .name = "suite-part",
-                                               .limit = MIB(256),
-                                               .parts = suite_index_parts };
-    struct suite_part *list = arena_alloc(a, INDEXES * sizeof *list);
-    unsigned n = joint_of(d->kind)->parts(s, d->path, wanted_of(a, d->variant), a, list,
-                                          room < INDEXES ? room : INDEXES);
-
-    for (unsigned i = 0; i < n; i++)
-        ret[i] = (struct document){ .kind = &part,
-                                    .path = list[i].path,
-                                    .url_path = s->proxied ? url_resolve(a, s->url, list[i].url) : NULL,
-                                    .forever = true,
-                                    .expected = &list[i].digest };
-    return n;
-}
-
-struct member {
-    const struct document_source *source;
-    struct suite_part *parts; /* in the order of source->parts */
-    unsigned count;
-};
-
-static void member_read(const struct suite_joint *j, const struct document_source *s, const char *path,
-                        const char *wanted, struct arena *a, struct member *ret)
-{
-    *ret = (struct member){ .source = s, .parts = arena_alloc(a, INDEXES * sizeof *ret->parts) };
-    ret->count = j->parts(s, path, wanted, a, ret->parts, INDEXES);
-    if (ret->count > s->part_count)
-        ret->count = s->part_count;
-}
-
-static enum err part_text(const struct member *m, unsigned part, struct arena *a, struct buf *ret,
-                          struct why *why)
-{
-    const struct document_source *s = &m->source->parts[part];
-    enum err e = s->proxied ? archive_unpack(s->data, s->size, ret, why) : suite_index_read(s, a, ret, why);
-
-    (void)buf_puts(ret, ""); /* even an empty text ends with a NUL */
-    return e;
+    return suite_member_documents(joint_of(d->kind), s, d->path, variant_line(a, d->variant, WANTED), a, ret,
+                                  room);
 }
 
 /* --- merging --- */
@@ -84,12 +50,12 @@ struct join {
     const struct suite_joint *kind;
     const struct document_request *q;
     const char *suite, *rules;
-    struct member *members;
+    struct suite_member *members;
     unsigned count;
     json_t *hosted;  /* names that hosted members have */
     json_t *blocked; /* "MEMBER KEY": left out of an index with dates, so of all others too */
     json_t *seen;    /* keys of the current index */
-    struct suite_index indexes[INDEXES];
+    struct suite_index indexes[SUITE_PARTS];
     unsigned index_count;
     struct document_file *files;
     unsigned file_count;
@@ -129,7 +95,8 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
         return false;
     if (s->proxied && !name_rules_allow(j->rules, e->package, json_object_get(j->hosted, e->package) != NULL))
         return false;
-    if (package_allowed(s, e->package, e->version, date ? date->released_ms : e->released_ms, j->answer)) {
+    if (date ? package_allowed(s, e->package, e->version, date->released_ms, j->answer)
+             : package_file_allowed(s, e->package, e->version, e->released_ms, j->answer)) {
         json_object_set_new_nocheck(j->seen, e->key, json_true());
         return true;
     }
@@ -140,39 +107,52 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
 static void take_entries(struct join *j, const struct document_source *s, const char *index, const char *at,
                          struct buf *ret)
 {
+    unsigned damaged = 0;
     struct suite_entry e;
+    struct why first;
     struct arena a;
 
     arena_init(&a);
     while (!budget_spent() && j->kind->next(&a, index, &at, &e)) {
-        if (is_taken(j, s, &e, &a))
+        if (e.damage && !damaged++)
+            (void)fail(&first, ERR_UPSTREAM, "%s", e.damage);
+        if (!e.damage && is_taken(j, s, &e, &a))
             (void)buf_add(ret, e.text, e.size);
         arena_reset(&a);
     }
     arena_release(&a);
+    if (damaged)
+        log_warn("packages", "'%s' leaves out %u unreadable entries of the index '%s' of '%s'; the first: %s",
+                 j->q->repo, damaged, index, s->repo, first.text);
+}
+
+/* Adds the member's name to the reason why it cannot be read. */
+static enum err member_failed(const struct suite_member *m, enum err e, struct why *why)
+{
+    const struct why reason = *why;
+
+    return fail(why, e, "the index of '%.60s' cannot be read: %.170s", m->source->repo, reason.text);
 }
 
 /* Adds what a member has in an index. */
-static enum err take_member(struct join *j, const struct member *m, const char *index, struct buf *ret,
+static enum err take_member(struct join *j, const struct suite_member *m, const char *index, struct buf *ret,
                             struct why *why)
 {
     enum err e = OK;
 
-    for (unsigned i = 0; i < m->count && !e; i++) {
+    for (unsigned i = 0; i < m->parts.count && !e; i++) {
         struct buf text;
-        if (strcmp(m->parts[i].index, index) != 0)
+        if (strcmp(m->parts.list[i].index, index) != 0)
             continue;
-        buf_init(&text, TEXT_MOST);
-        e = part_text(m, i, j->q->arena, &text, why);
+        buf_init(&text, SUITE_TEXT_MOST);
+        e = suite_member_text(m, i, j->q->arena, &text, why);
         if (!e && has_entries(j, index))
             take_entries(j, m->source, index, text.data, ret);
-        else if (!e && ret->length && j->kind->merge)
-            j->kind->merge(index, text.data, text.length, ret);
-        else if (!e && !ret->length)
-            (void)buf_add(ret, text.data, text.length);
+        else if (!e)
+            e = j->kind->merge(index, text.data, text.length, ret, why);
         buf_free(&text);
     }
-    return e;
+    return e ? member_failed(m, e, why) : OK;
 }
 
 static void file_add(struct join *j, const char *name, const char *content_type, size_t from)
@@ -209,7 +189,7 @@ static enum err join_index(struct join *j, const char *name, struct why *why)
     struct buf text;
     enum err e = OK;
 
-    buf_init(&text, TEXT_MOST);
+    buf_init(&text, SUITE_TEXT_MOST);
     if (j->kind->suite->frame)
         j->kind->suite->frame(name, &before, &after);
     (void)buf_puts(&text, before);
@@ -235,25 +215,6 @@ static bool is_known(const struct join *j, const char *index)
         if (strcmp(j->indexes[i].name, index) == 0)
             return true;
     return false;
-}
-
-/* Notes which names belong to hosted members. */
-static enum err hosted_names(struct join *j, const struct member *m, struct why *why)
-{
-    struct suite_entry entry;
-    struct buf text;
-    enum err e = OK;
-
-    for (unsigned i = 0; i < m->count && !e && !m->source->proxied; i++) {
-        if (!has_entries(j, m->parts[i].index))
-            continue;
-        buf_init(&text, TEXT_MOST);
-        e = part_text(m, i, j->q->arena, &text, why);
-        for (const char *at = text.data; !e && j->kind->next(j->q->arena, m->parts[i].index, &at, &entry);)
-            json_object_set_new_nocheck(j->hosted, entry.package, json_true());
-        buf_free(&text);
-    }
-    return e;
 }
 
 static void document_add(struct suite_documents *d, const char *path, const char *content_type,
@@ -284,59 +245,110 @@ static enum err join_render(struct join *j, const struct document_source *roots,
                        .arena = j->q->arena,
                        .roots = roots,
                        .root_count = count };
-    return j->kind->suite->render(&s, &j->documents, why);
+    enum err e = j->kind->suite->render(&s, &j->documents, why);
+    j->answer->files = j->files;
+    j->answer->file_count = j->file_count;
+    return e;
 }
 
-static enum err join_all(struct join *j, struct why *why)
+static enum err join_indexes(struct join *j, struct why *why)
 {
     enum err e = OK;
 
-    for (unsigned i = 0; i < j->count && !e; i++)
-        e = hosted_names(j, &j->members[i], why);
     for (unsigned i = 0; i < j->count; i++)
-        for (unsigned part = 0; part < j->members[i].count && !e; part++) {
-            const char *name = j->members[i].parts[part].index;
-            if (!is_known(j, name) && j->index_count < INDEXES)
-                e = join_index(j, name, why);
+        for (unsigned part = 0; part < j->members[i].parts.count && !e; part++) {
+            const char *name = j->members[i].parts.list[part].index;
+            if (is_known(j, name))
+                continue;
+            if (j->index_count == SUITE_PARTS)
+                return fail(why, ERR_TOO_BIG, "the members have more than %d indexes in one suite",
+                            SUITE_PARTS);
+            e = join_index(j, name, why);
         }
     return e;
+}
+
+/* Lists the root documents in the order of the group's configuration. Sources have hosted members
+ * first, but a first upload must not change which member's fields clients see. */
+static unsigned roots_list(const struct join *j, struct document_source *ret)
+{
+    char *order = variant_line(j->q->arena, j->q->variant, MEMBER_ORDER);
+    unsigned count = 0;
+
+    for (const char *name; (name = strsep(&order, "\t"));)
+        for (unsigned i = 0; i < j->count && count < j->count; i++)
+            if (strcmp(j->members[i].source->repo, name) == 0)
+                ret[count++] = *j->members[i].source;
+    return count;
+}
+
+static enum err join_all(struct join *j, const struct document_source *sources, struct why *why)
+{
+    struct arena *a = j->q->arena;
+    const char *wanted = variant_line(a, j->q->variant, WANTED);
+    struct document_source *roots = arena_alloc(a, j->count * sizeof *roots);
+    enum err e;
+
+    for (unsigned i = 0; i < j->count; i++)
+        if ((e = suite_member_read(j->kind, &sources[i], j->q->path, wanted, a, &j->members[i], why)))
+            return member_failed(&j->members[i], e, why);
+    e = join_indexes(j, why);
+    return e ? e : join_render(j, roots, roots_list(j, roots), why);
+}
+
+static struct join *join_new(const struct suite_joint *kind, const struct document_request *q,
+                             struct buf *out, struct document_answer *answer)
+{
+    struct arena *a = q->arena;
+    struct join *j = arena_alloc(a, sizeof *j);
+
+    *j = (struct join){ .kind = kind,
+                        .q = q,
+                        .suite = kind->name(a, q->path),
+                        .hosted = json_in(a, json_object()),
+                        .blocked = json_in(a, json_object()),
+                        .seen = json_in(a, json_object()),
+                        .documents = { document_add },
+                        .out = out,
+                        .answer = answer };
+    return j;
 }
 
 enum err suite_joint_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    const struct suite_joint *kind = joint_of(q->kind);
-    struct join *j = arena_alloc(q->arena, sizeof *j);
+    struct join *j = join_new(joint_of(q->kind), q, ret, answer);
+    char *hosted = variant_line(q->arena, q->variant, HOSTED_NAMES);
 
-    *j = (struct join){ .kind = kind,
-                        .q = q,
-                        .suite = kind->name(q->arena, q->path),
-                        .rules = strchr(q->variant, '\n') + 1,
-                        .members = arena_alloc(q->arena, count * sizeof *j->members),
-                        .count = count,
-                        .hosted = json_object(),
-                        .blocked = json_object(),
-                        .seen = json_object(),
-                        .documents = { document_add },
-                        .out = ret,
-                        .answer = answer };
+    for (const char *name; (name = strsep(&hosted, "\t"));)
+        json_object_set_new_nocheck(j->hosted, name, json_true());
+    j->rules = variant_line(q->arena, q->variant, NAME_RULES);
+    j->members = arena_alloc(q->arena, count * sizeof *j->members);
+    j->count = count;
+    return join_all(j, sources, why);
+}
+
+enum err suite_empty_compose(const struct document_request *q, const struct document_source *sources,
+                             unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    struct join *j = join_new(
+        container_of((struct document_kind *)(uintptr_t)q->kind, struct suite_joint, empty), q, ret, answer);
+    char *indexes = arena_strdup(q->arena, q->variant);
+    enum err e = OK;
+
     for (unsigned i = 0; i < count; i++)
-        member_read(kind, &sources[i], q->path, wanted_of(q->arena, q->variant), q->arena, &j->members[i]);
-    enum err e = join_all(j, why);
-    if (!e)
-        e = join_render(j, sources, count, why);
-    answer->files = j->files;
-    answer->file_count = j->file_count;
-    json_decref(j->hosted);
-    json_decref(j->blocked);
-    json_decref(j->seen);
-    return e;
+        if (sources[i].proxied) /* then the suite is not empty, and the client wants a file that it lacks */
+            return fail(why, ERR_NOT_FOUND, "the suite has no such file");
+    for (const char *name; !e && j->index_count < SUITE_PARTS && (name = strsep(&indexes, " "));)
+        if (*name && !is_known(j, name))
+            e = join_index(j, name, why);
+    return e ? e : join_render(j, sources, 1, why);
 }
 
 /* --- dates --- */
 
 struct newest {
-    struct suite_entry entry;
+    const char *package, *version, *path;
     unsigned versions; /* of the package */
     bool dated;
 };
@@ -344,16 +356,17 @@ struct newest {
 struct look {
     const struct suite_joint *kind;
     const struct document_source *source;
+    const char *base; /* suite_joint.base */
     struct arena *arena;
     json_t *places; /* package → its place in `list` */
     struct newest *list;
     unsigned count;
 };
 
-/* Keeps the newest version of each package that is not known to be blocked. */
-static void look_at(struct look *l, const struct suite_entry *e)
+/* Keeps the newest version of each package that is not known to be blocked. `scratch` owns the entry. */
+static void look_at(struct look *l, const struct suite_entry *e, struct arena *scratch)
 {
-    const struct document_date *date = known_date(l->source, e, l->arena);
+    const struct document_date *date = known_date(l->source, e, scratch);
     struct document_answer unused = { 0 };
     json_t *place = json_object_get(l->places, e->package);
 
@@ -362,14 +375,14 @@ static void look_at(struct look *l, const struct suite_entry *e)
     if (!place) {
         json_object_set_new_nocheck(l->places, e->package, place = json_integer(l->count));
         l->list = arena_grow(l->arena, l->list, l->count, sizeof *l->list);
-        l->list[l->count++] = (struct newest){ .entry = *e, .dated = date != NULL, .versions = 1 };
-        return;
+        l->list[l->count++] = (struct newest){ .package = arena_strdup(l->arena, e->package) };
     }
     struct newest *n = &l->list[json_integer_value(place)];
-    int order = l->kind->compare(e->version, n->entry.version);
+    int order = n->versions ? l->kind->compare(e->version, n->version) : 1;
     n->versions += order != 0;
     if (order > 0) {
-        n->entry = *e;
+        n->version = arena_strdup(l->arena, e->version);
+        n->path = arena_printf(l->arena, "%s%s", l->base, e->downloads->path);
         n->dated = date != NULL;
     }
 }
@@ -381,8 +394,8 @@ static unsigned choose(const struct look *l, struct document_date *ret, unsigned
 
     for (unsigned pass = 0; pass < 2; pass++)
         for (unsigned i = 0; i < l->count && n < room; i++) {
-            const struct suite_entry *e = &l->list[i].entry;
-            if (!l->list[i].dated && (l->list[i].versions > 1) == (pass == 0))
+            const struct newest *e = &l->list[i];
+            if (!e->dated && (e->versions > 1) == (pass == 0))
                 ret[n++] = (struct document_date){
                     .version = arena_printf(l->arena, "%s %s", e->package, e->version), .path = e->path
                 };
@@ -394,20 +407,27 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
                              struct document_date *ret, unsigned room)
 {
     struct look l = { .kind = joint_of(d->kind), .source = s, .arena = a, .places = json_object() };
+    struct suite_member *m = arena_alloc(a, sizeof *m);
     struct suite_entry entry;
-    struct member m;
+    struct arena scratch;
     struct buf text;
     struct why why;
 
-    member_read(l.kind, s, d->path, wanted_of(a, d->variant), a, &m);
-    for (unsigned i = 0; i < m.count; i++) {
-        buf_init(&text, TEXT_MOST);
-        if (!part_text(&m, i, a, &text, &why))
-            for (const char *at = text.data;
-                 !budget_spent() && l.kind->next(a, m.parts[i].index, &at, &entry);)
-                look_at(&l, &entry);
+    arena_init(&scratch);
+    l.base = l.kind->base(a, d->path);
+    /* suite_joint_compose reports a member that cannot be read. */
+    (void)suite_member_read(l.kind, s, d->path, variant_line(a, d->variant, WANTED), a, m, &why);
+    for (unsigned i = 0; i < m->parts.count; i++) {
+        buf_init(&text, SUITE_TEXT_MOST);
+        const char *at = suite_member_text(m, i, a, &text, &why) ? "" : text.data;
+        while (!budget_spent() && l.kind->next(&scratch, m->parts.list[i].index, &at, &entry)) {
+            if (!entry.damage)
+                look_at(&l, &entry, &scratch);
+            arena_reset(&scratch);
+        }
         buf_free(&text);
     }
+    arena_release(&scratch);
     json_decref(l.places);
     return choose(&l, ret, room);
 }
@@ -426,14 +446,64 @@ bool suite_signs(const struct repo *repo)
            (json_object_size(cooldown) && !json_is_false(json_object_get(cooldown, "enabled")));
 }
 
+/* Adds the members' names as the configuration lists them, each once and before a tab. */
+static void order_add(struct registry *r, const struct repo *repo, json_t *seen, struct strbuf *ret)
+{
+    const json_t *members = json_object_get(json_object_get(repo->config, "repo"), "members"), *name;
+    size_t i;
+
+    if (json_object_get(seen, repo->name))
+        return;
+    json_object_set_new_nocheck(seen, repo->name, json_true());
+    strbuf_printf(ret, "%s\t", repo->name);
+    json_array_foreach ((json_t *)members, i, name) {
+        const struct repo *member = json_is_string(name) ? registry_repo(r, json_string_value(name)) : NULL;
+        if (member)
+            order_add(r, member, seen, ret);
+    }
+}
+
+/* Adds the names of a hosted repository's packages, each before a tab. They count in every suite, because the
+ * group refuses to download upstream's packages of these names wherever they are listed. */
+static void hosted_names_add(struct registry *r, const struct repo *repo, struct strbuf *ret)
+{
+    enum { PAGE = 256 };
+    struct registry_file files[PAGE];
+    struct arena *a = ret->arena;
+    const char *after = ".packages/";
+
+    for (unsigned count = PAGE; count == PAGE;) {
+        count = registry_files(r, a, repo, after, PAGE, files);
+        for (unsigned i = 0; i < count; i++) {
+            const char *package = releases_package(a, after = files[i].path);
+            if (!package)
+                return;
+            strbuf_printf(ret, "%s\t", package_key(a, repo->type, package));
+        }
+    }
+}
+
 void suite_joint_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
                      const char *root, const char *wanted, const char *file, registry_fail_cb *failed)
 {
     struct arena *a = &req->arena;
-    const char *rules = registry_name_rules(worker_of(req)->registry, a, repo);
-    struct document d = {
-        .kind = &j->document, .path = root, .variant = arena_printf(a, "%s\n%s", wanted, rules), .file = file
-    };
+    struct registry *r = worker_of(req)->registry;
+    struct strbuf variant = strbuf_in(a);
 
+    strbuf_printf(&variant, "%s\n", wanted);
+    order_add(r, repo, json_in(a, json_object()), &variant);
+    strbuf_puts(&variant, "\n");
+    for (const struct repo **hosted = registry_members(r, a, repo, REPO_LOCAL); *hosted; hosted++)
+        hosted_names_add(r, *hosted, &variant);
+    strbuf_printf(&variant, "\n%s", registry_name_rules(r, a, repo));
+    struct document d = { .kind = &j->document, .path = root, .variant = variant.text, .file = file };
     registry_document(req, repo, &d, failed);
+}
+
+void suite_empty_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
+                     const char *root, const char *indexes, const char *file)
+{
+    struct document d = { .kind = &j->empty, .path = root, .variant = indexes, .file = file };
+
+    registry_document(req, repo, &d, reply_fail);
 }

@@ -12,20 +12,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void read_with(const struct suite_joint *joint, const char *root, const char *index, const char *text)
 {
     struct document_source source = { .data = text, .size = strlen(text), .repo = "r", .proxied = true };
-    struct suite_part parts[4];
+    static struct suite_parts parts;
+    struct why why;
     struct suite_entry e;
     struct buf merged;
     struct arena a;
 
     arena_init(&a);
-    check(joint->parts(&source, root, "amd64", &a, parts, 4) <= 4);
+    check(joint->parts(&source, root, joint == &deb_joint ? " amd64 " : "", &a, &parts, &why) ||
+          parts.count <= SUITE_PARTS);
     for (const char *at = text, *before = text; joint->next(&a, index, &at, &e); before = at) {
         check(at > before && at <= text + source.size);
-        check(e.package && e.version && e.key && e.size <= source.size + 2);
+        check(e.damage || (e.package && e.version && e.key && e.text));
     }
     buf_init(&merged, 1 << 20);
-    if (joint->merge && source.size && !buf_puts(&merged, text))
-        joint->merge(index, text, source.size, &merged);
+    if (joint->merge && !joint->merge(index, text, source.size, &merged, &why))
+        (void)joint->merge(index, text, source.size, &merged, &why);
     buf_free(&merged);
     arena_release(&a);
 }

@@ -8,6 +8,7 @@ import subprocess
 
 from test_format_deb import Apt, proxy_of, put_repo, put_suite, small_deb, stanzas
 from upstream import Upstream
+from vendors import apt_suite
 
 
 def source_package(folder, version):
@@ -148,19 +149,26 @@ def test_the_policy_covers_source_packages(make_node):
     """The cooldown and the names of hosted packages hold for every kind of file that a package has."""
     client, up = make_node().admin(), Upstream()
     suffixes = ("-1.dsc", ".orig.tar.gz", ".orig-doc.tar.xz", ".orig.tar.gz.asc", "-1.debian.tar.xz",
-                "-1.diff.gz", ".tar.xz", "-1_amd64.ddeb")
+                "-1.diff.gz", ".tar.xz")
     try:
         proxy_of(client, "mirror", up.url, cooldown={"duration": "P7D"})
         put_repo(client)
         client.put("/debs/main", small_deb("ours", "1"))
         group = {"type": "deb-group", "members": ["mirror", "debs"]}
         client.must("PUT", "/repositories/all", {"repo": group})
-        for suffix in suffixes:
-            for name, days in ("old", 30), ("young", 1), ("ours", 30):
+        sources, digest = "", hashlib.sha256(b"bytes").hexdigest()
+        for name, days in ("old", 30), ("young", 1), ("ours", 30):
+            sources += f"Package: {name}\nVersion: 2:1.0-1\nDirectory: pool\nChecksums-Sha256:\n"
+            for suffix in suffixes:
                 up.add(f"pool/{name}_1.0{suffix}", b"bytes", days)
+                sources += f" {digest} 5 {name}_1.0{suffix}\n"
+            sources += "\n"
+        apt_suite(up, "dists/x/", {"main/source/Sources": sources})
+        client.get("/all/dists/x/main/source/Sources.gz")
+        for suffix in suffixes:
             client.get(f"/all/pool/old_1.0{suffix}")
             client.get(f"/all/pool/ours_1.0{suffix}", 404)
-            version = "1.0-1" if suffix.startswith("-1") else "1.0"
+            version = "2:1.0" if suffix.startswith(".orig") else "2:1.0-1"
             assert f"young {version} is" in client.get(f"/mirror/pool/young_1.0{suffix}", 403).body.decode()
     finally:
         up.close()

@@ -77,6 +77,26 @@ bool deb_is_version(const char *s)
     return n && !s[n] && isalnum((unsigned char)*s) && n <= 200;
 }
 
+/* deb-version(7): dpkg refuses a package if the epoch is not a number, or if another part is empty. */
+static bool has_version_parts(const char *version)
+{
+    const char *colon = strchr(version, ':'), *upstream = colon ? colon + 1 : version;
+
+    if (colon && (version + strspn(version, "0123456789") != colon || colon - version > 9))
+        return false;
+    return *upstream && *upstream != '-' && !text_has_suffix(upstream, "-");
+}
+
+/* The rest of a line, with the indented lines after it. */
+static const char *value_of(struct arena *a, const char *value)
+{
+    const char *end = strchr(value, '\n');
+
+    while (end[1] == ' ' || end[1] == '\t')
+        end = strchr(end + 1, '\n');
+    return arena_strndup(a, value, (size_t)(end - value));
+}
+
 /* Debian Policy §5.1: a line begins a field or continues one. `seen`: the names so far, in lower case. */
 static enum err line_check(struct arena *a, const char *line, json_t *seen, struct why *why)
 {
@@ -98,6 +118,10 @@ static enum err line_check(struct arena *a, const char *line, json_t *seen, stru
                     line);
     if (json_object_get(seen, name))
         return fail(why, ERR_BAD_REQUEST, "the control file has the field '%.60s' twice", name);
+    if (deb_is_relation_field(line, n) && !deb_relations_valid(value_of(a, line + n + 1)))
+        return fail(why, ERR_BAD_REQUEST,
+                    "apt cannot read the field '%.*s', which must look like 'a (>= 1.0), b | c'", (int)n,
+                    line);
     json_object_set_new(seen, name, json_true());
     return OK;
 }
@@ -128,8 +152,9 @@ enum err deb_control_read(struct upload *u, const char *text, size_t size, const
         return fail(why, ERR_BAD_REQUEST,
                     "'%.80s' is not the name of a package: lower-case letters, digits, '+', '-' and '.'",
                     package ? package : "");
-    if (!deb_is_version(version))
-        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version of a package", version ? version : "");
+    if (!deb_is_version(version) || !has_version_parts(version))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version of a package, such as 1.0-1 or 2:1.0~rc1",
+                    version ? version : "");
     u->package = package;
     u->release.version = version;
     *ret = control;
@@ -173,6 +198,33 @@ static enum err binary_describe(struct upload *u, const char *control, struct wh
     return OK;
 }
 
+/* Adds up the members of the ar archive, up to the one with the package's files. */
+struct outline {
+    int64_t end;
+    bool has_data;
+};
+
+static enum archive_step outline_add(const struct archive_member *m, void *arg)
+{
+    enum { AR_HEADER = 60 };
+    struct outline *o = arg;
+
+    o->end += o->end % 2 + AR_HEADER + m->size;
+    o->has_data = strncmp(m->path, "data.tar", 8) == 0;
+    return o->has_data ? ARCHIVE_STOP : ARCHIVE_SKIP;
+}
+
+static enum err completeness_check(const struct upload *u, int fd, struct why *why)
+{
+    struct outline o = { .end = sizeof "!<arch>\n" - 1 };
+    const struct archive_limits limits = { .unpacked_bytes = INT64_MAX };
+    enum err e = archive_walk(fd, ARCHIVE_AR, &limits, &(struct archive_visit){ outline_add, NULL, &o }, why);
+
+    if (!e && (!o.has_data || o.end > u->file_size))
+        e = fail(why, ERR_BAD_REQUEST, "the package is cut off: its data.tar is missing or not complete");
+    return e;
+}
+
 static enum err binary_inspect(struct upload *u, int fd, struct why *why)
 {
     const struct archive_place outer = { ARCHIVE_AR, is_control_tar, NULL };
@@ -184,6 +236,8 @@ static enum err binary_inspect(struct upload *u, int fd, struct why *why)
     enum err e = archive_find_inside(fd, &outer, &inner, &text, why);
     if (e == ERR_NOT_FOUND)
         e = fail(why, ERR_BAD_REQUEST, "this is not a Debian package: it has no control file");
+    if (!e)
+        e = completeness_check(u, fd, why);
     if (!e)
         e = deb_control_read(u, text.data, text.length, "Package", &control, why);
     buf_free(&text);

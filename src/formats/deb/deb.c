@@ -34,7 +34,10 @@ const struct publish *deb_upload_kind(const char *name)
         const struct publish *kind;
     } kinds[] = {
         { "*.deb", &deb_binary },
+        { "*.[du]deb", &deb_binary },
         { "*.dsc", &deb_source },
+        { "*.changes", &deb_changes },
+        { "*.buildinfo", &deb_buildinfo },
         { "*_*.tar.*", &deb_source_archive },
         { "*_*.diff.gz", &deb_source_archive },
         { "Contents-?*", &deb_list },
@@ -47,9 +50,10 @@ const struct publish *deb_upload_kind(const char *name)
     return NULL;
 }
 
+/* The name of a file is no component, even if it lacks its suffix: NAME_VERSION_ARCHITECTURE. */
 static bool is_folder(const char *word)
 {
-    return deb_word(word) && !deb_upload_kind(word);
+    return deb_word(word) && !deb_upload_kind(word) && fnmatch("*_[0-9]*_*", word, 0) != 0;
 }
 
 struct deb_place deb_place_of(struct arena *a, const json_t *config, const char *repo, const char *path)
@@ -83,7 +87,12 @@ static void deb_get(struct http_request *req, const struct repo *repo, const cha
         deb_remote_get(req, repo, path);
         return;
     }
-    if (strncmp(path, "dists/", 6) == 0)
+    struct registry_stat stat;
+    bool index = deb_dists(path) == path;
+    if (index && registry_stat(worker_of(req)->registry, &req->arena, repo, path, &stat) == ERR_NOT_FOUND &&
+        deb_empty_get(req, repo, path))
+        return;
+    if (index)
         http_set_header(req, "Cache-Control",
                         strstr(path, "/by-hash/") ? "public, max-age=31536000, immutable" : "no-cache");
     if (!suite_get(req, repo, path, reply_fail))
@@ -110,10 +119,16 @@ static void deb_put(struct http_request *req, const struct repo *repo, const cha
                         "'suite' and 'component' are words of letters, digits, '.', '_', '+' and '-'");
         return;
     }
-    package_publish(req, repo,
-                    arena_printf(a, "dists/%s/%s/%s", suite ? suite : place.suite,
-                                 component ? component : place.component, path_file_name(path)),
-                    kind_of(path));
+    const char *target = arena_printf(a, "dists/%s/%s/%s", suite ? suite : place.suite,
+                                      component ? component : place.component, path_file_name(path));
+    const char *agent = http_header(req, "user-agent");
+    const struct publish *kind = kind_of(path);
+    if (kind == &deb_changes)
+        deb_changes_put(req, repo, target);
+    else if (kind == &deb_source && agent && strncmp(agent, "dput", 4) == 0)
+        package_publish(req, repo, target, &deb_source_early);
+    else
+        package_publish(req, repo, target, kind);
 }
 
 static void deb_delete(struct http_request *req, const struct repo *repo, const char *path)

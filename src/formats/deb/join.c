@@ -1,161 +1,190 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/deb/join.c: reads the indexes of members, for suites that are written again (struct
- * suite_joint): those of groups, and of proxies that leave out packages. */
+/* src/formats/deb/join.c: chooses the indexes of members, for suites that are written again and for the
+ * tables of downloads (struct suite_joint). stanza.c reads their entries. */
 #include <string.h>
 
+#include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
-#define FOLDER "dists/"
+/* --- paths --- */
 
+const char *deb_dists(const char *path)
+{
+    if (strncmp(path, DEB_DISTS, strlen(DEB_DISTS)) == 0)
+        return path;
+    const char *inner = strstr(path, "/" DEB_DISTS);
+    return inner ? inner + 1 : NULL;
+}
+
+/* The name is the whole folder, because the archive can lie below the top of the repository. */
 static const char *joint_name(struct arena *a, const char *path)
 {
-    const char *name = path + strlen(FOLDER);
+    return arena_strndup(a, path, (size_t)(path_file_name(path) - path));
+}
 
-    return arena_strndup(a, name, (size_t)(strrchr(name, '/') - name));
+static const char *joint_base(struct arena *a, const char *path)
+{
+    const char *dists = deb_dists(path);
+
+    return arena_strndup(a, path, dists ? (size_t)(dists - path) : 0);
+}
+
+const char *deb_index_of(struct arena *a, const char *file)
+{
+    const char *folder = strstr(file, "/binary-"), *end = folder ? strchr(folder + 1, '/') : NULL;
+
+    if (!end || strstr(file, "/debian-installer/"))
+        return NULL;
+    if (strncmp(end, "/Packages", 9) != 0 && strncmp(end, "/by-hash/", 9) != 0 &&
+        strcmp(end, "/Release") != 0)
+        return NULL;
+    return arena_strndup(a, file, (size_t)(end - file));
 }
 
 /* --- Release --- */
 
-const char *deb_index_of(struct arena *a, const char *file)
+bool deb_release_instead(const struct document *d, struct arena *a, struct document *ret)
 {
-    const char *slash = strchr(file, '/'), *end = slash ? strchr(slash + 1, '/') : NULL;
-
-    return end && strncmp(slash, "/binary-", 8) == 0 ? arena_strndup(a, file, (size_t)(end - file)) : NULL;
+    if (strcmp(path_file_name(d->path), "InRelease") != 0)
+        return false;
+    *ret = *d;
+    ret->path = arena_printf(a, "%sRelease", joint_name(a, d->path));
+    return true;
 }
 
-/* The higher, the better; 0: no packed index. */
-static unsigned rank(const char *file)
+/* The higher, the better; 0: we cannot unpack the file. The order is that of apt, so that a proxy and its
+ * clients want the same file. */
+static unsigned rank(const char *suffix)
 {
-    static const char *const best[] = { "bz2", "zst", "xz", "gz" };
-    const char *name = strrchr(file, '/');
+    static const char *const suffixes[] = { "", ".zst", ".gz", ".bz2", ".xz" };
 
-    for (unsigned i = 0; i < sizeof best / sizeof *best; i++)
-        if (strncmp(name, "/Packages.", 10) == 0 && strcmp(name + 10, best[i]) == 0)
+    for (unsigned i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (strcmp(suffix, suffixes[i]) == 0)
             return i + 1;
     return 0;
 }
 
-static bool is_wanted(struct arena *a, const char *index, const char *wanted)
+/* Returns the index to which the uncompressed `file` belongs, or NULL if it is not wanted. `wanted`:
+ * architectures, each between blanks; or the name of one uncompressed file. */
+static const char *wanted_index(struct arena *a, const char *file, const char *wanted)
 {
-    const char *architecture = strchr(index, '/') + strlen("/binary-");
+    if (*wanted != ' ')
+        return strcmp(file, wanted) == 0 ? file : NULL;
+    const char *index = text_has_suffix(file, "/Packages") ? deb_index_of(a, file) : NULL;
+    const char *architecture = index ? strstr(index, "/binary-") + strlen("/binary-") : "";
 
-    return strcmp(architecture, "all") == 0 || strstr(wanted, arena_printf(a, " %s ", architecture));
+    return strcmp(architecture, "all") == 0 || strstr(wanted, arena_printf(a, " %s ", architecture)) ? index
+                                                                                                     : NULL;
 }
 
-/* `wanted`: architectures, each between blanks. */
-static unsigned joint_parts(const struct document_source *root, const char *path, const char *wanted,
-                            struct arena *a, struct suite_part *ret, unsigned room)
+static enum err joint_parts(const struct document_source *root, const char *path, const char *wanted,
+                            struct arena *a, struct suite_parts *ret, struct why *why)
 {
-    int folder = (int)(strrchr(path, '/') + 1 - path);
-    bool by_hash = strstr(root->data, "\nAcquire-By-Hash: yes") != NULL;
+    const char *folder = joint_name(a, path), *at = deb_release_files(root->data);
+    bool by_hash = deb_release_by_hash(root->data);
+    unsigned ranks[SUITE_PARTS] = { 0 }, i;
     struct deb_file file;
-    unsigned n = 0, i;
 
-    for (const char *at = root->data; deb_release_next(a, &at, &file);) {
-        const char *index = deb_index_of(a, file.name);
-        struct digest_values digest = { .kinds = DIGEST_SHA256 };
-        if (!index || !rank(file.name) || !is_wanted(a, index, wanted) || strlen(file.sha256) != 64 ||
-            !hex_decode(file.sha256, 64, digest.sha256))
+    ret->count = 0;
+    if (!at)
+        return fail(why, ERR_UPSTREAM, "'%.150s' has no list of files with their digests", path);
+    while (deb_release_next(a, &at, &file)) {
+        const char *plain = suite_unpacked_name(a, file.name), *index = wanted_index(a, plain, wanted);
+        struct digest_values digest;
+        if (!index)
             continue;
-        for (i = 0; i < n && strcmp(ret[i].index, index) != 0; i++)
-            ;
-        if (i == room || (i < n && rank(file.name) <= rank(ret[i].url)))
+        for (i = 0; i < ret->count && strcmp(ret->list[i].index, index) != 0;)
+            i++;
+        if (i == SUITE_PARTS)
+            return fail(why, ERR_UPSTREAM, "'%.150s' names more than %d indexes", path, SUITE_PARTS);
+        if (i == ret->count)
+            ret->list[ret->count++].index = index;
+        unsigned its_rank = rank(file.name + strlen(plain));
+        if (its_rank <= ranks[i] || !suite_digest_read(file.digest, strlen(file.digest), &digest))
             continue;
-        n += i == n;
-        const char *hashed = arena_printf(a, "%s/by-hash/SHA256/%s", index, file.sha256);
-        /* `url` keeps the name until all files are compared. */
-        ret[i] =
-            (struct suite_part){ index, arena_printf(a, "%.*s%s", folder, path, hashed), file.name, digest };
+        const char *hashed = deb_by_hash(a, &file);
+        ranks[i] = its_rank;
+        ret->list[i] = (struct suite_part){ index, arena_printf(a, "%s%s", folder, hashed),
+                                            percent_encode(a, by_hash ? hashed : file.name, true), digest,
+                                            plain != file.name };
     }
-    for (i = 0; i < n && by_hash; i++)
-        ret[i].url = ret[i].path + folder;
-    return n;
+    for (i = 0; i < ret->count; i++)
+        if (!ranks[i])
+            return fail(why, ERR_UPSTREAM,
+                        "'%.100s' has no valid digest, or is neither plain nor gzip, xz, bzip2 or zstd",
+                        ret->list[i].index);
+    return OK;
 }
 
-/* --- Packages --- */
+/* --- a suite without packages --- */
 
-/* Returns the end of the version in a file name, or NULL if the file belongs to no package. `rest` begins at
- * the name's first '_'. dpkg-source(1), "Source package formats", lists the files of a source package. */
-static const char *version_end(const char *rest)
+static const char *default_suite(struct arena *a, const struct repo *repo)
 {
-    static const char *const source[] = {
-        ".orig.tar.", ".orig-", ".debian.tar.", ".tar.", ".diff.gz", ".dsc"
-    };
-    const char *end = NULL;
-
-    if (text_has_suffix(rest, ".deb") || text_has_suffix(rest, ".udeb") || text_has_suffix(rest, ".ddeb"))
-        return strrchr(rest + 1, '_');
-    for (size_t i = 0; i < sizeof source / sizeof *source && !end; i++)
-        end = strstr(rest, source[i]);
-    return end;
+    return deb_place_of(a, json_object_get(repo->config, "repo"), repo->name, "").suite;
 }
 
-bool deb_package_of(struct arena *a, const char *path, const char **ret_package, const char **ret_version)
+bool deb_is_default_suite(struct arena *a, const struct repo *repo, const char *folder)
 {
-    const char *file = path_file_name(path), *version = strchr(file, '_');
-    const char *end = version ? version_end(version) : NULL;
+    return repository_kind(repo) == REPO_LOCAL &&
+           strcmp(folder, arena_printf(a, DEB_DISTS "%s/", default_suite(a, repo))) == 0;
+}
 
-    if (!end)
+/* The default suite exists before its first package. The date is fixed and old, because apt ignores a suite
+ * that is older than the one that it has. */
+static void empty_source(struct worker *w, const struct repo *repo, const char *path, const char *package,
+                         void (*give)(enum err e, const struct why *why, const char *data, size_t size,
+                                      void *arg),
+                         void *arg)
+{
+    struct registry_stat stat;
+    struct why why = { "" };
+    struct arena a;
+
+    (void)package;
+    arena_init(&a);
+    const char *text = deb_release_fields(&a, repo->name, default_suite(&a, repo), DEB_EMPTY_DATE_MS);
+    bool empty = deb_is_default_suite(&a, repo, joint_name(&a, path)) &&
+                 registry_stat(w->registry, &a, repo, path, &stat) == ERR_NOT_FOUND;
+    give(empty ? OK : ERR_NOT_FOUND, &why, text, strlen(text), arg);
+    arena_release(&a);
+}
+
+const char *deb_architectures_of(struct arena *a, const json_t *config)
+{
+    const json_t *list = json_object_get(config, "architectures"), *one;
+    struct strbuf text = strbuf_in(a);
+    size_t i;
+
+    strbuf_puts(&text, " ");
+    json_array_foreach ((json_t *)list, i, one)
+        strbuf_printf(&text, "%s ", json_string_value(one));
+    for (i = 0; !list && deb_architectures[i]; i++)
+        strbuf_printf(&text, "%s ", deb_architectures[i]);
+    return text.text;
+}
+
+bool deb_empty_get(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct arena *a = &req->arena;
+    const char *file = deb_dists(path) == path ? strchr(path + strlen(DEB_DISTS), '/') : NULL;
+    const char *architectures = deb_architectures_of(a, json_object_get(repo->config, "repo"));
+
+    if (!file)
         return false;
-    char *text = arena_strndup(a, version + 1, (size_t)(end - version) - 1);
-    char *escaped = strstr(text, "%3a"); /* some tools keep the epoch */
-    if (escaped) {
-        *escaped = ':';
-        memmove(escaped + 1, escaped + 3, strlen(escaped + 3) + 1);
-    }
-    *ret_package = arena_strndup(a, file, (size_t)(version - file));
-    *ret_version = text;
-    return true;
-}
-
-static const char *field(struct arena *a, const char *line, const char *name)
-{
-    size_t n = strlen(name);
-
-    if (strncmp(line, name, n) != 0)
-        return NULL;
-    line += n + strspn(line + n, " ");
-    return arena_strndup(a, line, strcspn(line, "\r\n"));
-}
-
-/* Stanzas end with an empty line. A package whose file has an unusual name is known by its fields. */
-static bool joint_next(struct arena *a, const char *index, const char **at, struct suite_entry *ret)
-{
-    const char *package = "", *version = "", *architecture = "", *path = "", *value, *line;
-
-    (void)index;
-    *at += strspn(*at, "\r\n");
-    for (line = *at; *line && *line != '\n' && *line != '\r';
-         line += strcspn(line, "\n"), line += *line != 0) {
-        if ((value = field(a, line, "Package:")))
-            package = value;
-        else if ((value = field(a, line, "Version:")))
-            version = value;
-        else if ((value = field(a, line, "Architecture:")))
-            architecture = value;
-        else if ((value = field(a, line, "Filename:")))
-            path = value;
-    }
-    if (line == *at)
-        return false;
-    line += strspn(line, "\r\n");
-    *ret = (struct suite_entry){ .package = package,
-                                 .version = version,
-                                 .key = arena_printf(a, "%s %s %s", package, version, architecture),
-                                 .path = path,
-                                 .text = *at,
-                                 .size = (size_t)(line - *at) };
-    (void)deb_package_of(a, path, &ret->package, &ret->version);
-    *at = line;
+    suite_empty_get(req, repo, &deb_joint, arena_printf(a, "%.*s/InRelease", (int)(file - path), path),
+                    arena_printf(a, "%sall", text_replace(a, architectures, " ", " main/binary-")), path);
     return true;
 }
 
 const struct suite_joint deb_joint = {
-    .document = { SUITE_JOINT("deb-suite"), .undated = suite_joint_undated },
+    .document = { SUITE_JOINT("deb-suite"), .undated = suite_joint_undated, .instead = deb_release_instead },
+    .table = { SUITE_TABLE("deb-table") },
+    .empty = { SUITE_EMPTY("deb-empty"), .source = empty_source, .instead = deb_release_instead },
     .suite = &deb_suite,
     .name = joint_name,
+    .base = joint_base,
     .parts = joint_parts,
-    .next = joint_next,
+    .next = deb_stanza_next,
     .compare = deb_version_compare,
 };

@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <time.h>
 
 #include "pantera/clock.h"
@@ -29,9 +30,23 @@ static const char *index_name(struct arena *a, const char *component, const char
 /* NULL: the index has no binary packages. */
 static const char *architecture_of(const char *index)
 {
-    const char *slash = strchr(index, '/');
+    const char *slash = strrchr(index, '/');
 
     return strncmp(slash, "/binary-", 8) == 0 ? slash + 8 : NULL;
+}
+
+/* Only an upstream's component can have slashes, and its indexes here are those of binary packages. */
+static const char *component_of(struct arena *a, const char *index)
+{
+    const char *end = architecture_of(index) ? strrchr(index, '/') : strchr(index, '/');
+
+    return arena_strndup(a, index, (size_t)(end - index));
+}
+
+/* A hosted suite has a word as its name. A joined one has its whole folder, with a slash at the end. */
+static const char *folder_of(struct arena *a, const char *suite)
+{
+    return strchr(suite, '/') ? suite : arena_printf(a, DEB_DISTS "%s/", suite);
 }
 
 static const char *index_file(struct arena *a, const char *index)
@@ -68,8 +83,8 @@ static const char *deb_path(struct arena *a, const char *suite, const char *inde
     const char *file = index_file(a, index);
     int folder = (int)(strrchr(file, '/') - file);
 
-    return sha256 ? arena_printf(a, "dists/%s/%.*s/by-hash/SHA256/%s", suite, folder, file, sha256)
-                  : arena_printf(a, "dists/%s/%s.gz", suite, file);
+    return sha256 ? arena_printf(a, "%s%.*s/by-hash/SHA256/%s", folder_of(a, suite), folder, file, sha256)
+                  : arena_printf(a, "%s%s.gz", folder_of(a, suite), file);
 }
 
 static const char *deb_includes(struct arena *a, const char *index)
@@ -83,6 +98,17 @@ static const char *deb_includes(struct arena *a, const char *index)
 
 /* --- Release --- */
 
+const char *deb_release_fields(struct arena *a, const char *repo, const char *suite, int64_t date_ms)
+{
+    char date[32];
+
+    /* apt wants RFC 2822, and accepts UTC only under that name. */
+    return arena_printf(a,
+                        "Origin: Pantera\nLabel: %s\nSuite: %s\nCodename: %s\nDate: %.26sUTC\n"
+                        "Acquire-By-Hash: yes\nNo-Support-for-Architecture-all: Packages\n",
+                        repo, suite, suite, clock_http_date(date_ms, date));
+}
+
 /* Adds each different component, or architecture, once. */
 static void add_list(struct buf *b, const struct suite *s, const char *title, bool components)
 {
@@ -91,8 +117,7 @@ static void add_list(struct buf *b, const struct suite *s, const char *title, bo
     strbuf_puts(&list, " ");
     for (unsigned i = 0; i < s->count; i++) {
         const char *name = s->indexes[i].name;
-        const char *word =
-            components ? arena_strndup(s->arena, name, strcspn(name, "/")) : architecture_of(name);
+        const char *word = components ? component_of(s->arena, name) : architecture_of(name);
         if (word && !strstr(list.text, arena_printf(s->arena, " %s ", word)))
             strbuf_printf(&list, "%s ", word);
     }
@@ -119,18 +144,70 @@ static const char *word(struct arena *a, const char **at)
     return arena_strndup(a, begin, (size_t)(*at - begin));
 }
 
+/* The lists of files that a Release can have, in the order of preference. */
+static const struct {
+    const char *name;
+    size_t digits;
+} algorithms[] = { { "SHA256", 64 }, { "SHA512", 128 }, { "SHA1", 40 }, { "MD5Sum", 32 } };
+enum { ALGORITHMS = sizeof algorithms / sizeof *algorithms };
+
+static const char *algorithm_of(const struct deb_file *file)
+{
+    for (unsigned i = 0; i < ALGORITHMS; i++)
+        if (strlen(file->digest) == algorithms[i].digits)
+            return algorithms[i].name;
+    return algorithms->name;
+}
+
+/* Returns the text after "NAME:" at the beginning of a line, or NULL. Names of fields ignore case. */
+static const char *field_find(const char *release, const char *name)
+{
+    size_t n = strlen(name);
+
+    for (const char *line = release; *line; line = strchrnul(line, '\n'), line += *line != 0)
+        if (strncasecmp(line, name, n) == 0 && line[n] == ':')
+            return line + n + 1;
+    return NULL;
+}
+
+const char *deb_release_list(const char *text, const char *name)
+{
+    const char *field = field_find(text, name), *end = field ? strchr(field, '\n') : NULL;
+
+    return end && end[1] == ' ' ? end + 1 : field ? "" : NULL;
+}
+
+const char *deb_release_files(const char *release)
+{
+    const char *found = NULL;
+
+    for (unsigned i = 0; i < ALGORITHMS && (!found || !*found); i++) {
+        const char *list = deb_release_list(release, algorithms[i].name);
+        found = list ? list : found;
+    }
+    return found;
+}
+
+bool deb_release_by_hash(const char *release)
+{
+    const char *value = field_find(release, "Acquire-By-Hash");
+
+    return value && strncmp(value + strspn(value, " "), "yes", 3) == 0;
+}
+
+const char *deb_by_hash(struct arena *a, const struct deb_file *file)
+{
+    return arena_printf(a, "%.*sby-hash/%s/%s", (int)(path_file_name(file->name) - file->name), file->name,
+                        algorithm_of(file), file->digest);
+}
+
 bool deb_release_next(struct arena *a, const char **at, struct deb_file *ret)
 {
     const char *line = *at;
 
-    if (*line != ' ') {
-        const char *section = strstr(line, "\nSHA256:");
-        line = section ? strchr(section + 1, '\n') : NULL;
-        line = line ? line + 1 : "";
-    }
-    if (*line != ' ')
+    if (!line || *line != ' ')
         return false;
-    ret->sha256 = word(a, &line);
+    ret->digest = word(a, &line);
     ret->size = strtoll(word(a, &line), NULL, 10);
     ret->name = word(a, &line);
     line += strcspn(line, "\n");
@@ -140,7 +217,7 @@ bool deb_release_next(struct arena *a, const char **at, struct deb_file *ret)
 
 static bool begins_with_any(const char *line, const char *const *words)
 {
-    while (*words && strncmp(line, *words, strlen(*words)) != 0)
+    while (*words && strncasecmp(line, *words, strlen(*words)) != 0)
         words++;
     return *words != NULL;
 }
@@ -164,17 +241,23 @@ static void add_fields(struct buf *b, const struct suite *s)
                                         "Components:",
                                         "Acquire-By-Hash:",
                                         "No-Support-for-Architecture-all:",
+                                        "Signed-By:", /* would demand upstream's key */
+                                        "MD5Sum:",
+                                        "SHA1:",
+                                        "SHA256:",
+                                        "SHA512:",
+                                        "\r",
                                         "Hash:",
                                         "-----BEGIN PGP SIGNED",
                                         " ",
                                         "\n",
                                         NULL };
-    static const char *const sections[] = { "MD5Sum:", "SHA1:", "SHA256:", "SHA512:", NULL };
+    static const char *const signature[] = { "-----BEGIN PGP SIGNATURE", NULL };
     const char *date = "", *until = strstr(s->roots->data, "\nValid-Until:");
     time_t newest = -1, time;
     bool complete = true; /* no client needs binary-all */
 
-    for (const char *line = s->roots->data; *line && !begins_with_any(line, sections);) {
+    for (const char *line = s->roots->data; *line && !begins_with_any(line, signature);) {
         size_t n = strcspn(line, "\n");
         if (!begins_with_any(line, ours))
             (void)buf_printf(b, "%.*s\n", (int)n, line);
@@ -194,51 +277,45 @@ static void add_fields(struct buf *b, const struct suite *s)
                      complete ? "No-Support-for-Architecture-all: Packages\n" : "");
 }
 
-/* The name of a file without the suffix of its compression. */
-static const char *unpacked_name(struct arena *a, const char *name)
-{
-    const char *dot = strrchr(name, '.');
-
-    return dot && strstr(".gz.xz.bz2.zst.lzma.lz4.", arena_printf(a, "%s.", dot))
-               ? arena_strndup(a, name, (size_t)(dot - name))
-               : name;
-}
-
 /* Translations, sources and others stay as the first member that has them gives them. All compressions of a
  * file come from that member, because apt compares the text of one with the digest of another. */
 static void add_others(struct buf *b, const struct suite *s)
 {
     json_t *owners = json_object();
+    const char *list = "SHA256"; /* the list that `b` ends with */
 
-    for (unsigned i = 0; i < s->root_count; i++) {
-        struct deb_file file;
-        for (const char *at = s->roots[i].data; deb_release_next(s->arena, &at, &file);) {
-            const char *name = unpacked_name(s->arena, file.name);
-            const json_t *owner = json_object_get(owners, name);
-            if (deb_index_of(s->arena, file.name) || (owner && json_integer_value(owner) != i))
-                continue;
-            json_object_set_new_nocheck(owners, name, json_integer(i));
-            (void)buf_printf(b, " %s %16lld %s\n", file.sha256, file.size, file.name);
+    /* A member may have only another algorithm. Each list must be there once, so this goes list by list. */
+    for (unsigned pass = 0; pass < ALGORITHMS; pass++)
+        for (unsigned i = 0; i < s->root_count; i++) {
+            struct deb_file file;
+            for (const char *at = deb_release_files(s->roots[i].data);
+                 deb_release_next(s->arena, &at, &file);) {
+                const char *name = suite_unpacked_name(s->arena, file.name);
+                if (!json_object_get(owners, name))
+                    json_object_set_new_nocheck(owners, name, json_integer(i));
+                if (strlen(file.digest) != algorithms[pass].digits || deb_index_of(s->arena, file.name) ||
+                    json_integer_value(json_object_get(owners, name)) != i)
+                    continue;
+                if (strcmp(list, algorithms[pass].name) != 0)
+                    (void)buf_printf(b, "%s:\n", list = algorithms[pass].name);
+                (void)buf_printf(b, " %s %16lld %s\n", file.digest, file.size, file.name);
+            }
         }
-    }
     json_decref(owners);
 }
 
 static enum err deb_render(const struct suite *s, struct suite_documents *ret, struct why *why)
 {
     struct buf b, signature;
-    char date[32];
     struct arena *a = s->arena;
+    const char *folder = folder_of(a, s->name);
 
     buf_init(&b, RELEASE_MOST);
     buf_init(&signature, 2 * RELEASE_MOST);
     if (s->root_count)
         add_fields(&b, s);
-    else /* apt wants RFC 2822, and accepts UTC only under that name. */
-        (void)buf_printf(&b,
-                         "Origin: Pantera\nLabel: %s\nSuite: %s\nCodename: %s\nDate: %.26sUTC\n"
-                         "Acquire-By-Hash: yes\nNo-Support-for-Architecture-all: Packages\n",
-                         s->repo, s->name, s->name, clock_http_date(s->now_ms, date));
+    else
+        (void)buf_puts(&b, deb_release_fields(a, s->repo, s->name, s->now_ms));
     add_list(&b, s, "Architectures", false);
     add_list(&b, s, "Components", true);
     (void)buf_puts(&b, "SHA256:\n");
@@ -253,15 +330,15 @@ static enum err deb_render(const struct suite *s, struct suite_documents *ret, s
     add_others(&b, s);
     enum err e = buf_err(&b) ? fail(why, ERR_TOO_BIG, "the suite has too many indexes") : OK;
     if (!e) {
-        suite_document(ret, arena_printf(a, "dists/%s/Release", s->name), "text/plain", b.data, b.length);
+        suite_document(ret, arena_printf(a, "%sRelease", folder), "text/plain", b.data, b.length);
         e = signer_detached(s->signer, b.data, b.length, s->now_ms / 1000, true, &signature);
-        suite_document(ret, arena_printf(a, "dists/%s/Release.gpg", s->name), "application/pgp-signature",
+        suite_document(ret, arena_printf(a, "%sRelease.gpg", folder), "application/pgp-signature",
                        signature.data, signature.length);
         buf_clear(&signature);
     }
     if (!e) {
         e = signer_clear(s->signer, b.data, b.length, s->now_ms / 1000, &signature);
-        suite_document(ret, arena_printf(a, "dists/%s/InRelease", s->name), "text/plain", signature.data,
+        suite_document(ret, arena_printf(a, "%sInRelease", folder), "text/plain", signature.data,
                        signature.length);
     }
     buf_free(&signature);

@@ -8,10 +8,10 @@
 
 #include "pantera/limits.h"
 #include "pantera/reply.h"
-#include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
+enum { FOLDERS_MOST = 16 };
 #define LIST_MOST MIB(2) /* bytes of the list of an index's shards; larger files are sent while they arrive */
 
 /* --- signed documents --- */
@@ -34,11 +34,20 @@ static const struct document_kind root_kind = { .name = "deb-release",
 
 struct wanted {         /* the request's memory */
     const char *path;   /* in the repository */
-    const char *folder; /* of the Release that names the index, with a slash at the end, or "" */
-    const char *sha256; /* if the path is one by hash; else NULL */
-    bool again;         /* there is no InRelease: Release is read */
+    const char *digest; /* if the path is one by hash; else NULL */
+    /* The folders whose Release can name the file, with a slash at the end, or "". `at` is being tried. */
+    const char *folders[FOLDERS_MOST];
+    unsigned count, at;
+    bool has_release; /* one of them has a Release */
     struct repo_ref repo;
 };
+
+static void not_found(struct http_request *req)
+{
+    const struct wanted *w = req->context;
+
+    reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", w->path);
+}
 
 /* Answers from a hosted member or from the cache. */
 static void file_here(struct http_request *req, const struct repo *repo)
@@ -46,27 +55,64 @@ static void file_here(struct http_request *req, const struct repo *repo)
     const struct wanted *w = req->context;
 
     if (!suite_get(req, repo, w->path, reply_fail))
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", w->path);
+        not_found(req);
 }
 
-static void file_get(struct http_request *req, const struct repo *repo, const char *path,
-                     const char *url_path, const char *sha256)
+static void index_get(struct http_request *req, const struct repo *repo, const char *path,
+                      const char *url_path, const char *digest)
 {
     struct wanted *w = req->context;
-    struct file_want want = { .path = path, .url_path = url_path };
+    struct file_want want = { .path = path, .url_path = url_path, .hidden = true };
 
+    if (!suite_digest_read(digest, strlen(digest), &want.expected)) {
+        not_found(req);
+        return;
+    }
     w->path = path;
-    if (repository_kind(repo) == REPO_GROUP) { /* a hosted member may have the index in shards */
-        want.here = file_here;
-        want.here_most = LIST_MOST;
-    }
-    if (sha256 && strlen(sha256) == 64 && hex_decode(sha256, 64, want.expected.sha256)) {
-        want.expected.kinds = DIGEST_SHA256;
-        want.hidden = true;
-    } else {
-        (void)deb_package_of(&req->arena, path, &want.package, &want.version);
-    }
+    /* A hosted member may have the index in shards. And the next download must find a small index in the
+     * cache, so the answer waits until it is stored. */
+    want.here = file_here;
+    want.here_most = LIST_MOST;
     registry_file(req, repo, &want, reply_fail);
+}
+
+/* --- files that no Release names --- */
+
+static bool is_index(const char *name)
+{
+    static const char *const patterns[] = { "Packages",   "Packages.*",    "Sources",   "Sources.*",
+                                            "Contents-*", "Translation-*", "Contents.*" };
+
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+        if (fnmatch(patterns[i], name, 0) == 0)
+            return true;
+    return false;
+}
+
+static bool is_installer(const char *path)
+{
+    return deb_dists(path) && strstr(path, "/installer-");
+}
+
+static void unlisted_get(struct http_request *req, const struct repo *repo)
+{
+    static const struct document_kind bare_index = { .name = "deb-index",
+                                                     .limit = MIB(256),
+                                                     .compose = document_pass };
+    const struct wanted *w = req->context;
+    bool index = is_index(path_file_name(w->path));
+
+    if (w->digest) { /* a file of an earlier Release */
+        index_get(req, repo, w->path, NULL, w->digest);
+    } else if (index && !w->has_release) {
+        registry_document(req, repo, &(struct document){ .kind = &bare_index, .path = w->path }, reply_fail);
+    } else if (index) {
+        not_found(req);
+    } else if (is_installer(w->path)) {
+        registry_file(req, repo, &(struct file_want){ .path = w->path }, reply_fail);
+    } else if (!suite_vendor_file_get(req, repo, w->path)) {
+        deb_download(req, repo, w->path);
+    }
 }
 
 /* --- indexes: a Release says which digest a name has now, and under which of the two upstream has it --- */
@@ -87,25 +133,49 @@ static enum err all_compose(const struct document_request *q, const struct docum
 static bool listed_get(struct http_request *req, const struct repo *repo, const char *release)
 {
     const struct wanted *w = req->context;
+    const char *folder = w->folders[w->at], *name = w->path + strlen(folder);
     struct arena *a = &req->arena;
     struct deb_file file;
 
-    for (const char *at = release; deb_release_next(a, &at, &file);) {
-        if (w->sha256 ? strcmp(file.sha256, w->sha256) : strcmp(file.name, w->path + strlen(w->folder)))
+    for (const char *at = deb_release_files(release); deb_release_next(a, &at, &file);) {
+        if (w->digest ? strcmp(file.digest, w->digest) : strcmp(file.name, name))
             continue;
-        const char *plain = arena_printf(a, "%s%s", w->folder, file.name), *slash = strrchr(plain, '/');
-        const char *hashed = arena_printf(a, "%.*sby-hash/SHA256/%s", slash ? (int)(slash - plain) + 1 : 0,
-                                          plain, file.sha256);
-        if (w->sha256 && strcmp(hashed, w->path) != 0) /* the same content in another folder */
+        const char *hashed = deb_by_hash(a, &file);
+        if (w->digest && strcmp(hashed, name) != 0) /* the same content in another folder */
             continue;
-        bool by_hash = strstr(release, "\nAcquire-By-Hash: yes") != NULL;
-        file_get(req, repo, hashed, percent_encode(a, by_hash ? hashed : plain, true), file.sha256);
+        const char *url = arena_printf(a, "%s%s", folder, deb_release_by_hash(release) ? hashed : file.name);
+        index_get(req, repo, arena_printf(a, "%s%s", folder, hashed), percent_encode(a, url, true),
+                  file.digest);
         return true;
     }
     return false;
 }
 
-static void releases_ask(struct http_request *req, const struct repo *repo);
+/* The images below installer-ARCHITECTURE/current/ change, and Release names only their list of digests. So
+ * they are cached under the digest of that list. False: this Release names no such list. */
+static bool image_get(struct http_request *req, const struct repo *repo, const char *release)
+{
+    const struct wanted *w = req->context;
+    const char *name = w->path + strlen(w->folders[w->at]), *current = strstr(name, "/current/");
+    struct arena *a = &req->arena;
+    struct deb_file file;
+
+    if (!current || !is_installer(w->path))
+        return false;
+    for (const char *at = deb_release_files(release); deb_release_next(a, &at, &file);) {
+        if (strncmp(file.name, name, (size_t)(current - name) + strlen("/current/")) != 0 ||
+            !text_has_suffix(file.name, "SUMS") || !deb_word(arena_printf(a, "%.64s", file.digest)))
+            continue;
+        struct file_want want = { .path = arena_printf(a, "%.*s/by-hash/%.64s%s", (int)(current - w->path),
+                                                       w->path, file.digest, current),
+                                  .url_path = percent_encode(a, w->path, true) };
+        registry_file(req, repo, &want, reply_fail);
+        return true;
+    }
+    return false;
+}
+
+static void folder_try(struct http_request *req);
 
 static void on_releases(struct http_request *req, enum err e, const struct why *why, const char *data,
                         size_t size, void *arg)
@@ -113,66 +183,54 @@ static void on_releases(struct http_request *req, enum err e, const struct why *
     struct wanted *w = req->context;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &w->repo);
 
-    for (size_t at = 0; !e && repo && at < size; at += strlen(data + at) + 1)
-        if (listed_get(req, repo, data + at))
+    for (size_t at = 0; !e && repo && at < size; at += strlen(data + at) + 1) {
+        if (listed_get(req, repo, data + at) || image_get(req, repo, data + at))
             return;
-    if (e == ERR_NOT_FOUND && repo && !w->again) { /* older repositories have only Release */
-        w->again = true;
-        releases_ask(req, repo);
-    } else if (repo && w->sha256) { /* a file of an earlier Release */
-        file_get(req, repo, w->path, NULL, w->sha256);
-    } else if (e && e != ERR_NOT_FOUND) {
-        reply_fail(req, e, why);
-    } else {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", w->path);
+        w->has_release = w->has_release || deb_release_files(data + at);
     }
+    /* Object stores refuse requests for files that they lack. */
+    if (e && e != ERR_NOT_FOUND && e != ERR_UPSTREAM_REFUSED && !w->digest) {
+        reply_fail(req, e, why);
+        return;
+    }
+    w->at++;
+    folder_try(req);
 }
 
-static void releases_ask(struct http_request *req, const struct repo *repo)
+static void releases_ask(struct http_request *req, const struct repo *repo, const char *root)
 {
-    static const struct document_kind kind = { .name = "deb-releases",
-                                               .limit = MIB(16),
-                                               .compose = all_compose };
-    const struct wanted *w = req->context;
-    struct document d = { .kind = &kind,
-                          .path = arena_printf(&req->arena, "%s%s", w->folder,
-                                               w->again ? "Release" : "InRelease") };
+    static const struct document_kind kind = {
+        .name = "deb-releases", .limit = MIB(16), .instead = deb_release_instead, .compose = all_compose
+    };
 
-    registry_document_read(req, repo, &d, on_releases, NULL);
+    registry_document_read(req, repo, &(struct document){ .kind = &kind, .path = root }, on_releases, NULL);
 }
 
 /* --- requests --- */
 
-static bool is_root(const char *name)
+static bool is_root(const char *path)
 {
-    return strcmp(name, "InRelease") == 0 || strcmp(name, "Release") == 0 || strcmp(name, "Release.gpg") == 0;
+    const char *name = path_file_name(path);
+    bool of_index = deb_dists(path) && (fnmatch("*/binary-*/Release", path, 0) == 0 ||
+                                        fnmatch("*dists/*/*/source/Release", path, 0) == 0);
+
+    return !of_index && (strcmp(name, "InRelease") == 0 || strcmp(name, "Release") == 0 ||
+                         strcmp(name, "Release.gpg") == 0);
 }
 
 static bool is_package(const char *name)
 {
     const struct publish *kind = deb_upload_kind(name);
 
-    return (kind && kind != &deb_list) || fnmatch("*.[ud]deb", name, 0) == 0;
+    return kind == &deb_binary || kind == &deb_source || kind == &deb_source_archive;
 }
 
-static void joint_failed(struct http_request *req, enum err e, const struct why *why);
-
-static void joint_ask(struct http_request *req, const struct repo *repo)
+/* Flat repositories always pass unchanged. */
+static bool is_joined(const struct repo *repo, const char *path)
 {
-    const json_t *list = json_object_get(json_object_get(repo->config, "repo"), "architectures"), *one;
-    const struct wanted *w = req->context;
-    struct arena *a = &req->arena;
-    struct strbuf architectures = strbuf_in(a);
-    size_t i;
+    const char *dists = deb_dists(path);
 
-    strbuf_puts(&architectures, " ");
-    json_array_foreach ((json_t *)list, i, one)
-        strbuf_printf(&architectures, "%s ", json_string_value(one));
-    for (i = 0; !list && deb_architectures[i]; i++)
-        strbuf_printf(&architectures, "%s ", deb_architectures[i]);
-    suite_joint_get(req, repo, &deb_joint,
-                    arena_printf(a, "%s%s", w->folder, w->again ? "Release" : "InRelease"),
-                    architectures.text, w->path, joint_failed);
+    return suite_signs(repo) && dists && strchr(dists + strlen(DEB_DISTS), '/');
 }
 
 static void joint_failed(struct http_request *req, enum err e, const struct why *why)
@@ -180,51 +238,102 @@ static void joint_failed(struct http_request *req, enum err e, const struct why 
     struct wanted *w = req->context;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &w->repo);
 
-    if (e != ERR_NOT_FOUND || w->again || !repo) {
+    if (e == ERR_NOT_FOUND && ++w->at < w->count)
+        folder_try(req);
+    else if (e != ERR_NOT_FOUND || !repo || repository_kind(repo) != REPO_GROUP ||
+             !deb_empty_get(req, repo, w->path))
         reply_fail(req, e, why);
-        return;
-    }
-    w->again = true; /* older repositories have only Release */
-    joint_ask(req, repo);
 }
 
-/* Answers with a file of a suite that is written again. False: the file is not part of that. */
-static bool joint_get(struct http_request *req, const struct repo *repo, const char *path)
+/* Looks for the file in the suite of the current folder. */
+static void folder_try(struct http_request *req)
+{
+    const struct wanted *w = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &w->repo);
+    struct arena *a = &req->arena;
+
+    if (!repo) {
+        not_found(req);
+        return;
+    }
+    if (w->at == w->count) {
+        unlisted_get(req, repo);
+        return;
+    }
+    const char *folder = w->folders[w->at], *root = arena_printf(a, "%sInRelease", folder);
+    if (is_joined(repo, root) && (is_root(w->path) || deb_index_of(a, w->path + strlen(folder))))
+        suite_joint_get(req, repo, &deb_joint, root,
+                        deb_architectures_of(a, json_object_get(repo->config, "repo")), w->path,
+                        joint_failed);
+    else
+        releases_ask(req, repo, root);
+}
+
+static bool has_release(struct http_request *req, const struct repo **members, const char *folder)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct arena *a = &req->arena;
+    struct registry_stat stat;
+
+    for (; *members; members++)
+        if (deb_is_default_suite(a, *members, folder) ||
+            !registry_stat(r, a, *members, arena_printf(a, "%sInRelease", folder), &stat) ||
+            !registry_stat(r, a, *members, arena_printf(a, "%sRelease", folder), &stat))
+            return true;
+    return false;
+}
+
+static void folder_add(struct http_request *req, const char *end)
 {
     struct wanted *w = req->context;
-    const char *file = strncmp(path, "dists/", 6) == 0 ? strchr(path + 6, '/') : NULL;
 
-    if (!file || !suite_signs(repo) || !(is_root(file + 1) || deb_index_of(&req->arena, file + 1)))
-        return false;
-    w->folder = arena_strndup(&req->arena, path, (size_t)(file + 1 - path));
-    w->repo = repo_ref_of(repo);
-    joint_ask(req, repo);
-    return true;
+    if (w->count < FOLDERS_MOST)
+        w->folders[w->count++] = arena_strndup(&req->arena, w->path, (size_t)(end - w->path));
+}
+
+/* A path does not tell where its suite ends, because suites and components can have slashes. apt asks for
+ * Release first, so the folder is normally known from the cache. Otherwise upstream is asked. */
+static void folders_find(struct http_request *req, const struct repo *repo)
+{
+    const struct repo **members = registry_members(worker_of(req)->registry, &req->arena, repo, REPO_GROUP);
+    const struct wanted *w = req->context;
+    const char *dists = deb_dists(w->path), *name = path_file_name(w->path);
+    const char *last = w->digest ? strstr(w->path, "by-hash/") : name;
+
+    for (size_t end = (size_t)(last - w->path) + 1; end-- > 0;)
+        if ((end == 0 || w->path[end - 1] == '/') &&
+            has_release(req, members, arena_strndup(&req->arena, w->path, end)))
+            folder_add(req, w->path + end);
+    if (w->count)
+        return;
+    for (const char *at = dists ? dists + strlen(DEB_DISTS) : last; at < last; at++)
+        if (*at == '/')
+            folder_add(req, at + 1);
+    if (!dists && (w->digest || is_index(name)))
+        folder_add(req, last);
 }
 
 void deb_remote_get(struct http_request *req, const struct repo *repo, const char *path)
 {
-    struct arena *a = &req->arena;
-    const char *slash = strrchr(path, '/'), *name = path_file_name(path);
-    const char *hash = strstr(path, "/by-hash/SHA256/");
-    struct wanted *w = arena_alloc(a, sizeof *w);
+    struct wanted *w = arena_alloc(&req->arena, sizeof *w);
 
+    *w = (struct wanted){ .path = arena_strdup(&req->arena, path), .repo = repo_ref_of(repo) };
     req->context = w;
-    w->path = arena_strdup(a, path);
-    if (joint_get(req, repo, w->path))
-        return;
-    if (is_root(name)) {
+    const char *name = path_file_name(w->path);
+    if (fnmatch("*by-hash/*/*", path, 0) == 0 && !name[strspn(name, "0123456789abcdef")])
+        w->digest = name;
+    if (is_root(path) && !is_joined(repo, path)) {
         registry_document(req, repo, &(struct document){ .kind = &root_kind, .path = w->path }, reply_fail);
-    } else if (hash && !suite_signs(repo)) { /* our own Release offers such paths even if upstream has none */
-        file_get(req, repo, w->path, NULL, name);
-    } else if (strncmp(path, "pool/", 5) == 0 || is_package(name)) {
-        file_get(req, repo, w->path, NULL, NULL);
+    } else if (is_root(path)) {
+        folder_add(req, name);
+        folder_try(req);
+    } else if (w->digest &&
+               !is_joined(repo, path)) { /* our own Release offers such paths even if upstream has none */
+        index_get(req, repo, w->path, NULL, w->digest);
+    } else if (is_package(name)) {
+        deb_download(req, repo, w->path);
     } else {
-        /* dists/SUITE/…, or a flat repository, whose indexes are beside Release */
-        const char *suite = strncmp(path, "dists/", 6) == 0 ? strchr(path + 6, '/') : slash;
-        w->repo = repo_ref_of(repo);
-        w->sha256 = hash ? name : NULL;
-        w->folder = suite ? arena_strndup(a, path, (size_t)(suite - path) + 1) : "";
-        releases_ask(req, repo);
+        folders_find(req, repo);
+        folder_try(req);
     }
 }

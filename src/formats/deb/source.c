@@ -11,23 +11,24 @@
 #include "src/formats/deb/deb.h"
 
 enum { ARCHIVES_MOST = 1000 }; /* two changes each, in one commit */
+enum { PLACES_MOST = 64 };     /* as many as upload_adopt looks at */
 
 /* --- archives --- */
 
-/* The path at which an archive waits. NULL: the name is not PACKAGE_VERSION.SUFFIX. */
-static const char *incoming_path(struct arena *a, const char *name)
+const char *deb_incoming_path(struct arena *a, const char *name)
 {
     const char *package = arena_strndup(a, name, strcspn(name, "_"));
+    const struct publish *kind = deb_upload_kind(name);
 
-    return deb_upload_kind(name) == &deb_source_archive && deb_is_name(package) &&
-                   deb_is_version(name + strlen(package) + 1)
+    return (kind == &deb_source_archive || kind == &deb_source) && name[strlen(package)] &&
+                   deb_is_name(package) && deb_is_version(name + strlen(package) + 1)
                ? arena_printf(a, "%s/incoming/%s", package, name)
                : NULL;
 }
 
 static enum err archive_inspect(struct upload *u, int fd, struct why *why)
 {
-    const char *path = incoming_path(&u->arena, u->file_name);
+    const char *path = deb_incoming_path(&u->arena, u->file_name);
 
     (void)fd;
     if (!path)
@@ -47,10 +48,23 @@ const struct publish deb_source_archive = {
     .fail = reply_fail,
 };
 
+const struct publish deb_source_early = {
+    .body = PUBLISH_FILE,
+    .file_unread = true,
+    .file_limit = DEB_CONTROL_MOST,
+    .inspect = archive_inspect,
+    .fail = reply_fail,
+};
+
 /* --- the .dsc --- */
 
-/* The text inside of a cleartext signature (RFC 9580 §7), which we do not verify; or all of `text`. */
-static const char *unsigned_text(struct arena *a, const char *text)
+struct dsc {
+    const char *name;
+    size_t size;
+    struct digest_values digests;
+};
+
+const char *deb_unsigned_text(struct arena *a, const char *text)
 {
     static const char begin[] = "-----BEGIN PGP SIGNED MESSAGE-----";
     const char *from = strncmp(text, begin, sizeof begin - 1) == 0 ? strstr(text, "\n\n") : NULL;
@@ -72,16 +86,16 @@ static enum err archives_adopt(struct upload *u, const char *lines, struct why *
         struct deb_file file;
         if (!*line)
             continue;
-        if (!deb_release_next(a, &at, &file) || strlen(file.sha256) != 64 ||
-            !hex_decode(file.sha256, 64, digest) || !incoming_path(a, file.name) ||
-            json_object_get(seen, file.name))
+        if (!deb_release_next(a, &at, &file) || strlen(file.digest) != 64 ||
+            !hex_decode(file.digest, 64, digest) || deb_upload_kind(file.name) != &deb_source_archive ||
+            !deb_incoming_path(a, file.name) || json_object_get(seen, file.name))
             return fail(why, ERR_BAD_REQUEST,
                         "Checksums-Sha256 must name each archive once as 'DIGEST SIZE NAME', not as '%.150s'",
                         line);
         if (json_object_size(seen) == ARCHIVES_MOST)
             return fail(why, ERR_TOO_BIG, "a source package has at most %d archives", ARCHIVES_MOST);
         json_object_set_new(seen, file.name, json_true());
-        upload_adopt(u, file.name, incoming_path(a, file.name), file.size, digest);
+        upload_adopt(u, file.name, deb_incoming_path(a, file.name), file.size, digest);
     }
     return json_object_size(seen) ? OK : fail(why, ERR_BAD_REQUEST, "Checksums-Sha256 names no archive");
 }
@@ -93,7 +107,7 @@ static bool is_field(const char *field, const char *name)
 
 /* Appends a field of the .dsc, with its indented lines, as the index has it. The lists of files gain the .dsc
  * itself. SHA-1 and SHA-512 are left out, as for binary packages. */
-static enum err field_add(struct upload *u, const char *field, const char *dsc, struct buf *ret,
+static enum err field_add(struct upload *u, const char *field, const struct dsc *dsc, struct buf *ret,
                           struct why *why)
 {
     bool strong = is_field(field, "Checksums-Sha256");
@@ -110,13 +124,13 @@ static enum err field_add(struct upload *u, const char *field, const char *dsc, 
     if (*lines != '\n')
         return fail(why, ERR_BAD_REQUEST, "the list '%.*s' must begin on the next line", (int)(value - field),
                     field);
-    hex_encode(strong ? u->digests->sha256 : u->digests->md5, strong ? 32 : 16, hex);
-    (void)buf_printf(ret, "%.*s\n %s %lld %s%s\n", (int)(value - field), field, hex, (long long)u->file_size,
-                     dsc, lines);
+    hex_encode(strong ? dsc->digests.sha256 : dsc->digests.md5, strong ? 32 : 16, hex);
+    (void)buf_printf(ret, "%.*s\n %s %lld %s%s\n", (int)(value - field), field, hex, (long long)dsc->size,
+                     dsc->name, lines);
     return strong ? archives_adopt(u, lines, why) : OK;
 }
 
-static enum err stanza_write(struct upload *u, const char *control, const char *dsc, struct buf *ret,
+static enum err stanza_write(struct upload *u, const char *control, const struct dsc *dsc, struct buf *ret,
                              struct why *why)
 {
     enum err e = buf_printf(ret, "Package: %s\n", u->package);
@@ -131,22 +145,63 @@ static enum err stanza_write(struct upload *u, const char *control, const char *
     return e ? e : buf_printf(ret, "Directory: %s/%s\n\n", u->package, u->release.version);
 }
 
-static enum err source_describe(struct upload *u, const char *text, struct why *why)
+enum err deb_source_describe(struct upload *u, const char *text, bool uploaded, struct why *why)
 {
     struct arena *a = &u->arena;
-    const char *control;
+    const char *fields = deb_unsigned_text(a, text), *control;
     struct buf stanza;
-    enum err e = deb_control_read(u, text, strlen(text), "Source", &control, why);
+    enum err e = deb_control_read(u, fields, strlen(fields), "Source", &control, why);
 
     if (e)
         return e;
-    const char *dsc = arena_printf(a, "%s.dsc", deb_file_stem(u));
-    upload_name(u, dsc, "text/plain");
+    struct dsc dsc = { .name = arena_printf(a, "%s.dsc", deb_file_stem(u)), .size = strlen(text) };
+    struct digester *digester = digester_new(DIGEST_SHA256 | DIGEST_MD5);
+    digester_update(digester, text, dsc.size);
+    digester_final(digester, &dsc.digests);
+    digester_free(digester);
+    if (uploaded)
+        upload_name(u, dsc.name, "text/plain");
+    else
+        upload_add(u, dsc.name, "text/plain", text, dsc.size, false);
+    upload_delete(u, deb_incoming_path(a, dsc.name), true);
     buf_init(&stanza, 4 * DEB_CONTROL_MOST);
-    if (!(e = stanza_write(u, control, dsc, &stanza, why)))
+    if (!(e = stanza_write(u, control, &dsc, &stanza, why)))
         deb_entry(u, DEB_SOURCES, stanza.data);
     buf_free(&stanza);
     return e;
+}
+
+unsigned deb_files_with(struct upload *u, struct worker *w, const struct repo *repo,
+                        const struct digest_values *digest, const char **ret, unsigned room)
+{
+    struct registry_place places[PLACES_MOST];
+    unsigned count = registry_places(w->registry, &u->arena, repo, digest, PLACES_MOST, places), n = 0;
+
+    for (unsigned i = 0; i < count && n < room; i++)
+        if (strcmp(places[i].repo, repo->name) == 0)
+            ret[n++] = places[i].path;
+    return n;
+}
+
+/* An archive that was not sent is taken from any file with its digest. That must not give the bytes of a
+ * blocked package a new name. A publisher who sends the archive has the bytes anyway. */
+enum err deb_source_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
+{
+    for (unsigned i = 1; i < u->release.file_count; i++) { /* the first is the .dsc */
+        const struct release_file *file = &u->release.files[i];
+        const char *name = path_file_name(file->path), *paths[PLACES_MOST];
+        struct registry_stat sent;
+        struct why reason;
+        if (!registry_stat(w->registry, &u->arena, repo, deb_incoming_path(&u->arena, name), &sent) &&
+            memcmp(sent.digests.sha256, file->digests.sha256, sizeof sent.digests.sha256) == 0)
+            continue;
+        for (unsigned n = deb_files_with(u, w, repo, &file->digests, paths, PLACES_MOST); n-- > 0;)
+            if (registry_allowed(w->registry, repo, paths[n], &reason))
+                return fail(why, ERR_FORBIDDEN,
+                            "upload %.80s first, because the stored copy is refused: %.120s", name,
+                            reason.text);
+    }
+    return OK;
 }
 
 static enum err source_inspect(struct upload *u, int fd, struct why *why)
@@ -155,8 +210,10 @@ static enum err source_inspect(struct upload *u, int fd, struct why *why)
 
     buf_init(&text, DEB_CONTROL_MOST);
     enum err e = look_read(fd, &text, why);
+    if (!e && text.length && strlen(text.data) != text.length)
+        e = fail(why, ERR_BAD_REQUEST, "the .dsc is not a text: it has NUL bytes");
     if (!e)
-        e = source_describe(u, unsigned_text(&u->arena, text.length ? text.data : ""), why);
+        e = deb_source_describe(u, text.length ? text.data : "", true, why);
     buf_free(&text);
     return e;
 }
@@ -166,5 +223,6 @@ const struct publish deb_source = {
     .file_limit = DEB_CONTROL_MOST,
     .digests = DIGEST_MD5,
     .inspect = source_inspect,
+    .compare = deb_source_compare,
     .fail = reply_fail,
 };

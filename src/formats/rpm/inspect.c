@@ -7,7 +7,6 @@
 #include "pantera/limits.h"
 #include "pantera/reply.h"
 #include "pantera/text.h"
-#include "pantera/xml.h"
 #include "pantera/yaml.h"
 #include "src/formats/rpm/rpm.h"
 
@@ -121,6 +120,17 @@ static enum err describe(struct upload *u, struct rpm_package *p, struct why *wh
     return OK;
 }
 
+/* The header with signatures has the size of everything behind it, unless the builder has left that out. */
+static bool is_cut_off(const struct rpm_headers *h, int64_t file_size)
+{
+    enum { LONG_SIZE = 270, SIZE = 1000 };
+    struct rpm_values size = rpm_find(&h->signature, LONG_SIZE);
+
+    if (!size.count)
+        size = rpm_find(&h->signature, SIZE);
+    return rpm_number(&size, 0) > (uint64_t)file_size - h->begin;
+}
+
 static enum err package_inspect(struct upload *u, int fd, struct why *why)
 {
     struct rpm_package p = { 0 };
@@ -138,6 +148,8 @@ static enum err package_inspect(struct upload *u, int fd, struct why *why)
     } while (e == ERR_AGAIN && complete);
     if (e == ERR_AGAIN)
         e = fail(why, ERR_BAD_REQUEST, "this is not an rpm package: its headers are not complete");
+    if (!e && is_cut_off(&p.headers, u->file_size))
+        e = fail(why, ERR_BAD_REQUEST, "the package is cut off: it is shorter than its header says");
     if (!e)
         e = describe(u, &p, why);
     buf_free(&head);
@@ -176,30 +188,15 @@ bool rpm_is_metadata(const char *path)
     return metadata_of(path) != NULL;
 }
 
-struct root {
-    const char *name;
-    bool found;
-};
-
-static void on_open(void *arg, const char *path, const char *const *attributes)
-{
-    struct root *r = arg;
-
-    (void)attributes;
-    r->found = r->found || strcmp(path, r->name) == 0;
-}
-
 /* Clients that can't read one of these files refuse the whole repository. */
 static enum err metadata_check(const struct metadata *m, const struct part *text, struct why *why)
 {
-    struct root root = { m->root, false };
-    const struct xml_reader reader = { .on_open = on_open, .arg = &root, .text_limit = MIB(1) };
     json_t *first = NULL;
-    enum err e = m->root ? xml_read(text->data, text->size, &reader, why)
-                         : yaml_to_json(text->data, text->size, &first, why);
+    enum err e =
+        m->root ? rpm_xml_check(text->data, m->root, why) : yaml_to_json(text->data, text->size, &first, why);
     const char *kind = json_string_value(json_object_get(first, "document"));
 
-    if (!e && !(m->root ? root.found : kind && strncmp(kind, "modulemd", 8) == 0))
+    if (!e && !m->root && !(kind && strncmp(kind, "modulemd", 8) == 0))
         e = fail(why, ERR_BAD_REQUEST, "this is not a %s", m->file);
     if (!e && strchr(text->data, RPM_SEPARATOR))
         e = fail(why, ERR_BAD_REQUEST, "%s contains control characters", m->file);

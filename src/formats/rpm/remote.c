@@ -3,7 +3,6 @@
  * upstream's repomd.xml and its signature pass unchanged, so that clients keep the keys that they have. Then
  * files are cached under the digests in repomd.xml; a client never gets one that its repomd.xml does not
  * name, even if upstream is changing. */
-#include <ctype.h>
 #include <string.h>
 
 #include "pantera/limits.h"
@@ -17,7 +16,8 @@
 /* --- repomd.xml --- */
 
 /* A folder belongs to the first member that has repodata there. With the variant "origin" the result is that
- * member's name and the digest of its repomd.xml. */
+ * member's name and the digest of its repomd.xml. With "all" it is the repomd.xml of each member, ended by a
+ * NUL: repodata that is written again names files of them all. */
 static enum err root_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
@@ -26,6 +26,13 @@ static enum err root_compose(const struct document_request *q, const struct docu
 
     if (!q->variant)
         return document_pass(q, sources, count, ret, answer, why);
+    if (strcmp(q->variant, "all") == 0) {
+        for (unsigned i = 0; i < count; i++) {
+            (void)buf_add(ret, sources[i].data, sources[i].size);
+            buf_u8(ret, 0);
+        }
+        return buf_err(ret);
+    }
     sha256(sources->data, sources->size, digest);
     hex_encode(digest, 32, hex);
     return buf_printf(ret, "%s %s", hex, sources->repo);
@@ -89,15 +96,12 @@ static void file_here(struct http_request *req, const struct repo *repo)
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", w->path);
 }
 
-bool rpm_digest_read(const char *hex, size_t length, struct digest_values *ret)
+/* Reads the digest with which the name of a file begins. Shorter ones than SHA-1 may be random numbers. */
+static bool name_digest(const char *name, struct digest_values *ret)
 {
-    *ret = (struct digest_values){ 0 };
-    switch (length) {
-    case 40: ret->kinds = DIGEST_SHA1; return hex_decode(hex, length, ret->sha1);
-    case 64: ret->kinds = DIGEST_SHA256; return hex_decode(hex, length, ret->sha256);
-    case 128: ret->kinds = DIGEST_SHA512; return hex_decode(hex, length, ret->sha512);
-    default: return false;
-    }
+    size_t length = strcspn(name, "-");
+
+    return length >= 2 * sizeof ret->sha1 && suite_digest_read(name, length, ret);
 }
 
 /* "DIGEST-primary.xml.gz" */
@@ -109,7 +113,7 @@ static void data_get(struct http_request *req, const struct repo *repo, const ch
     struct file_want want = { .path = path, .url_path = url_path, .hidden = true };
 
     w->path = path;
-    (void)rpm_digest_read(name, strcspn(name, "-"), &want.expected);
+    (void)suite_digest_read(name, strcspn(name, "-"), &want.expected);
     if (repository_kind(repo) == REPO_GROUP) { /* a hosted member may have the index in shards */
         want.here = file_here;
         want.here_most = LIST_MOST;
@@ -140,7 +144,7 @@ static void on_close(void *arg, const char *path, const char *text)
 
     if (strcmp(path, "repomd/data/checksum") == 0)
         f->checksum = arena_strdup(f->arena, text);
-    else if (strcmp(path, "repomd/data") == 0 && f->here)
+    else if (strcmp(path, "repomd/data") == 0 && f->here && !f->found)
         f->found = f->checksum;
 }
 
@@ -155,8 +159,9 @@ static void on_root(struct http_request *req, enum err e, const struct why *why,
     struct why text = *why;
 
     (void)arg;
-    if (!e && xml_read(data, size, &reader, &text))
-        e = ERR_UPSTREAM;
+    for (size_t at = 0; !e && !f.found && at < size; at += strlen(data + at) + 1)
+        if (xml_read(data + at, strlen(data + at), &reader, &text))
+            e = ERR_UPSTREAM;
     if (!e && (!f.found || !repo))
         e = fail(&text, ERR_NOT_FOUND, "'%.200s' not found", w->path);
     if (e) {
@@ -168,36 +173,18 @@ static void on_root(struct http_request *req, enum err e, const struct why *why,
              percent_encode(a, w->path, true));
 }
 
-/* --- packages --- */
-
-/* With `depth`, packages are in folders. */
-static bool owns_below(struct registry *r, struct arena *a, const struct repo *repo, const char *folder,
-                       int64_t depth, const char *package)
-{
-    enum { FOLDERS = 100 };
-    struct registry_entry *list;
-    unsigned count = 0;
-    bool more, found = false;
-
-    if (depth <= 0)
-        return registry_has_releases(r, a, repo, arena_printf(a, "%s%s", folder, package));
-    if (registry_list(r, a, repo, arena_strndup(a, folder, strlen(folder) - (*folder != 0)), NULL, FOLDERS,
-                      &list, &count, &more))
-        return false;
-    for (unsigned i = 0; i < count && !found; i++)
-        found = list[i].directory &&
-                owns_below(r, a, repo, arena_printf(a, "%s%s/", folder, list[i].name), depth - 1, package);
-    return found;
-}
-
-static bool rpm_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package)
-{
-    const json_t *config = json_object_get(repo->config, "repo");
-
-    return owns_below(r, a, repo, "", json_integer_value(json_object_get(config, "depth")), package);
-}
-
 /* --- requests --- */
+
+static void joint_failed(struct http_request *req, enum err e, const struct why *why)
+{
+    const struct wanted *w = req->context;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &w->repo);
+
+    if (e == ERR_NOT_FOUND && repo && repository_kind(repo) == REPO_GROUP && !*w->folder)
+        rpm_empty_get(req, repo, w->path);
+    else
+        reply_fail(req, e, why);
+}
 
 /* Answers with a file of the repodata that is written again. False: the file is not part of that. */
 static bool joint_get(struct http_request *req, const struct repo *repo, const char *path,
@@ -205,7 +192,7 @@ static bool joint_get(struct http_request *req, const struct repo *repo, const c
 {
     struct arena *a = &req->arena;
     const char *file = repodata + strlen("repodata/"), *name = file + strcspn(file, "-");
-    size_t n = strlen(file);
+    const char *packed = *name ? text_without_suffix(a, name + 1, ".gz") : NULL;
     bool root = strcmp(repodata, RPM_ROOT) == 0 || strcmp(repodata, RPM_ROOT ".asc") == 0;
 
     if (!suite_signs(repo))
@@ -214,10 +201,10 @@ static bool joint_get(struct http_request *req, const struct repo *repo, const c
         suite_key_get(req, repo, SUITE_KEY_OPENPGP);
         return true;
     }
-    if (!root && (name - file != 64 || n < 68 || !rpm_index_of(arena_strndup(a, name + 1, n - 68))))
+    if (!root && (name - file != 64 || !packed || !rpm_index_of(packed)))
         return false;
     suite_joint_get(req, repo, &rpm_joint, arena_printf(a, "%.*s" RPM_ROOT, (int)(repodata - path), path), "",
-                    path, reply_fail);
+                    path, joint_failed);
     return true;
 }
 
@@ -235,19 +222,17 @@ void rpm_remote_get(struct http_request *req, const struct repo *repo, const cha
     if (repodata && joint_get(req, repo, w->path, rpm_repodata(w->path)))
         return;
     if (!repodata) {
-        struct file_want want = { .path = w->path, .owns = rpm_owns };
-        (void)rpm_package_of(a, name, &want.package, &want.version);
-        registry_file(req, repo, &want, reply_fail);
+        rpm_download(req, repo, w->path);
     } else if (strcmp(repodata, RPM_ROOT) == 0) {
         struct document d = root_of(req, NULL);
         registry_document(req, repo, &d, reply_fail);
     } else if (strncmp(repodata, RPM_ROOT, strlen(RPM_ROOT)) == 0) {
         struct document d = root_of(req, "origin");
         registry_document_read(req, repo, &d, on_origin, NULL);
-    } else if (rpm_digest_read(name, strcspn(name, "-"), &digest)) {
+    } else if (name_digest(name, &digest)) {
         data_get(req, repo, w->path, NULL);
     } else {
-        struct document d = root_of(req, NULL);
+        struct document d = root_of(req, "all");
         registry_document_read(req, repo, &d, on_root, NULL);
     }
 }

@@ -102,8 +102,16 @@ static int64_t revision_of(const struct suite *s)
     return newest;
 }
 
-/* Types of data that are not indexes of ours stay as the first member that has them gives them; but databases
- * and zchunk files contain all packages again. */
+/* Other forms of our indexes would bring back the packages and groups of one member, and deltas would give
+ * clients versions that the policy has not judged. */
+static bool is_left_out(const char *type)
+{
+    return text_has_suffix(type, "_db") || text_has_suffix(type, "_zck") || strncmp(type, "group_", 6) == 0 ||
+           strncmp(type, "filelists", 9) == 0 || strcmp(type, "prestodelta") == 0 ||
+           strcmp(type, "deltainfo") == 0;
+}
+
+/* Types of data that are not indexes of ours stay as the first member that has them gives them. */
 static void add_others(struct buf *b, const struct suite *s)
 {
     json_t *seen = json_object();
@@ -115,7 +123,7 @@ static void add_others(struct buf *b, const struct suite *s)
         for (; (at = strstr(at, "<data type=\"")) && (end = strstr(at, "</data>")); at = end) {
             const char *name = at + strlen("<data type=\"");
             const char *type = arena_strndup(s->arena, name, strcspn(name, "\""));
-            if (json_object_get(seen, type) || text_has_suffix(type, "_db") || text_has_suffix(type, "_zck"))
+            if (json_object_get(seen, type) || is_left_out(type))
                 continue;
             json_object_set_new(seen, type, json_true());
             (void)buf_printf(b, "%.*s</data>\n", (int)(end - at), at);

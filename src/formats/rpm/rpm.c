@@ -7,6 +7,7 @@
 
 #include "pantera/format.h"
 #include "pantera/reply.h"
+#include "pantera/text.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
 #include "src/formats/retention.h"
@@ -31,6 +32,12 @@ void rpm_hosted_get(struct http_request *req, const struct repo *repo, const cha
     if (strcmp(path, "key.asc") == 0 ||
         (root && strcmp(repodata, RPM_ROOT ".key") == 0)) { /* zypper's name */
         suite_key_get(req, repo, SUITE_KEY_OPENPGP);
+        return;
+    }
+    struct registry_stat stat;
+    if (repodata == path &&
+        registry_stat(worker_of(req)->registry, &req->arena, repo, path, &stat) == ERR_NOT_FOUND) {
+        rpm_empty_get(req, repo, path);
         return;
     }
     if (repodata)
@@ -83,10 +90,20 @@ static void rpm_import(struct imported *m)
     package_import(m, rpm_is_metadata(m->path) ? &rpm_metadata : &rpm_publish);
 }
 
+/* With `depth`, a hosted package is stored as FOLDER/NAME. The policy knows it by its name alone. */
+static const char *rpm_package_key(struct arena *a, const char *package)
+{
+    const char *name = path_file_name(package);
+
+    (void)a;
+    return *name ? name : package;
+}
+
 const struct format rpm_format = {
     .name = "rpm",
     .rules.notation = &rpm_notation,
     .component = "rpm",
+    .rules.package_key = rpm_package_key,
     .rules.version_compare = rpm_version_compare,
     .error = reply_error_reason, /* dnf shows only the status line */
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -41,19 +41,32 @@ const char *rpm_index_of(const char *file);
 
 /* join.c: the repodata of proxies and groups, written again. */
 extern const struct suite_joint rpm_joint;
+/* Answers a GET of a file of the repodata at the top of a repository that has no package yet, or with 404. */
+void rpm_empty_get(struct http_request *req, const struct repo *repo, const char *path);
+
+/* entry.c */
+bool rpm_entry_next(struct arena *a, const char *index, const char **at,
+                    struct suite_entry *ret); /* suite_joint.next */
+/* The URL of a `location` with these attributes xml:base and href; NULL: the file is beside repodata. */
+const char *rpm_url_elsewhere(struct arena *a, const char *base, const char *href);
+
+/* merge.c: comps.xml, updateinfo.xml and modules.yaml */
+enum err rpm_merge(const char *index, const char *text, size_t size, struct buf *ret,
+                   struct why *why); /* suite_joint.merge */
+/* BAD_REQUEST unless `text` is well-formed and has the root element `root`. It may have a document type
+ * without definitions, as most comps.xml have. */
+enum err rpm_xml_check(const char *text, const char *root, struct why *why);
+
+/* download.c: answers a GET of a file outside of repodata through a proxy or a group. */
+void rpm_download(struct http_request *req, const struct repo *repo, const char *path);
 
 /* rpm.c. The end "repodata/FILE" of a path; NULL: the file is in another folder. */
 const char *rpm_repodata(const char *path);
-/* "NAME-VERSION-RELEASE.ARCHITECTURE.rpm": what the cooldown judges. File names have no epoch. False: another
- * file. */
-bool rpm_package_of(struct arena *a, const char *path, const char **ret_package, const char **ret_version);
 /* Answers a GET of a hosted repository. */
 void rpm_hosted_get(struct http_request *req, const struct repo *repo, const char *path);
 /* version.c: <0, 0, >0 in rpm's order. Takes any text. */
 int rpm_version_compare(const char *a, const char *b);
 /* remote.c: the same for a proxy or a group. */
 void rpm_remote_get(struct http_request *req, const struct repo *repo, const char *path);
-/* Reads a digest; its length says which kind it is. False: it is no hexadecimal digest. */
-bool rpm_digest_read(const char *hex, size_t length, struct digest_values *ret);
 
 #endif

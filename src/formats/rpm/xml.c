@@ -7,6 +7,7 @@
 
 #include "pantera/budget.h"
 #include "pantera/json.h"
+#include "pantera/text.h"
 #include "pantera/xml.h"
 #include "src/formats/rpm/rpm.h"
 
@@ -56,17 +57,40 @@ static uint64_t number_of(const struct rpm_header *h, unsigned tag)
     return rpm_number(&v, 0);
 }
 
+/* Old packages have texts in Latin-1, so a byte that is not part of UTF-8 counts as such a character. */
+static void text_put(struct buf *b, const char *text)
+{
+    size_t left = strlen(text);
+
+    if (utf8_valid(text, left)) {
+        xml_puts(b, text);
+        return;
+    }
+    while (left && !b->failed) {
+        unsigned char byte = (unsigned char)*text;
+        char character[5] = { (char)(0xc0 | byte >> 6), (char)(0x80 | (byte & 0x3f)) };
+        size_t size = utf8_sequence(text, left);
+        if (size) {
+            memcpy(character, text, size);
+            character[size] = 0;
+        }
+        xml_puts(b, character);
+        text += size ? size : 1;
+        left -= size ? size : 1;
+    }
+}
+
 static void element(struct buf *b, const char *name, const char *text)
 {
     (void)buf_printf(b, "<%s>", name);
-    xml_puts(b, text);
+    text_put(b, text);
     (void)buf_printf(b, "</%s>\n", name);
 }
 
 static void attribute(struct buf *b, const char *name, const char *text)
 {
     (void)buf_printf(b, " %s=\"", name);
-    xml_puts(b, text);
+    text_put(b, text);
     (void)buf_puts(b, "\"");
 }
 
@@ -106,7 +130,7 @@ static const char *file_type(uint64_t mode, uint64_t flags)
 static void file(struct buf *b, const char *type, const char *path)
 {
     (void)buf_printf(b, "<file%s>", type);
-    xml_puts(b, path);
+    text_put(b, path);
     (void)buf_puts(b, "</file>\n");
 }
 
@@ -283,7 +307,7 @@ static void changes(const struct rpm_package *p, struct buf *b)
         (void)buf_puts(b, "<changelog");
         attribute(b, "author", author);
         (void)buf_printf(b, " date=\"%llu\">", (unsigned long long)time[n]);
-        xml_puts(b, text[n]);
+        text_put(b, text[n]);
         (void)buf_puts(b, "</changelog>\n");
         free(author);
     }
