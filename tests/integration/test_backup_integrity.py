@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Success means success: a backup that is listed as complete restores, and a job that lost something says so.
-All nodes are single ones that store in folders."""
+All nodes are single ones."""
 import json
 import os
 import pathlib
@@ -345,3 +345,31 @@ def test_alerts_about_jobs(tmp_path):
     command = ["promtool", "test", "rules", tmp_path / "test.json"]
     done = subprocess.run(command, capture_output=True, check=False)
     assert done.returncode == 0, done
+
+
+@pytest.mark.long
+def test_indexes_return_to_a_bucket(make_site, bucket, s3_prefix):
+    """Without the key, the bucket's credentials are lost: the restore says so, and its advice works."""
+    first, storage = make_site(), bucket.storage(s3_prefix)
+    (npm,) = [kind for kind in FORMATS if kind.name == "npm"]
+    put_storage(first.admin, "bucket", storage)
+    first.put_repository("js", "npm", storage="bucket")
+    assert npm.publish(first.admin, "js", "lib", "1.0.0").status < 300
+    first.back_up(metadata_only=True)
+    assert npm.publish(first.admin, "js", "lib", "1.1.0").status < 300
+    first.collect_garbage()
+    first.node.kill()
+
+    keyless = make_site()
+    cli = keyless.cli()
+    cli("backup", "restore", "backups", "--keep-storages", "--without-secrets", code=1)
+    assert "the indexes in storage 'bucket'" in cli.err
+    keyless.sign_in()
+    put_storage(keyless.admin, "bucket", storage)
+    keyless.cli()("check", "--quick", "--repair", "--backups", "backups")
+    assert npm.versions(keyless.admin, "js", "lib") == {"1.0.0"}
+    keyless.node.kill()
+
+    new = make_site()
+    new.restore(first, "--keep-storages")
+    assert npm.versions(new.admin, "js", "lib") == {"1.0.0"}

@@ -6,6 +6,7 @@ node, and each format's driver reads every version that was published when the b
 The seed decides the steps, but not which object is damaged, because the server names objects at random.
 PANTERA_TEST_SEEDS=FIRST-LAST runs other seeds."""
 import copy
+import hashlib
 import os
 import random
 from dataclasses import dataclass
@@ -17,7 +18,7 @@ from pantera import wait_until
 from test_backup_integrity import QUICK_GC, Site, objects, spoil
 
 FIRST, LAST = map(int, os.environ.get("PANTERA_TEST_SEEDS", "1-4").split("-"))
-RECORD_BYTES = 64  # of a backup's list of objects; a record begins with the 16 bytes of the object's name
+RECORD_BYTES = 64  # of a backup's list of objects; a record begins with a name (16 bytes) and a SHA-256
 HARMS = (spoil, os.unlink, lambda path: os.truncate(path, path.stat().st_size // 2))
 
 
@@ -82,11 +83,11 @@ class Sequence:
                 self.await_index(self.site, name, self.packages[name])
 
     def retain(self):
-        """Other tests judge what retention deletes. Here it must keep the newest two versions."""
+        """Other tests judge what retention deletes. Here the indexes must list exactly what is left."""
         row = self.site.job("/retention")
         assert row["state"] == "done", row
         for name, versions in self.packages.items():
-            for version in list(versions)[:-2]:
+            for version in list(versions):
                 if self.download(self.site, name, version).status == 404:
                     del versions[version]
             self.await_index(self.site, name, versions)
@@ -131,11 +132,14 @@ class Sequence:
 
     def damage_backup(self):
         """Only this backup is verified; the others that share the object must not stay complete wrongly."""
+        self.collect()
         if not self.complete():
             return
         name = self.random.choice(self.complete())
         needed = self.needs(name)
         copies = [p for p in objects(self.site.backups) if p.name in needed and p.stat().st_size]
+        live = {p.name for p in objects(self.site.node.data)}
+        copies += [p for p in copies if p.name not in live] * 20  # nothing can replace these
         files = [self.site.backups / "backups" / f"{name}.{suffix}" for suffix in ("db", "objects")]
         path = self.random.choice(files if self.random.random() < 0.2 else copies)
         data = path.read_bytes()
@@ -150,6 +154,7 @@ class Sequence:
         for step in [*self.random.choices(self.STEPS, k=count), Sequence.back_up, Sequence.publish]:
             print(step.__name__)  # pytest shows the sequence of a failed test
             step(self)
+            self.assert_copies_are_whole()
         self.collect()
 
     # --- the backups ---
@@ -159,8 +164,16 @@ class Sequence:
                 if complete and metadata_only in (None, self.saved[name].metadata_only)]
 
     def needs(self, name):
+        """The name of each object → its SHA-256."""
         records = (self.site.backups / "backups" / f"{name}.objects").read_bytes()
-        return {records[at:at + 16].hex() for at in range(0, len(records), RECORD_BYTES)}
+        return {records[at:at + 16].hex(): records[at + 16:at + 48]
+                for at in range(0, len(records), RECORD_BYTES)}
+
+    def assert_copies_are_whole(self):
+        """Most backups are pruned before the end, so this looks at their files after every step."""
+        copies = {(p.name, hashlib.sha256(p.read_bytes()).digest()) for p in objects(self.site.backups)}
+        for name in self.complete():
+            assert not self.needs(name).items() - copies, name
 
     def assert_restores(self, name, new):
         """A backup of the metadata relies on the store: files that have left it may be named as lost."""
