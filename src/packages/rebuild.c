@@ -130,8 +130,8 @@ static void on_stored(enum err e, const struct why *why, void *arg)
 static void result_store(struct rebuilding *b)
 {
     struct rebuild *r = &b->rebuild;
-    const struct repo *repo = rebuilding_repo(b);
     const char *data = b->result.length ? b->result.data : r->lost.size ? NULL : "";
+    const struct repo *repo = rebuilding_repo(b);
 
     if (repo)
         registry_mend(b->worker, repo, &r->lost, data, b->result.length,

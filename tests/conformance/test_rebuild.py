@@ -129,7 +129,7 @@ class Recording:
         if path.endswith("repomd.xml") or b"\0" in body or not is_text(body):
             return response  # such answers contain digests or signatures of the dates
         # Composer's index leaves out a time that is equal to the one before it.
-        text = re.sub(r'127\.0\.0\.1:\d+|,"time":""', "", self.VARYING.sub("", body.decode()))
+        text = re.sub(r'127\.0\.0\.1:\d+|,"[a-z-]*time":""', "", self.VARYING.sub("", body.decode()))
         self.texts[re.sub(r"[0-9a-f]{64}", "", path)] = text
         return response
 
