@@ -9,7 +9,7 @@
 #include "storage/meta/objects.h"
 #include "storage/meta/sql.h"
 
-enum { LATEST_ROWS = 1000, LATEST_VERSIONS = 100, FOUND_MOST = 10000, DOTS_MOST = 16 };
+enum { LATEST_ROWS = 1000, LATEST_VERSIONS = 100, FOUND_MOST = 10000, DOTS_MOST = 16, FOLDERS_MOST = 100 };
 
 /* An older schema has no such index. The statement then has no rows, instead of reading the whole table. */
 #define NAMED " FROM artifact a INDEXED BY artifact_by_name "
@@ -128,6 +128,19 @@ static void names_find(const struct finding *f, const char *from, const char *to
     sql_end(q);
 }
 
+/* Finds the names that have a folder before the key, through the full-text index of distinct names. */
+static void folders_find(const struct finding *f)
+{
+    struct sql *q = sql_read(f->reader, "SELECT name FROM local_search_name_text WHERE name MATCH "
+                                        "'\"/' || replace(?1, '\"', '\"\"') || '\"' "
+                                        "AND substr(name, -length(?1) - 1) = '/' || ?1 LIMIT ?2");
+
+    sql_bind(q, "si", f->key, (int64_t)FOLDERS_MOST);
+    while (sql_row(q))
+        names_find(f, sql_str(q, 0, NULL), sql_str(q, 0, NULL));
+    sql_end(q);
+}
+
 static void path_find(const struct finding *f)
 {
     struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version FROM repository r "
@@ -143,8 +156,8 @@ static void path_find(const struct finding *f)
     sql_end(q);
 }
 
-/* Formats store a name as its key, apart from case. The exception is GROUP:ARTIFACT, whose key has a dot
- * in the place of the colon. */
+/* Formats store a name as its key, apart from case. The exceptions are GROUP:ARTIFACT, whose key has a dot
+ * in the place of the colon, and names with a folder that the key leaves out. */
 void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
                   void (*each)(const struct package_stored *stored, void *arg), void *arg)
 {
@@ -157,6 +170,8 @@ void package_find(struct meta_reader *r, struct arena *a, const char *type, cons
         path_find(&f);
     else if (rules != type_rules(type))
         names_find(&f, arena_printf(a, "%s/", f.key), arena_printf(a, "%s/\x7f", f.key));
+    else if (strcmp(package_key(a, type, arena_printf(a, "folder/%s", f.key)), f.key) == 0)
+        folders_find(&f);
     for (unsigned i = 0; i < DOTS_MOST && (dot = strchr(dot, '.')); i++) {
         *dot = ':';
         if (strcmp(package_key(a, type, spelling), f.key) == 0)

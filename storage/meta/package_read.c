@@ -65,6 +65,13 @@ const struct meta_format *package_rules(struct arena *a, const char *type, const
     return f ? f : &no_rules;
 }
 
+/* A name that would be divided again has a stray separator. */
+static bool is_name(struct arena *a, const char *type, const char *name)
+{
+    return !strpbrk(name, BLANKS "*?,;|\"'`<>=[]()\\") && !strchr(":/", name[strlen(name) - 1]) &&
+           strcmp(package_split(a, type, name).name, name) == 0;
+}
+
 enum err package_read(struct arena *a, const char *type, const char *text, const char *versions,
                       struct written *ret, struct why *why)
 {
@@ -73,7 +80,7 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
 
     if (!*w.name)
         return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
-    if (n && (strpbrk(w.name, BLANKS "*?,;|\"'`<>=[]()\\") || strchr(":/", w.name[strlen(w.name) - 1])))
+    if (n && !is_name(a, type, w.name))
         return fail(why, ERR_BAD_REQUEST, "'%.80s' is not the name of one package; write it as in %s", text,
                     n->name_example);
     if (w.versions && versions)

@@ -260,3 +260,13 @@ def test_a_conan_block_without_a_user_holds_for_every_reference(site):
             assert scene.download(repo, "0cca8b2c") == status, (repo, text)
             assert bool(scene.explained(repo, "lib/1.0@acme/stable")) == (status == 403), (repo, text)
         site.admin.must("DELETE", f"/blocks/{block['id']}")
+
+
+def test_a_block_counts_an_rpm_in_a_folder(site):
+    (kind,) = [k for k in FORMATS if k.name == "rpm"]
+    repo = site.repository(kind, depth=1)
+    assert kind.publish(site.admin, f"{repo}/el9", "folded", "1.0").status < 300
+    block = site.admin.must("POST", "/blocks", {"package": "rpm:folded@1.0", "reason": "INC-4711"})
+    assert kind.download(site.admin, f"{repo}/el9", "folded", "1.0").status == 403
+    # The count uses the index of names, which follows an upload with a short delay.
+    wait_until("the match", lambda: site.admin.must("GET", f"/blocks/{block['id']}")["matches"] == 1)
