@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "pantera/gzip.h"
 #include "pantera/limits.h"
 #include "pantera/suite.h"
 #include "src/formats/gem/gem.h"
@@ -92,13 +93,44 @@ static void info_is_read(void **state)
     arena_release(&a);
 }
 
+/* What the writer has made is read again. No cut is accepted, and no changed byte harms the reader. */
+static void stored_objects_are_read(void **state)
+{
+    json_t *needs = json_pack("[{s:s, s:{s:[[s, {s:s}]]}}]", "name", "base", "requirement", "requirements",
+                              "~>", "version", "1.2");
+    const struct gem_spec spec = { "demo", "1.0", GEM_PLATFORM, "text", .dependencies = needs };
+    struct buf packed, data;
+
+    (void)state;
+    buf_init(&packed, MIB(1));
+    buf_init(&data, MIB(1));
+    assert_int_equal(gem_marshal_spec(&spec, &packed), OK);
+    assert_true(zlib_unpack(packed.data, packed.length, &data));
+    json_t *fields = gem_unmarshal(data.data, data.length);
+    const json_t *read = json_array_get(json_array_get(fields, 9), 0);
+    assert_true(json_equal(json_object_get(read, "requirement"),
+                           json_object_get(json_array_get(needs, 0), "requirement")));
+    for (size_t i = 0; i < data.length; i++) {
+        char original = data.data[i];
+        assert_null(gem_unmarshal(data.data, i));
+        for (const char *other = "@;[{IUuo\4\374\177"; *other; other++) {
+            data.data[i] = *other;
+            json_decref(gem_unmarshal(data.data, data.length));
+        }
+        data.data[i] = original;
+    }
+    json_decref(fields);
+    json_decref(needs);
+    buf_free(&packed);
+    buf_free(&data);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(versions_have_an_order),
-        cmocka_unit_test(files_are_divided),
-        cmocka_unit_test(a_shorter_list_says_the_same),
-        cmocka_unit_test(info_is_read),
+        cmocka_unit_test(versions_have_an_order),       cmocka_unit_test(files_are_divided),
+        cmocka_unit_test(a_shorter_list_says_the_same), cmocka_unit_test(info_is_read),
+        cmocka_unit_test(stored_objects_are_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

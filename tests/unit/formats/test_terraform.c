@@ -56,7 +56,7 @@ static void modules_come_from_archives(void **state)
         { "git::https://github.com/o/r.git//a/b?ref=v1", "https://github.com/o/r/archive/v1.tar.gz",
           "//*/a/b" },
         { "https://h.example/m.zip//x?key=1", "https://h.example/m.zip?key=1", "//x" },
-        { "../m.tar.gz", "../m.tar.gz", "" },
+        { "../m.tar.gz", "https://h.example/m.tar.gz", "" },
         { "git::https://example.com/r?ref=v1", NULL, NULL },
         { "git::https://github.com/o/r", NULL, NULL },
         { "", NULL, NULL },
