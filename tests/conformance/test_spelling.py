@@ -126,6 +126,8 @@ class Scene:
         self.proxy = site.proxy(kind, self.hosted, **proxy_keys)
         self.group = site.repository(kind, "-group", members=[self.proxy])
         self.repos = (self.hosted, self.proxy, self.group)
+        if not kind.index_by_name:  # a proxy learns the suite, and so its packages, from a client's request
+            self.listed(self.proxy)
         self.cache(versions)
 
     def cache(self, versions):
