@@ -183,7 +183,8 @@ def test_a_search_understands_its_filters(bench):
     tool, newest = "Web.Client.Tool 1.0.0", "Web.Client 1.2.5-alpha.1"
     for query, wanted in {
         "prerelease=false": (2, ["Web.Client 1.2.3", tool]),
-        "q=rest&prerelease=true&semVerLevel=1.0.0": (1, ["Web.Client 1.2.4-alpha"]),
+        "q=rest&prerelease=true": (1, ["Web.Client 1.2.4-alpha"]),
+        "q=rest&prerelease=true&semVerLevel=2.0.0": (1, [newest]),
         "packageType=dotnettool": (1, [tool]),
         "q=PackageId:web.client": (1, [newest]),
         "q=tags:http": (1, [newest]),

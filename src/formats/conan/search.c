@@ -351,7 +351,7 @@ void conan_search(struct http_request *req, const struct repo *repo)
                           .document =
                               search_document(req, repo, pattern, strcasecmp(ignore_case, "false") == 0),
                           .refused = strbuf_in(a) };
-    /* A pattern for many names would cost one request to upstream for each reference, and resolves no range. */
+    /* A pattern for many names resolves no range, and would cost a request to upstream for each result. */
     if (strpbrk(reference_read(a, pattern).name, WILDCARDS))
         registry_document(req, repo, &s->document, search_fail);
     else

@@ -54,12 +54,13 @@ static const char *value_or(struct arena *a, const char *query, const char *name
 
 struct nuget_query nuget_query_read(struct arena *a, const char *query)
 {
-    /* The protocol's default for both filters is to leave versions out. Clients always send them, so a request
-     * without them comes from a person or a script, who gets every version. */
+    /* Clients send `prerelease`, and old ones no `semVerLevel`. A request without both comes from a person or
+     * a script, who gets every version. */
+    const char *level = query_get(a, query, "prerelease") ? "1.0.0" : "2.0.0";
     struct nuget_query q = { .text = value_or(a, query, "q", ""),
                              .type = value_or(a, query, "packageType", ""),
                              .prerelease = strcasecmp(value_or(a, query, "prerelease", "true"), "true") == 0,
-                             .semver2 = *value_or(a, query, "semVerLevel", "2.0.0") >= '2',
+                             .semver2 = *value_or(a, query, "semVerLevel", level) >= '2',
                              .skip = query_number(a, query, "skip", 0, 100000),
                              .take = query_number(a, query, "take", 20, 100) };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/php/composer.c: writes the metadata of Composer ("Repositories" in its documentation). An entry
- * is a version's composer.json; the archive's URL, its checksum and the dates are added when a client asks. */
+ * is a version's composer.json; the archive's URL, checksum and dates are added when a client asks. */
 #include <string.h>
 
 #include "pantera/budget.h"
