@@ -64,7 +64,11 @@ class Place:
         """A proxy whose upstream is a repository of ours."""
         remote = {"url": f"http://127.0.0.1:{self.nodes[0].port}{kind.upstream(hosted)}",
                   "token": self.api_token}
-        return self.repository(kind, "-proxy", remotes=[remote],
+        return self.proxy_of(kind, [remote], **keys)
+
+    def proxy_of(self, kind, remotes, **keys):
+        """A proxy that asks its remotes for each index again."""
+        return self.repository(kind, "-proxy", remotes=remotes,
                                cache={"metadata": {"ttl": "0s"}, "negative": {"enabled": False}}, **keys)
 
 

@@ -3,10 +3,12 @@
 
 A driver sends what the format's real client sends, and knows nothing about rules: those are in
 test_conformance.py, once for all formats. A request is (method, path, body, headers)."""
+import gzip
 import hashlib
 import json
 import os
 import re
+import uuid
 from urllib.parse import quote
 
 from condas import package as conda_package, records as conda_records
@@ -32,6 +34,10 @@ SIMPLE_JSON = {"Accept": "application/vnd.pypi.simple.v1+json"}
 TEXT = "TEXT.."  # the description of every package whose format has one
 
 
+def sha256(data):
+    return hashlib.sha256(data).hexdigest()
+
+
 class Format:
     name = ""              # the repository type
     packages = ("lib",)    # ordinary, then unusual names that the client accepts
@@ -46,6 +52,13 @@ class Format:
     has_versions = True    # the server knows which files are versions of the same package
     proxy_has_versions = True  # and also in a proxy
     has_index = True       # there is a document that lists versions, also in proxies and groups
+    index_has_digests = True  # a proxy can tell wrong bytes by the index, or by a file beside them
+    dated_by = "index"     # a proxy's source of dates: "index", or "header" for upstream's Last-Modified
+    reads_uploads = True   # the server can tell that the client could not read an upload
+    reads_names = True     # it lists the members of the archive that holds the publisher's files
+    has_file_names = True  # URLs of files end in a name
+    index_is_catalog = False  # one index lists all packages
+    catalogs = ()          # paths that clients read even in an empty repository
 
     def __str__(self):
         return self.name
@@ -69,6 +82,12 @@ class Format:
     def file(self, package, version):
         """The path of the version's file in its repository, as the management API has it."""
         raise NotImplementedError
+
+    def vendor_files(self, package, version, data, bad_entry=False):
+        """For formats whose clients ask for files by the names in the index: a repository that another tool
+        has made, as {path: bytes}. The first path is the package's file, whose name does not tell what it is.
+        `bad_entry`: the index also has an entry that makes no sense."""
+        return None
 
     def upstream(self, repo):
         """The path of a repository as a proxy's configuration has it."""
@@ -97,6 +116,14 @@ class Format:
                 break
         return response
 
+    def publish_file(self, client, repo, package, version, data):
+        """With the client's request if its body is the file itself, else as an import."""
+        method, path, body, headers = self.requests(client, repo, package, version)[-1]
+        if body == self.archive(client, package, version):
+            return client.repo(method, path, data, headers)
+        headers = {"X-Pantera-Repo-Type": self.name, "X-Pantera-Idempotency-Key": str(uuid.uuid4())}
+        return client.repo("PUT", f"/.import/{repo}/{self.file(package, version)}", data, headers)
+
     def versions(self, client, repo, package):
         response = self.index(client, repo, package)
         assert response.status in (200, 403, 404), response  # 403: every version is blocked
@@ -113,6 +140,7 @@ class File(Format):
     name, immutable, has_index, has_versions = "file", False, False, False
     packages = ("lib", "a/b/with space", "Grün_+~")
     versions_accepted = ("2023.09.18", "final")
+    index_has_digests, dated_by, reads_uploads, reads_names = False, None, False, False
 
     def file(self, package, version):
         return f"{package}/{package.split('/')[-1]}-{version}.bin"
@@ -140,6 +168,7 @@ class Maven(Format):
     name, strict, keeps_age = "maven", {"redeploy": "deny"}, False  # it has only the date of the file
     packages = ("org.example:lib", "org.example.deep:Lib_2.13", "org.sbt:plugin")
     versions_accepted = ("Finchley.SR2", "1.0-alpha-1")
+    dated_by, reads_uploads, reads_names = "header", False, False
 
     def folder(self, package):
         group, artifact = package.split(":")
@@ -183,7 +212,7 @@ class Npm(Format):
 
 
 class Pypi(Format):
-    name = "pypi"
+    name, catalogs = "pypi", ("simple/",)
     packages = ("lib", "zope.interface", "Mixed_Name")
     versions_accepted = ("2023.9", "1.0.post1", "1.0rc1")
     foreign_texts = (b"ab\xff\xfecd",)
@@ -221,6 +250,7 @@ class Pypi(Format):
 class Go(Format):
     name = "go"
     packages = ("example.com/lib", "example.com/Upper/lib", "example.com/new/v2")
+    index_has_digests, dated_by = False, "header"  # the client compares with the checksum database
 
     def tagged(self, package, version):
         """Go's versions: 'v' before them, and the major version of the path."""
@@ -249,6 +279,7 @@ class Helm(Format):
     name = "helm"
     packages = ("lib", "lib-2x", "a-b-c")
     versions_accepted = ("2023.09.18", "1.0", "v2.0.0")
+    index_is_catalog, catalogs = True, ("index.yaml",)
 
     def file(self, package, version):
         return f"charts/{package}-{version}.tgz"
@@ -269,6 +300,7 @@ class Docker(Format):
     proxy_has_versions = False
     packages = ("lib", "deep/er/lib", "a.b_c-d")
     versions_accepted = ("v1-latest", "2023.09.18")
+    dated_by, reads_names, has_file_names = "header", False, False
 
     def upstream(self, repo):
         return ""
@@ -286,6 +318,14 @@ class Docker(Format):
         return [("PUT", f"/v2/{repo}/{package}/manifests/{version}",
                  self.image(client, repo, package, version, content), {"Content-Type": OCI_MANIFEST})]
 
+    def archive(self, client, package, version):
+        config = {"mediaType": "application/vnd.oci.empty.v1+json", "digest": f"sha256:{sha256(EMPTY)}"}
+        return manifest({**config, "size": len(EMPTY)}, [])
+
+    def publish_file(self, client, repo, package, version, data):
+        method, path, _, headers = self.requests(client, repo, package, version)[-1]
+        return client.repo(method, path, data, headers)
+
     def index(self, client, repo, package):
         return client.repo("GET", f"/v2/{repo}/{package}/tags/list")
 
@@ -301,7 +341,7 @@ class Docker(Format):
 
 
 class Cargo(Format):
-    name = "cargo"
+    name, catalogs = "cargo", ("index/config.json",)
     packages = ("lib", "Mixed_Name", "ab")
     versions_accepted = ("1.0.0-rc.1", "0.0.1-0")
     foreign_texts = (rb"\ud83d", rb"\u0000")
@@ -348,7 +388,8 @@ class Pakx(Format):
 
 
 class Nuget(Format):
-    name = "nuget"
+    name, catalogs = "nuget", ("index.json",)
+    index_has_digests = False
     packages = ("lib", "Company.Product_2", "a-b.C")
     versions_accepted = ("1.0.0.1", "2.0.0-beta.1")
 
@@ -376,6 +417,7 @@ class Nuget(Format):
 class Conan(Format):
     """A package is a reference, and its versions are revisions."""
     name, keeps_age = "conan", False
+    index_has_digests, reads_uploads, reads_names = False, False, False
     packages = ("lib/1.0/_/_", "lib/1.0/company/stable", "a+b.c_d/2023.1/_/_")
     versions_accepted = ("0cca8b2cbdda0f1ae1a1a1b1f0a2c3d4",)
 
@@ -403,7 +445,7 @@ class Conan(Format):
 
 
 class Php(Format):
-    name = "php"
+    name, catalogs = "php", ("packages.json",)
     packages = ("acme/lib", "a1/lib--x.y", "acme-co/lib_2")
 
     def file(self, package, version):
@@ -436,7 +478,7 @@ class Php(Format):
 
 
 class Gem(Format):
-    name = "gem"
+    name, reads_names, catalogs = "gem", False, ("versions", "specs.4.8.gz")
     packages = ("lib", "Lib_2.x-y", "lib-2")
     versions_accepted = ("1.0.0.rc.1", "2")
 
@@ -460,6 +502,22 @@ class Deb(Format):
     name, index_is_filtered = "deb", False  # the index is signed
     index_by_name, keeps_age = False, False
     packages = ("lib", "libx++6.1-dev", "0ad")
+    dated_by, reads_names, catalogs = "header", False, ("dists/stable/InRelease",)
+    index_is_catalog = True
+
+    def index(self, client, repo, package):
+        return client.repo("GET", f"/{repo}/dists/stable/InRelease")
+
+    def vendor_files(self, package, version, data, bad_entry=False):
+        path = "pool/Vendor-Build_9_linux_x64.deb"
+        text = "Package: bad\nVersion:\nSize: many\nSHA256: xyz\n\n" if bad_entry else ""
+        text += (f"Package: {package}\nVersion: {version}\nArchitecture: all\nFilename: {path}\n"
+                 f"Size: {len(data)}\nSHA256: {sha256(data)}\n")
+        index = gzip.compress(text.encode(), mtime=0)
+        release = ("Suite: stable\nCodename: stable\nComponents: main\nArchitectures: amd64\nSHA256:\n"
+                   f" {sha256(index)} {len(index)} main/binary-amd64/Packages.gz\n")
+        return {path: data, "dists/stable/main/binary-amd64/Packages.gz": index,
+                "dists/stable/Release": release.encode()}
 
     def file(self, package, version):
         return f"{package}/{version}/{package}_{version}_all.deb"
@@ -479,6 +537,28 @@ class Rpm(Format):
     packages = ("lib", "libx++6.1-devel", "0ad")
     versions_accepted = ("1.0~rc1", "2023.09^git1")
     foreign_texts = (b"ab\xff\xfecd", b"a\x01\x0cbcd")
+    reads_names, catalogs = False, ("repodata/repomd.xml",)
+    index_is_catalog = True
+
+    def index(self, client, repo, package):
+        return client.repo("GET", f"/{repo}/repodata/repomd.xml")
+
+    def vendor_files(self, package, version, data, bad_entry=False):
+        path = "Vendor-Build_9_Linux-64bit.rpm"
+        bad = '<package type="rpm"><name>bad</name><version/><size package="many"/></package>' * bad_entry
+        primary = ('<?xml version="1.0"?><metadata xmlns="http://linux.duke.edu/metadata/common" '
+                   f'packages="{1 + bad_entry}">{bad}<package type="rpm"><name>{package}</name>'
+                   f'<arch>noarch</arch><version epoch="0" ver="{version}" rel="1"/>'
+                   f'<checksum type="sha256" pkgid="YES">{sha256(data)}</checksum>'
+                   f'<size package="{len(data)}"/><location href="{path}"/></package></metadata>').encode()
+        packed = gzip.compress(primary, mtime=0)
+        index = f"repodata/{sha256(packed)}-primary.xml.gz"
+        root = ('<?xml version="1.0"?><repomd xmlns="http://linux.duke.edu/metadata/repo">'
+                '<data type="primary">'
+                f'<checksum type="sha256">{sha256(packed)}</checksum><location href="{index}"/>'
+                f'<open-checksum type="sha256">{sha256(primary)}</open-checksum><size>{len(packed)}</size>'
+                f'<open-size>{len(primary)}</open-size></data></repomd>')
+        return {path: data, index: packed, "repodata/repomd.xml": root.encode()}
 
     def file(self, package, version):
         return f"{package}/{version}-1/{package}-{version}-1.noarch.rpm"
@@ -500,6 +580,19 @@ class Conda(Format):
     name, keeps_age = "conda", False
     packages = ("lib", "_libgcc_mutex", "r-base.x")
     versions_accepted = ("2023.09.18", "1!1.0rc1+x_2")
+    index_is_catalog, catalogs = True, ("noarch/repodata.json", "linux-64/repodata.json")
+
+    def index(self, client, repo, package):
+        return client.repo("GET", f"/{repo}/noarch/repodata.json")
+
+    def vendor_files(self, package, version, data, bad_entry=False):
+        name = "vendor-9-x64.tar.bz2"
+        records = {"bad-1-0.tar.bz2": {"name": 7, "version": [], "sha256": "xyz"}} if bad_entry else {}
+        records[name] = {"name": package, "version": version, "build": "0", "build_number": 0, "depends": [],
+                         "size": len(data), "sha256": sha256(data)}
+        index = {"info": {"subdir": "noarch"}, "packages": records, "packages.conda": {},
+                 "repodata_version": 1}
+        return {f"noarch/{name}": data, "noarch/repodata.json": json.dumps(index).encode()}
 
     def file(self, package, version):
         return f"{package}/{version}/noarch/{package}-{version}-0.tar.bz2"
@@ -543,7 +636,7 @@ class Terraform(Format):
 
 
 class Hexpm(Format):
-    name = "hexpm"
+    name, reads_names = "hexpm", False
     packages = ("lib", "lib_2x", "l")
     versions_accepted = ("1.0.0-rc.1", "0.0.1-0")
 

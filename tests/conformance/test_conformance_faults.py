@@ -1,0 +1,338 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What every format promises when upstreams and publishers are unusual or wrong."""
+import bz2
+import contextlib
+import gzip
+import http.client
+import io
+import re
+import tarfile
+import zipfile
+
+import pytest
+
+from drivers import FORMATS
+from pantera import import_file
+from relays import WEB_PAGE, Answer, Relay, days_ago
+
+PLACES = ["one node", pytest.param("three nodes", marks=pytest.mark.long)]
+pytestmark = pytest.mark.parametrize("place", PLACES, indirect=True, scope="module")
+LONG_AGO_MS = 1577934245000
+WEEK = {"duration": "P7D"}
+
+
+def formats(condition=lambda kind: True):
+    return pytest.mark.parametrize("kind", [kind for kind in FORMATS if condition(kind)], ids=str)
+
+
+class Scene:
+    """A hosted repository with version 1.0.0 of a package, and a relay that offers it to proxies."""
+
+    def __init__(self, place, kind, relay):
+        self.place, self.kind, self.relay, self.admin = place, kind, relay, place.admin
+        self.hosted, self.package = place.repository(kind), kind.packages[0]
+        self.name = kind.proxied(self.hosted, self.package)  # in proxies
+        self.publish(self.hosted, self.package, "1.0.0")
+        self.data = kind.download(self.admin, self.hosted, self.package, "1.0.0").body
+
+    def publish(self, repo, package, version):
+        response = self.kind.publish(self.admin, repo, package, version)
+        assert response.status < 300, response
+
+    def proxy(self, remote=None, **keys):
+        remotes = [self.relay.remote(self.kind, self.hosted, **remote or {})]
+        return self.place.proxy_of(self.kind, remotes, **keys)
+
+    def group(self, *members, **keys):
+        return self.place.repository(self.kind, "-group", members=members, **keys)
+
+    def proxy_and_group(self, **keys):
+        """Each has a cache of its own."""
+        return self.proxy(**keys), self.group(self.proxy(**keys))
+
+    def versions(self, repo):
+        return self.kind.versions(self.admin, repo, self.name)
+
+    def get(self, repo, version="1.0.0"):
+        """Reads the index first, as clients do."""
+        if self.kind.has_index and self.kind.index(self.admin, repo, self.name).status == 200:
+            self.versions(repo)
+        return self.kind.download(self.admin, repo, self.name, version)
+
+    def assert_serves(self, repo):
+        assert not self.kind.has_index or "1.0.0" in self.versions(repo), repo
+        got = self.get(repo)
+        assert (got.status, got.body) == (200, self.data), (repo, got)
+
+    def offer_as_vendor(self, **keys):
+        """The path of the package's file, if the format has vendor_files."""
+        files = self.kind.vendor_files(self.package, "1.0.0", self.data, **keys)
+        if files:
+            self.hosted = "vendor"
+            self.relay.files = {f"/vendor/{path}": data for path, data in files.items()}
+        return next(iter(files)) if files else None
+
+    @contextlib.contextmanager
+    def block(self, exempt):
+        body = {"reason": "steals tokens", "exempt": [exempt], **self.kind.blocked(self.name, "1.0.0")}
+        number = self.admin.must("POST", "/blocks", body)["id"]
+        try:
+            yield
+        finally:
+            self.admin.must("DELETE", f"/blocks/{number}")
+
+
+@pytest.fixture(name="relay")
+def relay_fixture(place):
+    with contextlib.closing(Relay(place)) as relay:
+        yield relay
+
+
+@pytest.fixture(name="scene")
+def scene_fixture(place, kind, relay):
+    return Scene(place, kind, relay)
+
+
+# --- a package is what its index says ---
+
+def rename_in_indexes(scene):
+    """Upstream's URLs of the file get another last segment. Nothing changes if the protocol fixes it."""
+    old = scene.kind.file(scene.package, "1.0.0").rsplit("/", 1)[-1]
+    new = "Vendor-Build_9_Linux-64bit" + re.search(r"(\.tar)?\.\w+$", old)[0]
+
+    def change(answer):
+        if answer.body != scene.data:
+            answer.body = answer.body.replace(f"/{old}".encode(), f"/{new}".encode())
+
+    scene.relay.change, scene.relay.real_path = change, lambda path: path.replace(new, old)
+
+
+@formats()
+def test_an_unusual_file_name_escapes_no_policy(scene, kind):
+    """Blocks, the cooldown and ownership judge the package that the index names, cached or not."""
+    real, path = scene.hosted, scene.offer_as_vendor()
+    if not path and kind.has_file_names:
+        rename_in_indexes(scene)
+
+    def get(repo):
+        got = scene.get(repo)
+        return scene.admin.repo("GET", f"/{repo}/{path}") if path else got
+
+    warm, cold = scene.proxy(), scene.proxy()
+    assert get(warm).body == scene.data
+    with scene.block(exempt=real):
+        for repo in (warm, cold, scene.group(warm, cold)):
+            refused = get(repo)
+            assert refused.status == 403 and b"steals tokens" in refused.body, (repo, refused)
+    assert get(scene.group(cold)).body == scene.data
+    ours = scene.place.repository(kind)
+    scene.publish(ours, scene.name, "1.1.0")
+    assert get(scene.group(ours, warm, scene.proxy())).status == 404
+    if kind.has_index:
+        assert get(scene.group(warm, deny_upstream=[kind.named(scene.name)])).status == 404
+        assert get(scene.proxy(cooldown=WEEK)).status == 403
+
+
+def assert_refuses_wrong_bytes(scene, spoil):
+    """Clients get an error, and the right bytes as soon as upstream has them."""
+    for repo in scene.proxy_and_group():
+        scene.relay.change = lambda answer: answer.body == scene.data and spoil(answer)
+        with contextlib.suppress(http.client.IncompleteRead):  # a slow download begins before the check
+            got = scene.get(repo)
+            assert got.status == 502, (repo, got)
+        scene.relay.change = lambda answer: None
+        scene.assert_serves(repo)
+
+
+@formats(lambda kind: kind.has_versions)
+def test_a_web_page_is_not_served_as_a_package(scene):
+    assert_refuses_wrong_bytes(scene, lambda answer: answer.become_web_page())
+
+
+@formats(lambda kind: kind.index_has_digests)
+def test_bytes_that_differ_from_the_index_are_not_served(scene):
+    def change_last_byte(answer):
+        answer.body = answer.body[:-1] + bytes([answer.body[-1] ^ 1])
+
+    assert_refuses_wrong_bytes(scene, change_last_byte)
+
+
+def send_last_modified(relay, days):
+    def change(answer):
+        answer.headers.pop("Last-Modified", None)
+        if days is not None:
+            answer.headers["Last-Modified"] = days_ago(days)
+
+    relay.change = change
+
+
+@formats(lambda kind: kind.dated_by)
+def test_a_new_version_needs_an_old_date_from_the_registry(scene, kind):
+    """An old Last-Modified counts only where the index has no date. A missing one lets nothing pass."""
+    for days, allowed in ((None, False), (0, False), (30, kind.dated_by == "header")):
+        send_last_modified(scene.relay, days)
+        for repo in scene.proxy_and_group(cooldown=WEEK):
+            got = scene.get(repo)
+            assert got.status == (200 if allowed else 403), (days, repo, got)
+            if days == 0 and kind.index_is_judged:
+                assert scene.versions(repo) == set(), repo
+
+
+@formats(lambda kind: kind.dated_by and kind.keeps_age)
+def test_an_old_version_passes_without_an_old_last_modified(scene, kind):
+    """Mirrors send the time of their copy, or none. In go the publisher chooses the other date, so it only
+    counts if there is no header."""
+    import_file(scene.admin, kind.name, f"{scene.hosted}/{kind.file(scene.package, '1.1.0')}",
+                kind.archive(scene.admin, scene.package, "1.1.0"), LONG_AGO_MS)
+    for days, allowed in ((None, True), (0, kind.dated_by == "index")):
+        send_last_modified(scene.relay, days)
+        for repo in scene.proxy_and_group(cooldown=WEEK):
+            assert ("1.1.0" in scene.versions(repo)) == allowed, (days, repo)
+            assert scene.get(repo, "1.1.0").status == (200 if allowed else 403), (days, repo)
+
+
+# --- remotes and members ---
+
+@formats()
+def test_a_second_remote_gets_its_own_credentials(scene, kind):
+    """The first remote is a registry with another package, unless its catalog would hide the second one."""
+    scene.relay.token = "second"
+    other = scene.place.repository(kind)
+    scene.publish(other, kind.packages[1], "1.0.0")
+    with contextlib.closing(Relay(scene.place)) as first:
+        first.token = "first"
+        if kind.index_is_catalog or not kind.upstream(other):
+            first.every = first.status(404)
+        remotes = [first.remote(kind, other, token="first"),
+                   scene.relay.remote(kind, scene.hosted, token="second")]
+        scene.assert_serves(scene.place.proxy_of(kind, remotes))
+        scene.assert_serves(scene.group(scene.place.proxy_of(kind, remotes)))
+        assert {headers["Authorization"] for _, _, headers in first.log} == {"Bearer first"}
+
+
+def stranger(scene, status, **remote):
+    """A proxy of a registry that has another package, and answers `status` for everything else."""
+    other = scene.place.repository(scene.kind)
+    scene.publish(other, scene.kind.packages[1], "1.0.0")
+
+    def change(answer):
+        answer.status = status if answer.status == 404 else answer.status
+
+    scene.relay.change = change
+    url = scene.relay.url + (f"/{other}" if scene.kind.upstream(other) == "" else scene.kind.upstream(other))
+    return scene.place.proxy_of(scene.kind, [{"url": url, **remote}])
+
+
+@formats()
+@pytest.mark.parametrize("status", [401, 403])
+def test_a_member_that_refuses_unknown_names_hides_no_other(scene, kind, status):
+    good = scene.place.proxy(kind, scene.hosted)
+    for remote in ({}, {"token": "right", "refuses_unknown": True}):
+        group = scene.group(stranger(scene, status, **remote), good)
+        scene.assert_serves(group)
+        assert scene.get(group, "1.9.0").status == 404
+
+
+def assert_error_or_warning(scene, bad, status):
+    """The index of a group with the member `bad` is an error, or with partial_indexes names that member."""
+    good = scene.place.proxy(scene.kind, scene.hosted)
+    got = scene.kind.index(scene.admin, scene.group(bad, good), scene.name)
+    assert got.status == status, got
+    partial = scene.group(bad, good, partial_indexes=True)
+    got = scene.kind.index(scene.admin, partial, scene.name)
+    assert (got.status, got.headers["X-Pantera-Partial"]) == (200, bad), got
+    assert scene.versions(partial) == {"1.0.0"}
+
+
+@formats(lambda kind: kind.has_index)
+def test_wrong_credentials_of_a_member_stay_visible(scene):
+    scene.relay.token = "right"
+    assert_error_or_warning(scene, scene.proxy({"token": "expired"}), 403)
+
+
+@formats(lambda kind: kind.has_index)
+def test_an_outage_of_a_member_stays_visible(scene):
+    scene.relay.every = scene.relay.status(400)  # a 5xx would also pause the remote, which changes the status
+    assert_error_or_warning(scene, scene.proxy(), 502)
+
+
+@formats(lambda kind: kind.has_index)
+@pytest.mark.parametrize("spoil", [Answer.become_web_page, Answer.become_noise])
+def test_an_unreadable_member_does_not_vanish_silently(scene, spoil):
+    scene.relay.change = lambda answer: answer.status == 200 and spoil(answer)
+    assert_error_or_warning(scene, scene.proxy(), 502)
+
+
+# --- one bad entry harms only itself ---
+
+@formats(lambda kind: kind.has_index)
+def test_a_bad_entry_of_upstream_harms_only_itself(scene):
+    """Hex signs its index, so the relay cannot change it."""
+    def spoil(answer):
+        answer.body = answer.body.replace(b"1.1.0", b"../ ?")
+
+    scene.publish(scene.hosted, scene.package, "1.1.0")
+    path = scene.offer_as_vendor(bad_entry=True)
+    if not path:
+        scene.relay.change = spoil
+    for repo in scene.proxy_and_group():
+        if path:
+            assert scene.kind.index(scene.admin, repo, scene.name).status == 200
+            assert scene.admin.repo("GET", f"/{repo}/{path}").body == scene.data
+        else:
+            scene.assert_serves(repo)
+
+
+@formats(lambda kind: kind.reads_uploads)
+def test_an_upload_that_the_client_could_not_read_is_refused(scene, kind):
+    whole = kind.archive(scene.admin, scene.package, "1.1.0").rstrip(b"\0")  # a tar ends with padding
+    for data in (b"", WEB_PAGE, whole[:len(whole) // 2]):
+        refused = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", data)
+        assert 400 <= refused.status < 500 and refused.body, (data[:20], refused)
+    for repo in (scene.hosted, scene.group(scene.hosted)):
+        assert kind.versions(scene.admin, repo, scene.package) == {"1.0.0"}
+
+
+@formats()
+def test_a_checksum_without_bytes_stores_nothing(scene, kind):
+    """Artifactory's clients first send only a checksum."""
+    for method, path, _, headers in kind.requests(scene.admin, scene.hosted, scene.package, "1.1.0"):
+        headers = {**headers, "X-Checksum-Deploy": "true", "X-Checksum": "0" * 64}
+        assert scene.admin.repo(method, path, b"", headers).status // 100 == 4, path
+    assert kind.versions(scene.admin, scene.hosted, scene.package) == {"1.0.0"}
+
+
+def with_member(archive, name):
+    """The zip or compressed tar with a further file beside its first one."""
+    out = io.BytesIO(archive if archive.startswith(b"PK") else b"")
+    if archive.startswith(b"PK"):
+        with zipfile.ZipFile(out, "a") as z:
+            z.writestr(re.sub("[^/]*$", name, z.namelist()[0], count=1), "x")
+        return out.getvalue()
+    with tarfile.open(fileobj=io.BytesIO(archive)) as old, tarfile.open(fileobj=out, mode="w") as new:
+        new.addfile(tarfile.TarInfo(re.sub("[^/]*$", name, old.getnames()[0], count=1)))
+        for member in old:
+            new.addfile(member, old.extractfile(member))
+    return (bz2 if archive.startswith(b"BZh") else gzip).compress(out.getvalue())
+
+
+@formats(lambda kind: kind.reads_names)
+def test_an_archive_may_have_names_outside_ascii(scene, kind):
+    data = with_member(kind.archive(scene.admin, scene.package, "1.1.0"), "größe-文.txt")
+    accepted = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", data)
+    assert accepted.status < 300, accepted
+    for repo in (scene.hosted, *scene.proxy_and_group()):
+        assert scene.get(repo, "1.1.0").body == data, repo
+
+
+@formats()
+def test_an_empty_repository_has_a_valid_index(place, kind):
+    """Clients can use it before the first upload: its catalogs exist, and a package is simply not found."""
+    hosted = place.repository(kind)
+    proxy = place.proxy(kind, hosted)
+    groups = [place.repository(kind, "-group", members=members) for members in ([hosted], [hosted, proxy])]
+    for repo in (hosted, proxy, *groups):
+        for path in kind.catalogs:
+            got = place.admin.repo("GET", f"/{repo}/{path}")
+            assert got.status == 200, (repo, path, got)
+        assert kind.versions(place.admin, repo, kind.proxied(hosted, kind.packages[0])) == set()
