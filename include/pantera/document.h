@@ -149,7 +149,6 @@ struct document_request {
     const char *base; /* its URL as the client sees it, without a slash at the end */
     const char *path, *package;
     const char *variant;         /* document.variant */
-    bool whole;                  /* there are several sources: fail if one cannot be parsed */
     const struct signer *signer; /* the keys of `repo` (sign.h), if the kind is signed; or NULL */
     struct arena *arena;         /* for compose's own use */
 };

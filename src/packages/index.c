@@ -53,24 +53,17 @@ enum err package_compose(const struct document_request *q, const struct document
                          unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
     struct releases all, one;
-    unsigned read = 0;
-    enum err e = OK;
 
     releases_init(&all, q->arena);
     for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
         for (unsigned i = 0; i < count; i++) {
             if (sources[i].proxied != (pass == 1))
                 continue;
-            e = source_read(&sources[i], q, &one, why);
-            if (e && q->whole)
+            enum err e = source_read(&sources[i], q, &one, why);
+            if (e)
                 return e;
-            if (!e) {
-                merge(&all, &sources[i], &one, answer);
-                read++;
-            }
+            merge(&all, &sources[i], &one, answer);
         }
-    if (!read)
-        return e;
     if (!all.count)
         return fail(why, ERR_NOT_FOUND, "no release of '%.150s' is available", q->package);
     return index_of(q->kind)->render(q, &all, ret, answer, why);

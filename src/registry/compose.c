@@ -295,7 +295,6 @@ static enum err compose_these(struct composing *m, const struct document_source 
     buf_free(&m->out);
     buf_init(&m->out, DOCUMENT_MOST);
     m->answer = (struct document_answer){ 0 };
-    m->request.whole = count > 1;
     budget_begin(0);
     for (unsigned i = 0; i < count; i++)
         source_add_to_budget(&parts[i]);

@@ -190,17 +190,14 @@ static enum err info_compose(const struct document_request *q, const struct docu
 {
     const struct document_source *best = NULL;
     struct info chosen = { 0 };
-    enum err e = fail(why, ERR_UPSTREAM, "upstream's '%.200s' is no description of a version", q->path);
+    enum err e = ERR_NOT_FOUND;
 
     for (unsigned i = 0; i < count; i++) {
         struct info info;
         struct policy_verdict_of v = { .allowed = true };
-        if (!info_read(q->arena, &sources[i], &info)) {
-            if (q->whole)
-                return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' describes no version",
-                            sources[i].repo, q->path);
-            continue;
-        }
+        if (!info_read(q->arena, &sources[i], &info))
+            return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' describes no version",
+                        sources[i].repo, q->path);
         if (sources[i].policy)
             v = policy_judge(sources[i].policy, info.version, info.released_ms);
         if (!v.allowed) {

@@ -126,7 +126,6 @@ static enum err index_compose(const struct document_request *q, const struct doc
                               struct why *why)
 {
     struct merge m = { .q = q, .owned = json_object(), .seen = json_object(), .answer = answer };
-    unsigned read = 0;
     enum err e = helm_index_read(NULL, 0, &m.all, why);
 
     (void)buf_puts(ret, "");
@@ -138,17 +137,12 @@ static enum err index_compose(const struct document_request *q, const struct doc
             if (sources[i].proxied != (pass == 1))
                 continue;
             if (helm_index_read(sources[i].data, sources[i].size, &index, why)) {
-                if (!q->whole)
-                    continue;
                 e = fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts", sources[i].repo);
                 break;
             }
-            read++;
             take_index(&m, index);
             json_decref(index);
         }
-    if (!e && !read)
-        e = ERR_UPSTREAM;
     if (!e) {
         helm_index_sort(m.all);
         e = helm_index_write(m.all, ret);

@@ -44,26 +44,20 @@ static enum err metadata_compose(const struct document_request *q, const struct 
                                  struct why *why)
 {
     struct maven_metadata all, part;
-    unsigned read = 0;
     enum err e = OK;
 
     maven_metadata_init(&all, q->arena);
     for (unsigned i = 0; i < count; i++) {
         maven_metadata_init(&part, q->arena);
         e = maven_metadata_read(&part, sources[i].data, sources[i].size, why);
-        if (e && q->whole)
+        if (e)
             return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' can't be read", sources[i].repo,
                         q->path);
-        if (e)
-            continue; /* use the other sources */
-        read++;
         if (sources[i].policy)
             maven_leave_out(&part, &sources[i], &answer->valid_until_ms);
         maven_metadata_finish(&part);
         maven_metadata_join(&all, &part);
     }
-    if (!read)
-        return ERR_UPSTREAM;
     maven_metadata_finish(&all);
     if (maven_metadata_empty(&all))
         return fail(why, ERR_NOT_FOUND, "nothing of '%.200s' may be had", q->path);

@@ -415,11 +415,8 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
             c.first = &texts[i];
         join(&c, &sources[i], &texts[i]);
     }
-    if (unread && q->whole)
+    if (unread)
         e = fail(why, ERR_UPSTREAM, "what '%.60s' gives about '%.100s' is no package document", unread->repo,
-                 q->package);
-    else if (!c.first)
-        e = fail(why, ERR_UPSTREAM, "the upstream's answer about '%.100s' is no package document",
                  q->package);
     else
         e = answer_write(&c, ret, answer, why);

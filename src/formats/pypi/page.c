@@ -406,7 +406,7 @@ enum err page_compose(const struct page_request *q, const struct page_source *so
         good++;
         join_head(&j, s, pages[i].head);
     }
-    if (!good || (failed && q->whole))
+    if (!good || failed)
         e = failed ? failed : ERR_NOT_FOUND;
     else
         e = join_write(&j, pages, sources, count, why);

@@ -72,7 +72,6 @@ struct page_request {
     const char *base;              /* URL of the repository */
     const char *project, *variant; /* variant: as for page_write_*, or "legacy", "legacy <version>" */
     struct arena *arena;
-    bool whole; /* fail if any source is unreadable */
 };
 /* *ret_valid_until_ms: when the next block ends, which changes the page; 0: never. NOT_FOUND: no
  * sources. */

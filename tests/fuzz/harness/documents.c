@@ -118,7 +118,6 @@ static enum err compose(struct http_request *req, const struct document *d, cons
                                   .path = d->path,
                                   .package = d->package,
                                   .variant = d->variant,
-                                  .whole = repository_kind(&node.repo) != REPO_GROUP,
                                   .signer = d->kind->is_signed ? node_signer() : NULL,
                                   .arena = &req->arena };
     struct buf out;

@@ -117,12 +117,9 @@ static const struct package_index lines = { .document = { PACKAGE_INDEX("lines",
                                             .parse = lines_parse,
                                             .render = lines_render };
 
-static enum err compose(const struct document_source *sources, unsigned count, bool whole,
-                        const char *expected)
+static enum err compose(const struct document_source *sources, unsigned count, const char *expected)
 {
-    struct document_request q = {
-        .kind = &lines.document, .package = "lib", .whole = whole, .arena = &arena
-    };
+    struct document_request q = { .kind = &lines.document, .package = "lib", .arena = &arena };
     struct document_answer answer = { 0 };
     struct why why;
     struct buf out;
@@ -154,18 +151,17 @@ static void hosted_releases_come_first(void **state)
     const struct document_source sources[] = { PROXY("one", "1.0\n1.1\n"),
                                                { .repo = "own", .data = text.data, .size = text.length },
                                                PROXY("two", "1.1\n1.0\n1.2\n") };
-    assert_int_equal(compose(sources, 3, true, "1.1=ours 1.0=one 1.2=two "), OK);
+    assert_int_equal(compose(sources, 3, "1.1=ours 1.0=one 1.2=two "), OK);
     buf_free(&text);
 }
 
-/* A group leaves an unreadable member out only if its configuration allows that. */
-static void an_unreadable_member_is_an_error_for_whole_indexes(void **state)
+/* Only the registry leaves an unreadable member out, because it also warns. */
+static void an_unreadable_member_is_an_error(void **state)
 {
     const struct document_source sources[] = { PROXY("one", "?"), PROXY("two", "1.0\n") };
 
-    assert_int_equal(compose(sources, 2, true, ""), ERR_UPSTREAM);
-    assert_int_equal(compose(sources, 2, false, "1.0=two "), OK);
-    assert_int_equal(compose(sources, 1, false, ""), ERR_UPSTREAM);
+    assert_int_equal(compose(sources, 2, ""), ERR_UPSTREAM);
+    assert_int_equal(compose(sources, 1, ""), ERR_UPSTREAM);
 }
 
 int main(void)
@@ -174,8 +170,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(releases_survive_storage, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_damaged_document_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(hosted_releases_come_first, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(an_unreadable_member_is_an_error_for_whole_indexes, set_up,
-                                        tear_down),
+        cmocka_unit_test_setup_teardown(an_unreadable_member_is_an_error, set_up, tear_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
