@@ -58,7 +58,7 @@ class Format:
     reads_names = True     # it lists the members of the archive that holds the publisher's files
     has_file_names = True  # URLs of files end in a name
     index_is_catalog = False  # one index lists all packages
-    catalogs = ()          # paths that clients read even in an empty repository
+    catalogs = ()          # paths that clients read even in the empty repository {hosted}
 
     def __str__(self):
         return self.name
@@ -502,11 +502,12 @@ class Deb(Format):
     name, index_is_filtered = "deb", False  # the index is signed
     index_by_name, keeps_age = False, False
     packages = ("lib", "libx++6.1-dev", "0ad")
-    dated_by, reads_names, catalogs = "header", False, ("dists/stable/InRelease",)
+    dated_by, reads_names, catalogs = "header", False, ("dists/{hosted}/InRelease",)
     index_is_catalog = True
 
     def index(self, client, repo, package):
-        return client.repo("GET", f"/{repo}/dists/stable/InRelease")
+        signed = client.repo("GET", f"/{repo}/dists/stable/InRelease")
+        return client.repo("GET", f"/{repo}/dists/stable/Release") if signed.status == 404 else signed
 
     def vendor_files(self, package, version, data, bad_entry=False):
         path = "pool/Vendor-Build_9_linux_x64.deb"

@@ -333,6 +333,6 @@ def test_an_empty_repository_has_a_valid_index(place, kind):
     groups = [place.repository(kind, "-group", members=members) for members in ([hosted], [hosted, proxy])]
     for repo in (hosted, proxy, *groups):
         for path in kind.catalogs:
-            got = place.admin.repo("GET", f"/{repo}/{path}")
+            got = place.admin.repo("GET", f"/{repo}/{path.format(hosted=hosted)}")
             assert got.status == 200, (repo, path, got)
         assert kind.versions(place.admin, repo, kind.proxied(hosted, kind.packages[0])) == set()
