@@ -128,6 +128,8 @@ class Scene:
         self.repos = (self.hosted, self.proxy, self.group)
         if not kind.index_by_name:  # a proxy learns the suite, and so its packages, from a client's request
             self.listed(self.proxy)
+        if kind.name == "deb":  # a path does not tell the suite, so the proxy learns it from its clients
+            self.listed(self.proxy)
         self.cache(versions)
 
     def cache(self, versions):

@@ -79,6 +79,18 @@ STAND_IN(enum err, registry_list, struct registry *r, struct arena *a, const str
     return ERR_NOT_FOUND;
 }
 
+STAND_IN(unsigned, registry_files, struct registry *r, struct arena *a, const struct repo *repo,
+         const char *after, unsigned limit, struct registry_file *ret)
+{
+    return 0;
+}
+
+STAND_IN(unsigned, registry_places, struct registry *r, struct arena *a, const struct repo *repo,
+         const struct digest_values *d, unsigned limit, struct registry_place *ret)
+{
+    return 0;
+}
+
 /* --- the HTTP server and the pool --- */
 
 STAND_IN(void, http_on_end, struct http_request *req, void (*fn)(void *arg), void *arg)
