@@ -197,8 +197,8 @@ static struct interval interval_of(struct reader *r, enum sign_meaning meaning, 
 
     switch (meaning) {
     case SIGN_LESS:
-        return (
-            struct interval){ .high = { prefix || r->notation->less_is_lowest ? lowest(r, o) : o->text } };
+        return (struct interval){ .high = { prefix || r->notation->less_is_lowest ? lowest(r, o) : o->text,
+                                            false } };
     case SIGN_AT_MOST: return (struct interval){ .high = end_up_to(r, o) };
     case SIGN_MORE: return (struct interval){ .low = opposite(end_up_to(r, o)) };
     case SIGN_AT_LEAST: return (struct interval){ .low = end_from(r, o) };
