@@ -78,9 +78,11 @@ static int ended(struct cli *cli, const json_t *job)
     return CLI_FAILED;
 }
 
+/* A timer that is already due fires before the loop polls. Without uv_stop, that poll would never end. */
 static void on_pause(uv_timer_t *timer)
 {
     *(volatile bool *)timer->data = true;
+    uv_stop(timer->loop);
 }
 
 void cli_pause(struct cli *cli, unsigned ms)
