@@ -333,14 +333,14 @@ static void several_are_joined(void **state)
         "{\"versions\":{\"1.0.0\":{\"from\":\"a\",\"dist\":{\"tarball\":\"x\"}}},\"time\":{\"1.0.0\":\"2020-"
         "01-01T00:00:00Z\"},"
         "\"dist-tags\":{\"latest\":\"1.0.0\"}}",
-        "no JSON",
         "{\"versions\":{\"1.0.0\":{\"from\":\"b\",\"dist\":{}},\"2.0.0\":{\"from\":\"b\",\"dist\":{},"
         "\"description\":\"half \\ud83d, whole \\ud83d\\ude00, not \\\\ud83d\"},\"3.0.0\":{\"from\":\"no "
         "dist\"}},"
         "\"time\":{\"2.0.0\":\"2021-01-01T00:00:00Z\"},\"dist-tags\":{\"latest\":\"2.0.0\",\"next\":\"2.0."
         "0\"}}",
+        "no JSON",
     };
-    json_t *got = compose_of(docs, 3, NPM_FULL, OK);
+    json_t *got = compose_of(docs, 2, NPM_FULL, OK);
 
     assert_string_equal(at(got, "versions", "1.0.0", "from", NULL), "a");
     assert_string_equal(at(got, "versions", "2.0.0", "from", NULL), "b");
@@ -351,7 +351,7 @@ static void several_are_joined(void **state)
     assert_string_equal(at(got, "dist-tags", "latest", NULL, NULL), "1.0.0");
     assert_string_equal(at(got, "dist-tags", "next", NULL, NULL), "2.0.0");
     json_decref(got);
-    assert_null(compose_of(docs + 1, 1, NPM_FULL, ERR_UPSTREAM));
+    assert_null(compose_of(docs, 3, NPM_FULL, ERR_UPSTREAM));
 }
 
 static void move_in(json_t *doc, const char *version)
