@@ -194,7 +194,7 @@ static void the_first_source_of_a_file_counts(void **state)
     struct page_source s[] = { { .data = "{}", .size = 2 },
                                { .data = ours, .size = strlen(ours) },
                                { .data = young, .size = strlen(young), .allowed = judge, .policy = "p" } };
-    json_t *page = compose("json", s, 3);
+    json_t *page = compose("json", s + 1, 2);
 
     assert_int_equal(json_array_size(json_object_get(page, "files")), 2);
     assert_string_equal(json_string_value(json_object_get(file_in(page, "lib-1.0.tar.gz"), "upload-time")),
@@ -203,7 +203,7 @@ static void the_first_source_of_a_file_counts(void **state)
     struct page_request q = { .base = "", .project = "lib", .variant = "json", .arena = &a };
     struct why why;
     buf_clear(&out);
-    assert_int_equal(page_compose(&q, s, 1, &out, &until, &why), ERR_UPSTREAM);
+    assert_int_equal(page_compose(&q, s, 3, &out, &until, &why), ERR_UPSTREAM);
     assert_int_equal(page_compose(&q, s, 0, &out, &until, &why), ERR_NOT_FOUND);
 }
 
