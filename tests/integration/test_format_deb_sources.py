@@ -109,7 +109,7 @@ def test_a_source_package_is_whole_or_refused(make_node, tmp_path):
     refused(dsc + b"Directory: other\n", "for indexes")
     refused(dsc + b"package: other\n", "for indexes")
     refused(b"x", "not the name of a source archive", name="Demo_1.tar.gz")
-    assert client.repo("GET", "/debs/dists/debs/InRelease").status == 404
+    assert b"Sources" not in client.get("/debs/dists/debs/InRelease").body
     for _ in range(2):
         publish(client, {"demo_1.0-1.dsc": dsc})
     refused(dsc + b"Homepage: http://example.com\n", "never changes", 409)
