@@ -23,7 +23,8 @@ struct meta_reader *meta_frozen_open(const char *path);
 enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
                       enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
                       struct why *why);
-/* "REPOSITORY/PATH" of a file with that object, for messages. NULL: there is no such file. */
+/* "REPOSITORY/PATH" of a file with that object, for messages; with " (deleted)" if only `keep_deleted` holds
+ * it. NULL: there is no such file. */
 const char *object_user(struct meta_reader *r, struct arena *a, const char *key);
 
 /* True from a restore until an operator allows deletions, by setting HOLD_SETTING to false. Meanwhile the

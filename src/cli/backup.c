@@ -67,11 +67,12 @@ static const char *key_of(struct cli *cli, const char *path)
     char text[KIB(16)]; /* the limit of the request */
     FILE *f = fopen(path, "re");
     size_t size = f ? fread(text, 1, sizeof text, f) : 0;
+    const char *problem = f && !ferror(f) ? "the file is empty" : strerror(errno);
     if (f)
         fclose(f);
     if (size)
         return arena_strndup(&cli->arena, text, size);
-    cli_say("cannot read '%s': %s", path, strerror(errno));
+    cli_say("cannot read '%s': %s", path, problem);
     return NULL;
 }
 

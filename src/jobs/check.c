@@ -16,6 +16,7 @@
 #include "pantera/log.h"
 #include "pantera/mend.h"
 #include "pantera/meta_alias.h"
+#include "pantera/meta_backup.h"
 #include "pantera/registry.h"
 #include "pantera/text.h"
 #include "src/jobs/check.h"
@@ -25,7 +26,7 @@ enum { SHOWN = 20, ADOPTED_AT_A_TIME = 500 };
 struct unrepaired { /* an object of which there is no good copy */
     struct unrepaired *next;
     struct bad_object object;
-    struct blob_user user;
+    const char *user;
 };
 
 struct check {
@@ -106,16 +107,20 @@ static enum err compare(struct check *c, struct transfers *all, struct why *why)
     return e;
 }
 
-static struct blob_user first_user(struct check *c, struct arena *a, const struct bad_object *bad)
+/* "REPOSITORY/PATH" of a file that needs the object, if possible of a hosted one. */
+static const char *first_user(struct check *c, struct arena *a, const struct bad_object *bad)
 {
-    struct blob_user user = { .repo = "?", .path = "?" };
+    struct meta_reader *reader = c->job->worker.reader;
+    struct blob_user user;
 
-    (void)blob_users(c->job->worker.reader, a, c->name, bad->sha256, 1, &user);
-    return user;
+    if (blob_users(reader, a, c->name, bad->sha256, 1, &user))
+        return arena_printf(a, "%s/%s", user.repo, user.path);
+    const char *key = arena_printf(a, "blobs/%.2s/%s", bad->name, bad->name);
+    const char *deleted = object_user(reader, a, key);
+    return deleted ? deleted : key;
 }
 
-static void note_problem(struct check *c, const struct bad_object *bad, const struct blob_user *user,
-                         const char *from)
+static void note_problem(struct check *c, const struct bad_object *bad, const char *user, const char *from)
 {
     json_t *shown = json_object_get(c->job->progress, "problems");
     const char *what = bad->damaged ? "damaged" : "missing";
@@ -124,15 +129,15 @@ static void note_problem(struct check *c, const struct bad_object *bad, const st
     if (from)
         job_add(c->job, "repaired", 1);
     else
-        job_lose(c->job, "%s/%s", user->repo, user->path);
+        job_lose(c->job, "%s", user);
     log_write(from ? LOG_WARN : LOG_ERROR, "jobs",
-              "check: object blobs/%.2s/%s of store '%s' is %s; '%s/%s' needs it%s%s", bad->name, bad->name,
-              c->name, what, user->repo, user->path, from ? ": repaired from " : "", from ? from : "");
+              "check: object blobs/%.2s/%s of store '%s' is %s; '%s' needs it%s%s", bad->name, bad->name,
+              c->name, what, user, from ? ": repaired from " : "", from ? from : "");
     if (!shown)
         json_object_set_new(c->job->progress, "problems", shown = json_array());
     if (json_array_size(shown) < SHOWN)
-        json_array_append_new(shown, json_pack("{s:s, s:s, s:s++, s:s?}", "problem", what, "store", c->name,
-                                               "path", user->repo, "/", user->path, "repaired_from", from));
+        json_array_append_new(shown, json_pack("{s:s, s:s, s:s, s:s?}", "problem", what, "store", c->name,
+                                               "path", user, "repaired_from", from));
 }
 
 /* An index is rebuilt from files, so it waits until the files of its store have been repaired. */
@@ -153,7 +158,7 @@ static enum err handle_bad(struct check *c, struct why *why)
         const char *from = NULL;
         if (!object_is_needed(c->job, c->name, bad)) /* the row may have changed while the object was read */
             continue;
-        struct blob_user user = first_user(c, &c->arena, bad);
+        const char *user = first_user(c, &c->arena, bad);
         if (bad->damaged)
             object_note_damaged(arena_printf(&c->arena, "%s/%s", c->folder, bad->name));
         if (c->repairs)
@@ -161,7 +166,7 @@ static enum err handle_bad(struct check *c, struct why *why)
         if (!e && !from && c->repairs)
             rebuild_later(c, bad);
         else if (!e)
-            note_problem(c, bad, &user, from);
+            note_problem(c, bad, user, from);
         e = e ? e : job_step(c->job, why);
     }
     return e;
@@ -177,8 +182,10 @@ static enum err rebuild_unrepaired(struct check *c, struct why *why)
         e = rebuild_object(c->job, c->name, bad, why);
         if (!e && object_is_needed(c->job, c->name, bad)) /* perhaps only by proxies now */
             e = repair_object(&c->repair, c->store, c->name, bad, &from, why);
+        if (!e && !from)
+            e = repair_give_up(&c->repair, c->name, bad, why);
         if (!e)
-            note_problem(c, bad, &c->unrepaired->user, from);
+            note_problem(c, bad, c->unrepaired->user, from);
         job_add(c->job, "to_rebuild", -1);
     }
     if (!e)
@@ -270,7 +277,10 @@ static enum err check_store(struct check *c, unsigned first, struct why *why)
     e = e ? e : rebuild_unrepaired(c, why);
     blob_store_close(c->store);
     c->store = NULL;
-    return e;
+    if (!e)
+        return OK;
+    struct why cause = *why;
+    return fail(why, e, "storage '%.60s': %s", c->name, cause.text);
 }
 
 static bool wants(const struct job *j, const char *name)

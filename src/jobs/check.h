@@ -31,6 +31,9 @@ void repair_close(struct repair *r);
 /* Puts a good copy in the place of a bad object. *ret_from: where it was found; NULL: nowhere. */
 enum err repair_object(struct repair *r, struct blob_store *to, const char *store,
                        const struct bad_object *bad, const char **ret_from, struct why *why);
+/* For an object without a good copy: forgets the deleted files that `keep_deleted` holds with it, because
+ * they would fail every check and backup until their time is over. Acts only if backups were searched. */
+enum err repair_give_up(struct repair *r, const char *store, const struct bad_object *bad, struct why *why);
 
 /* rebuild.c */
 /* False: the object was replaced, or no row needs it any more. */

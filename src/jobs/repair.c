@@ -162,3 +162,19 @@ enum err repair_object(struct repair *r, struct blob_store *to, const char *stor
     *ret_from = from ? from : from_upstream(r, store, bad);
     return job_step(r->job, why);
 }
+
+enum err repair_give_up(struct repair *r, const char *store, const struct bad_object *bad, struct why *why)
+{
+    enum err e = OK;
+    char key[96];
+
+    snprintf(key, sizeof key, "blobs/%.2s/%s", bad->name, bad->name);
+    for (bool more = r->backups != NULL; more && !e;) {
+        json_t *result = NULL;
+        e = job_propose(r->job, "deleted.lose", json_pack("{s:s, s:s}", "store", store, "key", key), &result,
+                        why);
+        more = json_is_true(json_object_get(result, "more"));
+        json_decref(result);
+    }
+    return e;
+}

@@ -221,8 +221,8 @@ static enum err restore(struct restore *r, struct why *why)
     e = e ? e : read_keys(r, why);
     if (!e && !r->keep_storages && r->backup->metadata_only)
         return fail(why, ERR_CONFLICT,
-                    "backup %s has no artifacts. To use the storages of the first cluster, which "
-                    "must not run any more, set keep_storages",
+                    "backup %s has no artifacts. Name a backup that has them, or use the storages of the "
+                    "first cluster, which must not run any more: --keep-storages (keep_storages)",
                     r->backup->name);
     if (!e && !r->keep_storages)
         e = read_storage(r, why);

@@ -66,16 +66,25 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
     return e;
 }
 
+#define PATH_OF_KEY(table, mark)                                                                             \
+    "SELECT r.name || '/' || a.path || '" mark "' FROM blob b JOIN " table " a ON a.blob_id = b.id "         \
+    "JOIN repository r ON r.id = a.repo_id WHERE b.key = ? LIMIT 1"
+
+static const char *path_of_key(struct sql *q, struct arena *a, const char *key)
+{
+    sql_bind(q, "s", key);
+    const char *path = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return path;
+}
+
 const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
 {
-    struct sql *q =
-        sql_read(r, "SELECT r.name || '/' || a.path FROM blob b JOIN artifact a ON a.blob_id = b.id "
-                    "JOIN repository r ON r.id = a.repo_id WHERE b.key = ? LIMIT 1");
+    const char *user = path_of_key(sql_read(r, PATH_OF_KEY("artifact", "")), a, key);
 
-    sql_bind(q, "s", key);
-    const char *user = sql_row(q) ? sql_str(q, 0, a) : NULL;
-    sql_end(q);
-    return user;
+    if (user || !reader_has(r, "deleted_artifact"))
+        return user;
+    return path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), a, key);
 }
 
 bool deletions_held(struct meta_reader *r)

@@ -233,3 +233,19 @@ enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result
     *ret_result = json_pack("{s:b}", "more", forget(t, q, limit) == limit);
     return OK;
 }
+
+enum err op_deleted_lose(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *store = arg_text(args, "store"), *key = arg_text(args, "key");
+    struct sql *q;
+
+    if (!txn_has(t, "deleted_artifact"))
+        return schema_too_old(why);
+    if (!store || !key)
+        return fail(why, ERR_BAD_REQUEST, "deleted.lose: expected store and key");
+    q = sql_txn(t, "SELECT d.id, d.blob_id FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
+                   "WHERE b.key = ? AND b.store = ? LIMIT ?");
+    sql_bind(q, "ssi", key, store, (int64_t)SWEEP_MOST);
+    *ret_result = json_pack("{s:b}", "more", forget(t, q, SWEEP_MOST) == SWEEP_MOST);
+    return OK;
+}
