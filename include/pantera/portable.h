@@ -10,7 +10,7 @@
 /* The archive's launcher sets this variable to the folder into which the archive was unpacked. */
 #define PORTABLE_VARIABLE "PANTERA_PORTABLE_FOLDER"
 
-/* The full path of a file of the archive, such as "bin/panterad". False: the program does not run from one. */
+/* The full path of a file of the archive, such as "bin/panterad". False: there is no archive. */
 bool portable_path(const char *name, char ret[PATH_MAX]);
 
 #endif
