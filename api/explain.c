@@ -10,6 +10,7 @@
 
 #include "api/explain_policy.h"
 #include "api/internal.h"
+#include "pantera/document.h"
 #include "pantera/explain.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
@@ -172,6 +173,26 @@ static const char *path_of(struct arena *a, const char *url)
     return arena_printf(a, "%s%.*s", *url == '/' ? "" : "/", (int)strcspn(url, "#"), url);
 }
 
+/* A package's name does not tell its suite. Chooses the first one that clients have fetched through a proxy,
+ * or else the default suite. */
+static const char *suite_choose(struct http_request *req, const struct repo *repo)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct arena *a = &req->arena;
+    const char *configured =
+        json_string_value(json_object_get(json_object_get(repo->config, "repo"), "suite"));
+
+    for (const struct repo **m = registry_members(r, a, repo, REPO_GROUP); *m; m++) {
+        struct registry_entry *suites;
+        unsigned count;
+        bool more;
+        if (repository_kind(*m) == REPO_PROXY &&
+            !registry_list(r, a, *m, "dists", NULL, 1, &suites, &count, &more) && count)
+            return suites->name;
+    }
+    return configured ? configured : repo->name;
+}
+
 /* The URL of the index of `package`. What the caller may not see looks like a repository that does not exist:
  * its format must not show. */
 static const char *index_url(struct http_request *req, const char *repository, const char *package)
@@ -182,7 +203,11 @@ static const char *index_url(struct http_request *req, const char *repository, c
     if (!repo)
         return format_index(&req->arena, "", repository, package);
     struct written w = explain_package(req, repo, package);
-    return format_index(&req->arena, repo->format, repository, w.name);
+    const char *url = format_index(&req->arena, repo->format, repository, w.name);
+    if (!strstr(url, "{suite}"))
+        return url;
+    const char *suite = percent_encode(&req->arena, suite_choose(req, repo), true);
+    return text_replace(&req->arena, url, "{suite}", suite);
 }
 
 void explain_get(struct http_request *req)

@@ -69,6 +69,16 @@ static bool refusal_add(const struct inquiry *q, const char *version, int64_t re
     return !verdict.allowed;
 }
 
+/* Whether the cooldown would hold the version back if upstream had released it just now. */
+static bool age_matters(const struct inquiry *q, const char *version)
+{
+    struct cooldown_verdict verdict;
+
+    cooldown_decide(worker_of(q->req)->registry, &q->req->arena, q->member, q->name, version, clock_wall_ms(),
+                    &verdict);
+    return !verdict.allowed;
+}
+
 /* A question must not start the age of a version that this cluster has never seen, so only blocks count
  * for such a version. */
 static void version_explain(struct inquiry *q)
@@ -86,11 +96,13 @@ static void version_explain(struct inquiry *q)
     if (refusal_add(q, version, stored || q->held_count ? origin.released_ms : LONG_AGO_MS)) {
         q->req->explanation->package = q->name;
         q->req->explanation->version = version;
-    } else if (stored || q->held_count || repository_kind(q->member) != REPO_PROXY) {
+    } else if (stored || q->held_count || repository_kind(q->member) != REPO_PROXY ||
+               !age_matters(q, version)) {
         explain(q->req, "policy", q->member->name, EXPLAIN_PASSED, "%s %s is not blocked", q->name, version);
     } else {
-        explain(q->req, "policy", q->member->name, EXPLAIN_PASSED,
-                "no block names %s %s; the URL of its file also explains the cooldown", q->name, version);
+        explain(q->req, "policy", q->member->name, EXPLAIN_SKIPPED,
+                "no block names %s %s, but the cooldown may hold it back: explain the URL of its file",
+                q->name, version);
     }
 }
 

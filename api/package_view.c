@@ -358,9 +358,10 @@ static void on_about(struct http_request *req, const struct package_about *about
     tags_add(v, about->tags);
     blocks_add(req, member, v);
     if (json_object_size(v->versions)) {
+        const char *holder = may_see(principal_of(req), member->name) ? member->name : asked->name;
         json_t *body =
-            json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository",
-                      member->name, "versions", versions_sort(&req->arena, v->rules, v->versions));
+            json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository", holder,
+                      "versions", versions_sort(&req->arena, v->rules, v->versions));
         json_object_set_new(body, "hasMore", json_boolean(v->has_more));
         set_text(body, "summary", about->summary);
         set_text(body, "readme", v->version ? NULL : about->readme);

@@ -44,7 +44,9 @@ int cli_explain(struct cli *cli, int argc, char **argv)
     } else {
         cli_table(steps, (const char *const[]){ "STEP:step", "REPOSITORY:repository", "VERDICT:verdict",
                                                 "WHY:text", NULL });
-        char *text = arena_printf(&cli->arena, "%s%s", error ? ": " : "", error ? error : "");
+        const char *index = argc > 1 ? json_string_value(json_object_get(told, "url")) : NULL;
+        char *text = arena_printf(&cli->arena, "%s%s%s%s", index ? " for the index " : "", index ? index : "",
+                                  error ? ": " : "", error ? error : "");
         cli_tame(text);
         printf("The answer is %d%s\n", (int)json_integer_value(json_object_get(told, "status")), text);
         code = fixes(cli, steps);
