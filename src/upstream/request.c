@@ -145,7 +145,10 @@ static void classify(struct upstream_private *p, int status)
             p->err = classes[i].err;
         }
     if (p->err)
-        fail(&p->why, p->err, "upstream %s answered %d", p->host, status);
+        fail(&p->why, p->err, "upstream %s answered %d%s", p->host, status,
+             status == 401 && !p->basic && !p->token && !p->bearer
+                 ? ": it wants credentials, and the remote has none"
+                 : "");
     p->concealed = signin_conceals(p, p->bearer != NULL);
 }
 

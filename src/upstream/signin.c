@@ -236,8 +236,9 @@ bool signin_challenged(struct upstream_private *p)
         return false;
     if ((p->token_fetched && p->sign_ins > 0) || p->sign_ins >= SIGN_INS)
         return false; /* the remote has refused a fresh token */
+    /* A realm that is not a URL is only a label (RFC 6750), so that 401 is an ordinary refusal. */
     while ((value = client_header_next(&p->call, "www-authenticate", &at)))
-        if (challenge_parse(&p->arena, value, &found)) {
+        if (challenge_parse(&p->arena, value, &found) && strstr(found.realm, "://")) {
             p->challenge = found;
             return true;
         }
