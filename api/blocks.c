@@ -52,6 +52,15 @@ static json_t *with_effect(struct http_request *req, const struct block *b, json
     return item;
 }
 
+/* Removes the names of repositories that are hidden from the caller. Returns `names`. */
+static json_t *only_visible(const struct http_request *req, json_t *names)
+{
+    for (size_t i = json_array_size(names); i-- > 0;)
+        if (!may_see(principal_of(req), json_string_value(json_array_get(names, i))))
+            json_array_remove(names, i);
+    return names;
+}
+
 static json_t *block_json(struct http_request *req, const struct block_row *row, int64_t now)
 {
     const struct block *b = &row->block;
@@ -59,13 +68,14 @@ static json_t *block_json(struct http_request *req, const struct block_row *row,
     bool package = !digest && !upstream;
     char created[32];
 
-    json_t *item = json_pack(
-        "{s:I, s:s?, s:s?, s:s?, s:s?, s:s?, s:s, s:o, s:b, s:o, s:s, s:s?}", "id", (json_int_t)b->id,
-        "format", package ? b->kind : NULL, "package", package ? b->package : NULL, "versions",
-        package ? b->versions : NULL, "digest", digest ? b->package : NULL, "upstream",
-        upstream ? b->package : NULL, "reason", b->reason, "expires",
-        api_time(b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms), "active", b->until_ms > now, "exempt",
-        row->exempt, "created_date", clock_rfc3339(b->created_ms, created), "created_by", b->by);
+    json_t *item =
+        json_pack("{s:I, s:s?, s:s?, s:s?, s:s?, s:s?, s:s, s:o, s:b, s:o, s:s, s:s?}", "id",
+                  (json_int_t)b->id, "format", package ? b->kind : NULL, "package",
+                  package ? b->package : NULL, "versions", package ? b->versions : NULL, "digest",
+                  digest ? b->package : NULL, "upstream", upstream ? b->package : NULL, "reason", b->reason,
+                  "expires", api_time(b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms), "active",
+                  b->until_ms > now, "exempt", only_visible(req, row->exempt), "created_date",
+                  clock_rfc3339(b->created_ms, created), "created_by", b->by);
 
     return package ? with_effect(req, b, item) : item;
 }

@@ -118,6 +118,14 @@ static json_t *steps_json(struct http_request *req, const struct explanation *e,
     return steps;
 }
 
+static bool has_step(const json_t *steps, const json_t *step)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++)
+        if (json_equal(json_array_get(steps, i), step))
+            return true;
+    return false;
+}
+
 /* An index that leaves versions out is answered with 200, so the rehearsal does not show the policy. */
 static void policy_steps_add(struct http_request *req, struct asked *asked, json_t *steps)
 {
@@ -130,10 +138,13 @@ static void policy_steps_add(struct http_request *req, struct asked *asked, json
     for (size_t i = first; i < e->count; i++) {
         const struct explain_step *s = &e->steps[i];
         bool seen = may_see(principal_of(req), s->repo);
-        if (seen || s->verdict == EXPLAIN_REFUSED) /* a download would give the reason too */
-            json_array_append_new(steps,
-                                  step_json(s->name, s->verdict, seen ? s->repo : NULL,
-                                            readable(&req->arena, s->text), seen ? fix_of(req, e, s) : NULL));
+        if (!seen && s->verdict != EXPLAIN_REFUSED) /* a download would give the reason too */
+            continue;
+        json_t *step = step_json(s->name, s->verdict, seen ? s->repo : NULL, readable(&req->arena, s->text),
+                                 seen ? fix_of(req, e, s) : NULL);
+        if (!has_step(steps, step)) /* one line for each hidden member would count them */
+            json_array_append(steps, step);
+        json_decref(step);
     }
 }
 

@@ -34,8 +34,29 @@ static unsigned slashes(const char *text)
             .signs = { { "^", SIGN_CARET }, { "~", SIGN_TILDE }, { "~>", SIGN_TILDE } },                     \
             .range_example = "1.2.3, ^1.2.0, 1.x or >=1.2.0 <1.4.7"
 
-const struct notation npm_notation = { NODE_SEMVER, .name_example = "left-pad@1.3.0" };
-const struct notation helm_notation = { NODE_SEMVER, .name_example = "nginx@1.3.0" };
+/* npm's URLs write the slash after a scope as "%2f". A scope alone becomes "@scope/", which is refused as
+ * the beginning of a name. */
+static struct written npm_split(struct arena *a, const char *text)
+{
+    struct written w = notation_split(a, text_replace(a, text_replace(a, text, "%2f", "/"), "%2F", "/"));
+
+    if (*w.name == '@' && !slashes(w.name))
+        w.name = arena_printf(a, "%s/", w.name);
+    return w;
+}
+
+/* helm's commands write ALIAS/CHART, where the alias is the user's own name for a repository. */
+static struct written helm_split(struct arena *a, const char *text)
+{
+    struct written w = notation_split(a, text);
+
+    if (slashes(w.name) == 1)
+        w.name = strchr(w.name, '/') + 1;
+    return w;
+}
+
+const struct notation npm_notation = { NODE_SEMVER, .name_example = "left-pad@1.3.0", .split = npm_split };
+const struct notation helm_notation = { NODE_SEMVER, .name_example = "nginx@1.3.0", .split = helm_split };
 const struct notation pakx_notation = { NODE_SEMVER, .name_example = "team/skill@1.3.0" };
 
 const struct notation cargo_notation = {

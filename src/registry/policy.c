@@ -270,6 +270,21 @@ static void say_age(const struct policy_view *v, const struct cooldown_verdict *
         snprintf(ret, size, ", released %s ago", span(now - verdict->since_ms, time));
 }
 
+/* Refuses with the words of the block's author. They get the room that the other parts leave, because a
+ * shortened name or version would be another one. */
+static enum err block_refuse(struct why *why, const char *package, const char *version, const char *whom,
+                             const struct cooldown_verdict *verdict)
+{
+    char head[180], tail[48], date[32];
+    int used = snprintf(head, sizeof head, "%.80s%s%.60s is blocked%s%.10s: ", package, *version ? " " : "",
+                        version, verdict->until_ms ? " until " : "",
+                        verdict->until_ms ? clock_rfc3339(verdict->until_ms, date) : "");
+
+    used += snprintf(tail, sizeof tail, "; ask %.40s", whom);
+    return fail(why, ERR_FORBIDDEN, "%s%.*s%s", head, (int)sizeof why->text - 1 - used, verdict->reason,
+                tail);
+}
+
 enum err policy_refuse(struct why *why, const struct policy_view *v, const char *package, const char *version,
                        const struct cooldown_verdict *verdict)
 {
@@ -277,15 +292,13 @@ enum err policy_refuse(struct why *why, const struct policy_view *v, const char 
     int64_t now = clock_wall_ms();
     const char *whom = v->contact ? v->contact : "an administrator";
 
-    if (!verdict->since_ms) /* a block, with the words of whom made it */
-        return fail(why, ERR_FORBIDDEN, "%.50s%s%.24s is blocked%s%.10s: %.110s; ask %.40s", package,
-                    *version ? " " : "", version, verdict->until_ms ? " until " : "",
-                    verdict->until_ms ? clock_rfc3339(verdict->until_ms, date) : "", verdict->reason, whom);
+    if (!verdict->since_ms)
+        return block_refuse(why, package, version, whom, verdict);
     say_age(v, verdict, now, age, sizeof age);
     if (verdict->until_ms)
         snprintf(until, sizeof until, ", %s left, until %s", span(verdict->until_ms - now, left),
                  clock_rfc3339(verdict->until_ms, date));
-    return fail(why, ERR_FORBIDDEN, "%.40s %.24s is blocked (%.16s%s%s); to release it ask %.80s", package,
+    return fail(why, ERR_FORBIDDEN, "%.60s %.48s is blocked (%.16s%s%s); to release it ask %.80s", package,
                 version, verdict->reason, age, until, whom);
 }
 

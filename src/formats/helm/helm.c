@@ -128,6 +128,13 @@ static const struct repo_field helm_fields[] = {
     { 0 },
 };
 
+/* The body is like ChartMuseum's. helm itself shows only the reason phrase of a refusal. */
+static void helm_error(struct http_request *req, struct reply_error *e)
+{
+    reply_error_json(req, e);
+    e->reason = e->status == 403;
+}
+
 static const char *const helm_aliases[] = { "helm", NULL };
 
 const struct format helm_format = {
@@ -137,7 +144,7 @@ const struct format helm_format = {
     .rules.version_compare = semver_compare,
     .aliases = helm_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
-    .error = reply_error_json, /* like ChartMuseum */
+    .error = helm_error,
     .handle = helm_handle,
     .fields = helm_fields,
     .remove = helm_remove,

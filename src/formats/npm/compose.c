@@ -36,7 +36,8 @@ struct composing {
     bool joined;      /* made of several sources */
     int64_t until_ms; /* when the first block ends; 0: no block ends */
     unsigned blocked;
-    const char *reason; /* why a version is blocked */
+    const char *reason;        /* why a version is blocked */
+    const char *wanted_reason; /* why the one version that is asked for is blocked, or NULL */
 };
 
 /* --- reading --- */
@@ -103,6 +104,13 @@ static int64_t released_ms(const json_t *times, const char *version)
 
 /* --- policy --- */
 
+/* The version or tag that the request asks for. NULL: it asks for more than one version. */
+static const char *wanted_of(const struct document_request *q)
+{
+    return q->variant && strncmp(q->variant, NPM_ONE, strlen(NPM_ONE)) == 0 ? q->variant + strlen(NPM_ONE)
+                                                                            : NULL;
+}
+
 static bool allowed(struct composing *c, const struct document_source *s, const char *version,
                     int64_t released)
 {
@@ -115,6 +123,8 @@ static bool allowed(struct composing *c, const struct document_source *s, const 
         return true;
     c->blocked++;
     c->reason = v.reason;
+    if (wanted_of(c->q) && strcmp(wanted_of(c->q), version) == 0)
+        c->wanted_reason = v.reason;
     if (v.until_ms && (!c->until_ms || v.until_ms < c->until_ms))
         c->until_ms = v.until_ms;
     return false;
@@ -367,6 +377,9 @@ static enum err put_one(const struct composing *c, struct buf *b, const char *wa
     const json_t *tag = json_object_get(c->tags, wanted);
     const json_t *place = json_object_get(c->versions, tag ? json_string_value(tag) : wanted);
 
+    if (!place && c->wanted_reason)
+        return fail(why, ERR_FORBIDDEN, "%.80s %.60s is blocked here (%s)", c->q->package, wanted,
+                    c->wanted_reason);
     if (!place)
         return fail(why, ERR_NOT_FOUND, "version not found: %.100s", wanted);
     put_manifest(c, b, &c->list[json_integer_value(place)], false);
@@ -388,8 +401,8 @@ static enum err answer_write(const struct composing *c, struct buf *ret, struct 
     answer->content_type = brief ? "application/vnd.npm.install-v1+json" : "application/json";
     if (strcmp(variant, NPM_TAG_LIST) == 0)
         (void)json_write(ret, c->tags, 0);
-    else if (strncmp(variant, NPM_ONE, strlen(NPM_ONE)) == 0)
-        e = put_one(c, ret, variant + strlen(NPM_ONE), why);
+    else if (wanted_of(c->q))
+        e = put_one(c, ret, wanted_of(c->q), why);
     else
         put_document(c, ret, brief);
     if (!e && buf_err(ret))

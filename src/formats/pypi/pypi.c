@@ -181,14 +181,17 @@ static const char *pypi_package_key(struct arena *a, const char *package)
     return pypi_name_normal(a, package);
 }
 
+/* Versions from before PEP 440, such as "2004d", are older than all valid ones, as they were for pip. */
 static int any_version_compare(const char *left, const char *right)
 {
     struct pypi_version x, y;
     struct arena a;
 
     arena_init(&a);
-    bool valid = pypi_version_parse(&a, left, &x) && pypi_version_parse(&a, right, &y);
-    int order = valid ? pypi_version_compare(&x, &y) : strcmp(left, right);
+    bool x_valid = pypi_version_parse(&a, left, &x), y_valid = pypi_version_parse(&a, right, &y);
+    int order = x_valid != y_valid ? x_valid - y_valid
+                : x_valid          ? pypi_version_compare(&x, &y)
+                                   : strcmp(left, right);
     arena_release(&a);
     return order;
 }
