@@ -27,24 +27,31 @@ static enum err source_read(const struct document_source *s, const struct docume
     return s->proxied ? index_of(q->kind)->parse(s, q, ret, why) : releases_read(ret, s->data, s->size, why);
 }
 
+struct refusal { /* of the last release that the policy left out */
+    const char *version, *reason;
+};
+
+/* `last` may be NULL. */
 static bool is_allowed(const struct document_source *s, const struct release *r,
-                       struct document_answer *answer)
+                       struct document_answer *answer, struct refusal *last)
 {
     if (!s->policy)
         return true;
     struct policy_verdict_of v = policy_judge(s->policy, r->version, r->released_ms);
     if (!v.allowed && v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
         answer->valid_until_ms = v.until_ms;
+    if (!v.allowed && last)
+        *last = (struct refusal){ r->version, v.reason };
     return v.allowed;
 }
 
 /* Of equal releases the first one stays. */
 static void merge(struct releases *all, const struct document_source *s, const struct releases *from,
-                  struct document_answer *answer)
+                  struct document_answer *answer, struct refusal *last)
 {
     for (unsigned i = 0; i < from->count && !budget_spent(); i++) {
         const struct release *r = &from->list[i];
-        if (!releases_find(all, release_key(r), r->variant) && is_allowed(s, r, answer))
+        if (!releases_find(all, release_key(r), r->variant) && is_allowed(s, r, answer, last))
             releases_add(all, r);
     }
 }
@@ -53,6 +60,7 @@ enum err package_compose(const struct document_request *q, const struct document
                          unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
     struct releases all, one;
+    struct refusal last = { 0 };
 
     releases_init(&all, q->arena);
     for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
@@ -62,8 +70,12 @@ enum err package_compose(const struct document_request *q, const struct document
             enum err e = source_read(&sources[i], q, &one, why);
             if (e)
                 return e;
-            merge(&all, &sources[i], &one, answer);
+            merge(&all, &sources[i], &one, answer, &last);
         }
+    /* Resolvers try other candidates after a 404, but give up or ask for a password after a 403. */
+    if (!all.count && last.reason)
+        return fail(why, ERR_NOT_FOUND, "all releases of '%.80s' are blocked; %.40s: %.100s", q->package,
+                    last.version, last.reason);
     if (!all.count)
         return fail(why, ERR_NOT_FOUND, "no release of '%.150s' is available", q->package);
     return index_of(q->kind)->render(q, &all, ret, answer, why);
@@ -141,7 +153,7 @@ bool package_file_allowed(const struct document_source *s, const char *package, 
         return package_allowed(s, package, version, released_ms, answer);
     arena_init(&a);
     struct release r = { .version = arena_printf(&a, "%s %s", package, version), .released_ms = released_ms };
-    bool allowed = is_allowed(s, &r, answer);
+    bool allowed = is_allowed(s, &r, answer, NULL);
     arena_release(&a);
     return allowed;
 }

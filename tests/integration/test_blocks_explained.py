@@ -71,3 +71,14 @@ def test_a_package_page_names_only_a_member_that_the_user_may_see(client):
     page = ann.must("GET", "/repositories/all/packages/pad?version=1.0.0")
     assert page["repository"] == "all" and "libs" not in json.dumps(page), page
     assert client.must("GET", "/repositories/all/packages/pad")["repository"] == "libs"
+
+
+def test_the_index_of_a_wholly_blocked_package_gives_the_reason(client):
+    with closing(Upstream()) as upstream:
+        entry = {"name": "evil", "vers": "1.0.0", "deps": [], "cksum": "0" * 64, "features": {}}
+        upstream.add("ev/il/evil", json.dumps(entry).encode() + b"\n")
+        create(client, "crates", "cargo-proxy", remotes=[{"url": upstream.url}])
+        assert client.repo("GET", "/crates/index/ev/il/evil").status == 200
+        client.must("POST", "/blocks", {"package": "cargo:evil", "reason": "INC-4711"})
+        refused = client.repo("GET", "/crates/index/ev/il/evil")
+        assert refused.status == 404 and b"blocked; 1.0.0: INC-4711" in refused.body, refused
