@@ -60,6 +60,9 @@ struct notation {
      * without the version, or NULL if the name has no version. Ranges beside a stem follow `stem_rules`. */
     struct written (*stem)(struct arena *a, const char *name);
     const struct meta_format *stem_rules;
+    /* For a format that stores packages inside a version of another package, such as conan's binaries: that
+     * package and its version, which blocks name. The name in the result is NULL for other packages. */
+    struct written (*parent)(struct arena *a, const char *name);
 };
 
 /* Divides "NAME@VERSIONS", "NAME:VERSION", "NAME VERSIONS" and "NAME>=VERSION". */
@@ -71,6 +74,8 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
                       struct written *ret, struct why *why);
 /* The stem of a name and the version in it. The name in the result is NULL if there is no stem. */
 struct written package_stem(struct arena *a, const char *type, const char *name);
+/* The package and the version that `name` is a part of. The name in the result is NULL if there is none. */
+struct written package_parent(struct arena *a, const char *type, const char *name);
 /* The rules for the versions that stand beside `name`. Never NULL. */
 const struct meta_format *package_rules(struct arena *a, const char *type, const char *name);
 

@@ -315,6 +315,20 @@ static struct written conan_split(struct arena *a, const char *text)
                              revision };
 }
 
+/* A binary package is NAME/VERSION/USER/CHANNEL/REVISION/package/ID. */
+static struct written conan_parent(struct arena *a, const char *name)
+{
+    enum { RECIPE_WORDS = 4, BINARY_SLASHES = 6 };
+    const char *revision = name;
+
+    if (slashes(name) != BINARY_SLASHES)
+        return (struct written){ 0 };
+    for (unsigned i = 0; i < RECIPE_WORDS; i++)
+        revision = strchr(revision, '/') + 1;
+    return (struct written){ arena_strndup(a, name, (size_t)(revision - name) - 1),
+                             arena_strndup(a, revision, strcspn(revision, "/")) };
+}
+
 const struct notation conan_notation = {
     .name_example = "zlib/1.3, zlib/[>=1.2 <1.3] or zlib/1.3@user/channel#REVISION",
     .range_example = "a revision, or several with commas",
@@ -322,4 +336,5 @@ const struct notation conan_notation = {
     .characters = ".-_+",
     .stem = conan_stem,
     .stem_rules = &conan_recipe_rules,
+    .parent = conan_parent,
 };

@@ -6,6 +6,7 @@
 #include "pantera/clock.h"
 #include "pantera/gen.h"
 #include "pantera/meta_block.h"
+#include "pantera/meta_notation.h"
 #include "pantera/text.h"
 #include "src/registry/policy_view.h"
 
@@ -69,12 +70,12 @@ enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, st
 
 /* What a block of an artifact names, and its version. A file outside of packages is its own package, with
  * its path as the name. */
-static const char *subject_of(const struct warm_entry *e, const char **ret_version)
+static struct written subject_of(struct arena *a, const struct repo *repo, const struct warm_entry *e)
 {
-    bool versioned = e->row.name && e->row.version && *e->row.version;
-
-    *ret_version = versioned ? e->row.version : "";
-    return versioned ? e->row.name : e->path;
+    if (!e->row.name || !e->row.version || !*e->row.version)
+        return (struct written){ e->path, "" };
+    struct written parent = package_parent(a, repo->type, e->row.name);
+    return parent.name ? parent : (struct written){ e->row.name, e->row.version };
 }
 
 /* Changes with everything that entry_judge depends on. */
@@ -88,16 +89,20 @@ static uint64_t stamp_of(const struct warm_entry *e)
 static enum err judge(struct registry *r, const struct repo *repo, struct warm_entry *e, const char *hex,
                       struct why *why, int64_t *ret_until_ms)
 {
-    const char *version, *package = subject_of(e, &version);
-    struct policy_view *v = policy_view_get(r, repo, package);
-    struct cooldown_verdict verdict = policy_block_verdict(v, version, clock_wall_ms());
+    struct arena a;
+
+    arena_init(&a);
+    struct written subject = subject_of(&a, repo, e);
+    struct policy_view *v = policy_view_get(r, repo, subject.name);
+    struct cooldown_verdict verdict = policy_block_verdict(v, subject.versions, clock_wall_ms());
     enum err err = digest_judge(r, repo->id, hex, why);
 
     if (!err && !verdict.allowed && !e->row.hidden) { /* compose leaves out what an index must not name */
-        err = policy_refuse(why, v, package, version, &verdict);
+        err = policy_refuse(why, v, subject.name, subject.versions, &verdict);
         *ret_until_ms = verdict.until_ms;
     }
     policy_view_release(v);
+    arena_release(&a);
     if (!err && repository_kind(repo) == REPO_PROXY) {
         entry_upstream(r, e);
         err = upstream_judge(r, repo->id, e->remote, why);
@@ -109,7 +114,6 @@ static enum err judge(struct registry *r, const struct repo *repo, struct warm_e
 enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_entry *e, struct why *why,
                      int64_t *ret_until_ms)
 {
-    const char *version;
     uint64_t stamp;
     char hex[65];
 
@@ -119,7 +123,7 @@ enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_en
     if (!e->block_hash) {
         struct arena a;
         arena_init(&a);
-        const char *key = package_key(&a, repo->type, subject_of(e, &version));
+        const char *key = package_key(&a, repo->type, subject_of(&a, repo, e).name);
         e->block_hash = blocks_hash(&a, repo->type, key);
         e->digest_hash = gen_block_hash(BLOCK_DIGEST, hex);
         e->decided_hash = gen_artifact_hash(repo->id, key);

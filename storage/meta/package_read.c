@@ -55,6 +55,13 @@ struct written package_stem(struct arena *a, const char *type, const char *name)
     return n && n->stem ? n->stem(a, name) : (struct written){ 0 };
 }
 
+struct written package_parent(struct arena *a, const char *type, const char *name)
+{
+    const struct notation *n = notation_of(type);
+
+    return n && n->parent ? n->parent(a, name) : (struct written){ 0 };
+}
+
 const struct meta_format *package_rules(struct arena *a, const char *type, const char *name)
 {
     static const struct meta_format no_rules;

@@ -47,22 +47,6 @@ static void credentials_check(struct http_request *req, const struct repo *repo,
 
 /* --- reading --- */
 
-/* The row of a binary package's file names the binary package, but people block the recipe. FORBIDDEN: the
- * hosted repository that has the file blocks its recipe. */
-static enum err recipe_judge(struct http_request *req, const struct repo *repo, const struct file_want *want,
-                             struct why *why)
-{
-    struct worker *w = worker_of(req);
-    const struct policy_named recipe = { .package = want->package, .version = want->version };
-    int64_t until_ms;
-
-    for (const struct repo **hosted = registry_members(w->registry, &req->arena, repo, REPO_LOCAL); *hosted;
-         hosted++)
-        if (conan_has_file(w, &req->arena, *hosted, want->path))
-            return registry_judge(w, *hosted, &recipe, why, &until_ms);
-    return OK;
-}
-
 static void file_get(struct http_request *req, const struct repo *repo, const struct conan_path *p,
                      const char *path)
 {
@@ -76,13 +60,8 @@ static void file_get(struct http_request *req, const struct repo *repo, const st
                               .digest_kinds = DIGEST_SHA1,
                               .index = &index,
                               .locate = conan_date_locate };
-    struct why why;
-    enum err e = p->package_id ? recipe_judge(req, repo, &want, &why) : OK;
 
-    if (e)
-        reply_fail(req, e, &why);
-    else
-        registry_file(req, repo, &want, reply_fail);
+    registry_file(req, repo, &want, reply_fail);
 }
 
 static void conans_get(struct http_request *req, const struct repo *repo, const char *path)
