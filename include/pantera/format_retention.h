@@ -27,6 +27,9 @@ struct retention_role {
     /* The files below this folder were made from the version. Their changes and downloads count for the
      * version, and they are deleted with it. */
     const char *derived;
+    /* Clients see the file's version only while the file with this path exists. Without that file, the
+     * version does not count as newer than others, and has no name. */
+    const char *completed_by;
 };
 
 struct retention_kind { /* static const; every member can be NULL */

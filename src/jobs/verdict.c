@@ -157,6 +157,7 @@ static void own_file_add(struct trial *t, struct verdict *v, const struct retent
 static void roles_apply(struct trial *t, struct verdict *v)
 {
     bool companion = true;
+    struct artifact_row row;
 
     for (unsigned i = 0; i < v->own_count; i++) {
         struct retention_role role = role_of(t->judge, t->arena, v->files[i]->path);
@@ -167,6 +168,8 @@ static void roles_apply(struct trial *t, struct verdict *v)
                                                    : NULL;
         for (unsigned k = 0; k < count; k++)
             file_add(t, v, &derived[k]);
+        if (role.completed_by && !file_get(t->judge, t->arena, role.completed_by, &row))
+            v->incomplete = true;
         companion = companion && role.belongs_to;
         v->belongs_to = companion ? role.belongs_to : NULL;
     }
@@ -227,7 +230,7 @@ static void rank_by(struct verdicts *all, int (*order)(const void *, const void 
         if (v->belongs_to)
             continue;
         v->facts.newer = newer < v->facts.newer ? newer : v->facts.newer;
-        newer++;
+        newer += !v->incomplete;
     }
 }
 
@@ -275,7 +278,7 @@ static void spare_by_role(struct trial *t, struct verdict *v, json_t *taken)
 
     for (unsigned i = 0; i < v->own_count; i++) {
         struct retention_role role = role_of(t->judge, t->arena, v->files[i]->path);
-        if (!role.name || (role.build && !v->build))
+        if (!role.name || v->incomplete || (role.build && !v->build))
             continue;
         const char *key = arena_printf(t->arena, "%s\n%s", v->files[0]->folder, role.name);
         if (json_object_get(taken, key) ||

@@ -28,6 +28,7 @@ struct verdict { /* about a version, or about one build of a version */
     unsigned own_count;        /* the files after these are derived from the version */
     int64_t version_change_ms; /* the last change of the version's own files */
     const char *belongs_to;
+    bool incomplete; /* retention_role.completed_by is missing */
 };
 
 struct verdicts {

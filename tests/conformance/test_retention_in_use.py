@@ -497,3 +497,30 @@ def test_the_page_of_a_package_says_that_it_is_cut(site):
             assert not site.client.must("GET", f"/repositories/{site.repo}/packages/org.big")["hasMore"]
         site.send("PUT", f"org/big/{number}/big-{number}.jar", b"x")
     assert site.client.must("GET", f"/repositories/{site.repo}/packages/org.big")["hasMore"]
+
+
+# --- incomplete versions ---
+
+def test_conan_revisions_without_a_manifest_do_not_count(site):
+    site.create("conan", retention=[{"keep_versions": 2}])
+    site.publish("a", "b", "c")
+    site.delete("lib/1.0/_/_/b/export/conanmanifest.txt")
+    site.send("PUT", "v2/conans/lib/1.0/_/_/revisions/d/files/conanfile.py", b"an upload under way")
+    site.run()
+    assert site.versions() == {"a", "c"}
+    site.send("PUT", "v2/conans/lib/1.0/_/_/revisions/d/files/conanmanifest.txt", b"1\n")
+    site.run()
+    assert site.versions() == {"c", "d"}
+    assert not site.has("v2/conans/lib/1.0/_/_/revisions/b/files/conanfile.py")
+
+
+def test_an_incomplete_conan_binary_is_not_the_newest(site):
+    binary = "v2/conans/lib/1.0/_/_/revisions/a/packages/p1/revisions"
+    site.create("conan", retention=EVERYTHING_OLD)
+    with site.long_ago():
+        site.send("PUT", f"{binary}/r1/files/conanmanifest.txt", b"1\n")
+        site.send("PUT", f"{binary}/r2/files/conan_package.tgz", b"an upload that broke off")
+    site.publish("a")
+    site.run()
+    assert site.has(f"{binary}/r1/files/conanmanifest.txt")
+    assert not site.has(f"{binary}/r2/files/conan_package.tgz")

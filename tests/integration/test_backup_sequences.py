@@ -83,11 +83,11 @@ class Sequence:
                 self.await_index(self.site, name, self.packages[name])
 
     def retain(self):
-        """Other tests judge what retention deletes. Here the indexes must list exactly what is left."""
+        """Other tests judge what retention deletes. Here it must keep the newest two versions."""
         row = self.site.job("/retention")
         assert row["state"] == "done", row
         for name, versions in self.packages.items():
-            for version in list(versions):
+            for version in list(versions)[:-2]:
                 if self.download(self.site, name, version).status == 404:
                     del versions[version]
             self.await_index(self.site, name, versions)
