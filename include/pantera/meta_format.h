@@ -9,6 +9,10 @@
 #include "pantera/arena.h"
 #include "pantera/err.h"
 
+/* The folder for documents whose path depends on a client's search. A proxy keeps only the latest documents
+ * in it, so searches cannot fill the store. */
+#define CACHED_SEARCHES ".index/.search/"
+
 struct notation;
 
 struct meta_format {

@@ -6,10 +6,11 @@
 #include <string.h>
 
 #include "pantera/meta_artifact.h"
+#include "pantera/meta_format.h"
 #include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 
-enum { PURGE_STEP = 500 };
+enum { PURGE_STEP = 500, SEARCHES_KEPT = 1000 };
 
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret)
@@ -66,6 +67,26 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
     return OK;
 }
 
+static unsigned purge_some(struct txn *t, int64_t repo_id, const char *first, const char *end, int64_t limit);
+
+/* Clients can invent any number of searches. The answers that upstream gave or confirmed longest ago make
+ * room for the one at `path`. */
+static void searches_trim(struct txn *t, int64_t repo_id, const char *path)
+{
+    const char *old[PURGE_STEP];
+    unsigned count = 0;
+    struct sql *q = sql_txn(t, "SELECT path FROM upstream WHERE repo_id = ?1 AND path > ?2 AND "
+                               "path < ?2 || char(127) AND path <> ?3 "
+                               "ORDER BY checked_ms DESC LIMIT ?4 OFFSET ?5");
+
+    sql_bind(q, "issii", repo_id, CACHED_SEARCHES, path, (int64_t)PURGE_STEP, (int64_t)SEARCHES_KEPT - 1);
+    while (sql_row(q))
+        old[count++] = sql_str(q, 0, txn_arena(t));
+    sql_end(q);
+    for (unsigned i = 0; i < count; i++)
+        purge_some(t, repo_id, old[i], arena_printf(txn_arena(t), "%s\x01", old[i]), PURGE_STEP);
+}
+
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     enum err e = schema_require(t, "upstream_purge", why);
@@ -73,6 +94,8 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
     if (e || (e = op_artifact_put(t, args, ret_result, why)))
         return e;
     claim_end(t, args);
+    if (strncmp(arg_text(args, "path"), CACHED_SEARCHES, strlen(CACHED_SEARCHES)) == 0)
+        searches_trim(t, arg_int(args, "repo_id", 0), arg_text(args, "path"));
     return row_put(t, args, why);
 }
 

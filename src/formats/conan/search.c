@@ -15,7 +15,6 @@
 #include "src/formats/conan/conan.h"
 
 #define WILDCARDS "*?[]"
-#define SEARCHES ".index/.search/"
 enum { PATTERN_LIMIT = 400, NAME_LIMIT = 101, VERSIONS_CHECKED = 256, JUDGED_AT_ONCE = 8 };
 
 /* --- references --- */
@@ -113,13 +112,13 @@ static const char *revealed_name(struct arena *a, const char *pattern)
 
 /* --- the document: {"results": ["zlib/1.3"]} --- */
 
-/* The path is SEARCHES "qPREFIX/DIGEST.json", where PREFIX is how all matching names begin. */
+/* The path is CACHED_SEARCHES "qPREFIX/DIGEST.json", where PREFIX is how all matching names begin. */
 static void search_source(struct worker *w, const struct repo *repo, const char *path, const char *package,
                           void (*give)(enum err e, const struct why *why, const char *data, size_t size,
                                        void *arg),
                           void *arg)
 {
-    const char *prefix = path + strlen(SEARCHES "q");
+    const char *prefix = path + strlen(CACHED_SEARCHES "q");
     struct arena a;
 
     (void)package;
@@ -226,8 +225,8 @@ static struct document search_document(struct http_request *req, const struct re
     hex_encode(digest, sizeof digest, hex);
     return (struct document){
         .kind = &search_kind,
-        .path = arena_printf(a, SEARCHES "q%.*s/%s.json", prefix < NAME_LIMIT ? (int)prefix : NAME_LIMIT,
-                             pattern, hex),
+        .path = arena_printf(a, CACHED_SEARCHES "q%.*s/%s.json",
+                             prefix < NAME_LIMIT ? (int)prefix : NAME_LIMIT, pattern, hex),
         .package = revealed_name(a, pattern),
         .owns = name_owned,
         .url_path = url,

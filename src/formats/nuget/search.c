@@ -251,7 +251,7 @@ static void on_hosted(struct http_request *req, json_t *found, int64_t total)
     sha256(query, strlen(query), digest);
     hex_encode(digest, sizeof digest, hex);
     struct document d = { .kind = &search_kind,
-                          .path = arena_printf(a, ".index/.search/%s.json", hex),
+                          .path = arena_printf(a, CACHED_SEARCHES "%s.json", hex),
                           .package = private_word(req, repo, q.text), /* keeps the proxies out */
                           .url_path = query,
                           .link = &link,
