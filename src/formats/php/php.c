@@ -6,6 +6,7 @@
 
 #include <string.h>
 
+#include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
 #include "src/formats/notations.h"
@@ -20,7 +21,12 @@ static void php_error(struct http_request *req, struct reply_error *e)
 /* --- metadata --- */
 
 static const struct package_index metadata = {
-    .document = { PACKAGE_INDEX("php-metadata", MIB(64)), .dated = true, .parts = php_parts },
+    .document = { .name = "php-metadata",
+                  .limit = MIB(64),
+                  .hosted = package_hosted,
+                  .compose = php_metadata_compose,
+                  .dated = true,
+                  .parts = php_parts },
     .parse = php_parse,
     .render = php_render,
 };
@@ -55,17 +61,33 @@ static void metadata_get(struct http_request *req, const struct repo *repo, cons
     registry_document(req, repo, &d, reply_fail);
 }
 
+static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
+                      size_t size, void *arg)
+{
+    const char *base = arg;
+    json_t *root =
+        json_pack("{s:[], s:o, s:o, s:o}", "packages", "metadata-url",
+                  json_sprintf("%s/p2/%%package%%.json", base), "list", json_sprintf("%s/list.json", base),
+                  "search", json_sprintf("%s/search.json?q=%%query%%&type=%%type%%", base));
+
+    (void)why; /* hosted packages stay available while upstream fails */
+    if (e != ERR_NOT_FOUND)
+        php_root_add_warnings(root, e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL)), base);
+    http_set_header(req, "Cache-Control", "no-cache");
+    reply_done(req, 200, root);
+}
+
 static void root_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    const char *base = registry_base(req, repo);
-
     (void)values;
-    http_set_header(req, "Cache-Control", "no-cache");
-    reply_done(req, 200,
-               json_pack("{s:[], s:o, s:o, s:o}", "packages", "metadata-url",
-                         json_sprintf("%s/p2/%%package%%.json", base), "list",
-                         json_sprintf("%s/list.json", base), "search",
-                         json_sprintf("%s/search.json?q=%%query%%&type=%%type%%", base)));
+    registry_document_read(req, repo, &php_offers, on_offers,
+                           arena_strdup(&req->arena, registry_base(req, repo)));
+}
+
+static void summary_get(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    (void)values;
+    registry_document(req, repo, &php_summary, reply_fail);
 }
 
 /* --- archives --- */
@@ -188,6 +210,8 @@ static void php_handle(struct http_request *req, const struct repo *repo, const 
         { READ, REPO_READ, ":vendor/:name/:version/...", archive_get },
         { READ, REPO_READ, "search.json", search },
         { READ, REPO_READ, "list.json", list },
+        { READ, REPO_READ, PHP_SUMMARY_PATH, summary_get },
+        { HTTP_M_POST, REPO_READ, PHP_AUDIT_PATH, php_audit },
         { HTTP_M_PUT, REPO_WRITE, "...", publish },
         { HTTP_M_DELETE, REPO_DELETE, ":vendor/:name/:version", version_delete },
         { HTTP_M_DELETE, REPO_DELETE, "...", archive_delete },

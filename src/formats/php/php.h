@@ -33,6 +33,9 @@ enum err php_extend(struct upload *u, struct release *known, struct why *why);
 const char *php_archive_type(const char *path);
 
 /* --- upstream.c: finds and reads an upstream's metadata. Pure --- */
+#define PHP_ROOT "packages.json"
+#define PHP_ROOT_LIMIT MIB(64)
+extern const struct document php_upstream_root;
 extern const struct document_link php_metadata_link, php_search_link;
 unsigned php_parts(const struct document_source *s, const struct document *d, struct arena *a,
                    struct document *ret, unsigned room);
@@ -44,6 +47,22 @@ enum err php_render(const struct document_request *q, const struct releases *all
                     struct document_answer *answer, struct why *why);
 /* A result of a search, from the list of releases. */
 json_t *php_describe(struct arena *a, const char *package, const char *data, size_t size);
+
+/* --- warnings.c: upstream's security advisories and filter lists. Pure --- */
+#define PHP_AUDIT_PATH "security-advisories.json"
+#define PHP_SUMMARY_PATH "filter-summary.json"
+/* What the upstreams offer: {api?, proxy?, metadata?, lists?, summary?}. `proxy` is the member with `api`. */
+extern const struct document php_offers;
+extern const struct document php_summary; /* the names on the filter lists */
+/* `offers` NULL: the upstreams can't be asked now. Then the API is announced, so that an audit fails. */
+void php_root_add_warnings(json_t *root, const json_t *offers, const char *base);
+/* package_compose, and the upstreams' warnings about the package. */
+enum err php_metadata_compose(const struct document_request *q, const struct document_source *sources,
+                              unsigned count, struct buf *ret, struct document_answer *answer,
+                              struct why *why);
+
+/* --- audit.c --- */
+void php_audit(struct http_request *req, const struct repo *repo, const char *const *values);
 
 extern const struct publish php_publish, php_text_publish; /* php.c: an archive; a composer.json alone */
 

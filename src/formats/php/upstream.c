@@ -20,15 +20,16 @@
 #include "src/formats/rfc3339.h"
 #include "src/formats/span.h"
 
-#define ROOT "packages.json"
 enum { NESTED_MOST = 32 }; /* files that one included file may name */
 
 /* --- the root. It can contain all packages, so only small values are parsed --- */
 
 static const struct document_kind root_kind = { .name = "php-root",
-                                                .limit = MIB(64),
+                                                .limit = PHP_ROOT_LIMIT,
                                                 .compose = document_pass };
-static const struct document root_document = { .kind = &root_kind, .path = ".index/" ROOT, .url_path = ROOT };
+const struct document php_upstream_root = { .kind = &root_kind,
+                                            .path = ".index/" PHP_ROOT,
+                                            .url_path = PHP_ROOT };
 
 static struct span span_of(const struct document_source *s)
 {
@@ -62,7 +63,7 @@ static const char *metadata_find(const struct document_source *root, const struc
     const char *name = arena_printf(a, "%s%s", d->package, url && d->variant ? "~dev" : "");
 
     url = url ? url : json_string_value(small_member(a, all, "providers-lazy-url"));
-    return url && !has_inline(a, all, d->package) ? text_replace(a, url, "%package%", name) : ROOT;
+    return url && !has_inline(a, all, d->package) ? text_replace(a, url, "%package%", name) : PHP_ROOT;
 }
 
 static const char *search_find(const struct document_source *root, const struct document *query,
@@ -73,8 +74,8 @@ static const char *search_find(const struct document_source *root, const struct 
     return url ? arena_printf(a, "%.*s?%s", (int)strcspn(url, "?"), url, query->url_path) : NULL;
 }
 
-const struct document_link php_metadata_link = { &root_document, metadata_find };
-const struct document_link php_search_link = { &root_document, search_find };
+const struct document_link php_metadata_link = { &php_upstream_root, metadata_find };
+const struct document_link php_search_link = { &php_upstream_root, search_find };
 
 /* --- parts --- */
 
@@ -164,7 +165,7 @@ unsigned php_parts(const struct document_source *s, const struct document *d, st
     if (!s->proxied)
         return 0;
     if (!is_including_root(span_of(s))) {
-        *ret = root_document;
+        *ret = php_upstream_root;
         return 1;
     }
     json_t *root = json_read_foreign(s->data, s->size, 0, NULL);
