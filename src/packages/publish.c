@@ -12,6 +12,7 @@
 #include "pantera/budget.h"
 #include "pantera/clock.h"
 #include "pantera/json.h"
+#include "pantera/state.h"
 #include "pantera/tether.h"
 #include "pantera/text.h"
 #include "src/packages/publication.h"
@@ -152,28 +153,27 @@ void upload_adopt(struct upload *u, const char *name, const char *from, int64_t 
 static void seal_enter(struct publication *p);
 static void inspect_enter(struct publication *p);
 
-#define TO(state) (1u << (state))
-static const struct {
-    const char *name;
-    void (*enter)(struct publication *p);
-    unsigned next;
-} states[STATES] = {
-    /* name, function, next states, what it waits for */
-    [RECEIVE] = { "receive", NULL, TO(SEAL) | TO(INSPECT) | TO(COMPARE) }, /* the client's body */
-    [SEAL] = { "seal", seal_enter, TO(INSPECT) },                   /* the store: the file is durable */
-    [INSPECT] = { "inspect", inspect_enter, TO(COMPARE) },          /* a pool thread */
-    [COMPARE] = { "compare", compare_enter, TO(STORE) },            /* nothing */
-    [STORE] = { "store", store_enter, TO(COMMIT) },                 /* the store: derived files are durable */
-    [COMMIT] = { "commit", commit_enter, TO(COMPARE) | TO(INDEX) }, /* the cluster; back if another change
-                                                                     * came first */
-    [INDEX] = { "index", index_enter, 0 }, /* the indexes of the whole repository (suite.h) */
+static const struct state states[STATES] = {
+    /* name, next states, what it waits for */
+    [RECEIVE] = { "receive", STATE_TO(SEAL) | STATE_TO(INSPECT) | STATE_TO(COMPARE) }, /* the client's body */
+    [SEAL] = { "seal", STATE_TO(INSPECT) },       /* the store: the file is durable */
+    [INSPECT] = { "inspect", STATE_TO(COMPARE) }, /* a pool thread */
+    [COMPARE] = { "compare", STATE_TO(STORE) },   /* nothing */
+    [STORE] = { "store", STATE_TO(COMMIT) },      /* the store: derived files are durable */
+    /* the cluster; back if another change came first */
+    [COMMIT] = { "commit", STATE_TO(COMPARE) | STATE_TO(INDEX) },
+    [INDEX] = { "index", 0 }, /* the indexes of the whole repository (suite.h) */
 };
 
 void publication_enter(struct publication *p, enum publication_state next)
 {
-    check(states[p->state].next & TO(next));
-    p->state = next;
-    states[next].enter(p);
+    static void (*const enter[STATES])(struct publication *) = {
+        [SEAL] = seal_enter,   [INSPECT] = inspect_enter, [COMPARE] = compare_enter,
+        [STORE] = store_enter, [COMMIT] = commit_enter,   [INDEX] = index_enter,
+    };
+
+    p->state = state_move(states, p->state, next);
+    enter[next](p);
 }
 
 void publication_free(struct publication *p)

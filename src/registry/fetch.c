@@ -20,12 +20,35 @@
 #include "pantera/limits.h"
 #include "pantera/log.h"
 #include "pantera/meta_upstream.h"
+#include "pantera/state.h"
 #include "pantera/text.h"
 #include "src/registry/flying.h"
 #include "src/registry/source.h"
 
 #define SCRATCH_FULL KIB(256)
 #define HEAD_TEXT_MOST 1024
+
+#define OR_END(states) ((states) | STATE_TO(ASK_CANCELED) | STATE_TO(ASK_IDLE))
+static const struct state ask_states[] = {
+    [ASK_IDLE] = { "idle", STATE_TO(ASK_HEAD) },
+    [ASK_HEAD] = { "head", OR_END(STATE_TO(ASK_ACCEPTED) | STATE_TO(ASK_REFUSED)) },
+    [ASK_ACCEPTED] = { "accepted", OR_END(STATE_TO(ASK_BODY) | STATE_TO(ASK_WEB_PAGE)) },
+    [ASK_BODY] = { "body", OR_END(STATE_TO(ASK_PAUSED)) },
+    [ASK_PAUSED] = { "paused", OR_END(STATE_TO(ASK_BODY)) },
+    [ASK_REFUSED] = { "refused", STATE_TO(ASK_IDLE) },
+    [ASK_WEB_PAGE] = { "web page", STATE_TO(ASK_IDLE) },
+    [ASK_CANCELED] = { "canceled", STATE_TO(ASK_IDLE) },
+};
+
+static void ask_enter(struct flight *f, enum ask_state next)
+{
+    f->ask = state_move(ask_states, f->ask, next);
+}
+
+static bool is_accepted(enum ask_state ask)
+{
+    return ask == ASK_ACCEPTED || ask == ASK_BODY || ask == ASK_PAUSED;
+}
 
 static void flight_pump(struct flight *f);
 
@@ -167,16 +190,16 @@ static void flight_pump(struct flight *f)
 {
     if (f->scratch && !f->job && f->fill_size)
         scratch_submit(f);
-    if (f->paused && f->asking && !f->canceled && has_room(f)) {
-        f->paused = false;
+    if (f->ask == ASK_PAUSED && has_room(f)) {
+        ask_enter(f, ASK_BODY);
         upstream_resume(&f->request);
     }
-    if (f->state != FLIGHT_SEAL || f->job || f->fill_size)
+    if (f->job || f->fill_size)
         return;
-    if (f->staged) {
+    if (f->state == FLIGHT_STAGED) {
         flight_land(f);
-    } else if (f->whole) {
-        f->whole = false;
+    } else if (f->state == FLIGHT_RECEIVED) {
+        flight_enter(f, FLIGHT_SEAL);
         flight_release_early(f);
     }
 }
@@ -190,12 +213,10 @@ static void on_room(struct stage *s, void *arg)
     flight_pump(f);
 }
 
-static void ask_cancel(struct flight *f)
+static void ask_cancel(struct flight *f, enum ask_state reason)
 {
-    if (f->asking && !f->canceled) {
-        f->canceled = true;
-        upstream_cancel(&f->request);
-    }
+    ask_enter(f, reason);
+    upstream_cancel(&f->request);
 }
 
 /* Firewalls and sign-in pages answer with HTML and status 200. Without a digest, only this check keeps such a
@@ -221,21 +242,21 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct flight *f = r->arg;
 
-    if (f->canceled || flight_bodiless(f))
+    if (!f || !is_accepted(f->ask) || flight_bodiless(f))
         return true;
-    f->error_page = !f->has_body && is_error_page(f, data, size);
-    f->has_body = true;
-    if (f->error_page) {
-        ask_cancel(f);
+    if (f->ask == ASK_ACCEPTED && is_error_page(f, data, size)) {
+        ask_cancel(f, ASK_WEB_PAGE);
         return true;
     }
+    if (f->ask != ASK_BODY)
+        ask_enter(f, ASK_BODY);
     if (!has_room(f)) {
-        f->paused = true;
+        ask_enter(f, ASK_PAUSED);
         return false;
     }
     f->room = stage_write(f->stage, data, size, on_room, f);
     if (stage_err(f->stage)) {
-        ask_cancel(f);
+        ask_cancel(f, ASK_CANCELED);
         return true;
     }
     if (f->scratch)
@@ -272,17 +293,15 @@ static void bytes_drop(struct flight *f)
     f->fill = NULL;
     f->fill_size = f->fill_capacity = 0;
     f->scratched = 0;
-    f->whole = f->staged = f->paused = false;
     f->page = 0;
     f->next_page = NULL;
 }
 
 void flight_stop(struct flight *f)
 {
-    if (f->asking) {
-        f->request.arg = NULL;
-        ask_cancel(f);
-    }
+    f->request.arg = NULL;
+    if (f->ask == ASK_HEAD || is_accepted(f->ask))
+        ask_cancel(f, ASK_CANCELED);
     bytes_drop(f);
 }
 
@@ -368,7 +387,7 @@ static enum err may_ask(struct upstream_request *r, const char *url, struct why 
     enum err e = f ? upstream_judge(f->worker->registry, f->repo.id, url, why) : OK;
 
     if (e) {
-        f->refused = true;
+        ask_enter(f, ASK_REFUSED);
         f->worst = e;
         f->worst_why = *why;
     }
@@ -384,16 +403,16 @@ static void on_head(struct upstream_request *r)
     const char *text = NULL; /* instead of a body */
     int64_t limit, length = r->length;
 
-    if (!f || f->canceled)
+    if (!f || f->ask != ASK_HEAD)
         return;
     if (f->page) {
         page_note(f);
-        f->good_head = true;
+        ask_enter(f, ASK_ACCEPTED);
         return;
     }
     head_keep(f, r);
     if (f->order.date) {
-        f->good_head = true;
+        ask_enter(f, ASK_ACCEPTED);
         return;
     }
     announced_read(f);
@@ -418,14 +437,13 @@ static void on_head(struct upstream_request *r)
     if (!e && limit >= 0 && length > limit)
         e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes", (long long)limit);
     if (e) {
-        f->refused = true;
         f->worst = e;
         f->worst_why = why;
-        ask_cancel(f);
+        ask_cancel(f, ASK_REFUSED);
         return;
     }
     if (f->order.peek) {
-        f->good_head = true;
+        ask_enter(f, ASK_ACCEPTED);
         return;
     }
     f->stage =
@@ -433,7 +451,7 @@ static void on_head(struct upstream_request *r)
                   f->order.kinds | f->order.expected.kinds | f->facts.digests.kinds | f->announced.kinds);
     f->room = text ? stage_write(f->stage, text, strlen(text), on_room, f)
                    : r->status != 206 || resume_write(f, on_room);
-    f->good_head = true;
+    ask_enter(f, ASK_ACCEPTED);
     if (!f->order.document)
         scratch_begin(f);
     flight_changed(f, change_head, NULL);
@@ -448,7 +466,7 @@ static void on_staged(struct stage *s, enum err e, const struct why *why, void *
         flight_end(f, e == ERR_TOO_BIG ? ERR_UPSTREAM : e, why); /* not the client's fault */
         return;
     }
-    f->staged = true;
+    flight_enter(f, FLIGHT_STAGED);
     flight_pump(f);
 }
 
@@ -507,34 +525,35 @@ static void on_done(struct upstream_request *r)
     struct flight *f = r->arg;
     struct flight *owner = container_of(r, struct flight, request);
     struct why why = r->why;
+    enum ask_state was = owner->ask;
+    bool good = r->outcome == UPSTREAM_OK && is_accepted(was);
 
-    owner->asking = false;
+    ask_enter(owner, ASK_IDLE);
     if (!f) { /* the flight has ended */
         flight_unref(owner);
         return;
     }
     figure_add(flight_repo(f), FIGURE_OUTCOMES + (unsigned)r->outcome, 1);
-    if (f->refused) {
+    if (was == ASK_REFUSED) {
         flight_end(f, f->worst, &f->worst_why);
-    } else if (f->error_page) {
+    } else if (was == ASK_WEB_PAGE) {
         flight_again(
             f, fail(&why, ERR_UPSTREAM, "upstream sent a web page instead of '%.150s'", f->order.path), &why);
-    } else if (f->canceled && f->stage && stage_err(f->stage)) {
-        f->state = FLIGHT_SEAL;
+    } else if (was == ASK_CANCELED) {
+        flight_enter(f, FLIGHT_SEAL);
         stage_finish(f->stage, on_staged, f); /* on_staged gets the error */
-    } else if (r->outcome == UPSTREAM_OK && f->good_head && f->order.date) {
+    } else if (good && f->order.date) {
         flight_dated(f);
-    } else if (r->outcome == UPSTREAM_OK && f->good_head && f->order.peek) {
+    } else if (good && f->order.peek) {
         flight_end(f, OK, NULL);
     } else if (flight_bodiless(f) && !f->bodily && (r->status == 405 || r->status == 501)) {
         f->bodily = true;
         flight_next(f); /* the same remote, with GET */
-    } else if (r->outcome == UPSTREAM_OK && f->good_head && f->next_page) {
+    } else if (good && f->next_page) {
         f->page++;
         flight_next(f);
-    } else if (r->outcome == UPSTREAM_OK && f->good_head) {
-        f->state = FLIGHT_SEAL;
-        f->whole = true;
+    } else if (good) {
+        flight_enter(f, FLIGHT_RECEIVED);
         stage_finish(f->stage, on_staged, f);
         flight_pump(f);
     } else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->known) {
@@ -618,6 +637,7 @@ void flight_next(struct flight *f)
     struct why why = { "" };
     enum err e;
 
+    flight_enter(f, FLIGHT_FETCH);
     if (!repo || f->worker->registry->closing) {
         flight_end(f, repo ? ERR_UNAVAILABLE : ERR_NOT_FOUND, &why);
         return;
@@ -630,7 +650,6 @@ void flight_next(struct flight *f)
     }
     const struct upstream_remote *remote = &rules->remotes[f->remote];
     f->remote_url = arena_strdup(&f->arena, remote->url);
-    f->canceled = f->paused = f->good_head = f->refused = f->has_body = f->error_page = false;
     if (f->order.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);
     headers[n++] = "Accept-Encoding: identity"; /* digests are of the unencoded bytes */
@@ -647,11 +666,13 @@ void flight_next(struct flight *f)
         .on_done = on_done,
         .arg = f,
     };
+    ask_enter(f, ASK_HEAD);
     e = upstream_judge(f->worker->registry, f->repo.id,
                        strstr(f->request.path, "://") ? f->request.path : remote->url, &why);
     if (!e)
         e = upstream_submit(f->worker->upstream, &f->request, &why);
     if (e) {
+        ask_enter(f, ASK_IDLE);
         note_worst(f, e, &why);
         if (f->page)
             bytes_drop(f);
@@ -659,7 +680,6 @@ void flight_next(struct flight *f)
         flight_next(f);
         return;
     }
-    f->asking = true;
     flight_ref(f);
 }
 
@@ -676,7 +696,6 @@ void flight_fetch(struct flight *f)
     }
     if (f->order.urls && f->order.urls->err && f->order.urls->err != ERR_NOT_FOUND)
         note_worst(f, f->order.urls->err, &f->order.urls->why);
-    f->state = FLIGHT_FETCH;
     f->remote = f->facts.url && repo ? index_remote(f, &repo_entry_of(repo)->rules) : 0;
     if (f->known && f->order.resumed)
         flight_resume(f);

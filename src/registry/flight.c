@@ -2,10 +2,11 @@
 /* src/registry/flight.c: starts flights, wakes their followers, agrees with other nodes on who
  * fetches.
  *
- *   CLAIM ──granted──→ LOCATE ──→ FETCH ──→ SEAL ──→ COMMIT ──→ OVER      any → OVER
- *     │ ↑
- *     ↓ │ the claim changed, or time passed            a single node begins at LOCATE
- *   WAIT ──the artifact is there──→ OVER
+ *   CLAIM ──granted──→ LOCATE ──→ FETCH ──→ RECEIVED ──→ SEAL ──→ STAGED ──→ COMMIT ──→ OVER
+ *     │ ↑                           ↑                               │
+ *     ↓ │ the claim changed,        └──wrong bytes: another remote──┘          any → OVER
+ *   WAIT  or time passed
+ *     ├──the artifact is there──→ OVER                      a single node needs no claim
  *     └──it takes too long──→ LOCATE, without a claim
  *
  * A claim is a row that expires (fetch.claim). Its node renews it during the fetch, and the
@@ -19,6 +20,7 @@
 #include "pantera/ids.h"
 #include "pantera/log.h"
 #include "pantera/meta_upstream.h"
+#include "pantera/state.h"
 #include "pantera/text.h"
 #include "src/registry/flying.h"
 
@@ -40,6 +42,46 @@ static unsigned flying;
 static void init(void)
 {
     check(uv_mutex_init(&lock) == 0);
+}
+
+/* --- states --- */
+
+#define OR_OVER(states) ((states) | STATE_TO(FLIGHT_OVER))
+static const struct state flight_states[] = {
+    [FLIGHT_CLAIM] = { "claim", OR_OVER(STATE_TO(FLIGHT_WAIT) | STATE_TO(FLIGHT_LOCATE)) },
+    [FLIGHT_WAIT] = { "wait", OR_OVER(STATE_TO(FLIGHT_CLAIM) | STATE_TO(FLIGHT_LOCATE)) },
+    [FLIGHT_LOCATE] = { "locate", OR_OVER(STATE_TO(FLIGHT_FETCH)) },
+    [FLIGHT_FETCH] = { "fetch", OR_OVER(STATE_TO(FLIGHT_FETCH) | STATE_TO(FLIGHT_RECEIVED) |
+                                        STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_COMMIT)) },
+    [FLIGHT_RECEIVED] = { "received", OR_OVER(STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_STAGED)) },
+    [FLIGHT_SEAL] = { "seal", OR_OVER(STATE_TO(FLIGHT_STAGED)) },
+    [FLIGHT_STAGED] = { "staged", OR_OVER(STATE_TO(FLIGHT_COMMIT) | STATE_TO(FLIGHT_FETCH)) },
+    [FLIGHT_COMMIT] = { "commit", OR_OVER(0) },
+    [FLIGHT_OVER] = { "over", 0 },
+};
+
+static const struct state claim_states[] = {
+    [CLAIM_NONE] = { "no claim", STATE_TO(CLAIM_ASKED) },
+    [CLAIM_ASKED] = { "asked", STATE_TO(CLAIM_NONE) | STATE_TO(CLAIM_HELD) },
+    [CLAIM_HELD] = { "held", STATE_TO(CLAIM_NONE) | STATE_TO(CLAIM_RENEWING) },
+    /* If the claim ends during a renewal, the renewal may make it anew: it is then like a first request. */
+    [CLAIM_RENEWING] = { "renewing", STATE_TO(CLAIM_HELD) | STATE_TO(CLAIM_ASKED) },
+};
+
+void flight_enter(struct flight *f, enum flight_state next)
+{
+    f->state = state_move(flight_states, f->state, next);
+}
+
+static void claim_enter(struct flight *f, enum claim_state next)
+{
+    f->claim_state = state_move(claim_states, f->claim_state, next);
+}
+
+void flight_claim_ended(struct flight *f)
+{
+    if (flight_has_claim(f))
+        claim_enter(f, f->claim_state == CLAIM_HELD ? CLAIM_NONE : CLAIM_ASKED);
 }
 
 /* --- following --- */
@@ -165,15 +207,14 @@ static void change_over(struct flight *f, void *arg)
 
 static void release_claim(struct flight *f)
 {
-    if (f->claimed && !f->worker->registry->closing)
+    if (flight_has_claim(f) && !f->worker->registry->closing)
         registry_release(f->worker, f->repo.id, f->order.path, f->token);
-    f->claimed = false;
+    flight_claim_ended(f);
 }
 
 void flight_end(struct flight *f, enum err e, const struct why *why)
 {
-    check(f->state != FLIGHT_OVER);
-    f->state = FLIGHT_OVER;
+    flight_enter(f, FLIGHT_OVER);
     flight_stop(f);
     release_claim(f);
     flight_changed(f, change_over, &(struct ending){ e, why });
@@ -209,18 +250,16 @@ static void on_claim(struct proposal *p)
     bool granted = json_is_true(json_object_get(p->result, "granted"));
 
     json_decref(p->result);
-    f->claiming = false;
+    claim_enter(f, granted || f->claim_state == CLAIM_RENEWING ? CLAIM_HELD : CLAIM_NONE);
     if (f->state == FLIGHT_OVER) {
-        f->claimed = granted;
         release_claim(f);
     } else if (f->state != FLIGHT_CLAIM) {
         /* a renewal: the fetch goes on even if it was refused */
     } else if (p->err) {
         flight_end(f, p->err, &p->why);
     } else if (!granted) {
-        f->state = FLIGHT_WAIT;
+        flight_enter(f, FLIGHT_WAIT);
     } else {
-        f->claimed = true;
         /* While we waited for the claim, another node may have stored the file. */
         if (is_there(f))
             flight_end(f, OK, NULL);
@@ -233,7 +272,7 @@ static void on_claim(struct proposal *p)
 static void claim_ask(struct flight *f)
 {
     f->tried_ms = clock_mono_ms();
-    f->claiming = true;
+    claim_enter(f, f->claim_state == CLAIM_HELD ? CLAIM_RENEWING : CLAIM_ASKED);
     flight_ref(f);
     /* Take the stamps before the proposal, so that wait_look sees every later change. */
     f->artifact_stamp = gen_get(GEN_ARTIFACT, gen_artifact_hash(f->repo.id, f->order.path));
@@ -256,7 +295,7 @@ static void wait_look(struct flight *f, uint64_t now)
     } else if (now - f->begun_ms >= PATIENCE_MS) { /* clients give up after so long without a byte */
         flight_locate(f);
     } else if (gen_get(GEN_CLAIM, hash) != f->claim_stamp || now - f->tried_ms >= CLAIM_RETRY_MS) {
-        f->state = FLIGHT_CLAIM;
+        flight_enter(f, FLIGHT_CLAIM);
         claim_ask(f);
     }
 }
@@ -278,7 +317,7 @@ static void on_tick(uv_timer_t *timer)
             flight_changed(f, change_slow, NULL);
         if (f->state == FLIGHT_WAIT)
             wait_look(f, now);
-        else if (f->claimed && !f->claiming && now - f->tried_ms >= CLAIM_RENEW_MS)
+        else if (f->claim_state == CLAIM_HELD && now - f->tried_ms >= CLAIM_RENEW_MS)
             claim_ask(f);
     }
     if (!r->flights)

@@ -6,15 +6,32 @@
 #include "src/registry/flight.h"
 #include "src/registry/staging.h"
 
+/* A flight is three state machines: its own progress, its current request to upstream, and its claim. Only
+ * flight_enter, ask_enter and claim_enter change them, each by a table of the allowed moves (state.h). */
 enum flight_state {
-    FLIGHT_CLAIM,  /* waits on fetch.claim */
-    FLIGHT_WAIT,   /* another node fetches */
-    FLIGHT_LOCATE, /* waits on the index */
-    FLIGHT_FETCH,  /* upstream answers, bytes go into a stage and a scratch file */
-    FLIGHT_SEAL,   /* waits until both are complete */
-    FLIGHT_COMMIT, /* waits on artifact.cache */
+    FLIGHT_CLAIM,    /* waits on fetch.claim */
+    FLIGHT_WAIT,     /* another node fetches */
+    FLIGHT_LOCATE,   /* waits on the index */
+    FLIGHT_FETCH,    /* upstream answers, bytes go into a stage and a scratch file */
+    FLIGHT_RECEIVED, /* upstream has sent everything; waits on both */
+    FLIGHT_SEAL,     /* waits on the stage */
+    FLIGHT_STAGED,   /* waits on the scratch file */
+    FLIGHT_COMMIT,   /* waits on artifact.cache */
     FLIGHT_OVER,
 };
+
+enum ask_state {
+    ASK_IDLE,     /* no request runs */
+    ASK_HEAD,     /* waits for a good answer's headers */
+    ASK_ACCEPTED, /* waits for the first byte of its body */
+    ASK_BODY,     /* takes bytes */
+    ASK_PAUSED,   /* the stage or the scratch file has no room */
+    ASK_REFUSED,  /* ends, because policy or a limit forbids it; `worst` has the reason */
+    ASK_WEB_PAGE, /* ends, because upstream sends a web page instead of the file */
+    ASK_CANCELED, /* ends, because the stage has failed or the flight is over */
+};
+
+enum claim_state { CLAIM_NONE, CLAIM_ASKED, CLAIM_HELD, CLAIM_RENEWING };
 
 /* A write to the scratch file on the pool. It may outlive the flight. */
 struct scratch_job {
@@ -53,7 +70,7 @@ struct flight {
     struct document index;       /* order.index, copied */
     uint64_t begun_ms, tried_ms; /* tried_ms: the last fetch.claim */
     /* the claim */
-    bool claimed, claiming, alone;
+    enum claim_state claim_state;
     char token[33];
     uint64_t artifact_stamp, claim_stamp, missing_stamp;
     struct task begin;
@@ -68,7 +85,7 @@ struct flight {
     enum err worst;
     struct why worst_why;
     struct upstream_request request;
-    bool asking, canceled, paused, head_seen, good_head, refused, has_body, error_page;
+    enum ask_state ask;
     bool known;  /* the document is cached: ask conditionally */
     bool bodily; /* ask for a date with GET, because the remote refuses HEAD */
     const char *remote_url, *final_url, *etag, *last_modified, *content_type;
@@ -78,8 +95,7 @@ struct flight {
     size_t before_size;
     /* the bytes */
     struct stage *stage;
-    bool room, staged;
-    bool whole; /* upstream has sent everything, and flight_release_early has not run */
+    bool room; /* in the stage */
     struct scratch *scratch;
     struct scratch_job *job;
     char *fill;
@@ -88,7 +104,9 @@ struct flight {
 };
 
 /* flight.c */
-void flight_ref(struct flight *f); /* one for each pending callback */
+void flight_enter(struct flight *f, enum flight_state next);
+void flight_claim_ended(struct flight *f); /* an operation has ended the claim, or will */
+void flight_ref(struct flight *f);         /* one for each pending callback */
 void flight_unref(struct flight *f);
 void flight_changed(struct flight *f, void (*change)(struct flight *f, void *arg), void *arg);
 /* Ends the flight. Followers see `e`; OK: the result is stored. */
@@ -134,6 +152,11 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
 struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts);
 /* FORBIDDEN: the policy blocks the flight's version. */
 enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why);
+
+static inline bool flight_has_claim(const struct flight *f)
+{
+    return f->claim_state == CLAIM_HELD || f->claim_state == CLAIM_RENEWING;
+}
 
 /* Asks upstream with HEAD, because nobody needs the bytes. */
 static inline bool flight_bodiless(const struct flight *f)

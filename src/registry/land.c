@@ -42,7 +42,7 @@ static void on_landed(struct proposal *p)
         if (f->stage)
             stage_named(f->stage);
         f->stage = NULL;
-        f->claimed = false; /* the operation has ended the claim */
+        flight_claim_ended(f);
         if (!f->order.date)
             fresh_note(f->repo.id, f->order.path);
         flight_end(f, OK, NULL);
@@ -52,8 +52,8 @@ static void on_landed(struct proposal *p)
 
 static void land_propose(struct flight *f, const char *op, json_t *args)
 {
-    f->state = FLIGHT_COMMIT;
-    if (f->claimed)
+    flight_enter(f, FLIGHT_COMMIT);
+    if (flight_has_claim(f))
         json_object_set_new(args, "token", json_string(f->token));
     flight_ref(f);
     f->end = (struct proposal){ .op = op, .args = args, .home = &f->worker->loop, .on_done = on_landed };
@@ -153,7 +153,7 @@ static void on_early_digest(struct work *work)
     struct flight *f = e->flight;
     struct why why;
 
-    if (f->state == FLIGHT_SEAL && f->scratch == e->file && e->digests.kinds &&
+    if ((f->state == FLIGHT_SEAL || f->state == FLIGHT_STAGED) && f->scratch == e->file && e->digests.kinds &&
         !land_compare(f, &e->digests, &why) &&
         !digests_judge(f->worker->registry, f->repo.id, &e->digests, &why))
         flight_changed(f, change_good, &e->digests);

@@ -394,11 +394,11 @@ void flight_locate(struct flight *f)
                                     .locate = o->locate,
                                     .index_optional = o->index_optional };
 
+    flight_enter(f, FLIGHT_LOCATE);
     if (o->facts || !o->index || !o->locate || !repo) {
         fetch_located(f);
         return;
     }
-    f->state = FLIGHT_LOCATE;
     flight_ref(f);
     index_locate(f->worker, repo, &want, on_facts, f);
 }

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the moves of state machines. */
+#include "pantera/state.h"
+
+#include <stdio.h>
+
+unsigned state_move(const struct state *table, unsigned from, unsigned to)
+{
+    char text[128];
+
+    if (table[from].next & STATE_TO(to))
+        return to;
+    snprintf(text, sizeof text, "the state '%s' may follow '%s'", table[to].name, table[from].name);
+    check_failed(text, __FILE__, __LINE__);
+}
