@@ -39,6 +39,12 @@ void gen_hold(struct gen_held *h, enum gen_kind kind, uint64_t hash)
         h->counters[h->count++] = number;
 }
 
+void gen_hold_all(struct gen_held *h)
+{
+    for (unsigned number = 0; number < GEN_KINDS * GEN_BUCKETS; number++)
+        gen_hold(h, (enum gen_kind)(number / GEN_BUCKETS), number);
+}
+
 void gen_release(struct gen_held *h)
 {
     while (h->count)

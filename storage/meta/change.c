@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Holds the generations of everything that a changeset touches, so that caches notice. Every table
- * that a cache depends on has a row here, with the columns of its primary key that choose the
- * bucket. */
+/* Holds the generations of everything that a changeset touches, so that caches notice. Every replicated
+ * table has a row here: with the columns of its primary key that choose the bucket, or as UNCACHED. A change
+ * of a table without a row invalidates all caches, which is slow but never wrong. */
 #include <stdio.h>
 #include <string.h>
 
@@ -10,7 +10,11 @@
 #include "pantera/text.h"
 #include "storage/meta/internal.h"
 
-enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS, USERS_OF_ROLE };
+enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS, USERS_OF_ROLE, NO_CACHE };
+#define UNCACHED(table)                                                                                      \
+    {                                                                                                        \
+        table, GEN_KINDS, NO_CACHE                                                                           \
+    }
 
 static const struct watched {
     const char *table;
@@ -39,7 +43,21 @@ static const struct watched {
     { "blob", GEN_BLOB, WHOLE },
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
     { "block", GEN_BLOCK, TWO_TEXTS },
+    /* clang-format off */
+    UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
+    UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
+    UNCACHED("import_session"), UNCACHED("indicator"), UNCACHED("job"), UNCACHED("node"),
+    UNCACHED("read_only"), UNCACHED("repo_sweep"), UNCACHED("repository_stats"), UNCACHED("request_minute"),
+    UNCACHED("retention"), UNCACHED("retired_name"), UNCACHED("sso_state"), UNCACHED("threat_report"),
+    UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
+    UNCACHED("user_mfa_code"),
+    /* clang-format on */
 };
+
+const char *change_table(size_t i)
+{
+    return i < sizeof watched / sizeof *watched ? watched[i].table : NULL;
+}
 
 static const struct watched *find(const char *table)
 {
@@ -118,9 +136,13 @@ void change_hold_generations(struct meta *m, const void *changeset, int size)
         if (sqlite3changeset_op(change, &table, &columns, &op, &indirect) != SQLITE_OK)
             break;
         const struct watched *w = find(table);
-        if (w && w->shape == USERS_OF_ROLE)
+        if (!w) {
+            gen_hold_all(&m->held);
+            break;
+        }
+        if (w->shape == USERS_OF_ROLE)
             hold_users(m, text_of(key_value(change, op, 0)));
-        else if (w && (w->kind != GEN_BLOB || blob_moved(change, op)))
+        else if (w->shape != NO_CACHE && (w->kind != GEN_BLOB || blob_moved(change, op)))
             hold(m, w, change, op);
     }
     check(sqlite3changeset_finalize(change) == SQLITE_OK);

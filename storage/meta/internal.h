@@ -69,6 +69,7 @@ void wal_committed(void);             /* after each COMMIT of the writer */
 
 /* change.c: holds the generations of every row that the changeset touches, until the commit. */
 void change_hold_generations(struct meta *m, const void *changeset, int size);
+const char *change_table(size_t i); /* the tables that it knows; NULL after the last one */
 
 /* apply.c: applies to the open transaction. Ends the process if the changeset does not fit the
  * replica. */

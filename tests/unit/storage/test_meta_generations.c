@@ -4,6 +4,7 @@
 #include "pantera/gen.h"
 #include "pantera/log.h"
 #include "pantera/text.h"
+#include "storage/meta/internal.h"
 #include "unit/storage/fx_replicas.h" /* last: cmocka.h has a macro fail() */
 
 static uint64_t gens[GEN_KINDS][GEN_BUCKETS];
@@ -123,10 +124,52 @@ static void generations_follow_artifacts(void **state)
     assert_same(p);
 }
 
+/* A new table needs a row in change.c. So somebody has to decide which caches depend on it. */
+static void every_table_of_the_schema_is_known(void **state)
+{
+    struct pair *p = *state;
+    sqlite3_stmt *tables;
+    size_t in_schema = 0, known = 0;
+    assert_int_equal(sqlite3_prepare_v2(p->leader.meta->connection.db,
+                                        "SELECT name FROM sqlite_schema WHERE type = 'table' AND "
+                                        "name NOT GLOB 'local_*' AND name NOT GLOB 'sqlite_*'",
+                                        -1, &tables, NULL),
+                     SQLITE_OK);
+    for (; sqlite3_step(tables) == SQLITE_ROW; in_schema++) {
+        const char *name = (const char *)sqlite3_column_text(tables, 0);
+        size_t i = 0;
+        while (change_table(i) && strcmp(change_table(i), name) != 0)
+            i++;
+        if (!change_table(i))
+            fail_msg("add the table '%s' to `watched` in storage/meta/change.c", name);
+    }
+    sqlite3_finalize(tables);
+    while (change_table(known))
+        known++;
+    assert_int_equal(known, in_schema);
+}
+
+static void an_unknown_table_invalidates_every_cache(void **state)
+{
+    /* A changeset that inserts the number 1 into the table "new", whose only column is its key. */
+    static const unsigned char changeset[] = {
+        'T', 1, 1, 'n', 'e', 'w', 0, SQLITE_INSERT, 0, SQLITE_INTEGER, 0, 0, 0, 0, 0, 0, 0, 1
+    };
+    struct pair *p = *state;
+    gens_remember();
+    change_hold_generations(p->leader.meta, changeset, sizeof changeset);
+    gen_release(&p->leader.meta->held);
+    for (unsigned k = 0; k < GEN_KINDS; k++)
+        for (unsigned i = 0; i < GEN_BUCKETS; i++)
+            assert_int_not_equal(gen_get((enum gen_kind)k, i), gens[k][i]);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, pair_up, pair_down)
     const struct CMUnitTest tests[] = {
+        T(every_table_of_the_schema_is_known),
+        T(an_unknown_table_invalidates_every_cache),
         T(generations_follow_users_and_policy),
         T(generations_follow_artifacts),
     };
