@@ -48,6 +48,8 @@ char *sha256_save(const struct sha256_state *s, struct arena *a);
 bool sha256_restore(struct sha256_state *s, struct arena *a, const char *text, uint64_t size);
 
 void sha256(const void *data, size_t size, unsigned char ret[32]);
+/* Blocks. IO: the file cannot be read. */
+MUST_USE enum err blake2b_256_of_file(int fd, unsigned char ret[32]);
 void hmac_sha256(const void *key, size_t key_size, const void *data, size_t size, unsigned char ret[32]);
 
 /* Encrypts with AES-256-GCM and the cluster key. Sealed text: "s1.<key id>.<base64url of nonce,

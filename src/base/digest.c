@@ -8,9 +8,11 @@
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
+#include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/ids.h"
 #include "pantera/log.h"
@@ -161,6 +163,20 @@ bool sha256_restore(struct sha256_state *s, struct arena *a, const char *text, u
             s->chain[i] = s->chain[i] << 8 | bytes[4 * i + b];
     memcpy(s->rest, bytes + 32, size % 64);
     return true;
+}
+
+/* From libsodium, because OpenSSL 3.0 has BLAKE2b only with 64 bytes. */
+enum err blake2b_256_of_file(int fd, unsigned char ret[32])
+{
+    unsigned char block[1 << 16];
+    crypto_generichash_blake2b_state state;
+    ssize_t n;
+
+    check(sodium_init() >= 0 && crypto_generichash_blake2b_init(&state, NULL, 0, 32) == 0);
+    for (off_t at = 0; (n = pread(fd, block, sizeof block, at)) > 0; at += n)
+        crypto_generichash_blake2b_update(&state, block, (size_t)n);
+    crypto_generichash_blake2b_final(&state, ret, 32);
+    return n < 0 ? ERR_IO : OK;
 }
 
 void hmac_sha256(const void *key, size_t key_size, const void *data, size_t size, unsigned char ret[32])

@@ -8,7 +8,6 @@
 #include "pantera/json.h"
 #include "pantera/archive.h"
 #include "pantera/text.h"
-#include "src/formats/pypi/blake2b.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
 
@@ -41,22 +40,6 @@ static enum err metadata_find(struct upload *u, int fd, unsigned kinds, struct p
         e = fail(why, ERR_BAD_REQUEST, "Invalid distribution file: '%.100s' has no %s", u->file_name,
                  wheel ? "METADATA" : "PKG-INFO");
     return e == ERR_TOO_BIG ? ERR_BAD_REQUEST : e;
-}
-
-static enum err blake2_of(int fd, unsigned char ret[32])
-{
-    unsigned char block[KIB(64)];
-    struct blake2b b;
-    int64_t at = 0;
-    ssize_t n;
-
-    blake2b_init(&b);
-    while ((n = pread(fd, block, sizeof block, at)) > 0) {
-        blake2b_update(&b, block, (size_t)n);
-        at += n;
-    }
-    blake2b_final(&b, ret);
-    return n < 0 ? ERR_IO : OK;
 }
 
 /* --- the form --- */
@@ -139,7 +122,7 @@ static enum err upload_inspect(struct upload *u, int fd, struct why *why)
     struct upload_facts facts = { 0 };
     struct part metadata = { 0 };
     unsigned char blake2[32];
-    enum err e = blake2_of(fd, blake2);
+    enum err e = blake2b_256_of_file(fd, blake2);
 
     if (!e && !u->imported) {
         e = form_read(u, form, blake2, &facts, why);

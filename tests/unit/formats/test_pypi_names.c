@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "pantera/text.h"
-#include "src/formats/pypi/blake2b.h"
+#include "pantera/digest.h"
 #include "src/formats/pypi/names.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
@@ -202,16 +202,14 @@ static void digest_is_that_of_others(void **state)
 
     for (size_t i = 0; i < sizeof data; i++)
         data[i] = (unsigned char)(i % 251);
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-        for (size_t piece = 1; piece < 1001; piece += 333) {
-            struct blake2b b;
-            blake2b_init(&b);
-            for (size_t at = 0; at < rows[i].size; at += piece)
-                blake2b_update(&b, data + at, rows[i].size - at < piece ? rows[i].size - at : piece);
-            blake2b_final(&b, digest);
-            hex_encode(digest, 32, hex);
-            assert_string_equal(hex, rows[i].hex);
-        }
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        FILE *file = tmpfile();
+        check(file && fwrite(data, 1, rows[i].size, file) == rows[i].size && fflush(file) == 0);
+        check(blake2b_256_of_file(fileno(file), digest) == OK);
+        fclose(file);
+        hex_encode(digest, 32, hex);
+        assert_string_equal(hex, rows[i].hex);
+    }
 }
 
 int main(void)
