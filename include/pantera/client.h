@@ -121,5 +121,7 @@ struct client_url {
  * arena's. */
 enum err client_url(struct arena *a, const char *base, const char *reference, struct client_url *ret,
                     struct why *why);
+/* Resolves a link without scheme and host, and checks nothing. Returns `link` if either is not a URL. */
+const char *client_url_join(struct arena *a, const char *base, const char *link);
 
 #endif

@@ -63,3 +63,17 @@ enum err client_url(struct arena *a, const char *base, const char *reference, st
     curl_url_cleanup(u);
     return e;
 }
+
+const char *client_url_join(struct arena *a, const char *base, const char *link)
+{
+    const unsigned flags = CURLU_ALLOW_SPACE | CURLU_NON_SUPPORT_SCHEME;
+    CURLU *u = curl_url();
+    const char *joined = NULL;
+
+    /* Without the base's query and fragment: libcurl would look for the last slash in them too. */
+    if (u && !curl_url_set(u, CURLUPART_URL, arena_strndup(a, base, strcspn(base, "?#")), flags) &&
+        (!*link || !curl_url_set(u, CURLUPART_URL, link, flags)))
+        joined = part(u, CURLUPART_URL, 0, a);
+    curl_url_cleanup(u);
+    return joined ? joined : link;
+}
