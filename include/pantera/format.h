@@ -12,6 +12,7 @@
 #include "pantera/reply.h"
 
 struct account_route;
+struct format_clients;
 struct package_about_kind;
 struct package_restore_kind;
 struct retention_kind;
@@ -48,6 +49,8 @@ struct format {
      * format must check its right on the repository (may_repo). `path` has no leading slash and
      * may end in one. */
     void (*handle)(struct http_request *req, const struct repo *repo, const char *path);
+    /* How people, clients and security tools name its packages (src/formats/clients.h), or NULL. */
+    const struct format_clients *clients;
     /* The keys that only repositories of this format have (repo_field.h). NULL: none. */
     const struct repo_field *fields;
     /* Checks what `fields` cannot express in a new configuration. NULL: nothing. */
@@ -120,7 +123,8 @@ struct format {
 
 /* The format whose `root` is the first segment of a path, or NULL. */
 const struct format *format_by_root(const char *segment, size_t length);
-const struct format *format_find(const char *name);       /* NULL: unknown */
+const struct format *format_find(const char *name); /* NULL: unknown */
+const struct format *format_at(size_t i);           /* in the order of formats.def; NULL after the last one */
 const struct suite_kind *format_suite(const char *name);  /* for suite_set_kinds */
 const struct meta_format *format_rules(const char *type); /* for meta_set_formats */
 /* By a repository's type: "file-proxy" gives file and FORMAT_PROXY. NULL: unknown, or the format

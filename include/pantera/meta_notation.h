@@ -2,7 +2,7 @@
 /* pantera/meta_notation.h: reads packages and versions as people write them for a format's own client.
  * What:      "pad@^1.2.0" becomes the name "pad" and the plain range ">=1.2.0 <2.0.0-0". Only plain ranges
  *            (meta_format.h) are stored and matched, so nodes of every release agree on their meaning.
- * Not here:  the notation of each format, which is a table in src/formats/notations.c.
+ * Not here:  the notation of each format, which is a table in its folder.
  * Threads:   any.
  * Ownership: results belong to the arena or to the arguments.
  * Errors:    BAD_REQUEST, with an example of what the format accepts. */

@@ -8,34 +8,24 @@
 #include "pantera/json.h"
 #include "pantera/meta_notation.h"
 #include "pantera/text.h"
+#include "src/formats/clients.h"
 
 enum { VERSION_BYTES = 240 };
 enum { RANGE_BYTES = 1000 }; /* a longer list of versions continues in another subject */
 
-static const struct ecosystem {
-    const char *format;
-    const char *purl;           /* the type in a package URL */
-    const char *osv;            /* the first word of OSV's name for it; "": OSV has none */
-    const char *separator;      /* between namespace and name; NULL: the namespace only names a vendor */
-    const char *version_prefix; /* which OSV leaves out */
-} ecosystems[] = {
-    { "cargo", "cargo", "crates", "/", "" },
-    { "conda", "conda", "", "/", "" },
-    { "deb", "deb", "", NULL, "" },
-    { "docker", "docker", "", "/", "" },
-    { "file", "generic", "", "/", "" },
-    { "gem", "gem", "RubyGems", "/", "" },
-    { "go", "golang", "Go", "/", "v" },
-    { "hexpm", "hex", "Hex", NULL, "" },
-    { "maven", "maven", "Maven", ":", "" },
-    { "npm", "npm", "npm", "/", "" },
-    { "nuget", "nuget", "NuGet", "/", "" },
-    { "php", "composer", "Packagist", "/", "" },
-    { "pypi", "pypi", "PyPI", "/", "" },
-    { "rpm", "rpm", "", NULL, "" },
-    { "conan", "conan", "ConanCenter", "/", "" },
-};
-enum { ECOSYSTEMS = sizeof ecosystems / sizeof *ecosystems };
+/* The first format that has this type in package URLs, or this name in OSV; either may be NULL. */
+static const char *format_of_ecosystem(const char *purl, const char *osv)
+{
+    for (size_t i = 0; format_at(i); i++) {
+        const struct ecosystem *e = &format_clients(format_at(i)->name)->ecosystem;
+        bool is_first_of_family =
+            !format_at(i)->rules.family || strcmp(format_at(i)->rules.family, format_at(i)->name) == 0;
+        if (e->purl && is_first_of_family &&
+            ((purl && strcmp(e->purl, purl) == 0) || (osv && *osv && strcasecmp(e->osv, osv) == 0)))
+            return format_at(i)->name;
+    }
+    return NULL;
+}
 
 /* A version that would mean more than itself inside a range (meta_format.h) is refused. */
 static bool is_one_version(const char *version)
@@ -44,15 +34,6 @@ static bool is_one_version(const char *version)
 }
 
 /* --- package URLs: pkg:TYPE/NAMESPACE/NAME@VERSION?QUALIFIERS#SUBPATH --- */
-
-/* Formats without a registered type go by their own name. */
-static struct ecosystem by_purl_type(const char *type)
-{
-    for (unsigned i = 0; i < ECOSYSTEMS; i++)
-        if (strcmp(ecosystems[i].purl, type) == 0)
-            return ecosystems[i];
-    return (struct ecosystem){ .format = type, .separator = "/" };
-}
 
 static const char *decoded(struct arena *a, const char *text)
 {
@@ -76,18 +57,19 @@ enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, st
         return not_a_purl(why);
     purl += 4 + strspn(purl + 4, "/");
     char *path = arena_strndup(a, purl, strcspn(purl, "?#"));
-    struct ecosystem system = by_purl_type(text_lower(a, strsep(&path, "/")));
-    if (!path || !format_find(system.format))
+    const char *type = text_lower(a, strsep(&path, "/")), *format = format_of_ecosystem(type, NULL);
+    const char *separator = format ? format_clients(format)->ecosystem.separator : "/";
+    format = format ? format : type; /* formats without a registered type go by their own name */
+    if (!path || !format_find(format))
         return not_a_purl(why);
     char *slash = strrchr(path, '/'), *encoded_version = slash ? slash + 1 : path;
     const char *name = strsep(&encoded_version, "@");
-    if (slash && *name && system.separator)
-        name = arena_printf(a, "%.*s%s%s", (int)(slash - path), path, system.separator, name);
+    if (slash && *name && separator)
+        name = arena_printf(a, "%.*s%s%s", (int)(slash - path), path, separator, name);
     const char *version = encoded_version ? decoded(a, encoded_version) : "*";
     if (!(name = decoded(a, name)) || (encoded_version && !is_one_version(version)))
         return not_a_purl(why);
-    *ret = json_in(
-        a, json_pack("{s:s, s:s, s:s}", "format", system.format, "package", name, "versions", version));
+    *ret = json_in(a, json_pack("{s:s, s:s, s:s}", "format", format, "package", name, "versions", version));
     return OK;
 }
 
@@ -96,10 +78,8 @@ enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, st
 static const char *format_named(struct arena *a, const char *name)
 {
     name = text_lower(a, name);
-    for (unsigned i = 0; *name && i < ECOSYSTEMS; i++)
-        if (strcmp(ecosystems[i].purl, name) == 0 || strcasecmp(ecosystems[i].osv, name) == 0)
-            return ecosystems[i].format;
-    return format_find(name) ? name : NULL;
+    const char *format = format_of_ecosystem(name, name);
+    return format ? format : format_find(name) ? name : NULL;
 }
 
 static enum err purl_written(struct arena *a, const char *format, const char *purl, json_t **ret,
@@ -144,8 +124,7 @@ enum err format_written_subject(struct arena *a, const char *format, const char 
 
 struct affected {
     struct arena *arena;
-    const struct ecosystem *system;
-    const char *package;
+    const char *format, *package;
     const char *range; /* the alternatives that are not in `subjects` yet, or NULL */
     json_t *subjects;
 };
@@ -155,19 +134,9 @@ static const char *text_of(const json_t *object, const char *key)
     return json_string_value(json_object_get(object, key));
 }
 
-static const struct ecosystem *by_osv_name(const char *name)
-{
-    size_t n = name ? strcspn(name, ".:") : 0;
-
-    for (unsigned i = 0; n && i < ECOSYSTEMS; i++)
-        if (strlen(ecosystems[i].osv) == n && strncasecmp(ecosystems[i].osv, name, n) == 0)
-            return &ecosystems[i];
-    return NULL;
-}
-
 static void subject_add(struct affected *f, const char *range)
 {
-    json_array_append_new(f->subjects, json_pack("{s:s, s:s, s:s}", "format", f->system->format, "package",
+    json_array_append_new(f->subjects, json_pack("{s:s, s:s, s:s}", "format", f->format, "package",
                                                  f->package, "versions", range));
 }
 
@@ -182,7 +151,7 @@ static void alternative_add(struct affected *f, const char *conditions)
 
 static const char *osv_version(const struct affected *f, const char *version)
 {
-    const char *prefix = f->system->version_prefix;
+    const char *prefix = format_clients(f->format)->ecosystem.version_prefix;
 
     if (!is_one_version(version))
         return NULL;
@@ -193,7 +162,7 @@ static const char *osv_version(const struct affected *f, const char *version)
 /* ConanCenter names recipes, whose versions have rules of their own. */
 static const struct meta_format *rules_of(const struct affected *f)
 {
-    const struct meta_format *rules = format_rules(f->system->format);
+    const struct meta_format *rules = format_rules(f->format);
 
     return rules->notation && rules->notation->stem_rules ? rules->notation->stem_rules : rules;
 }
@@ -292,12 +261,15 @@ json_t *format_osv_subjects(struct arena *a, const json_t *record)
 
     json_array_foreach (json_object_get(record, "affected"), i, affected) {
         const json_t *package = json_object_get(affected, "package");
-        struct affected f = { .arena = a,
-                              .system = by_osv_name(text_of(package, "ecosystem")),
-                              .package = text_of(package, "name"),
-                              .subjects = subjects };
+        const char *osv = text_of(package, "ecosystem");
+        struct affected f = {
+            .arena = a,
+            .format = osv ? format_of_ecosystem(NULL, arena_strndup(a, osv, strcspn(osv, ".:"))) : NULL,
+            .package = text_of(package, "name"),
+            .subjects = subjects
+        };
         size_t before = json_array_size(subjects);
-        if (f.system && f.package && rules_of(&f)->version_compare)
+        if (f.format && f.package && rules_of(&f)->version_compare)
             affected_read(&f, affected);
         if (json_array_size(subjects) == before)
             json_array_append_new(subjects, json_object());

@@ -5,6 +5,7 @@
 
 #include "pantera/format.h"
 #include "src/formats/account_routes.h"
+#include "src/formats/clients.h"
 
 #define FORMAT(name) extern const struct format name##_format;
 #include "pantera/strbuf.h"
@@ -30,6 +31,30 @@ const struct format *format_find(const char *name)
         if (strcmp(formats[i]->name, name) == 0)
             return formats[i];
     return NULL;
+}
+
+const struct format *format_at(size_t i)
+{
+    return i < FORMATS ? formats[i] : NULL;
+}
+
+const struct format_clients *format_clients(const char *format)
+{
+    static const struct format_clients nothing;
+    const struct format *f = format_find(format);
+
+    return f && f->clients ? f->clients : &nothing;
+}
+
+const char *format_index(struct arena *a, const char *format, const char *repo, const char *package)
+{
+    const struct format_clients *c = format_clients(format);
+    const char *name = percent_encode(a, c->index_name ? c->index_name(a, package) : package, true);
+    const char *path = text_replace(a, c->index_path ? c->index_path : "{name}", "{name}", name);
+
+    repo = percent_encode(a, repo, false);
+    path = text_replace(a, path, "{repo}", repo);
+    return *path == '/' ? path : arena_printf(a, "/%s/%s", repo, path);
 }
 
 const struct suite_kind *format_suite(const char *name)

@@ -16,12 +16,10 @@ static const struct {
 #define JSON "json"
 #define OWN "own"
 #define PULL(...)
-#define INDEX(...)
 #define SETUP(client, formats, path, how, text) { #client, formats, path, how, text },
 #include "src/formats/clients.def"
 #undef SETUP
 #undef PULL
-#undef INDEX
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

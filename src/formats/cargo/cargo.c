@@ -14,7 +14,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 
 #define CRATE_BYTES MIB(256)
 #define API "api/v1/crates"
@@ -45,7 +45,7 @@ static const char *index_folder(struct arena *a, const char *name)
                     : arena_printf(a, "%.2s/%.2s", name, name + 2);
 }
 
-static const char *index_path(struct arena *a, const char *name)
+const char *crate_index_path(struct arena *a, const char *name)
 {
     const char *lower = text_lower(a, name);
 
@@ -69,7 +69,7 @@ static const char *upstreams_of(struct http_request *req, const struct repo *rep
 
 static struct document index_document(struct arena *a, const char *name)
 {
-    const char *path = index_path(a, name);
+    const char *path = crate_index_path(a, name);
 
     return (struct document){ .kind = &crate_index.document,
                               .path = arena_printf(a, ".index/%s", path),
@@ -96,7 +96,7 @@ static void index_get(struct http_request *req, const struct repo *repo, const c
     const char *path = *values, *name = path_file_name(path);
     struct document d;
 
-    if (!crate_name_valid(name) || strcmp(index_path(&req->arena, name), path) != 0) {
+    if (!crate_name_valid(name) || strcmp(crate_index_path(&req->arena, name), path) != 0) {
         reply_fail_text(req, ERR_NOT_FOUND, "the index has no '%.200s'", path);
     } else {
         d = index_document(&req->arena, name);
@@ -342,8 +342,25 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+const struct notation cargo_notation = {
+    SEMVER,
+    .name_example = "serde@1.3.0",
+    .range_example = "1.2.3, ^1.2, 1.* or >=1.2, <1.4.7",
+    .short_is_prefix = true,
+    .signs = { { "^", SIGN_CARET }, { "~", SIGN_TILDE } },
+};
+
+const struct format_clients cargo_clients = {
+    .index_path = "index/{name}",
+    .index_name = crate_index_path,
+    .coordinates = coordinates_of_release,
+    .contents = { { "*.crate", NULL, "Cargo.toml", contents_from_toml, "dependencies" } },
+    .ecosystem = { "cargo", "crates", "/", "" },
+};
+
 const struct format cargo_format = {
     .name = "cargo",
+    .clients = &cargo_clients,
     .rules.notation = &cargo_notation,
     .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,

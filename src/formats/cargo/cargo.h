@@ -32,5 +32,7 @@ void crate_registries_find(struct upload *u, int fd, json_t *line);
 enum err crate_line_check(const json_t *line, struct why *why);
 
 extern const struct publish crate_publish; /* cargo.c */
+/* Where the index has a crate: 1/a, 2/ab, 3/a/abc, ab/cd/abcd */
+const char *crate_index_path(struct arena *a, const char *name);
 
 #endif

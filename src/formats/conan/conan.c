@@ -11,7 +11,7 @@
 #include "pantera/text.h"
 #include "src/formats/account_routes.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 static void missing(struct http_request *req, const char *path)
@@ -155,6 +155,7 @@ static const struct account_route account_routes[] = {
 
 const struct format conan_format = {
     .name = "conan",
+    .clients = &conan_clients,
     .rules.notation = &conan_notation,
     .error = reply_error_text,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

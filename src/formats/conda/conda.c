@@ -9,7 +9,7 @@
 #include "pantera/reply.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 static void missing(struct http_request *req, const char *path)
@@ -133,6 +133,7 @@ static void conda_import(struct imported *m)
 
 const struct format conda_format = {
     .name = "conda",
+    .clients = &conda_clients,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,
     .rules.version_compare = conda_version_compare,

@@ -11,7 +11,7 @@
 #include "pantera/format.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 #define KEY_FILE "key.asc"
@@ -183,6 +183,7 @@ static const char *const aliases[] = { "debian", NULL };
 
 const struct format deb_format = {
     .name = "deb",
+    .clients = &deb_clients,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,
     .component = "deb",

@@ -12,7 +12,7 @@
 #include "pantera/text.h"
 #include "pantera/worker.h"
 #include "src/formats/account_routes.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 /* --- answers --- */
@@ -266,6 +266,7 @@ static const struct account_route account_routes[] = {
 
 const struct format docker_format = {
     .name = "docker",
+    .clients = &docker_clients,
     .rules.notation = &docker_notation,
     .rules.package_key = lower_case_key,
     .aliases = docker_aliases,

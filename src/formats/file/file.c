@@ -8,6 +8,7 @@
 #include "pantera/reply.h"
 #include "pantera/document.h"
 #include "pantera/text.h"
+#include "src/formats/clients.h"
 #include "src/formats/listing.h"
 #include "src/formats/verbs.h"
 #include "src/formats/retention.h"
@@ -122,8 +123,13 @@ static void file_handle(struct http_request *req, const struct repo *repo, const
 
 static const char *const file_aliases[] = { "storage", NULL };
 
+const struct format_clients file_clients = {
+    .ecosystem = { "generic", "", "/", "" },
+};
+
 const struct format file_format = {
     .name = "file",
+    .clients = &file_clients,
     .rules.is_its_files = true,
     .aliases = file_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -13,7 +13,7 @@
 #include "pantera/text.h"
 #include "src/formats/account_routes.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 enum { FORM_MOST = 1 << 16, NAMES = 8 };
@@ -385,6 +385,7 @@ static const struct account_route account_routes[] = {
 
 const struct format gem_format = {
     .name = "gem",
+    .clients = &gem_clients,
     .rules.notation = &gem_notation,
     .rules.version_valid = gem_version_valid,
     .rules.version_compare = gem_version_compare,

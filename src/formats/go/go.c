@@ -8,7 +8,7 @@
 #include "pantera/reply.h"
 #include "src/formats/listing.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/semver.h"
 
 static bool is_version_file(const struct go_path *p)
@@ -137,6 +137,7 @@ static const char *const go_aliases[] = { "go", NULL };
 
 const struct format go_format = {
     .name = "go",
+    .clients = &go_clients,
     .rules.notation = &go_notation,
     .rules.version_compare = semver_compare,
     .aliases = go_aliases,

@@ -13,7 +13,7 @@
 #include "pantera/text.h"
 #include "src/formats/listing.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/semver.h"
 
 /* --- GET --- */
@@ -139,6 +139,7 @@ static const char *const helm_aliases[] = { "helm", NULL };
 
 const struct format helm_format = {
     .name = "helm",
+    .clients = &helm_clients,
     .rules.notation = &helm_notation,
     .rules.version_valid = helm_version_good,
     .rules.version_compare = semver_compare,

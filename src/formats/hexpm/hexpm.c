@@ -13,7 +13,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 
 #define TERMS_TYPE "application/vnd.hex+erlang"
 #define API "api/packages"
@@ -441,8 +441,23 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+const struct notation hexpm_notation = {
+    SEMVER,
+    .name_example = "plug@1.3.0",
+    .range_example = "1.2.3, ~> 1.2 or >= 1.2.0 and < 1.4.7",
+    .signs = { { "~>", SIGN_PESSIMISTIC } },
+};
+
+const struct format_clients hexpm_clients = {
+    .index_path = "packages/{name}",
+    .coordinates = coordinates_of_archive,
+    .contents = { { "*.tar", "contents.tar.gz", "", NULL, NULL } },
+    .ecosystem = { "hex", "Hex", NULL, "" },
+};
+
 const struct format hexpm_format = {
     .name = "hexpm",
+    .clients = &hexpm_clients,
     .rules.notation = &hexpm_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,

@@ -12,7 +12,7 @@
 #include "src/formats/listing.h"
 #include "src/formats/maven/version.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 /* --- configuration --- */
@@ -154,7 +154,7 @@ static int any_version_compare(const char *left, const char *right)
     .fields = maven_fields, .check = maven_check, .importable = maven_importable, .import = maven_import,    \
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
-    .rules.notation = &maven_notation, .retention = &maven_retention
+    .rules.notation = &maven_notation, .clients = &maven_clients, .retention = &maven_retention
 
 const struct format maven_format = { .name = "maven", MAVEN_LAYOUT };
 /* The name that Gradle's users expect. */

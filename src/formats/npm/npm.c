@@ -3,7 +3,7 @@
  * The paths are those of npm's public registry API and a few more that its clients use. */
 #include "src/formats/npm/npm.h"
 #include "src/formats/semver.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -139,6 +139,7 @@ static const struct account_route account_routes[] = {
 
 const struct format npm_format = {
     .name = "npm",
+    .clients = &npm_clients,
     .rules.notation = &npm_notation,
     .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,

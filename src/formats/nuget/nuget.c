@@ -9,7 +9,7 @@
 #include "pantera/reply.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 
 static void missing(struct http_request *req, const char *path)
 {
@@ -213,6 +213,7 @@ static bool any_version_valid(const char *version)
 
 const struct format nuget_format = {
     .name = "nuget",
+    .clients = &nuget_clients,
     .rules.notation = &nuget_notation,
     .rules.version_valid = any_version_valid,
     .rules.version_compare = any_version_compare,

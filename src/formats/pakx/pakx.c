@@ -12,7 +12,7 @@
 #include "src/formats/account_routes.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 
 #define API "api/v1/"
 #define BUNDLE_BYTES MIB(50)
@@ -615,8 +615,17 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+const struct notation pakx_notation = { NODE_SEMVER, .name_example = "team/skill@1.3.0" };
+
+const struct format_clients pakx_clients = {
+    .index_path = "api/v1/packages/{name}",
+    .coordinates = coordinates_of_vendor,
+    .contents = { { "*gz", NULL, "", NULL, NULL } },
+};
+
 const struct format pakx_format = {
     .name = "pakx",
+    .clients = &pakx_clients,
     .rules.notation = &pakx_notation,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys =

@@ -9,7 +9,7 @@
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 
 /* Composer shows the reason phrase, and the "warning" of a JSON body. */
 static void php_error(struct http_request *req, struct reply_error *e)
@@ -238,8 +238,27 @@ static bool any_version_valid(const char *version)
     return valid;
 }
 
+const struct notation php_notation = {
+    .name_example = "monolog/monolog:1.3.0",
+    .range_example = "1.2.3, ^1.2, 1.2.*, dev-main or >=1.2 <1.4.7",
+    .characters = ".-_+/",
+    .optional_v = true,
+    .signs = { { "^", SIGN_CARET }, { "~", SIGN_PESSIMISTIC }, { "<>", SIGN_NOT } },
+    .lowest = "-dev",
+    .less_is_lowest = true,
+    .least_is_lowest = true,
+};
+
+const struct format_clients php_clients = {
+    .index_path = "p2/{name}.json",
+    .coordinates = coordinates_of_vendor,
+    .contents = { { "*.zip", NULL, "composer.json", contents_from_json, "require" } },
+    .ecosystem = { "composer", "Packagist", "/", "" },
+};
+
 const struct format php_format = {
     .name = "php",
+    .clients = &php_clients,
     .rules.notation = &php_notation,
     .rules.version_valid = any_version_valid,
     .rules.package_key = lower_case_key,

@@ -16,7 +16,7 @@
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 /* --- errors --- */
@@ -210,6 +210,7 @@ static bool any_version_valid(const char *version)
 
 const struct format pypi_format = {
     .name = "pypi",
+    .clients = &pypi_clients,
     .rules.notation = &pypi_notation,
     .rules.version_valid = any_version_valid,
     .rules.version_compare = any_version_compare,

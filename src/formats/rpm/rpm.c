@@ -9,7 +9,7 @@
 #include "pantera/reply.h"
 #include "pantera/text.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 enum { DEPTH_MOST = 8 };
@@ -101,6 +101,7 @@ static const char *rpm_package_key(struct arena *a, const char *package)
 
 const struct format rpm_format = {
     .name = "rpm",
+    .clients = &rpm_clients,
     .rules.notation = &rpm_notation,
     .component = "rpm",
     .rules.package_key = rpm_package_key,

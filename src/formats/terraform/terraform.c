@@ -13,7 +13,7 @@
 #include "pantera/text.h"
 #include "src/formats/semver.h"
 #include "src/formats/verbs.h"
-#include "src/formats/notations.h"
+#include "src/formats/clients.h"
 #include "src/formats/retention.h"
 
 enum { URL_SECONDS = 3600 }; /* a client can load other providers before it comes to this one */
@@ -428,6 +428,7 @@ static const struct repo_field terraform_fields[] = {
 
 const struct format terraform_format = {
     .name = "terraform",
+    .clients = &terraform_clients,
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,

@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a format tells about its clients (format.clients, format.rules.notation), and the parts that several
+ * formats use for it. Every member is optional. */
+#ifndef FORMATS_CLIENTS_H
+#define FORMATS_CLIENTS_H
+
+#include <jansson.h>
+
+#include "pantera/buf.h"
+#include "pantera/limits.h"
+#include "pantera/meta_notation.h"
+#include "pantera/text.h"
+
+struct coordinates {
+    const char *group, *name, *version; /* or NULL */
+};
+
+struct package_contents;
+struct contents_source {  /* all names are patterns of fnmatch(3) */
+    const char *file;     /* the package's path */
+    const char *inner;    /* the archive in the file that has the members; NULL: the file itself */
+    const char *manifest; /* "": only the readme is read; NULL: the file is the manifest */
+    void (*read)(struct package_contents *c, char *text, const char *key); /* may change `text` */
+    const char *key;                                                       /* where the dependencies are */
+};
+
+struct ecosystem {
+    const char *purl;           /* the type in a package URL */
+    const char *osv;            /* the first word of OSV's name for it; "": OSV has none */
+    const char *separator;      /* between namespace and name; NULL: the namespace only names a vendor */
+    const char *version_prefix; /* which OSV leaves out */
+};
+
+struct format_clients {
+    /* Where clients look for a package: a path in the repository or, with a slash before it, of the server.
+     * {repo} is the repository's name, {name} the package's, as index_name spells it. Default: "{name}". */
+    const char *index_path;
+    const char *(*index_name)(struct arena *a, const char *package);
+    /* Reads from a file's path what the commands of clients.def need. */
+    void (*coordinates)(struct arena *a, const char *path, struct coordinates *ret);
+    struct contents_source contents[2]; /* the files that have a readme or dependencies */
+    struct ecosystem ecosystem;         /* for package URLs and OSV records */
+};
+
+#define FORMAT(name)                                                                                         \
+    extern const struct notation name##_notation;                                                            \
+    extern const struct format_clients name##_clients;
+#include "src/formats/formats.def"
+#undef FORMAT
+
+/* formats.c: never NULL, also for a format that is unknown. */
+const struct format_clients *format_clients(const char *format);
+
+/* --- notations --- */
+
+#define SEMVER                                                                                               \
+    .characters = ".-+", .digit_first = true, .optional_v = true, .three_numbers = true, .lowest = "-0"
+#define NODE_SEMVER                                                                                          \
+    SEMVER, .short_is_prefix = true,                                                                         \
+            .signs = { { "^", SIGN_CARET }, { "~", SIGN_TILDE }, { "~>", SIGN_TILDE } },                     \
+            .range_example = "1.2.3, ^1.2.0, 1.x or >=1.2.0 <1.4.7"
+
+/* The package_key of formats whose names differ only in case for the same package. */
+static inline const char *lower_case_key(struct arena *a, const char *package)
+{
+    return text_lower(a, package);
+}
+
+static inline unsigned slashes(const char *text)
+{
+    unsigned count = 0;
+
+    for (; *text; text++)
+        count += *text == '/';
+    return count;
+}
+
+/* --- coordinates (pull.c) --- */
+
+/* The last segments, from the end: [0] is the file's name. *ret_rest: the path before them. */
+enum { PATH_SEGMENTS = 3 };
+unsigned path_segments(struct arena *a, const char *path, const char *ret[PATH_SEGMENTS],
+                       const char **ret_rest);
+/* "name-1.2.3", or NULL. `mark` begins a last part that is not the version's; 0: there is no such part. */
+void coordinates_of_stem(struct arena *a, const char *stem, char mark, struct coordinates *ret);
+void coordinates_of_folders(struct arena *a, const char *path, struct coordinates *ret);
+void coordinates_of_release(struct arena *a, const char *path, struct coordinates *ret);
+void coordinates_of_archive(struct arena *a, const char *path, struct coordinates *ret);
+void coordinates_of_vendor(struct arena *a, const char *path, struct coordinates *ret);
+
+/* --- contents (contents.c) --- */
+
+#define CONTENTS_TEXT_MOST KIB(512)
+/* Of all members that match, the one with the shortest path: the others belong to bundled packages. */
+struct contents_member {
+    const char *pattern;
+    size_t path_length; /* 0: none was found */
+    struct buf text;
+};
+
+struct package_contents {
+    struct arena arena;
+    struct contents_member manifest, readme, *reading;
+    json_t *dependencies; /* by name */
+    json_t *element;      /* the texts in an XML element, by name */
+};
+void contents_depend(struct package_contents *c, const char *name, const char *versions);
+void contents_depend_line(struct package_contents *c, const char *line);
+char *contents_line(char **text);
+void contents_from_json(struct package_contents *c, char *text, const char *key);
+void contents_from_toml(struct package_contents *c, char *text, const char *key);
+void contents_from_yaml(struct package_contents *c, char *text, const char *key);
+
+#endif

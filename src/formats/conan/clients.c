@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How people, clients and security tools name the packages of conan, and what their files tell. */
+#include <string.h>
+
+#include "src/formats/clients.h"
+#include "src/formats/semver.h"
+
+/* --- conan: a package is a reference, NAME/VERSION/USER/CHANNEL, and its versions are revisions --- */
+
+/* Compares items between dots, numbers by value and words as text. A missing item is 0. */
+static int conan_items_compare(const char *a, const char *a_end, const char *b, const char *b_end)
+{
+    int order = 0;
+
+    while (!order && (a < a_end || b < b_end)) {
+        size_t n = a < a_end ? strcspn(a, ".-+") : 0, m = b < b_end ? strcspn(b, ".-+") : 0;
+        const char *x = n ? a : "0", *y = m ? b : "0";
+        size_t x_length = n ? n : 1, y_length = m ? m : 1;
+        if (strspn(x, "0123456789") >= x_length && strspn(y, "0123456789") >= y_length)
+            order = semver_digits_compare(&x, x + x_length, &y, y + y_length);
+        else if (!(order = memcmp(x, y, x_length < y_length ? x_length : y_length)))
+            order = (x_length > y_length) - (x_length < y_length);
+        a += a < a_end ? n + (a + n < a_end) : 0;
+        b += b < b_end ? m + (b + m < b_end) : 0;
+    }
+    return order;
+}
+
+static int conan_recipe_compare(const char *a, const char *b)
+{
+    const char *a_end = a + strcspn(a, "-+"), *b_end = b + strcspn(b, "-+");
+    int order = conan_items_compare(a, a_end, b, b_end);
+
+    return order ? order
+                 : semver_prerelease_compare(*a_end == '-' ? a_end + 1 : NULL,
+                                             *b_end == '-' ? b_end + 1 : NULL);
+}
+
+static const struct meta_format conan_recipe_rules = {
+    .version_compare = conan_recipe_compare,
+    .notation =
+        &(const struct notation){
+            .range_example = "1.2.3, [~1.2] or [>=1.2 <1.4.7]",
+            .characters = ".-_+",
+            .signs = { { "^", SIGN_CARET }, { "~", SIGN_TILDE } },
+            .lowest = "-0",
+            .less_is_lowest = true,
+            .least_is_lowest = true,
+            .enclosures = "[]",
+        },
+};
+
+static struct written conan_stem(struct arena *a, const char *name)
+{
+    const char *slash = strchr(name, '/');
+
+    if (!slash)
+        return (struct written){ 0 };
+    return (struct written){ arena_strndup(a, name, (size_t)(slash - name)),
+                             arena_strndup(a, slash + 1, strcspn(slash + 1, "/")) };
+}
+
+/* NAME/VERSIONS stands for every user, channel and revision. NAME/VERSION@USER/CHANNEL#REVISION is one
+ * reference. */
+static struct written conan_split(struct arena *a, const char *text)
+{
+    char *revision = arena_strdup(a, text), *origin = strsep(&revision, "#");
+
+    if (origin[strcspn(origin, "/@ ")] != '/')
+        return notation_split(a, text);
+    const char *recipe = strsep(&origin, "@");
+    if (slashes(recipe) > 1)
+        return (struct written){ recipe, revision ? revision : origin };
+    if (!origin && !revision)
+        return conan_stem(a, recipe);
+    if (!origin || !*origin)
+        return (struct written){ arena_printf(a, "%s/_/_", recipe), revision };
+    return (struct written){ arena_printf(a, "%s/%s%s", recipe, origin, slashes(origin) ? "" : "/_"),
+                             revision };
+}
+
+/* A binary package is NAME/VERSION/USER/CHANNEL/REVISION/package/ID. */
+static struct written conan_parent(struct arena *a, const char *name)
+{
+    enum { RECIPE_WORDS = 4, BINARY_SLASHES = 6 };
+    const char *revision = name;
+
+    if (slashes(name) != BINARY_SLASHES)
+        return (struct written){ 0 };
+    for (unsigned i = 0; i < RECIPE_WORDS; i++)
+        revision = strchr(revision, '/') + 1;
+    return (struct written){ arena_strndup(a, name, (size_t)(revision - name) - 1),
+                             arena_strndup(a, revision, strcspn(revision, "/")) };
+}
+
+const struct notation conan_notation = {
+    .name_example = "zlib/1.3, zlib/[>=1.2 <1.3] or zlib/1.3@user/channel#REVISION",
+    .range_example = "a revision, or several with commas",
+    .split = conan_split,
+    .characters = ".-_+",
+    .stem = conan_stem,
+    .stem_rules = &conan_recipe_rules,
+    .parent = conan_parent,
+};
+
+const struct format_clients conan_clients = {
+    .index_path = "v2/conans/{name}/revisions",
+    .coordinates = coordinates_of_folders,
+    .ecosystem = { "conan", "ConanCenter", "/", "" },
+};

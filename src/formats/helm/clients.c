@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How people, clients and security tools name the packages of helm, and what their files tell. */
+#include <string.h>
+
+#include "src/formats/clients.h"
+
+/* helm's commands write ALIAS/CHART, where the alias is the user's own name for a repository. */
+static struct written helm_split(struct arena *a, const char *text)
+{
+    struct written w = notation_split(a, text);
+
+    if (slashes(w.name) == 1)
+        w.name = strchr(w.name, '/') + 1;
+    return w;
+}
+
+const struct notation helm_notation = { NODE_SEMVER, .name_example = "nginx@1.3.0", .split = helm_split };
+
+const struct format_clients helm_clients = {
+    .index_path = "index.yaml",
+    .coordinates = coordinates_of_archive,
+    .contents = { { "*.tgz", NULL, "Chart.yaml", contents_from_yaml, "dependencies" } },
+};

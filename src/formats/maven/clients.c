@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How people, clients and security tools name the packages of maven, and what their files tell. */
+#include <ctype.h>
+#include <fnmatch.h>
+#include <string.h>
+
+#include "pantera/json.h"
+#include "pantera/xml.h"
+#include "src/formats/clients.h"
+
+/* Gradle writes GROUP:ARTIFACT:VERSION[:CLASSIFIER], and Maven GROUP:ARTIFACT[:TYPE[:CLASSIFIER]]:VERSION,
+ * perhaps with a scope behind it. So the version is the first part that begins like one, or else the last. */
+static struct written maven_split(struct arena *a, const char *text)
+{
+    size_t group = strcspn(text, ":@ ");
+
+    if (text[group] != ':')
+        return notation_split(a, text);
+    struct written w = notation_split(a, text + group + 1);
+    w.name = arena_printf(a, "%.*s:%s", (int)group, text, w.name);
+    while (w.versions && isalpha((unsigned char)*w.versions) && strchr(w.versions, ':'))
+        w.versions = strchr(w.versions, ':') + 1;
+    if (w.versions)
+        w.versions = arena_strndup(a, w.versions, strcspn(w.versions, ":@"));
+    return w;
+}
+
+const struct notation maven_notation = {
+    .name_example = "org.example:lib:1.3.0",
+    .range_example = "1.2.3, 1.+ or [1.2,1.4.7)",
+    .split = maven_split,
+    .characters = ".-_+",
+    .lowest = "-alpha",
+    .intervals = true,
+};
+
+/* group/as/folders/name/version/name-version.ext */
+static void read_maven(struct arena *a, const char *path, struct coordinates *ret)
+{
+    const char *s[PATH_SEGMENTS], *rest;
+    char *group;
+
+    if (path_segments(a, path, s, &rest) < 3 || !*rest)
+        return;
+    if (strncmp(s[0], s[2], strlen(s[2])) != 0 || s[0][strlen(s[2])] != '-')
+        return;
+    group = arena_strdup(a, rest);
+    for (char *c = group; *c; c++)
+        if (*c == '/')
+            *c = '.';
+    *ret = (struct coordinates){ group, s[2], s[1] };
+}
+
+static void pom_close(void *arg, const char *path, const char *text)
+{
+    struct package_contents *c = arg;
+    const char *group = json_get_text(c->element, "groupId"),
+               *artifact = json_get_text(c->element, "artifactId");
+
+    if (fnmatch("project/dependencies/dependency/*", path, FNM_PATHNAME) == 0) {
+        json_object_set_new(c->element, strrchr(path, '/') + 1, json_string(text));
+    } else if (strcmp(path, "project/dependencies/dependency") == 0) {
+        if (*group && *artifact)
+            contents_depend(c, arena_printf(&c->arena, "%s:%s", group, artifact),
+                            json_get_text(c->element, "version"));
+        json_object_clear(c->element);
+    }
+}
+
+static void from_xml(struct package_contents *c, char *text, const char *key)
+{
+    c->element = json_in(&c->arena, json_object());
+    (void)xml_read(text, strlen(text), &(struct xml_reader){ NULL, pom_close, c, CONTENTS_TEXT_MOST }, NULL);
+}
+
+/* "org.example:lib_2.13" is org/example/lib_2.13. */
+static const char *folders(struct arena *a, const char *name)
+{
+    char *path = arena_strdup(a, name), *colon = strchr(path, ':');
+
+    for (char *c = path; colon && c <= colon; c++)
+        if (*c == '.' || *c == ':')
+            *c = '/';
+    return path;
+}
+
+const struct format_clients maven_clients = {
+    .index_path = "{name}/maven-metadata.xml",
+    .index_name = folders,
+    .coordinates = read_maven,
+    .contents = { { "*.pom", NULL, NULL, from_xml, NULL } },
+    .ecosystem = { "maven", "Maven", ":", "" },
+};

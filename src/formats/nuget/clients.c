@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How people, clients and security tools name the packages of nuget, and what their files tell. */
+#include <fnmatch.h>
+#include <string.h>
+
+#include "pantera/xml.h"
+#include "src/formats/clients.h"
+
+const struct notation nuget_notation = {
+    .name_example = "Newtonsoft.Json@13.0.1",
+    .range_example = "1.2.3, 1.* or [1.2,1.4.7)",
+    .characters = ".-+",
+    .digit_first = true,
+    .optional_v = true,
+    .lowest = "-0",
+    .intervals = true,
+};
+
+static void nuspec_open(void *c, const char *path, const char *const *attributes)
+{
+    if (fnmatch("package/metadata/dependencies*/dependency", path, 0) == 0)
+        contents_depend(c, xml_attribute(attributes, "id"), xml_attribute(attributes, "version"));
+}
+
+static void from_xml(struct package_contents *c, char *text, const char *key)
+{
+    (void)xml_read(text, strlen(text), &(struct xml_reader){ nuspec_open, NULL, c, CONTENTS_TEXT_MOST },
+                   NULL);
+}
+
+const struct format_clients nuget_clients = {
+    .index_path = "registrations/{name}/index.json",
+    .index_name = lower_case_key,
+    .coordinates = coordinates_of_folders,
+    .contents = { { "*.nupkg", NULL, "*.nuspec", from_xml, NULL } },
+    .ecosystem = { "nuget", "NuGet", "/", "" },
+};
