@@ -7,6 +7,7 @@
 #include "api/internal.h"
 #include "api/sign_in.h"
 #include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/meta_provider.h"
 #include "pantera/meta_role.h"
 #include "pantera/meta_user.h"
@@ -155,11 +156,6 @@ struct replacing {
     void *context; /* req->context of the caller; restored before `done` */
 };
 
-static void args_release(void *args)
-{
-    json_decref(args);
-}
-
 static void replace_done(struct http_request *req, enum err e, const struct why *why, json_t *result,
                          void *arg)
 {
@@ -202,7 +198,7 @@ void session_replace(struct http_request *req, const char *op, json_t *args, ses
     };
     r->principal.epoch_ms = now > r->principal.epoch_ms ? now : r->principal.epoch_ms + 1;
     r->session.principal = &r->principal;
-    http_on_end(req, args_release, args);
+    http_on_end(req, json_release, args);
     (void)session_sign(req, &r->session, replace_signed, r);
 }
 
@@ -439,15 +435,10 @@ void auth_tokens_get(struct http_request *req)
     tokens_answer(req, principal_of(req)->name);
 }
 
-static void token_deleted(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 void token_revoke(struct http_request *req, const char *user, const char *id, const char *type)
 {
     api_propose(req, "token.revoke", json_pack("{s:s, s:s, s:s}", "user", user, "id", id, "type", type),
-                token_deleted);
+                api_done_204);
 }
 
 void auth_tokens_delete(struct http_request *req)
@@ -486,18 +477,13 @@ void auth_sessions_delete(struct http_request *req)
 
 /* --- the key that signs tokens --- */
 
-static void key_replaced(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 static void key_made(struct http_request *req, enum err e, const struct why *why, json_t *key, void *arg)
 {
     if (e)
         reply_fail(req, e, why);
     else
         api_propose(req, "signing_key.replace",
-                    json_pack("{s:o, s:b}", "signing_key", key, "end_tokens", arg != NULL), key_replaced);
+                    json_pack("{s:o, s:b}", "signing_key", key, "end_tokens", arg != NULL), api_done_204);
 }
 
 static void key_replace(struct http_request *req, json_t *body)

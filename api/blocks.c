@@ -182,11 +182,6 @@ static void created(struct http_request *req, json_t *result)
     reply_done(req, 201, count ? block_json(req, &rows[0], clock_wall_ms()) : json_incref(result));
 }
 
-static void done_204(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 /* Gives `args` our name of the format, also from a package URL or from "FORMAT:PACKAGE". False: the error
  * response has been sent. */
 static bool package_resolve(struct http_request *req, json_t *args)
@@ -234,7 +229,7 @@ static void put_body(struct http_request *req, json_t *body)
     json_t *args = json_pack("{s:I}", "id", (json_int_t)id_of(req));
 
     if (args_read(req, body, texts, args))
-        api_propose(req, "block.change", args, done_204);
+        api_propose(req, "block.change", args, api_done_204);
     else
         json_decref(args);
 }
@@ -248,7 +243,7 @@ void blocks_put(struct http_request *req)
 void blocks_delete(struct http_request *req)
 {
     if (may_everywhere(req))
-        api_propose(req, "block.remove", json_pack("{s:I}", "id", (json_int_t)id_of(req)), done_204);
+        api_propose(req, "block.remove", json_pack("{s:I}", "id", (json_int_t)id_of(req)), api_done_204);
 }
 
 /* --- feeds of malicious packages --- */

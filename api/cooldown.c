@@ -7,6 +7,7 @@
 #include "api/repositories.h"
 #include "api/settings.h"
 #include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/meta_cooldown.h"
 #include "pantera/meta_dashboard.h"
 #include "pantera/meta_setting.h"
@@ -32,11 +33,6 @@ static void config_step(struct http_request *req, json_t *result)
         api_propose(req, "cooldown.config", json_copy(req->context), config_step);
 }
 
-static void args_release(void *args)
-{
-    json_decref(args);
-}
-
 void cooldown_save(struct http_request *req, json_t *body)
 {
     struct why why = { "" };
@@ -47,7 +43,7 @@ void cooldown_save(struct http_request *req, json_t *body)
     }
     req->context =
         json_pack("{s:s, s:O, s:s}", "name", COOLDOWN_SETTING, "patch", body, "by", principal_of(req)->name);
-    http_on_end(req, args_release, req->context);
+    http_on_end(req, json_release, req->context);
     config_step(req, NULL);
 }
 
@@ -163,11 +159,6 @@ void cooldown_blocked_get(struct http_request *req)
 
 /* --- unblocking --- */
 
-static void done_204(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 static bool repository_seen(struct http_request *req)
 {
     struct repository_row row;
@@ -186,7 +177,7 @@ static void unblock_body(struct http_request *req, json_t *body)
         api_propose(req, "cooldown.unblock",
                     json_pack("{s:s, s:s, s:s*, s:s}", "repo", req->params[0], "package", artifact, "version",
                               version, "by", principal_of(req)->name),
-                    done_204);
+                    api_done_204);
 }
 
 void cooldown_unblock_post(struct http_request *req)
@@ -211,6 +202,6 @@ void cooldown_unblock_all_post(struct http_request *req)
     if (!repository_seen(req))
         return;
     req->context = json_pack("{s:s, s:s}", "repo", req->params[0], "by", principal_of(req)->name);
-    http_on_end(req, args_release, req->context);
+    http_on_end(req, json_release, req->context);
     unblock_step(req, NULL);
 }

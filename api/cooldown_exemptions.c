@@ -154,11 +154,6 @@ void cooldown_exemptions_post(struct http_request *req)
 
 /* --- deleting an exemption --- */
 
-static void done_204(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 void cooldown_exemptions_delete(struct http_request *req)
 {
     struct cooldown_exemption *list;
@@ -175,5 +170,5 @@ void cooldown_exemptions_delete(struct http_request *req)
         reply_fail_text(req, ERR_NOT_FOUND, "there is no exemption '%.40s'", text);
     else if (repo_granted(req, list[i].repo))
         api_propose(req, "cooldown.unexempt",
-                    json_pack("{s:I, s:s}", "id", id, "by", principal_of(req)->name), done_204);
+                    json_pack("{s:I, s:s}", "id", id, "by", principal_of(req)->name), api_done_204);
 }

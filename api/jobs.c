@@ -70,17 +70,12 @@ void jobs_get(struct http_request *req)
         reply_json(req, 200, job_json(req, &row));
 }
 
-static void no_content(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 void jobs_delete(struct http_request *req)
 {
     int64_t id = job_of(req);
 
     if (id)
-        api_propose(req, "job.cancel", json_pack("{s:I}", "id", (json_int_t)id), no_content);
+        api_propose(req, "job.cancel", json_pack("{s:I}", "id", (json_int_t)id), api_done_204);
 }
 
 static void started(struct http_request *req, json_t *result)
@@ -193,7 +188,7 @@ void restore_hold_delete(struct http_request *req)
     api_propose(
         req, "setting.put",
         json_pack("{s:s, s:b, s:s}", "name", HOLD_SETTING, "value", false, "by", principal_of(req)->name),
-        no_content);
+        api_done_204);
 }
 
 static void check_stores(struct http_request *req, json_t *body)

@@ -94,11 +94,6 @@ static void change_begin(struct http_request *req, json_t *body, void (*then)(st
         account_prove(req, password, code, then);
 }
 
-static void done_empty(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 /* --- status --- */
 
 void mfa_status_get(struct http_request *req)
@@ -294,5 +289,5 @@ void mfa_reset_delete(struct http_request *req)
     if (strcmp(req->params[0], principal_of(req)->name) == 0)
         reply_fail_text(req, ERR_FORBIDDEN, "one's own: POST /api/v1/auth/mfa/disable");
     else
-        api_propose(req, "mfa.remove", json_pack("{s:s}", "user", req->params[0]), done_empty);
+        api_propose(req, "mfa.remove", json_pack("{s:s}", "user", req->params[0]), api_done_204);
 }

@@ -22,3 +22,13 @@ void api_propose(struct http_request *req, const char *op, json_t *args,
     p->then = then;
     auth_propose(req, op, args, proposed, p);
 }
+
+void api_done_200(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, NULL);
+}
+
+void api_done_204(struct http_request *req, json_t *result)
+{
+    reply_done(req, 204, NULL);
+}

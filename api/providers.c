@@ -213,18 +213,13 @@ void providers_toggle(struct http_request *req)
     api_body(req, toggle_body);
 }
 
-static void deleted(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 void providers_delete(struct http_request *req)
 {
     json_int_t id;
     if (!id_parse(req->params[0], &id))
         reply_fail_text(req, ERR_NOT_FOUND, "Auth provider not found");
     else
-        api_propose(req, "provider.delete", json_pack("{s:I}", "id", id), deleted);
+        api_propose(req, "provider.delete", json_pack("{s:I}", "id", id), api_done_204);
 }
 
 /* --- identities --- */
@@ -256,7 +251,7 @@ static void identity_body(struct http_request *req, json_t *body)
         api_propose(req, "sso.link",
                     json_pack("{s:s, s:s, s:s, s:s}", "name", req->params[0], "provider", p.type, "issuer",
                               p.issuer, "subject", subject),
-                    deleted);
+                    api_done_204);
 }
 
 void identities_put(struct http_request *req)
@@ -267,5 +262,5 @@ void identities_put(struct http_request *req)
 void identities_delete(struct http_request *req)
 {
     api_propose(req, "sso.unlink",
-                json_pack("{s:s, s:s}", "name", req->params[0], "provider", req->params[1]), deleted);
+                json_pack("{s:s, s:s}", "name", req->params[0], "provider", req->params[1]), api_done_204);
 }

@@ -25,11 +25,6 @@ void read_only_get(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "items", items));
 }
 
-static void done(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 static void begin(struct http_request *req, json_t *body)
 {
     bool bad = false;
@@ -41,7 +36,7 @@ static void begin(struct http_request *req, json_t *body)
         api_propose(req, "read_only.put",
                     json_pack("{s:s*, s:s*, s:s}", "name", req->params[0], "reason", reason, "by",
                               principal_of(req)->name),
-                    done);
+                    api_done_204);
 }
 
 /* The request may name a repository; without one it is about all of them. */
@@ -61,5 +56,5 @@ void read_only_put(struct http_request *req)
 void read_only_delete(struct http_request *req)
 {
     if (may_change(req))
-        api_propose(req, "read_only.delete", json_pack("{s:s*}", "name", req->params[0]), done);
+        api_propose(req, "read_only.delete", json_pack("{s:s*}", "name", req->params[0]), api_done_204);
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/json.h"
 #include "pantera/meta_role.h"
 #include "pantera/registry.h"
 #include "pantera/text.h"
@@ -87,11 +88,6 @@ static void put_done(struct http_request *req, json_t *result)
     reply_done(req, 201, NULL);
 }
 
-static void permissions_release(void *arg)
-{
-    json_decref(arg);
-}
-
 /* The permissions as text in the arena, for grants_cover. */
 static const char *text_of(struct http_request *req, const json_t *json)
 {
@@ -123,7 +119,7 @@ static void put_body(struct http_request *req, json_t *body)
         return;
     }
     req->context = json_incref(permissions);
-    http_on_end(req, permissions_release, permissions);
+    http_on_end(req, json_release, permissions);
     api_propose(req, "role.put",
                 json_pack("{s:s, s:o, s:b, s:b}", "name", name, "permissions", permissions, "create",
                           may(req->principal, PERM_ROLE_CREATE), "update",
@@ -135,11 +131,6 @@ void roles_put(struct http_request *req)
 {
     if (may_put(req, PERM_ROLE_CREATE, PERM_ROLE_UPDATE))
         api_body(req, put_body);
-}
-
-static void done_empty(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, NULL);
 }
 
 /* To enable, disable or delete a role, the caller needs all permissions that it grants. False: some
@@ -159,7 +150,7 @@ void roles_delete(struct http_request *req)
 {
     if (!power_over(req, role_name(req)))
         return;
-    api_propose(req, "role.delete", json_pack("{s:s}", "name", role_name(req)), done_empty);
+    api_propose(req, "role.delete", json_pack("{s:s}", "name", role_name(req)), api_done_200);
 }
 
 static void enable(struct http_request *req, bool enabled)
@@ -167,7 +158,7 @@ static void enable(struct http_request *req, bool enabled)
     const char *name = role_name(req);
     if (!power_over(req, name))
         return;
-    api_propose(req, "role.enable", json_pack("{s:s, s:b}", "name", name, "enabled", enabled), done_empty);
+    api_propose(req, "role.enable", json_pack("{s:s, s:b}", "name", name, "enabled", enabled), api_done_200);
 }
 
 void roles_enable(struct http_request *req)

@@ -312,11 +312,6 @@ static enum err prefixes_check(const json_t *prefixes, struct why *why)
     return OK;
 }
 
-static void prefixes_done(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, NULL);
-}
-
 static void prefixes_put(struct http_request *req, json_t *body)
 {
     json_t *prefixes = json_object_get(body, "prefixes");
@@ -330,7 +325,7 @@ static void prefixes_put(struct http_request *req, json_t *body)
         api_propose(req, "prefixes.put",
                     json_pack("{s:s, s:O, s:s}", "name", "prefixes", "prefixes", prefixes, "by",
                               principal_of(req)->name),
-                    prefixes_done);
+                    api_done_200);
 }
 
 void settings_prefixes_put(struct http_request *req)

@@ -210,11 +210,6 @@ void users_put(struct http_request *req)
 
 /* --- the rest --- */
 
-static void done_empty(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, NULL);
-}
-
 void user_delete(struct http_request *req, const char *name,
                  void (*then)(struct http_request *req, json_t *result))
 {
@@ -223,13 +218,13 @@ void user_delete(struct http_request *req, const char *name,
 
 void users_delete(struct http_request *req)
 {
-    user_delete(req, req->params[0], done_empty);
+    user_delete(req, req->params[0], api_done_200);
 }
 
 static void enable(struct http_request *req, bool enabled)
 {
     api_propose(req, "user.enable", json_pack("{s:s, s:b}", "name", req->params[0], "enabled", enabled),
-                done_empty);
+                api_done_200);
 }
 
 void users_enable(struct http_request *req)
@@ -243,11 +238,6 @@ void users_disable(struct http_request *req)
 }
 
 /* --- passwords: one's own needs the old one, that of another user needs a permission --- */
-
-static void password_changed(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, NULL);
-}
 
 static void password_replaced(struct http_request *req, enum err e, const struct why *why, json_t *session)
 {
@@ -265,7 +255,7 @@ static void password_ready(struct http_request *req, enum err e, const struct wh
     else if (wants_session)
         session_replace(req, "user.password", args, password_replaced);
     else
-        api_propose(req, "user.password", args, password_changed);
+        api_propose(req, "user.password", args, api_done_200);
 }
 
 /* Sends a new session only on request, because other clients expect an empty response. */

@@ -135,3 +135,9 @@ void cluster_figures(const struct cluster *shared, struct cluster_figures *ret)
         .write_times = &c->guard.write_times,
     };
 }
+
+void proposal_discard(struct proposal *p)
+{
+    json_decref(p->result);
+    free(p);
+}

@@ -46,6 +46,9 @@ json_t *api_time(int64_t ms); /* RFC 3339; 0: null */
  * is borrowed. A failure is answered with reply_fail. */
 void api_propose(struct http_request *req, const char *op, json_t *args,
                  void (*then)(struct http_request *req, json_t *result));
+/* Values of `then` that answer with that status and no body. */
+void api_done_200(struct http_request *req, json_t *result);
+void api_done_204(struct http_request *req, json_t *result);
 
 /* page (0-based; negative or not a number: 0), size (default 20, 1..LIMIT_PAGE_SIZE). */
 struct page {

@@ -31,6 +31,7 @@ void arena_release(struct arena *a); /* the empty arena can be used again */
 void arena_reset(struct arena *a);
 void *arena_alloc(struct arena *a, size_t size); /* zeroed, aligned for anything */
 char *arena_strdup(struct arena *a, const char *s);
+const char *arena_strdup_or_null(struct arena *a, const char *s); /* NULL stays NULL */
 char *arena_strndup(struct arena *a, const char *s, size_t length);
 void *arena_memdup(struct arena *a, const void *data, size_t size);
 char *arena_printf(struct arena *a, const char *fmt, ...) PRINTF_LIKE(2, 3);

@@ -120,5 +120,7 @@ void cluster_figures(const struct cluster *c, struct cluster_figures *ret);
 /* --- the operator's commands --- */
 /* Propose them like operations; any node forwards them to the leader: "cluster.status",
  * "cluster.add" {id, address}, "cluster.remove" {id}, "cluster.transfer" {id: 0 for any}. */
+/* The on_done of a proposal from malloc whose outcome nobody needs. */
+void proposal_discard(struct proposal *p);
 
 #endif

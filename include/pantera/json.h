@@ -24,6 +24,9 @@ json_t *json_read(const char *data, size_t size, size_t flags, json_error_t *ret
  * U+FFFD. Returns a new reference, or NULL. */
 json_t *json_read_foreign(const char *data, size_t size, size_t flags, json_error_t *ret_error);
 
+/* The member of an object if it is a string, otherwise "". */
+const char *json_get_text(const json_t *object, const char *key);
+void json_release(void *json); /* json_decref, as a callback */
 /* Gives `json` (or NULL) to the arena, which releases it, and returns it. */
 json_t *json_in(struct arena *a, json_t *json);
 /* A JSON string with the text, repaired in the same way. A new reference. */

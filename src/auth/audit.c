@@ -27,17 +27,11 @@ json_t *audit_envelope(const struct http_request *req)
 
 /* --- notes: proposals without a caller that waits for them --- */
 
-static void note_done(struct proposal *p)
-{
-    json_decref(p->result);
-    free(p);
-}
-
 static void note(struct cluster *c, struct loop *home, const char *op, json_t *args)
 {
     struct proposal *p = calloc(1, sizeof *p);
     check(p && args);
-    *p = (struct proposal){ .op = op, .args = args, .home = home, .on_done = note_done };
+    *p = (struct proposal){ .op = op, .args = args, .home = home, .on_done = proposal_discard };
     cluster_propose(c, p);
 }
 

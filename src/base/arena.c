@@ -151,6 +151,11 @@ char *arena_strndup(struct arena *a, const char *s, size_t length)
     return p;
 }
 
+const char *arena_strdup_or_null(struct arena *a, const char *s)
+{
+    return s ? arena_strdup(a, s) : NULL;
+}
+
 char *arena_strdup(struct arena *a, const char *s)
 {
     return arena_strndup(a, s, strlen(s));

@@ -126,53 +126,78 @@ bool clock_parse_http_date(const char *text, int64_t *ret_wall_ms)
     return true;
 }
 
-/* Reads "Z" or "+hh:mm" as minutes. */
-static bool read_offset(const char *text, int *ret_minutes)
+/* --- RFC 3339, without sscanf, because an index can have a hundred thousand times --- */
+
+struct scanned {
+    struct tm tm;
+    int ms, offset_minutes;
+    char mark; /* between date and time; 0: there is no time */
+    bool has_offset;
+};
+
+/* Reads a number of `count` digits up to `most`, and then the character `next` unless that is 0. */
+static bool number_scan(const char **at, int count, int most, char next, int *ret)
 {
+    for (*ret = 0; count > 0; count--, (*at)++) {
+        if (**at < '0' || **at > '9')
+            return false;
+        *ret = *ret * 10 + (**at - '0');
+    }
+    return *ret <= most && (!next || *(*at)++ == next);
+}
+
+static bool time_scan(const char *at, struct scanned *ret)
+{
+    struct tm *tm = &ret->tm;
     int hours, minutes;
-    *ret_minutes = 0;
-    if (strcmp(text, "Z") == 0 || strcmp(text, "z") == 0)
-        return true;
-    if ((*text != '+' && *text != '-') || !has_shape(text + 1, "00:00") ||
-        sscanf(text + 1, "%2d:%2d", &hours, &minutes) != 2 || hours > 23 || minutes > 59)
+
+    *ret = (struct scanned){ .ms = 0 };
+    if (!number_scan(&at, 4, 9999, '-', &tm->tm_year) || !number_scan(&at, 2, 12, '-', &tm->tm_mon) ||
+        !number_scan(&at, 2, 31, 0, &tm->tm_mday) || !tm->tm_mon || !tm->tm_mday)
         return false;
-    *ret_minutes = (*text == '-' ? -1 : 1) * (hours * 60 + minutes);
-    return true;
+    tm->tm_year -= 1900;
+    tm->tm_mon--;
+    ret->mark = *at++;
+    if (!ret->mark)
+        return true;
+    if (!strchr("Tt ", ret->mark) || !number_scan(&at, 2, 23, ':', &tm->tm_hour) ||
+        !number_scan(&at, 2, 59, ':', &tm->tm_min) || !number_scan(&at, 2, 60, 0, &tm->tm_sec))
+        return false;
+    if (*at == '.')
+        for (int scale = 100; *++at >= '0' && *at <= '9'; scale /= 10)
+            ret->ms += (*at - '0') * scale;
+    ret->has_offset = *at != 0;
+    if (*at != '+' && *at != '-')
+        return !*at || ((*at | 0x20) == 'z' && !at[1]);
+    int sign = *at++ == '-' ? -1 : 1;
+    if (!number_scan(&at, 2, 23, ':', &hours) || !number_scan(&at, 2, 59, 0, &minutes))
+        return false;
+    ret->offset_minutes = sign * (hours * 60 + minutes);
+    return !*at;
 }
 
 bool clock_parse_rfc3339(const char *text, int64_t *ret_wall_ms)
 {
-    char head[20] = "";
-    struct tm tm = { 0 };
-    int minutes = 0;
-    size_t n = strlen(text);
-    memcpy(head, text, n < 19 ? n : 19);
-    bool timed = has_shape(head, "0000-00-00a00:00:00");
-    if (!timed && (n != 10 || !has_shape(text, "0000-00-00")))
+    struct scanned s;
+    if (!time_scan(text, &s) || s.mark == ' ' || (s.mark && !s.has_offset))
         return false;
-    if (sscanf(head, "%4d-%2d-%2d%*c%2d:%2d:%2d", &tm.tm_year, &tm.tm_mon, &tm.tm_mday, &tm.tm_hour,
-               &tm.tm_min, &tm.tm_sec) < 3)
+    int day = s.tm.tm_mday;
+    if (s.tm.tm_sec == 60)
+        s.tm.tm_sec = 59;
+    time_t seconds = timegm(&s.tm);
+    if (s.tm.tm_mday != day)
         return false;
-    if (timed) {
-        const char *rest = text + 19;
-        if ((head[10] | 0x20) != 't')
-            return false;
-        if (*rest == '.') /* ignore parts of a second */
-            rest += 1 + strspn(rest + 1, "0123456789");
-        if (!read_offset(rest, &minutes))
-            return false;
-    }
-    int day = tm.tm_mday;
-    tm.tm_year -= 1900;
-    if (--tm.tm_mon < 0 || tm.tm_mon > 11 || tm.tm_hour > 23 || tm.tm_min > 59 || tm.tm_sec > 60)
-        return false;
-    if (tm.tm_sec == 60)
-        tm.tm_sec = 59;
-    time_t seconds = timegm(&tm);
-    if (tm.tm_mday != day)
-        return false;
-    *ret_wall_ms = ((int64_t)seconds - minutes * 60) * 1000;
+    *ret_wall_ms = ((int64_t)seconds - s.offset_minutes * 60) * 1000; /* without parts of a second */
     return true;
+}
+
+int64_t rfc3339_ms(const char *text)
+{
+    struct scanned s;
+    if (!text || !time_scan(text, &s) || !s.mark)
+        return 0;
+    int64_t ms = ((int64_t)timegm(&s.tm) - s.offset_minutes * 60) * 1000 + s.ms;
+    return ms > 0 ? ms : 0;
 }
 
 static uint64_t unit_ms(char unit, bool in_time)

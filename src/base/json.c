@@ -137,14 +137,21 @@ json_t *json_read_foreign(const char *data, size_t size, size_t flags, json_erro
     return ret;
 }
 
-static void release(void *json)
+void json_release(void *json)
 {
     json_decref(json);
 }
 
+const char *json_get_text(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+
+    return text ? text : "";
+}
+
 json_t *json_in(struct arena *a, json_t *json)
 {
-    arena_on_release(a, release, json);
+    arena_on_release(a, json_release, json);
     return json;
 }
 

@@ -3,14 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/json.h"
 #include "src/cli/cli.h"
-
-static const char *text_of(const json_t *block, const char *key)
-{
-    const char *text = json_string_value(json_object_get(block, key));
-
-    return text ? text : "";
-}
 
 static void problems_say(struct cli *cli, const json_t *rows)
 {
@@ -18,7 +12,7 @@ static void problems_say(struct cli *cli, const json_t *rows)
     size_t i;
 
     json_array_foreach (rows, i, row) {
-        char *problem = arena_strdup(&cli->arena, text_of(row, "problem"));
+        char *problem = arena_strdup(&cli->arena, json_get_text(row, "problem"));
         cli_tame(problem);
         if (*problem)
             cli_say("warning: block %lld does not work as written: %s. Remove it and add it again.",
@@ -51,15 +45,15 @@ int cli_block_list(struct cli *cli, int argc, char **argv)
 static void understood(struct cli *cli, json_t *block)
 {
     const json_t *matches = json_object_get(block, "matches");
-    const char *versions = text_of(block, "versions");
+    const char *versions = json_get_text(block, "versions");
 
     if (cli->json) {
         cli_print_json(block);
     } else if (matches) {
-        char *what =
-            arena_printf(&cli->arena, "%s package %s, %s%s", text_of(block, "format"),
-                         text_of(block, "package"), strcmp(versions, "*") == 0 ? "all versions" : "versions ",
-                         strcmp(versions, "*") == 0 ? "" : versions);
+        char *what = arena_printf(&cli->arena, "%s package %s, %s%s", json_get_text(block, "format"),
+                                  json_get_text(block, "package"),
+                                  strcmp(versions, "*") == 0 ? "all versions" : "versions ",
+                                  strcmp(versions, "*") == 0 ? "" : versions);
         cli_tame(what);
         printf("Block %lld: %s. It matches %lld stored version%s.\n",
                (long long)json_integer_value(json_object_get(block, "id")), what,

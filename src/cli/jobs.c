@@ -7,16 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/json.h"
 #include "pantera/strbuf.h"
 #include "src/cli/cli.h"
 
 enum { LOOK_EVERY_MS = 500 };
-
-static const char *text_of(const json_t *job, const char *name)
-{
-    const char *text = json_string_value(json_object_get(job, name));
-    return text ? text : "";
-}
 
 /* "objects 120, bytes 4096": the members of `progress` */
 static const char *progress_text(struct cli *cli, const json_t *job)
@@ -37,10 +32,11 @@ static const char *progress_text(struct cli *cli, const json_t *job)
 /* "backup 7 done: objects 120" */
 static const char *line_of(struct cli *cli, const json_t *job)
 {
-    const char *message = text_of(job, "message"), *detail = *message ? message : progress_text(cli, job);
-    return arena_printf(&cli->arena, "%s %lld %s%s%s", text_of(job, "kind"),
-                        (long long)json_integer_value(json_object_get(job, "id")), text_of(job, "state"),
-                        *detail ? ": " : "", detail);
+    const char *message = json_get_text(job, "message"),
+               *detail = *message ? message : progress_text(cli, job);
+    return arena_printf(&cli->arena, "%s %lld %s%s%s", json_get_text(job, "kind"),
+                        (long long)json_integer_value(json_object_get(job, "id")),
+                        json_get_text(job, "state"), *detail ? ": " : "", detail);
 }
 
 static void show(struct cli *cli, const json_t *job)
@@ -58,8 +54,8 @@ static void notes_show(const json_t *progress)
     size_t i;
 
     json_array_foreach (notes, i, note)
-        cli_say("%s%s%s: %s", text_of(note, "repository"), *text_of(note, "package") ? "/" : "",
-                text_of(note, "package"), text_of(note, "note"));
+        cli_say("%s%s%s: %s", json_get_text(note, "repository"), *json_get_text(note, "package") ? "/" : "",
+                json_get_text(note, "package"), json_get_text(note, "note"));
     if (json_integer_value(json_object_get(progress, "incomplete")) > (json_int_t)json_array_size(notes))
         cli_say("the log of the leader has the notes about the other packages");
 }
@@ -67,7 +63,7 @@ static void notes_show(const json_t *progress)
 static int ended(struct cli *cli, const json_t *job)
 {
     notes_show(json_object_get(job, "progress"));
-    bool done = strcmp(text_of(job, "state"), "done") == 0;
+    bool done = strcmp(json_get_text(job, "state"), "done") == 0;
     if (done && json_integer_value(json_object_get(json_object_get(job, "progress"), "lost")) == 0) {
         show(cli, job);
         return CLI_OK;
@@ -123,7 +119,7 @@ static int wait_for(struct cli *cli, long long id)
     for (;;) {
         int code;
         json_t *job = cli_must(cli, "GET", path, NULL, &code);
-        const char *state = text_of(job, "state");
+        const char *state = json_get_text(job, "state");
         bool active = strcmp(state, "waiting") == 0 || strcmp(state, "running") == 0;
         if (people && job)
             fprintf(stderr, "\r\033[K%s", active ? progress_text(cli, job) : "");
@@ -133,9 +129,9 @@ static int wait_for(struct cli *cli, long long id)
             return code;
         }
         const json_t *progress = json_object_get(job, "progress");
-        if (strcmp(text_of(progress, "phase"), "restarting") == 0) {
+        if (strcmp(json_get_text(progress, "phase"), "restarting") == 0) {
             cli->restoring = true;
-            losses = arena_strdup(&cli->arena, text_of(progress, "losses"));
+            losses = arena_strdup(&cli->arena, json_get_text(progress, "losses"));
         }
         json_decref(job);
         if (!job && code != CLI_UNAVAILABLE)

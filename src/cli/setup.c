@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/json.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "src/cli/cli.h"
@@ -16,17 +17,10 @@
 
 enum { FILE_MOST = 4 << 20 };
 
-static const char *text_of(const json_t *file, const char *member)
-{
-    const char *text = json_string_value(json_object_get(file, member));
-
-    return text ? text : "";
-}
-
 /* "~/.npmrc" with the home folder. If it is a link, as in many collections of dotfiles, the linked file. */
 static const char *path_of(struct cli *cli, const json_t *file)
 {
-    const char *path = text_of(file, "path"), *home = getenv("HOME");
+    const char *path = json_get_text(file, "path"), *home = getenv("HOME");
     char *real;
 
     if (strncmp(path, "~/", 2) == 0)
@@ -63,7 +57,8 @@ static const char *file_read(struct cli *cli, const char *path)
 static const char *merged(struct cli *cli, const json_t *file, const char *path, const char *token)
 {
     struct arena *a = &cli->arena;
-    const char *old = file_read(cli, path), *how = text_of(file, "how"), *text = text_of(file, "text");
+    const char *old = file_read(cli, path), *how = json_get_text(file, "how"),
+               *text = json_get_text(file, "text");
     const char *login = arena_printf(a, "__token__:%s", token), *whole = NULL;
 
     if (!old)
@@ -111,7 +106,7 @@ static json_t *files_of(struct cli *cli, const char *client, const char *reposit
     size_t i;
 
     json_array_foreach (json_object_get(answer, "files"), i, file) {
-        const char *name = text_of(file, "client");
+        const char *name = json_get_text(file, "client");
         if (strcmp(name, client) == 0)
             json_array_append(files, file);
         else if (!strstr(others.text, name))
@@ -119,7 +114,7 @@ static json_t *files_of(struct cli *cli, const char *client, const char *reposit
     }
     if (answer && !json_array_size(files)) {
         cli_say("'%s' is a %s repository, and '%s' can't be set up for it%s%s", repository,
-                text_of(answer, "type"), client, others.length ? "; these can: " : "", others.text);
+                json_get_text(answer, "type"), client, others.length ? "; these can: " : "", others.text);
         *ret_exit = CLI_USAGE;
     }
     json_decref(answer);
@@ -159,7 +154,7 @@ static int setup_write(struct cli *cli, const json_t *files, const char *client,
     if (!(token = token_make(cli, client, repository, &code)))
         return code;
     json_array_foreach ((json_t *)files, i, file) {
-        const char *path = path_of(cli, file), *text = merged(cli, file, path, text_of(token, "token"));
+        const char *path = path_of(cli, file), *text = merged(cli, file, path, json_get_text(token, "token"));
         if (!text || !file_write(cli, path, text))
             code = CLI_FAILED;
         else
@@ -167,8 +162,8 @@ static int setup_write(struct cli *cli, const json_t *files, const char *client,
     }
     printf("The token may %s '%s'%s%s. To end it: pantera token revoke %s\n",
            cli_option(cli, "publish") ? "read and write" : "read", repository,
-           *text_of(token, "expires_at") ? " until " : "", text_of(token, "expires_at"),
-           text_of(token, "id"));
+           *json_get_text(token, "expires_at") ? " until " : "", json_get_text(token, "expires_at"),
+           json_get_text(token, "id"));
     json_decref(token);
     return code;
 }
@@ -181,7 +176,7 @@ int cli_setup(struct cli *cli, int argc, char **argv)
 
     if (files && cli_option(cli, "print"))
         json_array_foreach (files, i, file)
-            printf("%s# %s\n%s", i ? "\n" : "", text_of(file, "path"), text_of(file, "text"));
+            printf("%s# %s\n%s", i ? "\n" : "", json_get_text(file, "path"), json_get_text(file, "text"));
     else if (files)
         code = setup_write(cli, files, argv[0], argv[1]);
     json_decref(files);

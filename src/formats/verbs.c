@@ -6,6 +6,7 @@
 
 #include "pantera/auth.h"
 #include "pantera/document.h"
+#include "pantera/package.h"
 #include "pantera/reply.h"
 #include "pantera/strbuf.h"
 
@@ -128,4 +129,9 @@ void format_route(struct http_request *req, const struct repo *repo, const char 
         reply_fail(req, refusal_repo(req->principal, repo->name, true, r->action, &why), &why);
     else
         r->handle(req, repo, values);
+}
+
+void format_delete_file(struct http_request *req, const struct repo *repo, const char *const *params)
+{
+    package_remove(req, repo, *params, false, reply_changed);
 }

@@ -35,5 +35,7 @@ void format_route(struct http_request *req, const struct repo *repo, const char 
 enum { FORMAT_PATH_VALUES = 5 };
 bool format_path_fits(struct arena *a, const char *form, const char *path,
                       const char *values[FORMAT_PATH_VALUES]);
+/* The handler of a route that deletes the file that its first parameter names. */
+void format_delete_file(struct http_request *req, const struct repo *repo, const char *const *params);
 
 #endif

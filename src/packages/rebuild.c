@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/arena.h"
 #include "pantera/json.h"
 #include "pantera/log.h"
 #include "pantera/text.h"
@@ -258,21 +259,16 @@ static void on_chosen(struct work *work)
 
 /* --- LIST --- */
 
-static const char *copy_of(struct arena *a, const char *text)
-{
-    return text ? arena_strdup(a, text) : NULL;
-}
-
 static void on_file(const struct stored_file *file, void *arg)
 {
     struct rebuild *r = &((struct rebuilding *)arg)->rebuild;
     struct stored_file copy = *file;
 
-    copy.path = copy_of(&r->arena, file->path);
-    copy.content_type = copy_of(&r->arena, file->content_type);
-    copy.owner = copy_of(&r->arena, file->owner);
-    copy.name = copy_of(&r->arena, file->name);
-    copy.version = copy_of(&r->arena, file->version);
+    copy.path = arena_strdup_or_null(&r->arena, file->path);
+    copy.content_type = arena_strdup_or_null(&r->arena, file->content_type);
+    copy.owner = arena_strdup_or_null(&r->arena, file->owner);
+    copy.name = arena_strdup_or_null(&r->arena, file->name);
+    copy.version = arena_strdup_or_null(&r->arena, file->version);
     r->files = arena_grow(&r->arena, r->files, r->file_count, sizeof copy);
     r->files[r->file_count++] = copy;
 }

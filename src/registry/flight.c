@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/arena.h"
 #include "pantera/clock.h"
 #include "pantera/gen.h"
 #include "pantera/ids.h"
@@ -326,11 +327,6 @@ static void on_tick(uv_timer_t *timer)
 
 /* --- the beginning --- */
 
-static const char *copied(struct arena *a, const char *s)
-{
-    return s ? arena_strdup(a, s) : NULL;
-}
-
 static void order_copy(struct flight *f, const struct flight_order *o)
 {
     struct arena *a = &f->arena;
@@ -338,14 +334,14 @@ static void order_copy(struct flight *f, const struct flight_order *o)
     f->order = *o;
     f->order.path = arena_strdup(a, o->path);
     f->order.url_path = o->url_path ? arena_strdup(a, o->url_path) : percent_encode(a, o->path, true);
-    f->order.accept = copied(a, o->accept);
-    f->order.content_type = copied(a, o->content_type);
-    f->order.package = copied(a, o->package);
-    f->order.version = copied(a, o->version);
+    f->order.accept = arena_strdup_or_null(a, o->accept);
+    f->order.content_type = arena_strdup_or_null(a, o->content_type);
+    f->order.package = arena_strdup_or_null(a, o->package);
+    f->order.version = arena_strdup_or_null(a, o->version);
     if (o->urls) {
         struct remote_urls *urls = arena_memdup(a, o->urls, sizeof *urls);
         for (unsigned i = 0; i < urls->count; i++)
-            urls->list[i] = copied(a, urls->list[i]);
+            urls->list[i] = arena_strdup_or_null(a, urls->list[i]);
         f->order.urls = urls;
     }
     if (o->facts) {
@@ -356,10 +352,10 @@ static void order_copy(struct flight *f, const struct flight_order *o)
         return;
     f->index = *o->index;
     f->index.path = arena_strdup(a, o->index->path);
-    f->index.package = copied(a, o->index->package);
-    f->index.url_path = copied(a, o->index->url_path);
-    f->index.accept = copied(a, o->index->accept);
-    f->index.variant = copied(a, o->index->variant);
+    f->index.package = arena_strdup_or_null(a, o->index->package);
+    f->index.url_path = arena_strdup_or_null(a, o->index->url_path);
+    f->index.accept = arena_strdup_or_null(a, o->index->accept);
+    f->index.variant = arena_strdup_or_null(a, o->index->variant);
     f->order.index = &f->index;
 }
 

@@ -190,12 +190,6 @@ void flight_dated(struct flight *f)
         flight_end(f, ERR_UPSTREAM, &(struct why){ "upstream's headers are not valid text" });
 }
 
-static void on_seen(struct proposal *p)
-{
-    json_decref(p->result);
-    free(p);
-}
-
 void flight_unchanged(struct flight *f)
 {
     struct upstream_row row;
@@ -213,7 +207,7 @@ void flight_unchanged(struct flight *f)
         *p = (struct proposal){
             .op = "upstream.seen",
             .home = &f->worker->loop,
-            .on_done = on_seen,
+            .on_done = proposal_discard,
             .args = json_pack("{s:I, s:s, s:o}", "repo_id", (json_int_t)f->repo.id, "path", f->order.path,
                               "upstream", upstream_args(f)),
         };

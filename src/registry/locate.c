@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/arena.h"
 #include "pantera/budget.h"
 #include "pantera/clock.h"
 #include "pantera/gen.h"
@@ -47,11 +48,6 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
 }
 
 /* --- asking an index --- */
-
-static const char *copied(struct arena *a, const char *s)
-{
-    return s ? arena_strdup(a, s) : NULL;
-}
 
 /* The documents that may lead to the file at one depth of the search. */
 struct candidates {
@@ -272,7 +268,7 @@ static void on_index_opened(struct source *s, void *arg)
     unsigned depth = l->trail.count - 1;
 
     l->source = s;
-    l->remote = copied(&l->arena, s->remote);
+    l->remote = arena_strdup_or_null(&l->arena, s->remote);
     if (s->concealed && (l->want.index_optional || l->want.named_by_index))
         s->err = ERR_NOT_FOUND;
     l->concealed = s->concealed;
@@ -296,10 +292,10 @@ struct file_facts file_facts_copy(struct arena *a, const struct file_facts *fact
 {
     struct file_facts copy = *facts;
 
-    copy.url = copied(a, facts->url);
-    copy.remote = copied(a, facts->remote);
-    copy.package = copied(a, facts->package);
-    copy.version = copied(a, facts->version);
+    copy.url = arena_strdup_or_null(a, facts->url);
+    copy.remote = arena_strdup_or_null(a, facts->remote);
+    copy.package = arena_strdup_or_null(a, facts->package);
+    copy.version = arena_strdup_or_null(a, facts->version);
     return copy;
 }
 
@@ -308,10 +304,10 @@ static struct document document_copy(struct arena *a, const struct document *d)
     struct document copy = *d;
 
     copy.path = arena_strdup(a, d->path);
-    copy.package = copied(a, d->package);
-    copy.url_path = copied(a, d->url_path);
-    copy.accept = copied(a, d->accept);
-    copy.variant = copied(a, d->variant);
+    copy.package = arena_strdup_or_null(a, d->package);
+    copy.url_path = arena_strdup_or_null(a, d->url_path);
+    copy.accept = arena_strdup_or_null(a, d->accept);
+    copy.variant = arena_strdup_or_null(a, d->variant);
     copy.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
     return copy;
 }
@@ -331,8 +327,8 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
     l->arg = arg;
     l->want = *want;
     l->want.path = arena_strdup(a, want->path);
-    l->want.package = copied(a, want->package);
-    l->want.version = copied(a, want->version);
+    l->want.package = arena_strdup_or_null(a, want->package);
+    l->want.version = arena_strdup_or_null(a, want->version);
     l->want.url_path = want->url_path ? arena_strdup(a, want->url_path) : percent_encode(a, want->path, true);
     l->want.accept = l->want.content_type = NULL; /* they do not outlive the request */
     l->want.index = &l->index;

@@ -210,12 +210,6 @@ void cooldown_decide(struct registry *r, struct arena *a, const struct repo *rep
     policy_view_release(v);
 }
 
-static void on_recorded(struct proposal *p)
-{
-    json_decref(p->result);
-    free(p);
-}
-
 void policy_record(struct worker *w, const struct repo *repo, const char *package, const char *version,
                    const struct cooldown_verdict *verdict)
 {
@@ -228,7 +222,7 @@ void policy_record(struct worker *w, const struct repo *repo, const char *packag
     *p = (struct proposal){
         .op = "cooldown.block",
         .home = &w->loop,
-        .on_done = on_recorded,
+        .on_done = proposal_discard,
         .args = json_pack("{s:I, s:s, s:s, s:s, s:I, s:I}", "repo_id", (json_int_t)repo->id, "package",
                           package, "version", version, "reason", verdict->reason, "released_ms",
                           (json_int_t)verdict->since_ms, "until_ms", (json_int_t)verdict->until_ms),

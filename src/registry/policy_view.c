@@ -231,12 +231,6 @@ void policy_view_note(const struct policy_view *v, const char *version)
     uv_mutex_unlock(&u->lock);
 }
 
-static void on_told(struct proposal *p)
-{
-    json_decref(p->result);
-    free(p);
-}
-
 void policy_view_flush(struct worker *w, const struct policy_view *v)
 {
     struct policy_unseen *u = v ? v->unseen : NULL;
@@ -262,7 +256,7 @@ void policy_view_flush(struct worker *w, const struct policy_view *v)
     *p = (struct proposal){
         .op = "cooldown.seen",
         .home = &w->loop,
-        .on_done = on_told,
+        .on_done = proposal_discard,
         .args = json_pack("{s:I, s:s, s:o}", "repo_id", (json_int_t)v->repo_id, "package", v->package,
                           "versions", versions),
     };

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/meta_format.h"
 #include "pantera/meta_repository.h"
@@ -94,11 +95,6 @@ static int64_t noted_since(struct meta_reader *r)
     return day * DAY_MS;
 }
 
-static void config_free(void *config)
-{
-    json_decref(config);
-}
-
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo)
 {
     struct retention *t = arena_alloc(a, sizeof *t);
@@ -109,7 +105,7 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
     if (!reader_has(r, "retention") || repository_get(r, a, repo, &row) ||
         !(config = json_loads(row.config, 0, NULL)))
         return NULL;
-    arena_on_release(a, config_free, config); /* the rules borrow its strings */
+    arena_on_release(a, json_release, config); /* the rules borrow its strings */
     rules = json_object_get(json_object_get(config, "repo"), "retention");
     if (json_array_size(rules) == 0 || rules_read(rules, t, NULL))
         return NULL;

@@ -86,13 +86,8 @@ void packyard_components_put(struct http_request *req)
     api_body(req, put);
 }
 
-static void deleted(struct http_request *req, json_t *result)
-{
-    reply_done(req, 204, NULL);
-}
-
 /* Its keys stay in the list, and open nothing. */
-/* A key belongs to the name of its component. So the keys are revoked before the component is deleted;
+/* A key belongs to the name of its component. So the keys are revoked before the component is api_done_204;
  * otherwise they would open the next component with that name. */
 struct deletion {
     struct token *keys;
@@ -115,7 +110,7 @@ static void deletion_step(struct http_request *req, enum err e, const struct why
         api_propose(req, "setting.merge",
                     json_pack("{s:s, s:{s:n}, s:s}", "name", COMPONENTS_SETTING, "patch", name, "by",
                               ((const struct principal *)req->principal)->name),
-                    deleted);
+                    api_done_204);
 }
 
 void packyard_components_delete(struct http_request *req)

@@ -6,11 +6,11 @@
 
 #include "pantera/archive.h"
 #include "pantera/budget.h"
+#include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "pantera/toml.h"
 #include "src/formats/cargo/cargo.h"
-#include "src/formats/rfc3339.h"
 #include "src/formats/semver.h"
 
 /* --- names --- */

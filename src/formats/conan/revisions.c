@@ -8,7 +8,6 @@
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/conan/conan.h"
-#include "src/formats/rfc3339.h"
 
 /* --- paths --- */
 

@@ -39,13 +39,6 @@ static enum err index_read(struct upload *u, int fd, const struct conda_file *f,
     return e;
 }
 
-static const char *text_of(const json_t *index, const char *name)
-{
-    const char *text = json_string_value(json_object_get(index, name));
-
-    return text ? text : "";
-}
-
 /* The subdir of "SUBDIR/FILE"; NULL: the path has another form, so the package decides. */
 static const char *subdir_of(struct upload *u)
 {
@@ -57,12 +50,14 @@ static const char *subdir_of(struct upload *u)
 
 static enum err index_check(struct upload *u, const struct conda_file *f, json_t *index, struct why *why)
 {
-    const char *wanted = subdir_of(u), *subdir = text_of(index, "subdir");
+    const char *wanted = subdir_of(u), *subdir = json_get_text(index, "subdir");
 
-    if (strcmp(text_of(index, "name"), f->name) != 0 || strcmp(text_of(index, "version"), f->version) != 0 ||
-        strcmp(text_of(index, "build"), f->build) != 0)
+    if (strcmp(json_get_text(index, "name"), f->name) != 0 ||
+        strcmp(json_get_text(index, "version"), f->version) != 0 ||
+        strcmp(json_get_text(index, "build"), f->build) != 0)
         return fail(why, ERR_BAD_REQUEST, "the file must be called %.64s-%.64s-%.64s%s",
-                    text_of(index, "name"), text_of(index, "version"), text_of(index, "build"), f->suffix);
+                    json_get_text(index, "name"), json_get_text(index, "version"),
+                    json_get_text(index, "build"), f->suffix);
     if (!*subdir && wanted) /* very old packages do not say it */
         json_object_set_new(index, "subdir", json_string(subdir = wanted));
     if (!conda_subdir(subdir) || (wanted && strcmp(wanted, subdir) != 0))
@@ -106,7 +101,7 @@ static enum err conda_inspect(struct upload *u, int fd, struct why *why)
     enum err e = index_read(u, fd, &f, &index, why);
     if (e || (e = index_check(u, &f, index, why)))
         return e;
-    const char *subdir = text_of(index, "subdir");
+    const char *subdir = json_get_text(index, "subdir");
     index_clean(index);
     hex_encode(u->digests->md5, 16, md5);
     hex_encode(u->digests->sha256, 32, sha256);

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/docker/docker.h"
-#include "src/formats/rfc3339.h"
 
 static bool is_index(const char *type)
 {

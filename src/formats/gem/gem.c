@@ -253,11 +253,6 @@ static void owners(struct http_request *req, const struct repo *repo, const char
         repo->name);
 }
 
-static void file_delete(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    package_remove(req, repo, *values, false, reply_changed);
-}
-
 /* --- gem signin --- */
 
 static void on_key(struct http_request *req, enum err e, const struct why *why,
@@ -364,7 +359,7 @@ static void gem_handle(struct http_request *req, const struct repo *repo, const 
         { READ | HTTP_M_POST | HTTP_M_DELETE, REPO_READ, API "gems/:name/owners.yaml", owners },
         { READ, REPO_READ, API "search.json", search },
         { READ, REPO_READ, ":list", list_get },
-        { HTTP_M_DELETE, REPO_DELETE, "...", file_delete },
+        { HTTP_M_DELETE, REPO_DELETE, "...", format_delete_file },
         { 0 },
     };
 

@@ -17,14 +17,6 @@
 #include "pantera/text.h"
 #include "pantera/yaml.h"
 #include "src/formats/gem/gem.h"
-#include "src/formats/rfc3339.h"
-
-static const char *string_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
 
 /* --- uploads --- */
 
@@ -78,7 +70,7 @@ static const char *requirement_text(struct arena *a, const json_t *requirement)
 
     json_array_foreach ((json_t *)list, i, one) {
         const char *operator= json_string_value(json_array_get(one, 0));
-        const char *version = string_of(json_array_get(one, 1), "version");
+        const char *version = json_get_text(json_array_get(one, 1), "version");
         unsigned o = 0;
         while (operator&& o<7 && strcmp(operators[o], operator) != 0)
             o++;
@@ -109,10 +101,10 @@ static const char *dependencies_text(struct arena *a, const json_t *list)
 
     json_array_foreach ((json_t *)list, i, one) {
         const char *requirement = requirement_text(a, json_object_get(one, "requirement"));
-        if (!requirement || !gem_name_valid(string_of(one, "name")))
+        if (!requirement || !gem_name_valid(json_get_text(one, "name")))
             return NULL;
-        if (strcmp(string_of(one, "type"), ":development") != 0)
-            strbuf_printf(&text, "%s%s:%s", text.length ? "," : "", string_of(one, "name"), requirement);
+        if (strcmp(json_get_text(one, "type"), ":development") != 0)
+            strbuf_printf(&text, "%s%s:%s", text.length ? "," : "", json_get_text(one, "name"), requirement);
     }
     return text.text;
 }
@@ -162,10 +154,10 @@ enum err gem_inspect(struct upload *u, int fd, struct why *why)
 
     if (e)
         return e;
-    struct gem_spec s = { .name = string_of(metadata, "name"),
-                          .version = string_of(json_object_get(metadata, "version"), "version"),
-                          .platform = string_of(metadata, "platform"),
-                          .summary = string_of(metadata, "summary"),
+    struct gem_spec s = { .name = json_get_text(metadata, "name"),
+                          .version = json_get_text(json_object_get(metadata, "version"), "version"),
+                          .platform = json_get_text(metadata, "platform"),
+                          .summary = json_get_text(metadata, "summary"),
                           .authors = json_object_get(metadata, "authors"),
                           .dependencies = json_object_get(metadata, "dependencies"),
                           .needs_ruby = json_object_get(metadata, "required_ruby_version"),

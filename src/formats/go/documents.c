@@ -18,7 +18,6 @@
 #include "pantera/text.h"
 #include "pantera/reply.h"
 #include "src/formats/go/go.h"
-#include "src/formats/rfc3339.h"
 
 enum { LOOKS = 32 };
 

@@ -6,18 +6,12 @@
 #include <string.h>
 
 #include "pantera/budget.h"
+#include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/reply.h"
 #include "pantera/document.h"
 #include "pantera/text.h"
 #include "src/formats/helm/helm.h"
-#include "src/formats/rfc3339.h"
-
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
 
 /* --- names --- */
 
@@ -75,10 +69,10 @@ static bool from_upstream(const struct merge *m, const char *name)
 
 static void take_entry(struct merge *m, json_t *list, const char *name, json_t *entry)
 {
-    const char *version = text_of(entry, "version");
+    const char *version = json_get_text(entry, "version");
 
     if (budget_spent() || !helm_version_good(version) || json_object_get(m->seen, version) ||
-        !package_allowed(m->source, name, version, rfc3339_ms(text_of(entry, "created")), m->answer))
+        !package_allowed(m->source, name, version, rfc3339_ms(json_get_text(entry, "created")), m->answer))
         return;
     json_object_set_new(m->seen, version, json_true());
     entry = helm_entry_read(entry);
@@ -97,7 +91,7 @@ static json_t *begin_chart(struct merge *m, const char *name)
     if (!list)
         json_object_set_new(entries, name, list = json_array());
     json_array_foreach (list, i, entry)
-        json_object_set_new(m->seen, text_of(entry, "version"), json_true());
+        json_object_set_new(m->seen, json_get_text(entry, "version"), json_true());
     return list;
 }
 

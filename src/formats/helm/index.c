@@ -9,13 +9,6 @@
 #include "pantera/yaml.h"
 #include "src/formats/helm/chart.h"
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
-
 enum err helm_index_read(const char *data, size_t size, json_t **ret, struct why *why)
 {
     json_t *index = NULL;
@@ -48,7 +41,8 @@ static size_t find_in(const json_t *list, const char *version)
 {
     size_t i = 0;
 
-    while (i < json_array_size(list) && strcmp(text_of(json_array_get(list, i), "version"), version) != 0)
+    while (i < json_array_size(list) &&
+           strcmp(json_get_text(json_array_get(list, i), "version"), version) != 0)
         i++;
     return i;
 }
@@ -63,7 +57,7 @@ json_t *helm_index_find(const json_t *index, const char *name, const char *versi
 void helm_index_put(json_t *index, json_t *entry)
 {
     json_t *entries = json_object_get(index, "entries"), *list;
-    const char *name = text_of(entry, "name");
+    const char *name = json_get_text(entry, "name");
     size_t at;
 
     list = json_object_get(entries, name);
@@ -71,7 +65,7 @@ void helm_index_put(json_t *index, json_t *entry)
         list = json_array();
         json_object_set_new(entries, name, list);
     }
-    at = find_in(list, text_of(entry, "version"));
+    at = find_in(list, json_get_text(entry, "version"));
     if (at < json_array_size(list))
         json_array_set_new(list, at, entry);
     else
@@ -109,8 +103,8 @@ unsigned helm_index_remove(json_t *index, const char *path, bool tree)
 
 static int by_version(const void *x, const void *y)
 {
-    return helm_version_compare(text_of(*(json_t *const *)y, "version"),
-                                text_of(*(json_t *const *)x, "version"));
+    return helm_version_compare(json_get_text(*(json_t *const *)y, "version"),
+                                json_get_text(*(json_t *const *)x, "version"));
 }
 
 static void list_sort(json_t *list)

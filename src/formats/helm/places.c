@@ -6,16 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/helm/chart.h"
-#include "src/formats/rfc3339.h"
-
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
 
 struct line {
     const char *text;
@@ -44,7 +38,7 @@ static int by_key(const void *x, const void *y)
 /* NULL: the entry has no usable name, version or URL. */
 static const char *line_of(struct arena *a, const char *name, const json_t *entry)
 {
-    const char *version = text_of(entry, "version"), *sha256 = text_of(entry, "digest");
+    const char *version = json_get_text(entry, "version"), *sha256 = json_get_text(entry, "digest");
     const char *url = json_string_value(json_array_get(json_object_get(entry, "urls"), 0));
     unsigned char digest[32];
 
@@ -53,7 +47,7 @@ static const char *line_of(struct arena *a, const char *name, const json_t *entr
         return NULL;
     return arena_printf(a, "%s %s\t%s\t%s\t%lld\n", name, version, url,
                         strlen(sha256) == 64 && hex_decode(sha256, 64, digest) ? sha256 : "",
-                        (long long)rfc3339_ms(text_of(entry, "created")));
+                        (long long)rfc3339_ms(json_get_text(entry, "created")));
 }
 
 enum err helm_places_write(const json_t *index, struct arena *a, struct buf *ret)

@@ -290,11 +290,6 @@ static void release_delete(struct http_request *req, const struct repo *repo, co
     package_remove(req, repo, arena_printf(&req->arena, "%s/%s", values[0], values[1]), true, reply_changed);
 }
 
-static void file_delete(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    package_remove(req, repo, *values, false, reply_changed);
-}
-
 struct retiring { /* the request's memory */
     struct repo_ref repo;
     const char *package, *version;
@@ -406,7 +401,7 @@ static void hexpm_handle(struct http_request *req, const struct repo *repo, cons
         { HTTP_M_DELETE, REPO_DELETE, API "/:name/releases/:version", release_delete },
         { READ, REPO_READ, API "/:name", info_get },
         { READ, REPO_READ, API, search },
-        { HTTP_M_DELETE, REPO_DELETE, "...", file_delete },
+        { HTTP_M_DELETE, REPO_DELETE, "...", format_delete_file },
         { 0 },
     };
 

@@ -44,13 +44,6 @@ static const char *after(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
 }
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text ? text : "";
-}
-
 static void element_end(struct pom *pom, bool needed)
 {
     if (needed)
@@ -66,7 +59,7 @@ static void on_managed(struct pom *pom, const char *rest, const char *text)
     if (*rest)
         json_object_set_new(pom->element, rest + 1, json_string(text));
     else
-        element_end(pom, strcmp(text_of(pom->element, "scope"), "import") == 0);
+        element_end(pom, strcmp(json_get_text(pom->element, "scope"), "import") == 0);
 }
 
 static void on_close(void *arg, const char *path, const char *text)
@@ -99,7 +92,7 @@ static bool expand(const struct pom *pom, const char *text, unsigned *expansions
         return false;
     for (; (open = strstr(text, "${")) && (close = strchr(open, '}')); text = close + 1) {
         const char *name = arena_strndup(ret->arena, open + 2, (size_t)(close - open - 2));
-        const char *value = text_of(pom->properties, name);
+        const char *value = json_get_text(pom->properties, name);
         strbuf_add(ret, text, (size_t)(open - text));
         if (!*value || ++*expansions > EXPANSIONS_MOST || !expand(pom, value, expansions, ret))
             return false;
@@ -123,9 +116,9 @@ static void key_add(json_t *keys, const char *group, const char *artifact, const
 
 static void need_add(struct arena *a, const struct pom *pom, const json_t *element, json_t *needs)
 {
-    const char *group = expanded(a, pom, text_of(element, "groupId"));
-    const char *artifact = expanded(a, pom, text_of(element, "artifactId"));
-    const char *version = expanded(a, pom, text_of(element, "version"));
+    const char *group = expanded(a, pom, json_get_text(element, "groupId"));
+    const char *artifact = expanded(a, pom, json_get_text(element, "artifactId"));
+    const char *version = expanded(a, pom, json_get_text(element, "version"));
     bool exact = group && version && !strpbrk(version, "[(");
 
     if (artifact)

@@ -10,11 +10,11 @@
 #include <string.h>
 
 #include "pantera/budget.h"
+#include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
-#include "src/formats/rfc3339.h"
 #include "src/formats/span.h"
 
 struct text {                         /* the parsed text of a source */

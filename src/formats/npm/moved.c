@@ -6,9 +6,9 @@
  * Pure: for a pool thread. */
 #include <string.h>
 
+#include "pantera/clock.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
-#include "src/formats/rfc3339.h"
 
 static json_t *object_in(json_t *o, const char *key)
 {

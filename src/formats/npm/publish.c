@@ -29,18 +29,11 @@ static bool same_version(const char *in_tarball, const char *version)
            strncmp(in_tarball, version, strcspn(version, "+")) == 0;
 }
 
-static const char *text_in(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return text ? text : "";
-}
-
 /* Tarball and document must be about the same package: otherwise a harmless document could hide a malicious
  * tarball. */
 static enum err tarball_check(const json_t *manifest, const struct npm_release *r, struct why *why)
 {
-    const char *name = text_in(manifest, "name"), *version = text_in(manifest, "version");
+    const char *name = json_get_text(manifest, "name"), *version = json_get_text(manifest, "version");
 
     if (strcmp(name, r->package) != 0)
         return fail(why, ERR_BAD_REQUEST, "the tarball holds the package '%.100s', not '%.100s'", name,
@@ -115,7 +108,7 @@ static enum err attachments_check(struct upload *u, struct npm_release *r, const
             return fail(why, ERR_BAD_REQUEST, "the tarball has %lld bytes, not %lld as announced",
                         (long long)u->file_size, (long long)json_integer_value(length));
         if (!e && n > 9 && strcmp(name + n - 9, ".sigstore") == 0)
-            e = attestations_put(u, r, text_in(a, "data"), why);
+            e = attestations_put(u, r, json_get_text(a, "data"), why);
     }
     return e;
 }
@@ -172,17 +165,17 @@ static enum err release_read(const json_t *body, struct npm_release *r, struct w
     r->manifest = json_object_get(json_object_get(body, "versions"), r->version ? r->version : "");
     r->tags = json_object_get(body, "dist-tags");
     r->readme = json_string_value(readme ? readme : json_object_get(r->manifest, "readme"));
-    if (strcmp(text_in(body, "name"), r->package) != 0)
+    if (strcmp(json_get_text(body, "name"), r->package) != 0)
         return fail(why, ERR_BAD_REQUEST, "the document is about '%.100s', not '%.100s'",
-                    text_in(body, "name"), r->package);
+                    json_get_text(body, "name"), r->package);
     if (!json_is_object(r->manifest))
         return fail(why, ERR_BAD_REQUEST, "the document does not say which version the tarball is");
-    if (strcmp(text_in(r->manifest, "name"), r->package) != 0)
+    if (strcmp(json_get_text(r->manifest, "name"), r->package) != 0)
         return fail(why, ERR_BAD_REQUEST, "the version is of '%.100s', not of '%.100s'",
-                    text_in(r->manifest, "name"), r->package);
-    if (strcmp(text_in(r->manifest, "version"), r->version) != 0)
+                    json_get_text(r->manifest, "name"), r->package);
+    if (strcmp(json_get_text(r->manifest, "version"), r->version) != 0)
         return fail(why, ERR_BAD_REQUEST, "the version says that it is '%.60s', not '%.60s'",
-                    text_in(r->manifest, "version"), r->version);
+                    json_get_text(r->manifest, "version"), r->version);
     return dependencies_check(r->manifest, why);
 }
 
@@ -227,7 +220,7 @@ static enum err tarball_inspect(struct upload *u, int fd, struct why *why)
         r.package = path.package;
         r.version = path.version;
     } else {
-        const char *name = text_in(r.manifest, "name"), *version = text_in(r.manifest, "version");
+        const char *name = json_get_text(r.manifest, "name"), *version = json_get_text(r.manifest, "version");
         r.package = npm_name_valid(name) ? name : "";
         r.version = version + strspn(version, " =v");
     }

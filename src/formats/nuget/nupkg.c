@@ -150,11 +150,6 @@ static bool is_spec(const char *path, void *arg)
     return n > 7 && !strchr(path, '/') && strcasecmp(path + n - 7, ".nuspec") == 0;
 }
 
-static void entry_free(void *arg)
-{
-    json_decref(arg);
-}
-
 static enum err dependencies_check(struct arena *a, const json_t *entry, struct why *why)
 {
     const json_t *group, *dependency;
@@ -224,7 +219,7 @@ enum err nupkg_inspect(struct upload *u, int fd, struct why *why)
         return e == ERR_NOT_FOUND ? fail(why, ERR_BAD_REQUEST, "the package has no .nuspec at its top") : e;
     }
     e = spec_read(&text, &entry, why);
-    arena_on_release(a, entry_free, entry);
+    arena_on_release(a, json_release, entry);
     const char *spec = arena_strndup(a, text.data, text.length);
     size_t spec_size = text.length;
     buf_free(&text);

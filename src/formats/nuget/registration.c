@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "pantera/budget.h"
+#include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/nuget/nuget.h"
-#include "src/formats/rfc3339.h"
 
 /* --- where upstream's indexes are --- */
 

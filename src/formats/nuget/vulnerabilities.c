@@ -8,7 +8,6 @@
 #include "pantera/clock.h"
 #include "pantera/json.h"
 #include "src/formats/nuget/nuget.h"
-#include "src/formats/rfc3339.h"
 
 #define FOLDER ".vulnerabilities" /* no id begins with a dot */
 #define PAGE "all.json"

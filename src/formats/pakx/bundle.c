@@ -7,7 +7,6 @@
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/pakx/pakx.h"
-#include "src/formats/rfc3339.h"
 
 enum { WORD_LIMIT = 64 };
 

@@ -504,11 +504,6 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
         registry_file(req, repo, &want, reply_fail);
 }
 
-static void file_delete(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    package_remove(req, repo, *values, false, reply_changed);
-}
-
 /* --- search, health --- */
 
 static void found(struct http_request *req, json_t *packages, int64_t total)
@@ -563,7 +558,7 @@ static void pakx_handle(struct http_request *req, const struct repo *repo, const
         { HTTP_M_PUT, REPO_WRITE, API "packages/:owner/:name/:version", put },
         { HTTP_M_DELETE, REPO_WRITE, API "packages/:owner/:name/:version", deprecate },
         { READ, REPO_READ, ":owner/:name/:version/:file", file_get },
-        { HTTP_M_DELETE, REPO_DELETE, "...", file_delete },
+        { HTTP_M_DELETE, REPO_DELETE, "...", format_delete_file },
         { 0 },
     };
 

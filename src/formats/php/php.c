@@ -138,11 +138,6 @@ static void publish(struct http_request *req, const struct repo *repo, const cha
     package_publish(req, repo, *values, **values ? &php_publish : &php_text_publish);
 }
 
-static void archive_delete(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    package_remove(req, repo, *values, false, reply_changed);
-}
-
 /* "VENDOR/NAME/VERSION" */
 static void version_delete(struct http_request *req, const struct repo *repo, const char *const *values)
 {
@@ -214,7 +209,7 @@ static void php_handle(struct http_request *req, const struct repo *repo, const 
         { HTTP_M_POST, REPO_READ, PHP_AUDIT_PATH, php_audit },
         { HTTP_M_PUT, REPO_WRITE, "...", publish },
         { HTTP_M_DELETE, REPO_DELETE, ":vendor/:name/:version", version_delete },
-        { HTTP_M_DELETE, REPO_DELETE, "...", archive_delete },
+        { HTTP_M_DELETE, REPO_DELETE, "...", format_delete_file },
         { 0 },
     };
 

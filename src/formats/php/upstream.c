@@ -14,10 +14,10 @@
 #include <string.h>
 
 #include "pantera/budget.h"
+#include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/php/php.h"
-#include "src/formats/rfc3339.h"
 #include "src/formats/span.h"
 
 enum { NESTED_MOST = 32 }; /* files that one included file may name */

@@ -2,11 +2,11 @@
 /* src/formats/pypi/about.c: what a project's document says to people. Pure. */
 #include <string.h>
 
+#include "pantera/clock.h"
 #include "pantera/json.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
-#include "src/formats/rfc3339.h"
 
 /* A version is yanked as a whole (project.c), and as old as its first file. Upstream's documents, which
  * proxies store, may name no versions: then there is nothing to say. */

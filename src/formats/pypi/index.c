@@ -3,6 +3,7 @@
  * through document.h. A proxy's url is an index URL as pip uses it: ".../simple/". */
 #include <string.h>
 
+#include "pantera/clock.h"
 #include "pantera/document.h"
 #include "pantera/stage.h"
 #include "pantera/text.h"
@@ -10,7 +11,6 @@
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
-#include "src/formats/rfc3339.h"
 
 #define ACCEPT                                                                                               \
     "application/vnd.pypi.simple.v1+json, application/vnd.pypi.simple.v1+html;q=0.2, text/html;q=0.1"

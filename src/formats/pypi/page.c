@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "pantera/budget.h"
+#include "pantera/clock.h"
 #include "pantera/text.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/project.h"
-#include "src/formats/rfc3339.h"
 
 static bool segment_good(const char *name)
 {

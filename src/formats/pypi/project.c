@@ -47,13 +47,6 @@ static enum err change(struct upload *u, const char *data, size_t size, struct b
     return e;
 }
 
-static const char *text_of(const json_t *entry, const char *key)
-{
-    const char *text = json_string_value(json_object_get(entry, key));
-
-    return text ? text : "";
-}
-
 /* --- adding a file --- */
 
 static json_t *hex_of(const void *data, size_t size)
@@ -104,7 +97,7 @@ static bool is_same(const json_t *entry, const struct digest_values *digests)
     char hex[65];
 
     hex_encode(digests->sha256, 32, hex);
-    return strcmp(text_of(json_object_get(entry, "hashes"), "sha256"), hex) == 0;
+    return strcmp(json_get_text(json_object_get(entry, "hashes"), "sha256"), hex) == 0;
 }
 
 static enum err add(json_t *project, struct upload *u, struct why *why)
@@ -115,16 +108,17 @@ static enum err add(json_t *project, struct upload *u, struct why *why)
     size_t i;
 
     json_array_foreach (files, i, entry) {
-        if (strcmp(text_of(entry, "filename"), f->facts.file_name) == 0)
+        if (strcmp(json_get_text(entry, "filename"), f->facts.file_name) == 0)
             return is_same(entry, u->digests) ? ERR_AGAIN : ERR_CONFLICT;
-        if (strcmp(text_of(entry, "version"), f->facts.version.text) == 0 && json_object_get(entry, "yanked"))
+        if (strcmp(json_get_text(entry, "version"), f->facts.version.text) == 0 &&
+            json_object_get(entry, "yanked"))
             yanked = json_object_get(entry, "yanked");
     }
     /* PEP 792: such projects accept no uploads. An importer's permissions are not the reason. */
     if (status && (strcmp(status, "archived") == 0 || strcmp(status, "quarantined") == 0))
         return fail(why, u->imported ? ERR_CONFLICT : ERR_FORBIDDEN,
                     "Project '%.100s' is %s and takes no uploads", f->facts.name, status);
-    if (!*text_of(project, "name"))
+    if (!*json_get_text(project, "name"))
         json_object_set_new(project, "name", json_string(f->facts.name));
     entry = file_entry(u, f);
     if (yanked) /* a version is yanked as a whole, also its later files */
@@ -164,7 +158,7 @@ static enum err remove_files(json_t *project, struct upload *u, struct why *why)
 
     (void)why;
     json_array_foreach (files, i, entry) {
-        const char *version = text_of(entry, "version"), *file = text_of(entry, "filename");
+        const char *version = json_get_text(entry, "version"), *file = json_get_text(entry, "filename");
         const char *path = arena_printf(&u->arena, "%s/%s/%s", name, version, file);
         if (package_removes(r, path) && removed < FILES_AT_ONCE) {
             file_delete(u, path, name, file);
@@ -203,7 +197,7 @@ static enum err yank(json_t *project, struct upload *u, struct why *why)
     size_t i;
 
     json_array_foreach (json_object_get(project, "files"), i, entry) {
-        if (strcmp(text_of(entry, "version"), y->version) != 0)
+        if (strcmp(json_get_text(entry, "version"), y->version) != 0)
             continue;
         found = true;
         if (y->yanked)
@@ -230,7 +224,7 @@ static enum err set_status(json_t *project, struct upload *u, struct why *why)
     const struct project_status *s = u->format;
     size_t i = 0;
 
-    if (!*text_of(project, "name"))
+    if (!*json_get_text(project, "name"))
         return fail(why, ERR_NOT_FOUND, "there is no project '%.100s'", u->package);
     while (i < sizeof all / sizeof *all && strcmp(all[i], s->status) != 0)
         i++;

@@ -7,13 +7,6 @@
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
 
-static const char *text_of(const json_t *entry, const char *key)
-{
-    const char *text = json_string_value(json_object_get(entry, key));
-
-    return text ? text : "";
-}
-
 /* A version is yanked as a whole, so a file takes the state that the other files of its version have now. */
 static void yank_copy(json_t *entry, const json_t *sibling)
 {
@@ -24,7 +17,7 @@ static void yank_copy(json_t *entry, const json_t *sibling)
 static void file_copy(struct upload *u, json_t *project, const json_t *before, json_t *entry)
 {
     const struct package_restoring *r = u->format;
-    const char *name = text_of(entry, "filename"), *version = text_of(entry, "version");
+    const char *name = json_get_text(entry, "filename"), *version = json_get_text(entry, "version");
     json_t *files = json_object_get(project, "files"), *releases = json_object_get(project, "releases"),
            *other;
     size_t i;
@@ -51,7 +44,7 @@ static enum err restore_change(struct upload *u, const char *data, size_t size, 
     json_t *before = json_in(&u->arena, json_read(r->before, r->before_size, 0, NULL)), *entry;
     json_t *project =
         json_in(&u->arena, data ? json_read(data, size, 0, NULL)
-                                : json_pack("{s:s, s:[]}", "name", text_of(before, "name"), "files"));
+                                : json_pack("{s:s, s:[]}", "name", json_get_text(before, "name"), "files"));
     size_t i;
 
     if (!before || !json_is_array(json_object_get(project, "files")))
@@ -59,8 +52,9 @@ static enum err restore_change(struct upload *u, const char *data, size_t size, 
     if (!json_object_get(project, "releases"))
         json_object_set_new(project, "releases", json_object());
     json_array_foreach (json_object_get(before, "files"), i, entry)
-        if (package_restores(r, arena_printf(&u->arena, "%s/%s/%s", r->package, text_of(entry, "version"),
-                                             text_of(entry, "filename"))))
+        if (package_restores(r,
+                             arena_printf(&u->arena, "%s/%s/%s", r->package, json_get_text(entry, "version"),
+                                          json_get_text(entry, "filename"))))
             file_copy(u, project, before, entry);
     if (json_write(ret, project, 0))
         return fail(why, ERR_TOO_BIG, "the project's index would grow over %zu MiB", PROJECT_BYTES >> 20);

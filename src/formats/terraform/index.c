@@ -16,16 +16,8 @@
 #include "pantera/sign.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
-#include "src/formats/rfc3339.h"
 #include "src/formats/semver.h"
 #include "src/formats/terraform/terraform.h"
-
-static const char *string_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
 
 /* Variants begin with the version. */
 static bool is_wanted(const char *variant, const char *version)
@@ -48,7 +40,7 @@ static const char *versions_find(const struct document_source *root, const struc
                                  struct arena *a)
 {
     const json_t *json = json_in(a, json_read(root->data, root->size, 0, NULL));
-    const char *base = string_of(json, terraform_is_module(d->package) ? "modules.v1" : "providers.v1");
+    const char *base = json_get_text(json, terraform_is_module(d->package) ? "modules.v1" : "providers.v1");
     size_t n = strlen(base);
 
     return n ? arena_printf(a, "%s%s%s/versions", base, base[n - 1] == '/' ? "" : "/",
@@ -84,8 +76,8 @@ static enum err list_read(const struct document_source *s, const char *package, 
         return fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not a list of versions", s->repo,
                     package);
     json_array_foreach (list, i, version) {
-        struct release r = { .version = string_of(version, "version"),
-                             .released_ms = rfc3339_ms(string_of(version, "published_at")),
+        struct release r = { .version = json_get_text(version, "version"),
+                             .released_ms = rfc3339_ms(json_get_text(version, "published_at")),
                              .entry = "{}" };
         if (terraform_is_module(package))
             r.version = terraform_module_version(a, r.version);
@@ -95,7 +87,7 @@ static enum err list_read(const struct document_source *s, const char *package, 
             releases_add(ret, &r);
         r.entry = json_text(a, json_pack("{s:O*}", "protocols", protocols_of(version)));
         json_array_foreach (json_object_get(version, "platforms"), k, platform) {
-            const char *os = string_of(platform, "os"), *arch = string_of(platform, "arch");
+            const char *os = json_get_text(platform, "os"), *arch = json_get_text(platform, "arch");
             if (budget_spent())
                 break;
             if (!terraform_word_valid(os, strlen(os)) || !terraform_word_valid(arch, strlen(arch)))
@@ -139,7 +131,7 @@ static unsigned list_parts(const struct document_source *s, const struct documen
 static struct module_location location_of(struct arena *a, const struct document_source *s)
 {
     const json_t *json = json_in(a, json_read_foreign(s->data, s->size, 0, NULL));
-    const char *location = json ? string_of(json, "location")
+    const char *location = json ? json_get_text(json, "location")
                                 : json_string_value(json_in(a, json_text_foreign(s->data, s->size)));
 
     return terraform_location(a, s->url, location);
@@ -151,7 +143,7 @@ static void archive_read(struct release *r, struct arena *a, const char *package
 {
     const json_t *json = json_in(a, json_read_foreign(part->data, part->size, 0, NULL));
     const json_t *more = json_object_get(json_object_get(json, "packages"), r->variant ? r->variant : "");
-    const char *sum = string_of(json, "shasum");
+    const char *sum = json_get_text(json, "shasum");
     struct release_file file = { .path = terraform_file(a, package, r->version, r->variant),
                                  .url = arena_strdup(a, part->url),
                                  .size = json_integer_value(json_object_get(more, "package_size")) };
@@ -196,7 +188,7 @@ static enum err archive_locate(const struct document_source *index, const struct
         ret->digests = module.digests;
     } else {
         ret->url =
-            string_of(json_in(a, json_read_foreign(index->data, index->size, 0, NULL)), "download_url");
+            json_get_text(json_in(a, json_read_foreign(index->data, index->size, 0, NULL)), "download_url");
     }
     return ret->url && *ret->url
                ? OK

@@ -161,13 +161,6 @@ static const char *open_url(struct http_request *req, const struct repo *repo, c
     return relative.text;
 }
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return text ? text : "";
-}
-
 /* "packages": the hashes of all platforms, for lock files. Clients refuse an unknown size. NULL: one is
  * unknown. */
 static json_t *packages_of(const json_t *archives)
@@ -192,7 +185,7 @@ static void provider_answer(struct http_request *req, const struct repo *repo, c
 {
     struct arena *a = &req->arena;
     const json_t *archive = json_object_get(archives, asked->platform);
-    const char *path = text_of(archive, "path"), *id = signer_newest(worker_of(req), a, repo->id);
+    const char *path = json_get_text(archive, "path"), *id = signer_newest(worker_of(req), a, repo->id);
     struct strbuf platforms = strbuf_in(a);
     const char *name;
     size_t os = strcspn(asked->platform, "_"), length = strlen(id);
@@ -217,7 +210,7 @@ static void provider_answer(struct http_request *req, const struct repo *repo, c
                          asked->platform + os + 1, "filename", strrchr(path, '/') + 1, "download_url",
                          open_url(req, repo, path), "shasums_url", open_url(req, repo, sums),
                          "shasums_signature_url", open_url(req, repo, arena_printf(a, "%s.sig", sums)),
-                         "shasum", text_of(archive, "shasum"), "signing_keys", "gpg_public_keys", keys,
+                         "shasum", json_get_text(archive, "shasum"), "signing_keys", "gpg_public_keys", keys,
                          "packages", packages_of(archives)));
 }
 
@@ -226,13 +219,13 @@ static void module_answer(struct http_request *req, const struct repo *repo, con
                           const json_t *archives, const char *key)
 {
     const json_t *archive = json_object_get(archives, "");
-    const char *path = text_of(archive, "path"), *location = text_of(archive, "location");
+    const char *path = json_get_text(archive, "path"), *location = json_get_text(archive, "location");
 
     (void)key;
     if (*path) {
         const char *url = open_url(req, repo, path), *query = url + strcspn(url, "?");
-        location =
-            arena_printf(&req->arena, "%.*s%s%s", (int)(query - url), url, text_of(archive, "folder"), query);
+        location = arena_printf(&req->arena, "%.*s%s%s", (int)(query - url), url,
+                                json_get_text(archive, "folder"), query);
     }
     if (!*location) {
         reply_fail_text(req, ERR_UPSTREAM, "upstream does not say where %.150s %.60s is", asked->path.package,
@@ -311,7 +304,7 @@ static bool is_at(const struct repo *proxy, const char *host)
     size_t n = strlen(host), i;
 
     json_array_foreach (json_object_get(config, "remotes"), i, remote) {
-        const char *at = strstr(text_of(remote, "url"), "://");
+        const char *at = strstr(json_get_text(remote, "url"), "://");
         if (at && strncasecmp(at + 3, host, n) == 0 && (!at[3 + n] || at[3 + n] == '/'))
             return true;
     }
@@ -343,7 +336,7 @@ static void mirror_answer(struct http_request *req, const struct repo *repo, con
 
     (void)key;
     json_object_foreach ((json_t *)archives, platform, archive) {
-        const char *path = strchr(text_of(archive, "path"), '/') + 1;
+        const char *path = strchr(json_get_text(archive, "path"), '/') + 1;
         const char *url = open_url(req, repo, arena_printf(&req->arena, "%s%s", asked->below, path));
         json_object_set_new(
             list, platform,
@@ -393,11 +386,6 @@ static void publish(struct http_request *req, const struct repo *repo, const cha
     package_publish(req, repo, path, &terraform_publish);
 }
 
-static void archive_delete(struct http_request *req, const struct repo *repo, const char *const *values)
-{
-    package_remove(req, repo, *values, false, reply_changed);
-}
-
 static void terraform_import(struct imported *m)
 {
     package_import(m, &terraform_publish);
@@ -414,7 +402,7 @@ static void terraform_handle(struct http_request *req, const struct repo *repo, 
         { READ, REPO_READ, "mirror/:host/...", mirror_get },
         { READ, REPO_READ, "...", archive_get },
         { HTTP_M_PUT, REPO_WRITE, "...", publish },
-        { HTTP_M_DELETE, REPO_DELETE, "...", archive_delete },
+        { HTTP_M_DELETE, REPO_DELETE, "...", format_delete_file },
         { 0 },
     };
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "src/formats/go/module.h"
-#include "src/formats/rfc3339.h"
 
+#include "pantera/clock.h"
 #include "support/fx_arena.h" /* after our headers: its fail() is a macro */
 
 static void upper_case_is_escaped(void **state)
