@@ -13,7 +13,7 @@
  *            repository.
  *          cooldown.seen {repo_id, package, versions}: stores that these versions, at most 1000,
  *            are first seen now, unless they were seen before. Also stores that a version is a part
- *            of another: "D in P of <ms>" (src/registry/named.c).
+ *            of another: "D in P of <ms>" (src/registry/policy/named.c).
  *          cooldown.exempt {repo?, package, version, reason, until_ms, by?} → {id}
  *          cooldown.unexempt {id, by?}
  *          cooldown.unblock {repo, package, version, by?}: allows a version for good, even if it is

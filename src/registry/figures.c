@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/registry/compose.h"
+#include "src/registry/index/compose.h"
 
 enum { REPOS = 1024 }; /* more are counted together, without a name */
 

@@ -11,9 +11,9 @@
 #include "pantera/meta_repository.h"
 #include "pantera/meta_secret.h"
 #include "pantera/text.h"
-#include "src/registry/compose.h"
-#include "src/registry/flight.h"
-#include "src/registry/policy_view.h"
+#include "src/registry/index/compose.h"
+#include "src/registry/policy/policy_view.h"
+#include "src/registry/proxy/flight.h"
 
 struct registry *registry_new(struct worker *w)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/block.c: what the cluster serves to nobody. The registry asks for it with every decision
- * about a version (src/registry/policy.c). */
+ * about a version (src/registry/policy/policy.c). */
 #include "pantera/meta_block.h"
 
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "pantera/budget.h"
-#include "src/registry/source.h"
+#include "src/registry/index/source.h"
 #include "tests/fuzz/harness/node.h"
 
 #define UPSTREAM "https://upstream.example/"

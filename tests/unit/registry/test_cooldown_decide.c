@@ -4,7 +4,7 @@
 
 #include "pantera/format.h"
 #include "pantera/meta_cooldown.h"
-#include "src/registry/policy_view.h"
+#include "src/registry/policy/policy_view.h"
 
 #define DAY_MS (24ll * 3600 * 1000)
 

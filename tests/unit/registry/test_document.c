@@ -6,7 +6,7 @@
 #include "pantera/document.h"
 #include "pantera/text.h"
 #include "pantera/upstream.h"
-#include "src/registry/source.h"
+#include "src/registry/index/source.h"
 
 static struct fx_registry fx;
 static _Atomic int asked, not_modified, composed;

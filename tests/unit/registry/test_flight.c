@@ -4,7 +4,7 @@
 #include "fx_registry.h"
 
 #include "pantera/text.h"
-#include "src/registry/flight.h"
+#include "src/registry/proxy/flight.h"
 
 enum { SIZE = 128 << 10, ROUNDS = 24 };
 

@@ -1,0 +1,494 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers with an index of one repository, or of all members of a group joined.
+ *
+ *   OPEN  make each member's part current, all in parallel (source.c)
+ *   KEY   a digest of the parts: the document is cached → answer; another request makes it → wait
+ *   READ  load the bytes of the parts
+ *   MAKE  the format joins the parts on the pool (compose.c) → answer all waiting requests
+ *
+ * Members without the document are left out. If a member fails, the request fails: without its part, builds
+ * could silently resolve to other packages. A group with `partial_indexes` leaves the failed member out and
+ * names it in a header. Every group does that with a member whose upstream may only be concealing that it
+ * lacks the name. */
+#include <string.h>
+
+#include "pantera/buf.h"
+#include "pantera/clock.h"
+#include "pantera/explain.h"
+#include "pantera/json.h"
+#include "pantera/log.h"
+#include "pantera/sign.h"
+#include "pantera/tether.h"
+#include "pantera/text.h"
+#include "src/registry/index/compose.h"
+#include "src/registry/members.h"
+
+enum { LEFT_OUT_MOST = 4096 };
+
+struct gather {
+    struct http_request *req; /* NULL: it has ended */
+    struct worker *worker;
+    struct arena arena;
+    struct document document;
+    int64_t repo_id;
+    const char *repo_name, *base;
+    registry_fail_cb *failed; /* of registry_document */
+    document_cb *done;        /* of registry_document_read */
+    void *arg;
+    struct source **sources;
+    unsigned count, pending;
+    bool group;
+    bool strict;         /* a group that allows no partial index */
+    struct buf left_out; /* names of members that failed */
+    unsigned char key[32];
+    struct composed *making; /* set if we make the document */
+    struct signer *signer;   /* of a signed document that we make */
+    enum err sign_err;
+    struct why sign_why;
+    struct compose_wait wait;
+};
+
+static void gather_free(struct gather *g)
+{
+    for (unsigned i = 0; i < g->count; i++)
+        source_free(g->sources[i]);
+    signer_free(g->signer);
+    buf_free(&g->left_out);
+    arena_release(&g->arena);
+    tether_free(g);
+}
+
+/* --- answering --- */
+
+static void release_composed(void *arg)
+{
+    composed_release(arg);
+}
+
+static void on_sent(struct http_request *req, void *arg)
+{
+    (void)arg;
+    http_reply_end(req);
+}
+
+/* A date that stands for the content. The time of a change would not do: it has whole seconds, and other
+ * nodes have other clocks, so a client could keep an old document. Returns 304 if If-Modified-Since is
+ * exactly this date. */
+static int date_conditions(struct http_request *req, const char *etag)
+{
+    const char *seen = http_header(req, "if-modified-since");
+    char date[32];
+
+    clock_http_date((int64_t)(1000000000 + hash_text(etag) % 700000000) * 1000, date);
+    http_set_header(req, "Last-Modified", arena_strdup(&req->arena, date));
+    return seen && strcmp(seen, date) == 0 && !http_header(req, "if-none-match") ? 304 : 0;
+}
+
+/* Sends the document or one of its files, or what a client lacks of it. */
+static void send_part(struct http_request *req, struct composed *c, const struct document_file *file,
+                      const char *range, registry_fail_cb *failed)
+{
+    struct http_range part;
+    int status = http_range_choose(req, c->digest ? range : NULL, (int64_t)file->size, &part);
+    size_t size = (size_t)(part.last - part.first + 1);
+
+    if (status == 416) {
+        failed(req, ERR_RANGE, NULL);
+        return;
+    }
+    c->refs++;
+    http_on_end(req, release_composed, c);
+    http_reply_begin(req, status, file->content_type ? file->content_type : "application/octet-stream",
+                     (int64_t)size);
+    if (req->method == HTTP_M_HEAD || !size)
+        http_reply_end(req);
+    else
+        http_reply_write(req, c->data + file->from + part.first, size, on_sent, NULL);
+}
+
+/* Names the members that the document lacks. */
+static void partial_warn(struct http_request *req, const struct composed *c, const struct buf *left_out)
+{
+    if (left_out->length || c->partial)
+        http_set_header(req, "X-Pantera-Partial",
+                        arena_printf(&req->arena, "%s%s%s", left_out->length ? left_out->data : "",
+                                     left_out->length && c->partial ? ", " : "",
+                                     c->partial ? c->partial : ""));
+}
+
+static void answer(struct http_request *req, struct composed *c, const struct composed_file *one,
+                   registry_fail_cb *failed)
+{
+    const struct document_file all = { .content_type = c->answer.content_type, .size = c->size };
+    const char *range = http_header(req, "range"), *etag = one ? one->etag : c->etag;
+    int verdict = http_conditions(req, etag, 0, &range);
+
+    if (!verdict && c->kind->dated)
+        verdict = date_conditions(req, etag);
+    if (verdict == 412) {
+        failed(req, ERR_PRECONDITION, NULL);
+        return;
+    }
+    http_set_header(req, "ETag", etag);
+    http_set_header(req, "Cache-Control", "no-cache");
+    if (c->digest) {
+        http_set_header(req, "Repr-Digest", c->digest);
+        http_set_header(req, "Accept-Ranges", "bytes");
+    }
+    for (unsigned i = 0; i < sizeof c->answer.headers / sizeof *c->answer.headers; i++)
+        if (c->answer.headers[i][0] && c->answer.headers[i][1])
+            http_set_header(req, c->answer.headers[i][0], c->answer.headers[i][1]);
+    if (verdict == 304)
+        http_reply(req, 304, NULL, NULL, 0);
+    else
+        send_part(req, c, one ? &one->pub : &all, range, failed);
+}
+
+static void gather_fail(struct gather *g, enum err e, const struct why *why)
+{
+    struct http_request *req = g->req;
+
+    if (req) {
+        if (g->done)
+            g->done(req, e, why, NULL, 0, g->arg);
+        else
+            g->failed(req, e, why);
+    }
+    gather_free(g);
+}
+
+/* Answers with a file of the document, or of an earlier one that contains it. */
+static void answer_file(struct gather *g, struct composed *c)
+{
+    const char *name = g->document.file;
+    struct composed *older = composed_file(c, name) ? NULL : composed_with(c->kind, g->repo_id, name);
+    struct why why;
+
+    if (!older && !composed_file(c, name))
+        g->failed(g->req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", name), &why);
+    else
+        answer(g->req, older ? older : c, composed_file(older ? older : c, name), g->failed);
+    if (older)
+        composed_release(older);
+}
+
+/* Takes the reference to `c`. */
+static void gather_end(struct gather *g, struct composed *c)
+{
+    struct http_request *req = g->req;
+
+    if (c->err || !cluster_current(g->worker->cluster)) {
+        gather_fail(g, c->err ? c->err : ERR_NOT_CURRENT, &c->why);
+    } else {
+        if (req)
+            partial_warn(req, c, &g->left_out);
+        if (req && g->done)
+            g->done(req, OK, &c->why, c->data ? c->data : "", c->size, g->arg);
+        else if (req && g->document.file)
+            answer_file(g, c);
+        else if (req)
+            answer(req, c, NULL, g->failed);
+        gather_free(g);
+    }
+    composed_release(c);
+}
+
+/* --- MAKE --- */
+
+static void on_made(struct compose_wait *wait, struct composed *c)
+{
+    gather_end(container_of(wait, struct gather, wait), c);
+}
+
+/* A digest of all that the answer depends on. */
+static void gather_key(struct gather *g)
+{
+    const struct document *d = &g->document;
+    struct buf b;
+
+    buf_init(&b, (1 << 20) + (d->variant ? strlen(d->variant) : 0));
+    (void)buf_printf(&b, "%s\n%s\n%s\n%s\n%s\n%s\n%d\n", d->kind->name, g->repo_name, d->path,
+                     d->package ? d->package : "", d->variant ? d->variant : "", g->base, g->strict);
+    for (unsigned i = 0; i < g->count; i++) {
+        const struct source *s = g->sources[i];
+        (void)buf_printf(&b, "%s %d %s %llu\n", s->pub.repo, s->pub.proxied, s->pub.url ? s->pub.url : "",
+                         s->policy ? (unsigned long long)policy_view_stamp(s->policy) : 0ull);
+        (void)buf_add(&b, s->sha256, 32);
+        (void)buf_add(&b, &s->pub.modified_ms, sizeof s->pub.modified_ms);
+    }
+    if (d->kind->is_signed)
+        (void)buf_puts(&b, signer_newest(g->worker, &g->arena, g->repo_id));
+    sha256(b.data, b.length, g->key);
+    buf_free(&b);
+}
+
+/* In a strict group: the first member that failed. Otherwise NULL. */
+static const struct source *gather_unknown(const struct gather *g)
+{
+    for (unsigned i = 0; g->strict && i < g->count; i++)
+        if (g->sources[i]->err && g->sources[i]->err != ERR_NOT_FOUND && !g->sources[i]->concealed)
+            return g->sources[i];
+    return NULL;
+}
+
+/* Removes members that failed or do not have the document. An error if none is left, or if one
+ * failed in a strict group. */
+static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *why)
+{
+    enum err worst = OK;
+    unsigned n = 0;
+    struct why doubt = { "" };
+    const struct source *unknown = gather_unknown(g);
+
+    if (unknown)
+        return fail(why, unknown->err, "'%.60s', a member, has no answer: %s", unknown->pub.repo,
+                    why_text(&unknown->why, unknown->err));
+    for (unsigned i = 0; i < g->count; i++) {
+        struct source *s = g->sources[i];
+        if (!s->err) {
+            g->sources[n++] = s;
+            continue;
+        }
+        if (s->concealed && g->group) {
+            fail(&doubt, s->err, "; '%.40s', a member, does not say whether it has it: %s", s->pub.repo,
+                 s->why.text);
+        } else if (s->err != ERR_NOT_FOUND) {
+            log_warn("registry", "'%s' has no '%s' to give: %s", s->pub.repo, g->document.path,
+                     why_text(&s->why, s->err));
+            *why = worst ? *why : s->why;
+            worst = worst ? worst : s->err;
+        }
+        if (s->err != ERR_NOT_FOUND)
+            (void)buf_printf(left_out, "%s%s", left_out->length ? ", " : "", s->pub.repo);
+        source_free(s);
+    }
+    g->count = n;
+    if (n)
+        return OK;
+    if (!worst)
+        worst = fail(why, ERR_NOT_FOUND, "'%.200s' not found%s",
+                     g->document.package ? g->document.package : g->document.path, doubt.text);
+    return cluster_current(g->worker->cluster) ? worst : ERR_NOT_CURRENT;
+}
+
+/* Makes the document for all waiting requests, ours among them. */
+static void gather_make(struct gather *g)
+{
+    struct composed *making = g->making;
+    struct why why = { "" };
+    struct buf lost;
+    enum err e;
+    unsigned count;
+
+    buf_init(&lost, LEFT_OUT_MOST);
+    e = g->sign_err ? g->sign_err : gather_sift(g, &lost, &why);
+    count = g->count;
+    g->making = NULL;
+    if (e) {
+        composed_fail(making, e, g->sign_err ? &g->sign_why : &why);
+    } else {
+        making->repo_id = g->repo_id;
+        making->signer = g->signer;
+        g->signer = NULL;
+        making->partial = lost.length ? arena_strdup(&making->arena, lost.data) : NULL;
+        gather_key(g); /* again: parts may have changed since they were opened */
+        g->count = 0;  /* composed_make takes the sources */
+        composed_make(making, g->worker, g->key, &g->document, g->repo_name, g->base, g->strict, g->sources,
+                      count);
+    }
+    buf_free(&lost);
+}
+
+/* --- READ --- */
+
+static void on_read(struct source *s, void *arg)
+{
+    struct gather *g = arg;
+
+    (void)s;
+    if (--g->pending == 0)
+        gather_make(g);
+}
+
+static void on_signer(struct signer *s, enum err e, const struct why *why, void *arg)
+{
+    struct gather *g = arg;
+
+    g->signer = s;
+    g->sign_err = e;
+    if (e)
+        g->sign_why = *why;
+    on_read(NULL, g);
+}
+
+static void gather_read(struct gather *g)
+{
+    unsigned count = g->count;
+
+    g->pending = count + 1; /* one more, so that on_read does not end it inside the loop */
+    if (g->document.kind->is_signed) {
+        g->pending++;
+        signer_get(g->worker, g->repo_id, g->repo_name, on_signer, g);
+    }
+    for (unsigned i = 0; i < count; i++)
+        source_read(g->sources[i], on_read, g);
+    on_read(NULL, g);
+}
+
+/* --- OPEN --- */
+
+static void source_explain(struct http_request *req, const struct source *s, bool group)
+{
+    explain(req, "index", s->repo.name,
+            !s->err                                              ? EXPLAIN_PASSED
+            : s->err == ERR_NOT_FOUND || (s->concealed && group) ? EXPLAIN_SKIPPED
+                                                                 : EXPLAIN_REFUSED,
+            "%s",
+            s->err     ? why_text(&s->why, s->err)
+            : s->stale ? "is served from the cache, as upstream does not answer"
+                       : "has it");
+}
+
+static void gather_opened(struct gather *g)
+{
+    struct why why = { "" };
+    struct composed *c;
+    enum err e;
+
+    if (!g->req) {
+        gather_free(g);
+        return;
+    }
+    for (unsigned i = 0; g->req->explanation && i < g->count; i++)
+        source_explain(g->req, g->sources[i], g->group);
+    e = gather_sift(g, &g->left_out, &why);
+    if (e) {
+        gather_fail(g, e, &why);
+        return;
+    }
+    gather_key(g);
+    g->wait.done = on_made;
+    c = composed_join(g->key, &g->wait, &g->worker->loop, &g->making);
+    if (c)
+        gather_end(g, c);
+    else if (g->making)
+        gather_read(g);
+}
+
+static void on_opened(struct source *s, void *arg)
+{
+    struct gather *g = arg;
+
+    (void)s;
+    if (--g->pending == 0)
+        gather_opened(g);
+}
+
+static void gather_open(struct gather *g, const struct repo *repo)
+{
+    struct registry *r = g->worker->registry;
+    struct members members;
+    unsigned n = 0;
+
+    members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
+    members_explain(g->req, repo, &members, g->document.package);
+    g->group = repository_kind(repo) == REPO_GROUP;
+    g->strict = g->group && !repo_entry_of(repo)->rules.partial;
+    g->sources = arena_alloc(&g->arena, (members.count + 1) * sizeof *g->sources);
+    g->pending = 1;
+    for (unsigned i = 0; i < members.count; i++) {
+        const struct repo *member = member_repo(r, &members.list[i]);
+        if (!member)
+            continue;
+        g->pending++;
+        g->sources[n++] = source_open(g->worker, member, &g->document, on_opened, g);
+    }
+    g->count = n;
+    on_opened(NULL, g);
+}
+
+/* --- entrance --- */
+
+const char *registry_base(struct http_request *req, const struct repo *repo)
+{
+    const struct config *c = worker_of(req)->config;
+    struct arena *a = &req->arena;
+    size_t n = c->base_url ? strlen(c->base_url) : 0;
+    const char *origin = n ? arena_strndup(a, c->base_url, c->base_url[n - 1] == '/' ? n - 1 : n)
+                           : arena_printf(a, "%s://%s", req->tls ? "https" : "http", req->host);
+
+    return req->base ? arena_printf(a, "%s%s", origin, req->base)
+                     : arena_printf(a, "%s/%s", origin, percent_encode(a, repo->name, false));
+}
+
+enum err document_pass(const struct document_request *q, const struct document_source *sources,
+                       unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    (void)count;
+    answer->content_type = sources->content_type ? arena_strdup(q->arena, sources->content_type) : NULL;
+    return buf_add(ret, sources->data, sources->size) ? fail(why, ERR_TOO_BIG, "the document is too large")
+                                                      : OK;
+}
+
+enum err document_json(json_t *json, struct buf *ret, struct document_answer *answer)
+{
+    enum err e = json_write(ret, json, 0);
+
+    json_decref(json);
+    answer->content_type = "application/json";
+    return e;
+}
+
+const char *registry_signed_url(struct http_request *req, const struct repo *repo, unsigned methods,
+                                const char *path, int64_t seconds)
+{
+    const char *url =
+        arena_printf(&req->arena, "%s/%s", registry_base(req, repo), percent_encode(&req->arena, path, true));
+    const struct signed_request what = { repo->id, methods, path, repo->name };
+
+    return arena_printf(&req->arena, "%s?" SIGNATURE_PARAMETER "=%s", url,
+                        auth_sign(worker_of(req)->auth, req, &what, seconds));
+}
+
+static struct gather *gather_new(struct http_request *req, const struct repo *repo, const struct document *d)
+{
+    struct gather *g = tether_new(sizeof *g);
+    struct arena *a;
+
+    a = &g->arena;
+    arena_init(a);
+    g->worker = worker_of(req);
+    tether_tie(g, req, &g->req);
+    g->repo_id = repo->id;
+    g->repo_name = arena_strdup(a, repo->name);
+    g->base = arena_strdup(a, registry_base(req, repo));
+    buf_init(&g->left_out, LEFT_OUT_MOST);
+    g->document = *d;
+    g->document.path = arena_strdup(a, d->path);
+    g->document.package = d->package ? arena_strdup(a, d->package) : NULL;
+    g->document.url_path = d->url_path ? arena_strdup(a, d->url_path) : NULL;
+    g->document.accept = d->accept ? arena_strdup(a, d->accept) : NULL;
+    g->document.variant = d->variant ? arena_strdup(a, d->variant) : NULL;
+    g->document.file = d->file ? arena_strdup(a, d->file) : NULL;
+    g->document.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
+    return g;
+}
+
+void registry_document(struct http_request *req, const struct repo *repo, const struct document *d,
+                       registry_fail_cb *failed)
+{
+    struct gather *g = gather_new(req, repo, d);
+
+    g->failed = failed;
+    gather_open(g, repo);
+}
+
+void registry_document_read(struct http_request *req, const struct repo *repo, const struct document *d,
+                            document_cb *done, void *arg)
+{
+    struct gather *g = gather_new(req, repo, d);
+
+    g->done = done;
+    g->arg = arg;
+    gather_open(g, repo);
+}

@@ -1,0 +1,440 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One repository's part of a document.
+ *
+ *   hosted   the bytes that the format's `source` gives, or the artifact
+ *   proxy    the cached bytes while they are fresh. After that a flight asks upstream whether they
+ *            have changed. If upstream does not answer, the cached bytes are served as stale. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/budget.h"
+#include "pantera/clock.h"
+#include "pantera/digest.h"
+#include "pantera/meta_upstream.h"
+#include "pantera/text.h"
+#include "src/registry/index/parts.h"
+#include "src/registry/proxy/dates.h"
+#include "src/registry/write/staging.h"
+
+#define STALE_MS 15000 /* pause after a failed request */
+
+struct source_chase {
+    struct follower follower;
+    struct source *source;
+};
+
+static void source_done(struct source *s, enum err e, const struct why *why)
+{
+    s->err = e;
+    s->concealed = s->concealed && e == ERR_UPSTREAM_REFUSED; /* another form may have ended otherwise */
+    if (e && why)
+        s->why = *why;
+    s->done(s, s->arg);
+}
+
+static const struct repo *source_repo(struct source *s)
+{
+    return repo_ref_get(s->worker->registry, &s->repo);
+}
+
+/* Where the repository has the document as an artifact. */
+static const char *path_of(struct source *s)
+{
+    const struct document *d = s->document;
+
+    return s->pub.proxied     ? s->path
+           : !d->kind->hosted ? d->path
+                              : d->kind->hosted(&s->arena, d->path, d->package);
+}
+
+/* --- bytes --- */
+
+static void take_bytes(struct source *s, const char *data, size_t size)
+{
+    s->data = malloc(size + 1);
+    check(s->data != NULL);
+    memcpy(s->data, data ? data : "", size);
+    s->data[size] = 0;
+    s->pub.data = s->data;
+    s->pub.size = size;
+    s->read = true;
+}
+
+static void on_dated(struct source *s)
+{
+    source_done(s, s->err, &s->why);
+}
+
+static void on_parts(struct source *s)
+{
+    if (!s->err && s->pub.proxied && s->policy && s->document->kind->undated)
+        dates_learn(s, on_dated);
+    else
+        source_done(s, s->err, &s->why);
+}
+
+/* Takes the bytes: registry_load_keep. */
+static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
+                      const struct digest_values *digests, void *arg)
+{
+    struct source *s = arg;
+
+    if (!e) {
+        s->data = (char *)(uintptr_t)data;
+        s->pub.data = data ? data : "";
+        s->pub.size = size;
+        s->read = true;
+        memcpy(s->sha256, digests->sha256, 32); /* may have changed since source_open */
+    }
+    if (e)
+        source_done(s, e, why);
+    else if (s->document->kind->parts)
+        parts_read(s, on_parts);
+    else
+        on_parts(s);
+}
+
+void source_read(struct source *s, source_cb *done, void *arg)
+{
+    const struct repo *repo = source_repo(s);
+
+    s->done = done;
+    s->arg = arg;
+    if (s->err || s->read)
+        s->done(s, s->arg);
+    else if (!repo)
+        source_done(s, ERR_NOT_FOUND, NULL);
+    else
+        registry_load_keep(s->worker, repo, path_of(s), s->document->kind->limit, on_loaded, s);
+}
+
+/* --- artifacts --- */
+
+/* Takes digest, content type and URL from the artifact's row. FORBIDDEN: they are blocked. */
+static enum err open_artifact(struct source *s, const struct repo *repo, struct why *why)
+{
+    struct warm_entry *entry;
+    int64_t until_ms;
+    enum err e = entry_get(s->worker->registry, s->repo.id, path_of(s), &entry);
+
+    if (e)
+        return e;
+    e = entry_judge(s->worker->registry, repo, entry, why, &until_ms);
+    memcpy(s->sha256, entry->row.digests.sha256, 32);
+    if (entry->row.content_type)
+        s->pub.content_type = arena_strdup(&s->arena, entry->row.content_type);
+    if (s->pub.proxied) {
+        entry_upstream(s->worker->registry, entry);
+        s->pub.url = entry->url ? arena_strdup(&s->arena, entry->url) : NULL;
+        s->pub.modified_ms = entry->released_ms;
+        s->remote = entry->remote ? arena_strdup(&s->arena, entry->remote) : NULL;
+    }
+    warm_release(entry);
+    return e;
+}
+
+/* Loads the policy of the document's package, unless everything is allowed. */
+static void open_policy(struct source *s, const struct repo *repo)
+{
+    const struct document *d = s->document;
+
+    if (!d->package && !d->kind->catalog)
+        return;
+    s->policy = policy_view_get(s->worker->registry, repo, d->kind->catalog ? "" : d->package);
+    if (policy_view_idle(s->policy)) {
+        policy_view_release(s->policy);
+        s->policy = NULL;
+    }
+    s->pub.policy = s->policy;
+}
+
+static void on_given(enum err e, const struct why *why, const char *data, size_t size, void *arg)
+{
+    struct source *s = arg;
+
+    if (!e) {
+        take_bytes(s, data, size);
+        sha256(s->data, size, s->sha256);
+    }
+    source_done(s, e, why);
+}
+
+/* --- upstream --- */
+
+static const char *default_url(struct source *s, const struct repo *repo)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+    const struct document *d = s->document;
+
+    return arena_printf(&s->arena, "%s/%s", rules->remote_count ? rules->remotes[0].url : "",
+                        d->url_path ? d->url_path : percent_encode(&s->arena, d->path, true));
+}
+
+/* Opens the cached bytes and loads their policy. */
+static void open_cached(struct source *s, const struct repo *repo)
+{
+    struct why why = { "" };
+    enum err e = open_artifact(s, repo, &why);
+
+    s->stale = stale_known(s->repo.id, s->path);
+    if (!e) {
+        if (!s->pub.url)
+            s->pub.url = default_url(s, repo);
+        open_policy(s, repo);
+    }
+    source_done(s, e, &why);
+}
+
+static void open_proxy(struct source *s, const struct repo *repo);
+
+/* Upstream does not give the document: opens the next form of it, or fails with `e`. Object stores refuse a
+ * file that they lack. */
+static void open_instead(struct source *s, const struct repo *repo, enum err e, const struct why *why)
+{
+    const struct document *d = s->document;
+    struct document other;
+
+    if ((e != ERR_NOT_FOUND && e != ERR_UPSTREAM_REFUSED) || !d->kind->instead ||
+        !d->kind->instead(d, &s->arena, &other)) {
+        source_done(s, e, why);
+        return;
+    }
+    s->document = arena_memdup(&s->arena, &other, sizeof other);
+    s->pub.kind = other.kind;
+    open_proxy(s, repo);
+}
+
+static void on_wake(struct follower *f)
+{
+    struct source *s = ((struct source_chase *)f)->source;
+    const struct repo *repo = source_repo(s);
+    struct flight_view v;
+    struct warm_entry *entry;
+
+    flight_look(f, &v);
+    if (!v.over)
+        return;
+    flight_leave(f);
+    s->chase = NULL;
+    if (!repo) {
+        source_done(s, ERR_NOT_FOUND, NULL);
+    } else if (!v.err) {
+        open_cached(s, repo);
+    } else if (v.err == ERR_NOT_FOUND || entry_get(s->worker->registry, s->repo.id, s->path, &entry)) {
+        /* A 401 for an index of many packages says that the remote needs credentials. */
+        s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
+        open_instead(s, repo, v.err, &v.why);
+    } else {
+        int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms;
+        warm_release(entry);
+        figure_add(repo, FIGURE_STALE, 1);
+        stale_note(s->repo.id, s->path);
+        fresh_note_at(s->repo.id, s->path, clock_wall_ms() - (ttl > STALE_MS ? ttl - STALE_MS : 0));
+        open_cached(s, repo);
+    }
+}
+
+static void ask_document(struct source *s, const struct repo *repo)
+{
+    const struct document *d = s->document;
+    struct flight_order o = { .path = s->path,
+                              .document = true,
+                              .url_path = d->url_path,
+                              .urls = s->urls,
+                              .accept = d->accept,
+                              .limit = d->kind->limit,
+                              .digest_header = d->kind->digest_header,
+                              .body_header = d->kind->body_header,
+                              .may_be_html = d->kind->may_be_html,
+                              .paged = d->paged,
+                              .resumed = d->kind->resumed };
+
+    if (d->expected) {
+        o.expected = *d->expected;
+        o.kinds = d->expected->kinds;
+    }
+    s->chase = calloc(1, sizeof *s->chase);
+    check(s->chase != NULL);
+    s->chase->source = s;
+    s->chase->follower.wake = on_wake;
+    flight_join(s->worker, repo, &o, &s->chase->follower);
+}
+
+/* --- documents whose URL each remote tells in a root document --- */
+
+static enum err link_find(struct source *s, const struct source *root, const char **ret_url, struct why *why)
+{
+    const struct document_link *link = s->document->link;
+
+    if (root->err) {
+        *why = root->why;
+        return root->err;
+    }
+    if (root->pub.data[strspn(root->pub.data, " \t\r\n\xef\xbb\xbf")] != '{')
+        return fail(why, ERR_UPSTREAM, "'%.100s' of '%.60s' is not JSON", link->root->path, s->repo.name);
+    const char *url = link->find(&root->pub, s->document, &s->arena);
+    if (!url)
+        return fail(why, ERR_NOT_FOUND, "'%.100s' of '%.60s' does not say where '%.80s' is", link->root->path,
+                    s->repo.name, s->document->path);
+    *ret_url = arena_strdup(&s->arena, url_resolve(&s->arena, root->pub.url ? root->pub.url : "", url));
+    return OK;
+}
+
+static void link_next(struct source *s);
+
+static void on_root_read(struct source *root, void *arg)
+{
+    struct source *s = arg;
+    struct remote_urls *urls = s->urls;
+    struct why why = { "" };
+    enum err e = link_find(s, root, &urls->list[urls->count++], &why);
+
+    if (e && (!urls->err || urls->err == ERR_NOT_FOUND)) {
+        urls->err = e;
+        urls->why = why;
+    }
+    source_free(root);
+    link_next(s);
+}
+
+static void on_root_opened(struct source *root, void *arg)
+{
+    source_read(root, on_root_read, arg);
+}
+
+/* Reads the root document of the next remote. After the last, asks those that have told a URL. */
+static void link_next(struct source *s)
+{
+    const struct repo *repo = source_repo(s);
+    const struct repo_rules *rules = repo ? &repo_entry_of(repo)->rules : NULL;
+    const struct remote_urls *urls = s->urls;
+    bool found = false;
+
+    if (rules && urls->count < rules->remote_count) {
+        (void)source_open_at(s->worker, repo, s->document->link->root, rules->remotes[urls->count].url,
+                             on_root_opened, s);
+        return;
+    }
+    for (unsigned i = 0; i < urls->count; i++)
+        found = found || urls->list[i];
+    if (repo && found)
+        ask_document(s, repo);
+    else
+        source_done(s, urls->err ? urls->err : ERR_NOT_FOUND, &urls->why);
+}
+
+static void ask_upstream(struct source *s, const struct repo *repo)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+    const struct document *d = s->document;
+
+    s->urls = d->link || s->only_remote ? arena_alloc(&s->arena, sizeof *s->urls) : NULL;
+    if (d->link) {
+        link_next(s);
+        return;
+    }
+    for (unsigned i = 0; s->urls && i < rules->remote_count; i++, s->urls->count++)
+        if (strcmp(rules->remotes[i].url, s->only_remote) == 0)
+            s->urls->list[i] = d->url_path ? d->url_path : percent_encode(&s->arena, d->path, true);
+    ask_document(s, repo);
+}
+
+/* --- opening --- */
+
+static bool is_fresh(struct source *s, const struct repo *repo)
+{
+    int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms, now = clock_wall_ms();
+    int64_t checked = fresh_ms(s->repo.id, s->path);
+    struct upstream_row row;
+    struct warm_entry *entry;
+
+    if (entry_get(s->worker->registry, s->repo.id, s->path, &entry))
+        return false;
+    warm_release(entry);
+    if (s->document->forever || (now - checked < ttl && checked <= now))
+        return true;
+    if (upstream_row_get(s->worker->reader, &s->arena, s->repo.id, s->path, &row))
+        return false;
+    if (row.checked_ms > now || now - row.checked_ms >= ttl)
+        return false;
+    fresh_note_at(s->repo.id, s->path, row.checked_ms); /* saves reading the row again */
+    return true;
+}
+
+static void open_proxy(struct source *s, const struct repo *repo)
+{
+    s->pub.proxied = true;
+    s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",
+                                            (unsigned long long)hash_text(s->only_remote), s->document->path)
+                             : s->document->path;
+    if (is_fresh(s, repo)) {
+        figure_add(repo, FIGURE_HIT, 1);
+        open_cached(s, repo);
+    } else if (missing_known(repo->id, s->path)) {
+        figure_add(repo, FIGURE_NEGATIVE, 1);
+        open_instead(s, repo, ERR_NOT_FOUND, NULL);
+    } else {
+        ask_upstream(s, repo);
+    }
+}
+
+struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
+                           source_cb *done, void *arg)
+{
+    return source_open_at(w, repo, d, NULL, done, arg);
+}
+
+struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
+                              const char *remote, source_cb *done, void *arg)
+{
+    struct source *s = calloc(1, sizeof *s);
+    struct why why = { "" };
+
+    check(s != NULL);
+    arena_init(&s->arena);
+    s->worker = w;
+    s->repo = repo_ref_of(repo);
+    s->document = d;
+    s->path = d->path;
+    if (remote && repo_entry_of(repo)->rules.remote_count > 1)
+        s->only_remote = arena_strdup(&s->arena, remote);
+    s->done = done;
+    s->arg = arg;
+    s->pub.repo = s->repo.name;
+    s->pub.data = "";
+    s->pub.kind = d->kind;
+    if (repository_kind(repo) == REPO_PROXY) {
+        open_proxy(s, repo);
+        return s;
+    }
+    open_policy(s, repo);
+    if (d->kind->source)
+        d->kind->source(w, repo, d->path, d->package, on_given, s);
+    else
+        source_done(s, open_artifact(s, repo, &why), &why);
+    return s;
+}
+
+void source_add_to_budget(const struct document_source *s)
+{
+    budget_add_input(s->size);
+    for (unsigned i = 0; i < s->part_count; i++)
+        source_add_to_budget(&s->parts[i]);
+}
+
+enum err source_blame(const struct document_source *s, enum err e)
+{
+    return s->proxied && (e == ERR_BAD_REQUEST || e == ERR_TOO_BIG) ? ERR_UPSTREAM : e;
+}
+
+void source_free(struct source *s)
+{
+    if (!s)
+        return;
+    parts_free(s->parts);
+    policy_view_flush(s->worker, s->policy);
+    policy_view_release(s->policy);
+    free(s->data);
+    arena_release(&s->arena);
+    free(s);
+}

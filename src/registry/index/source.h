@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One repository's part of a document. source_open makes it current,
+ * source_read loads its bytes. Threads: the worker's loop; a pool thread may use the bytes while
+ * the source lives. */
+#ifndef REGISTRY_SOURCE_H
+#define REGISTRY_SOURCE_H
+
+#include "src/registry/policy/policy_view.h"
+#include "src/registry/proxy/flight.h"
+
+struct source;
+typedef void source_cb(struct source *s, void *arg);
+
+struct source {
+    struct document_source pub; /* data: after source_read */
+    struct policy_view *policy; /* or NULL */
+    unsigned char sha256[32];
+    bool read;
+    bool stale;       /* upstream does not answer and may have a newer one */
+    int64_t until_ms; /* when to ask upstream again for missing dates; 0: never */
+    enum err err;     /* NOT_FOUND: the repository has no such document */
+    struct why why;
+    bool concealed;     /* of an error: upstream refused in a way that may only mean NOT_FOUND */
+    const char *remote; /* the URL of the remote that gave the bytes, or NULL */
+    /* private */
+    struct arena arena;
+    struct worker *worker;
+    struct repo_ref repo;
+    const struct document *document; /* outlives the source */
+    char *data;
+    struct source_chase *chase;
+    struct parts *parts;      /* parts.h; or NULL */
+    const char *path;         /* of a proxy's copy */
+    const char *only_remote;  /* the URL of the one remote to ask; NULL: all */
+    struct remote_urls *urls; /* NULL: each remote has the document at its url_path */
+    source_cb *done;
+    void *arg;
+};
+
+/* `repo` is local or a proxy, not a group. `done` runs once, maybe inside the call; then err and
+ * sha256 are set. */
+struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
+                           source_cb *done, void *arg);
+/* The same for a document that describes one remote of a proxy: asks only the remote with that URL (NULL:
+ * all), and keeps a copy for each. */
+struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
+                              const char *remote, source_cb *done, void *arg);
+/* Loads the bytes of an open source. `done` runs once, maybe inside the call. */
+void source_read(struct source *s, source_cb *done, void *arg);
+void source_free(struct source *s); /* not while a `done` is still to run */
+
+/* The next page's URL from a Link header (or NULL) of the response from `base`; NULL: there is
+ * none. */
+const char *url_next(struct arena *a, const char *base, const char *link);
+
+/* Adds the bytes of a source and its parts to the budget of a format's function that reads them. */
+void source_add_to_budget(const struct document_source *s);
+/* The error for the client if a format cannot read the source: bad bytes of an upstream are not its fault. */
+enum err source_blame(const struct document_source *s, enum err e);
+
+#endif

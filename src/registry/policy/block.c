@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Applies blocks (meta_block.h) where no format names a version: to artifacts that
+ * are sent, by their row, and to upstreams. policy.c applies them to the versions in indexes. */
+#include <string.h>
+
+#include "pantera/clock.h"
+#include "pantera/gen.h"
+#include "pantera/meta_block.h"
+#include "pantera/meta_notation.h"
+#include "pantera/text.h"
+#include "src/registry/policy/policy_view.h"
+
+/* --- digests and upstreams --- */
+
+struct search {
+    int64_t repo_id, now_ms;
+    const char *url; /* is blocked if it begins with the key; NULL: for digests */
+    unsigned count;  /* blocks in force, for any repository and URL */
+    struct why *why;
+    enum err err;
+};
+
+/* The key "https://host/" also stands for the remote "https://host". */
+static bool begins(const char *url, const char *key)
+{
+    size_t n = strlen(url), m = strlen(key);
+
+    return strncmp(url, key, m) == 0 || (n + 1 == m && key[n] == '/' && strncmp(url, key, n) == 0);
+}
+
+static void on_block(const struct block *b, void *arg)
+{
+    struct search *s = arg;
+
+    s->count++;
+    if (!s->err && b->until_ms > s->now_ms && !block_exempts(b, s->repo_id) &&
+        (!s->url || begins(s->url, b->key)))
+        s->err = fail(s->why, ERR_FORBIDDEN, "%.80s is blocked: %.130s", b->package, b->reason);
+}
+
+static enum err digest_judge(struct registry *r, int64_t repo_id, const char *hex, struct why *why)
+{
+    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .why = why };
+
+    blocks_of(r->worker->reader, BLOCK_DIGEST, hex, on_block, &s);
+    return s.err;
+}
+
+enum err digests_judge(struct registry *r, int64_t repo_id, const struct digest_values *d, struct why *why)
+{
+    char hex[65];
+
+    hex_encode(d->sha256, 32, hex);
+    return d->kinds & DIGEST_SHA256 ? digest_judge(r, repo_id, hex, why) : OK;
+}
+
+enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, struct why *why)
+{
+    uint64_t stamp = gen_get(GEN_BLOCK, gen_block_hash(BLOCK_UPSTREAM, "")) + 1; /* 0: never read */
+    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .url = url, .why = why };
+
+    if (!url || r->all_upstreams == stamp)
+        return OK;
+    blocks_of(r->worker->reader, BLOCK_UPSTREAM, NULL, on_block, &s);
+    r->all_upstreams = s.count ? 0 : stamp;
+    return s.err;
+}
+
+/* --- artifacts --- */
+
+/* What a block of an artifact names, and its version. A file outside of packages is its own package, with
+ * its path as the name. */
+static struct written subject_of(struct arena *a, const struct repo *repo, const struct warm_entry *e)
+{
+    if (!e->row.name || !e->row.version || !*e->row.version)
+        return (struct written){ e->path, "" };
+    struct written parent = package_parent(a, repo->type, e->row.name);
+    return parent.name ? parent : (struct written){ e->row.name, e->row.version };
+}
+
+/* Changes with everything that entry_judge depends on. */
+static uint64_t stamp_of(const struct warm_entry *e)
+{
+    return gen_get(GEN_BLOCK, e->block_hash) + gen_get(GEN_BLOCK, e->digest_hash) +
+           gen_get(GEN_BLOCK, gen_block_hash(BLOCK_UPSTREAM, "")) + gen_get(GEN_COOLDOWN, e->decided_hash) +
+           1;
+}
+
+static enum err judge(struct registry *r, const struct repo *repo, struct warm_entry *e, const char *hex,
+                      struct why *why, int64_t *ret_until_ms)
+{
+    struct arena a;
+
+    arena_init(&a);
+    struct written subject = subject_of(&a, repo, e);
+    struct policy_view *v = policy_view_get(r, repo, subject.name);
+    struct cooldown_verdict verdict = policy_block_verdict(v, subject.versions, clock_wall_ms());
+    enum err err = digest_judge(r, repo->id, hex, why);
+
+    if (!err && !verdict.allowed && !e->row.hidden) { /* compose leaves out what an index must not name */
+        err = policy_refuse(why, v, subject.name, subject.versions, &verdict);
+        *ret_until_ms = verdict.until_ms;
+    }
+    policy_view_release(v);
+    arena_release(&a);
+    if (!err && repository_kind(repo) == REPO_PROXY) {
+        entry_upstream(r, e);
+        err = upstream_judge(r, repo->id, e->remote, why);
+        err = err ? err : upstream_judge(r, repo->id, e->url, why);
+    }
+    return err;
+}
+
+enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_entry *e, struct why *why,
+                     int64_t *ret_until_ms)
+{
+    uint64_t stamp;
+    char hex[65];
+
+    if (e->allowed_stamp && e->allowed_stamp == stamp_of(e))
+        return OK;
+    hex_encode(e->row.digests.sha256, 32, hex);
+    if (!e->block_hash) {
+        struct arena a;
+        arena_init(&a);
+        const char *key = package_key(&a, repo->type, subject_of(&a, repo, e).name);
+        e->block_hash = blocks_hash(&a, repo->type, key);
+        e->digest_hash = gen_block_hash(BLOCK_DIGEST, hex);
+        e->decided_hash = gen_artifact_hash(repo->id, key);
+        arena_release(&a);
+    }
+    stamp = stamp_of(e); /* before the rows are read */
+    enum err err = judge(r, repo, e, hex, why, ret_until_ms);
+    e->allowed_stamp = err ? 0 : stamp;
+    return err;
+}

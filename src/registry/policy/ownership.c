@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides which package names a group asks upstream about. Anybody can
+ * publish upstream. So a group never asks there for a name that is ours; otherwise a build could
+ * take a stranger's package (dependency confusion). The first rule that fits decides:
+ *
+ *   1. deny_upstream of the group, or of a group inside it, has the name: ours
+ *   2. allow_upstream of the group has the name: not ours
+ *   3. a hosted member has the package, or had it until its last file was deleted: ours */
+#include <fnmatch.h>
+#include <string.h>
+
+#include "pantera/clock.h"
+#include "pantera/limits.h"
+#include "pantera/meta_cooldown.h"
+#include "src/registry/members.h"
+
+enum { DEPTH_MOST = 8 };
+
+/* "name/" and a star also fits the name itself: to find corp.example/tool, go asks for
+ * corp.example too. */
+static bool pattern_fits(const char *pattern, const char *name)
+{
+    size_t n = strlen(pattern);
+
+    return !fnmatch(pattern, name, FNM_CASEFOLD) ||
+           (n > 2 && strcmp(pattern + n - 2, "/*") == 0 && strlen(name) == n - 2 &&
+            strncasecmp(pattern, name, n - 2) == 0);
+}
+
+static bool is_denied(struct registry *r, const struct repo *repo, const char *name, unsigned depth)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+
+    for (unsigned i = 0; i < rules->denied_count; i++)
+        if (pattern_fits(rules->denied[i], name))
+            return true;
+    for (unsigned i = 0; depth < DEPTH_MOST && i < rules->member_count; i++) {
+        const struct repo *member = registry_repo(r, rules->members[i]);
+        if (member && is_denied(r, member, name, depth + 1))
+            return true;
+    }
+    return false;
+}
+
+static bool is_allowed(const struct repo *repo, const char *name)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+
+    for (unsigned i = 0; i < rules->open_count; i++)
+        if (fnmatch(rules->open[i], name, 0) == 0)
+            return true;
+    return false;
+}
+
+static bool has_folder(struct registry *r, struct arena *a, const struct repo *repo, const char *package)
+{
+    struct artifact_child *rows;
+    struct artifact_row row;
+    unsigned n;
+    bool more;
+
+    if (!artifact_get(r->worker->reader, a, repo->id, package, &row))
+        return true;
+    return *package && !artifact_children(r->worker->reader, a, repo->id, package, NULL, 1, &rows, &n, &more);
+}
+
+static bool is_hosted(struct registry *r, struct arena *a, const struct members *m, const char *package,
+                      const char *name, package_owns *owns)
+{
+    for (unsigned i = 0; i < m->count; i++) {
+        const struct repo *repo = m->list[i].proxy ? NULL : member_repo(r, &m->list[i]);
+        if (!repo)
+            continue;
+        if (artifact_retired(r->worker->reader, repo->id, name) ||
+            (owns ? owns(r, a, repo, package)
+                  : has_folder(r, a, repo, package) ||
+                        artifact_retired_folder(r->worker->reader, a, repo->id, package)))
+            return true;
+    }
+    return false;
+}
+
+bool group_asks_upstream(struct registry *r, struct arena *a, const struct repo *group,
+                         const struct members *m, const char *package, package_owns *owns)
+{
+    const char *name = package_key(a, group->type, package);
+
+    return !is_denied(r, group, name, 0) &&
+           (is_allowed(group, name) || !is_hosted(r, a, m, package, name, owns));
+}
+
+/* --- lists of packages that a client uses: may upstream learn of them? --- */
+
+enum { JUDGE_MS = 5 };
+
+/* All repositories of the format count, also those that the client can't read. npm signs in to
+ * each registry separately, so it may audit a project with private packages through a proxy
+ * without credentials. */
+struct neighbours {
+    struct registry *r;
+    struct arena *a;
+    const char *format;
+    struct members asked, hosted;
+    const struct repo **groups; /* that share a proxy with `asked` */
+    unsigned group_count, room;
+};
+
+static void count_one(const char *name, const char *type, void *arg)
+{
+    struct neighbours *n = arg;
+
+    (void)name;
+    n->room += strncmp(type, n->format, strlen(n->format)) == 0;
+}
+
+static bool has_member(const struct members *m, int64_t id)
+{
+    for (unsigned i = 0; i < m->count; i++)
+        if (m->list[i].id == id)
+            return true;
+    return false;
+}
+
+static void add_one(const char *name, const char *type, void *arg)
+{
+    struct neighbours *n = arg;
+    const struct repo *repo =
+        strncmp(type, n->format, strlen(n->format)) != 0 ? NULL : registry_repo(n->r, name);
+    bool shares_proxy = false;
+    struct members m;
+
+    if (!repo || strcmp(repo->format, n->format) != 0)
+        return;
+    members_of(n->r, n->a, repo, NULL, NULL, &m);
+    for (unsigned i = 0; i < m.count; i++)
+        if (m.list[i].proxy)
+            shares_proxy = shares_proxy || has_member(&n->asked, m.list[i].id);
+        else if (m.list[i].id == repo->id && n->hosted.count < n->room)
+            n->hosted.list[n->hosted.count++] = m.list[i];
+    if (shares_proxy && n->group_count < n->room)
+        n->groups[n->group_count++] = repo;
+}
+
+static void neighbours_find(struct registry *r, struct arena *a, const struct repo *repo,
+                            struct neighbours *ret)
+{
+    *ret = (struct neighbours){ .r = r, .a = a, .format = repo->format };
+    members_of(r, a, repo, NULL, NULL, &ret->asked);
+    registry_each(r, count_one, ret);
+    ret->hosted.list = arena_alloc(a, (ret->room + 1) * sizeof *ret->hosted.list);
+    ret->groups = arena_alloc(a, (ret->room + 1) * sizeof(struct repo *));
+    registry_each(r, add_one, ret);
+}
+
+static bool is_neighbours(struct neighbours *n, const char *package, const char *name)
+{
+    for (unsigned i = 0; i < n->group_count; i++)
+        if (is_denied(n->r, n->groups[i], name, 0))
+            return true;
+    return is_hosted(n->r, n->a, &n->hosted, package, name, NULL);
+}
+
+static bool is_private(struct neighbours *n, const struct repo *repo, const char *package)
+{
+    const char *name = package_key(n->a, repo->type, package);
+
+    if (!group_asks_upstream(n->r, n->a, repo, &n->asked, package, NULL))
+        return true;
+    if (is_allowed(repo, name) || !is_neighbours(n, package, name))
+        return false;
+    /* Upstream has a package of that name, and has given it to us: the name is no secret. */
+    for (unsigned i = 0; i < n->asked.count; i++) {
+        const struct repo *proxy = n->asked.list[i].proxy ? member_repo(n->r, &n->asked.list[i]) : NULL;
+        if (proxy && has_folder(n->r, n->a, proxy, package))
+            return false;
+    }
+    return true;
+}
+
+unsigned registry_private_names(struct registry *r, const struct repo *repo, const char *const *names,
+                                unsigned count, bool *ret)
+{
+    uint64_t end = clock_mono_ms() + JUDGE_MS;
+    struct neighbours n;
+    struct arena a;
+    unsigned done = 0;
+
+    arena_init(&a);
+    neighbours_find(r, &a, repo, &n);
+    while (done < count && (!done || clock_mono_ms() < end)) {
+        ret[done] = is_private(&n, repo, names[done]);
+        done++;
+    }
+    arena_release(&a);
+    return done;
+}
+
+/* --- the same rules as text, for catalogs: "d<pattern>\t", "a<pattern>\t", "h<name>\t" --- */
+
+static void add(struct buf *b, char kind, const char *text)
+{
+    (void)buf_printf(b, "%c%s\t", kind, text);
+}
+
+static void add_name(const char *name, void *arg)
+{
+    add(arg, 'h', name);
+}
+
+static void add_denied(struct registry *r, const struct repo *repo, struct buf *b, unsigned depth)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+
+    for (unsigned i = 0; i < rules->denied_count; i++)
+        add(b, 'd', rules->denied[i]);
+    for (unsigned i = 0; depth < DEPTH_MOST && i < rules->member_count; i++) {
+        const struct repo *member = registry_repo(r, rules->members[i]);
+        if (member)
+            add_denied(r, member, b, depth + 1);
+    }
+}
+
+const char *registry_name_rules(struct registry *r, struct arena *a, const struct repo *repo)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+    struct members m;
+    const char *text;
+    struct buf b;
+
+    if (rules->kind != REPO_GROUP)
+        return "";
+    buf_init(&b, MIB(64));
+    add_denied(r, repo, &b, 0);
+    for (unsigned i = 0; i < rules->open_count; i++)
+        add(&b, 'a', rules->open[i]);
+    members_of(r, a, repo, NULL, NULL, &m);
+    for (unsigned i = 0; i < m.count; i++)
+        if (!m.list[i].proxy)
+            artifact_retired_each(r->worker->reader, m.list[i].id, add_name, &b);
+    text = buf_err(&b) ? "d*\t" /* too many to list: all are ours */
+                       : arena_strndup(a, b.data ? b.data : "", b.length);
+    buf_free(&b);
+    return text;
+}
+
+bool name_rules_allow(const char *rules, const char *package, bool hosted)
+{
+    size_t length = strlen(package), n;
+    char pattern[LIMIT_PATH + 1];
+    bool allowed = false;
+
+    for (; *rules && *rules != '\n'; rules += n + 1) {
+        n = strcspn(rules, "\t\n");
+        if (*rules == 'h') {
+            hosted = hosted || (n - 1 == length && memcmp(rules + 1, package, length) == 0);
+            continue;
+        }
+        memcpy(pattern, rules + 1, n - 1); /* rules.c limits patterns to LIMIT_PATH bytes */
+        pattern[n - 1] = 0;
+        if (*rules == 'd' && pattern_fits(pattern, package))
+            return false;
+        allowed = allowed || (*rules == 'a' && !fnmatch(pattern, package, 0));
+    }
+    return allowed || !hosted;
+}

@@ -1,0 +1,391 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether to serve a version. Nobody gets blocked ones, wherever they come from (meta_block.h). Those
+ * from upstream can also be too new. Rows have the decisions of people. The age is judged by the current
+ * configuration, not by old rows, so a new configuration holds at once. Judging is pure; policy_record stores
+ * that a version is too new. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/clock.h"
+#include "pantera/meta_notation.h"
+#include "src/registry/policy/policy_view.h"
+
+unsigned policy_rows_from(const struct policy_view *v, const char *version)
+{
+    unsigned low = 0, high = v->count;
+
+    while (low < high) {
+        unsigned middle = (low + high) / 2;
+        if (strcmp(v->rows[middle].version, version) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* The rows of a version, *ret_count of them. */
+static const struct policy_row *rows_of(const struct policy_view *v, const char *version, unsigned *ret_count)
+{
+    unsigned from = policy_rows_from(v, version), end = from;
+
+    while (end < v->count && strcmp(v->rows[end].version, version) == 0)
+        end++;
+    *ret_count = end - from;
+    return v->rows + from;
+}
+
+/* Of a view of all packages: the first block whose key is not less than `key`. */
+static unsigned blocks_from(const struct policy_view *v, const char *key)
+{
+    unsigned low = 0, high = v->block_count;
+
+    while (low < high) {
+        unsigned middle = (low + high) / 2;
+        if (strcmp(v->blocks[middle].key, key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* The first block of a package that is in force for the version. A decision that was made at decided_ms
+ * overrules older blocks only. */
+static struct cooldown_verdict judge_blocks(const struct policy_view *v, struct arena *a, const char *key,
+                                            const char *version, int64_t decided_ms, int64_t now)
+{
+    for (unsigned i = blocks_from(v, key); i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++) {
+        const struct policy_block *b = &v->blocks[i];
+        if (b->until_ms > now && b->created_ms > decided_ms &&
+            range_contains(package_rules(a, v->type, key), b->versions, version))
+            return (struct cooldown_verdict){
+                .reason = b->reason,
+                .until_ms = b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms,
+            };
+    }
+    return (struct cooldown_verdict){ .allowed = true };
+}
+
+/* When somebody allowed the version. 0: nobody did. */
+static int64_t decided(const struct policy_view *v, const char *version)
+{
+    unsigned n;
+    const struct policy_row *row = rows_of(v, version, &n);
+
+    return n && row->allowed ? row->released_ms : 0;
+}
+
+/* In a view of all packages, a question is "PACKAGE VERSION". */
+static struct written question_read(const struct policy_view *v, struct arena *a, const char *question)
+{
+    const char *space = *v->package ? NULL : strrchr(question, ' ');
+    const char *package = space ? arena_strndup(a, question, (size_t)(space - question)) : v->package;
+
+    return (struct written){ package_key(a, v->type, package), space ? space + 1 : question };
+}
+
+struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const char *version, int64_t now)
+{
+    struct cooldown_verdict verdict = { .allowed = true };
+    struct arena a;
+
+    if (!v->block_count)
+        return verdict;
+    arena_init(&a);
+    struct written asked = question_read(v, &a, version), stem = package_stem(&a, v->type, asked.name);
+    verdict = judge_blocks(v, &a, asked.name, asked.versions, decided(v, version), now);
+    if (verdict.allowed && stem.name)
+        verdict = judge_blocks(v, &a, stem.name, stem.versions, decided(v, version), now);
+    arena_release(&a);
+    return verdict;
+}
+
+static bool exempt(const struct policy_view *v, const char *version, int64_t now)
+{
+    bool found = false;
+    struct arena a;
+
+    if (!v->exemption_count)
+        return false;
+    arena_init(&a);
+    struct written asked = question_read(v, &a, version);
+    for (unsigned i = 0; !found && i < v->exemption_count; i++)
+        found = (!v->exemptions[i].until_ms || v->exemptions[i].until_ms > now) &&
+                exempted_covers(&a, v->type, &v->exemptions[i].what, asked.name, asked.versions);
+    arena_release(&a);
+    return found;
+}
+
+/* `block`: the row of an earlier block by age, or NULL. `seen_ms`: since when a version without
+ * a date is known; 0: it is not. */
+static struct cooldown_verdict judge_age(const struct policy_view *v, const char *version,
+                                         int64_t released_ms, int64_t seen_ms, const struct policy_row *block,
+                                         int64_t now)
+{
+    bool undated = block && strcmp(block->reason, "UNKNOWN_AGE") == 0;
+
+    if (released_ms <= 0 && block && !undated)
+        released_ms = block->released_ms; /* upstream gave the date earlier */
+    if (!seen_ms && undated)
+        seen_ms = block->released_ms;
+    struct cooldown_ruling r = cooldown_rule_judge(&v->rule, released_ms, seen_ms, now);
+    if (r.allowed)
+        return (struct cooldown_verdict){ .allowed = true };
+    if (r.unseen)
+        policy_view_note(v, version);
+    return (struct cooldown_verdict){
+        .reason = r.reason,
+        .until_ms = r.until_ms,
+        .record = !block || block->until_ms <= now || strcmp(block->reason, r.reason) != 0,
+        .since_ms = released_ms > 0 ? released_ms
+                    : seen_ms > 0   ? seen_ms
+                                    : now,
+    };
+}
+
+struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
+                                          int64_t released_ms, int64_t now)
+{
+    unsigned n;
+    int64_t seen_ms = 0, until;
+    const struct policy_row *row = rows_of(v, version, &n), *block = NULL;
+    struct cooldown_verdict verdict = policy_block_verdict(v, version, now);
+
+    if (!verdict.allowed)
+        return verdict;
+    for (unsigned i = 0; i < n; i++) {
+        if (row[i].allowed)
+            return (struct cooldown_verdict){ .allowed = true };
+        if (row[i].seen_ms) {
+            seen_ms = row[i].seen_ms;
+        } else if (row[i].by_age) {
+            block = &row[i];
+        } else if (row[i].until_ms > now) {
+            until = row[i].until_ms >= COOLDOWN_FOREVER_MS ? 0 : row[i].until_ms;
+            return (struct cooldown_verdict){ .reason = row[i].reason, .until_ms = until };
+        }
+    }
+    if (exempt(v, version, now))
+        return (struct cooldown_verdict){ .allowed = true };
+    return judge_age(v, version, released_ms, seen_ms, block, now);
+}
+
+struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms)
+{
+    struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, clock_wall_ms());
+
+    return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms };
+}
+
+struct policy_verdict_of policy_known(const struct policy_view *v, const char *version)
+{
+    struct policy_verdict_of ret = { .allowed = true };
+    unsigned n;
+    const struct policy_row *row = rows_of(v, version, &n);
+    struct cooldown_verdict verdict = policy_block_verdict(v, version, clock_wall_ms());
+    bool known = false;
+
+    if (!verdict.allowed)
+        return (struct policy_verdict_of){ false, verdict.reason, verdict.until_ms };
+    for (unsigned i = 0; i < n; i++)
+        known = known || (!row[i].seen_ms && !row[i].allowed);
+    if (known)
+        ret = policy_judge(v, version, 0);
+    if (!ret.allowed && strcmp(ret.reason, "UNKNOWN_AGE") == 0)
+        ret.allowed = true;
+    return ret;
+}
+
+void cooldown_decide(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                     const char *version, int64_t released_ms, struct cooldown_verdict *ret)
+{
+    struct policy_view *v = policy_view_get(r, repo, package);
+
+    *ret = policy_verdict_of(v, version, released_ms, clock_wall_ms());
+    if (ret->reason)
+        ret->reason = arena_strdup(a, ret->reason);
+    policy_view_flush(r->worker, v);
+    policy_view_release(v);
+}
+
+void policy_record(struct worker *w, const struct repo *repo, const char *package, const char *version,
+                   const struct cooldown_verdict *verdict)
+{
+    struct proposal *p;
+
+    if (!verdict->record || w->registry->closing)
+        return;
+    p = calloc(1, sizeof *p);
+    check(p != NULL);
+    *p = (struct proposal){
+        .op = "cooldown.block",
+        .home = &w->loop,
+        .on_done = proposal_discard,
+        .args = json_pack("{s:I, s:s, s:s, s:s, s:I, s:I}", "repo_id", (json_int_t)repo->id, "package",
+                          package, "version", version, "reason", verdict->reason, "released_ms",
+                          (json_int_t)verdict->since_ms, "until_ms", (json_int_t)verdict->until_ms),
+    };
+    cluster_propose(w->cluster, p);
+}
+
+/* --- messages for users --- */
+
+/* "2d 5h", "5h 12m", "12m"; less than a minute is one. */
+static const char *span(int64_t ms, char ret[32])
+{
+    long long minutes = ms > 60000 ? (long long)((ms + 59999) / 60000) : 1, hours = minutes / 60;
+
+    if (hours >= 24)
+        snprintf(ret, 32, hours % 24 ? "%lldd %lldh" : "%lldd", hours / 24, hours % 24);
+    else if (hours)
+        snprintf(ret, 32, minutes % 60 ? "%lldh %lldm" : "%lldh", hours, minutes % 60);
+    else
+        snprintf(ret, 32, "%lldm", minutes);
+    return ret;
+}
+
+/* The message's part about the version's age. */
+static void say_age(const struct policy_view *v, const struct cooldown_verdict *verdict, int64_t now,
+                    char *ret, size_t size)
+{
+    char time[32];
+
+    if (!verdict->since_ms)
+        *ret = 0;
+    else if (strcmp(verdict->reason, "FROZEN") == 0)
+        snprintf(ret, size, ", released after the freeze of %.10s", clock_rfc3339(v->rule.frozen_ms, time));
+    else if (strcmp(verdict->reason, "UNKNOWN_AGE") == 0)
+        snprintf(ret, size, ", its release date is not known");
+    else if (verdict->since_ms > now)
+        snprintf(ret, size, ", released %.10s", clock_rfc3339(verdict->since_ms, time));
+    else
+        snprintf(ret, size, ", released %s ago", span(now - verdict->since_ms, time));
+}
+
+/* Refuses with the words of the block's author. They get the room that the other parts leave, because a
+ * shortened name or version would be another one. */
+static enum err block_refuse(struct why *why, const char *package, const char *version, const char *whom,
+                             const struct cooldown_verdict *verdict)
+{
+    char head[180], tail[48], date[32];
+    int used = snprintf(head, sizeof head, "%.80s%s%.60s is blocked%s%.10s: ", package, *version ? " " : "",
+                        version, verdict->until_ms ? " until " : "",
+                        verdict->until_ms ? clock_rfc3339(verdict->until_ms, date) : "");
+
+    used += snprintf(tail, sizeof tail, "; ask %.40s", whom);
+    return fail(why, ERR_FORBIDDEN, "%s%.*s%s", head, (int)sizeof why->text - 1 - used, verdict->reason,
+                tail);
+}
+
+enum err policy_refuse(struct why *why, const struct policy_view *v, const char *package, const char *version,
+                       const struct cooldown_verdict *verdict)
+{
+    char age[64], left[32], date[32], until[80] = "";
+    int64_t now = clock_wall_ms();
+    const char *whom = v->contact ? v->contact : "an administrator";
+
+    if (!verdict->since_ms)
+        return block_refuse(why, package, version, whom, verdict);
+    say_age(v, verdict, now, age, sizeof age);
+    if (verdict->until_ms)
+        snprintf(until, sizeof until, ", %s left, until %s", span(verdict->until_ms - now, left),
+                 clock_rfc3339(verdict->until_ms, date));
+    return fail(why, ERR_FORBIDDEN, "%.60s %.48s is blocked (%.16s%s%s); to release it ask %.80s", package,
+                version, verdict->reason, age, until, whom);
+}
+
+enum err policy_enforce(struct worker *w, const struct repo *repo, const char *package, const char *version,
+                        int64_t released_ms, bool record, struct why *why, int64_t *ret_until_ms)
+{
+    struct policy_view *v = policy_view_get(w->registry, repo, package);
+    struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, clock_wall_ms());
+    enum err e = OK;
+
+    if (!verdict.allowed) {
+        if (record)
+            policy_record(w, repo, package, version, &verdict);
+        *ret_until_ms = verdict.until_ms;
+        e = policy_refuse(why, v, package, version, &verdict);
+    }
+    policy_view_flush(w, v);
+    policy_view_release(v);
+    return e;
+}
+
+/* Names of files lack the epoch, so a guessed version is also judged in each epoch that a block mentions. */
+static enum err epochs_enforce(struct worker *w, const struct repo *repo, const char *package,
+                               const char *version, struct why *why, int64_t *ret_until_ms)
+{
+    struct policy_view *v = policy_view_get(w->registry, repo, package);
+    struct arena a;
+    enum err e = OK;
+
+    arena_init(&a);
+    for (unsigned i = 0; i < v->block_count && !e; i++)
+        for (const char *at = v->blocks[i].versions; !e && *(at += strspn(at, " |<=>"));
+             at += strcspn(at, " |")) {
+            size_t digits = strspn(at, "0123456789");
+            if (!digits || at[digits] != ':')
+                continue;
+            const char *full = arena_printf(&a, "%.*s:%s", (int)digits, at, version);
+            struct cooldown_verdict verdict = policy_block_verdict(v, full, clock_wall_ms());
+            if (!verdict.allowed) {
+                *ret_until_ms = verdict.until_ms;
+                e = policy_refuse(why, v, package, full, &verdict);
+            }
+        }
+    arena_release(&a);
+    policy_view_release(v);
+    return e;
+}
+
+enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,
+                                const char *package, const char *version, int64_t modified_ms, bool record,
+                                struct why *why, int64_t *ret_until_ms)
+{
+    struct why reason;
+    enum err e = OK;
+
+    if (package && version && !strchr(version, ':'))
+        e = epochs_enforce(w, repo, package, version, &reason, ret_until_ms);
+    if (!e && modified_ms > 0)
+        e = policy_enforce(w, repo, path, "unknown", modified_ms, record, &reason, ret_until_ms);
+    if (!e)
+        e = policy_enforce(w, repo, path, "unknown", 0, record, &reason, ret_until_ms);
+    return e ? fail(why, e, "no index names this file: %s", reason.text) : OK;
+}
+
+/* Judges a file that is requested by its path alone, as the management API does. Requests through a format
+ * are judged in serve.c and get.c, and in the format's `compose`. */
+enum err registry_allowed(struct registry *r, const struct repo *repo, const char *path, struct why *why)
+{
+    struct warm_entry *entry;
+    struct policy_view *v;
+    int64_t until_ms = 0;
+    enum err e = OK;
+    bool idle;
+
+    if (repository_kind(repo) == REPO_GROUP || entry_get(r, repo->id, path, &entry))
+        return OK;
+    if (repository_kind(repo) == REPO_LOCAL) {
+        e = entry_judge(r, repo, entry, why, &until_ms);
+    } else if (entry->row.hidden) {
+        e = fail(why, ERR_FORBIDDEN,
+                 "'%.150s' is an index of upstream's, which only clients of its format "
+                 "get",
+                 path);
+    } else if (entry->row.name && entry->row.version && *entry->row.version) {
+        v = policy_view_get(r, repo, entry->row.name);
+        idle = policy_view_idle(v);
+        policy_view_release(v);
+        if (!idle) {
+            entry_upstream(r, entry);
+            e = policy_enforce(r->worker, repo, entry->row.name, entry->row.version, entry->released_ms, true,
+                               why, &until_ms);
+        }
+    }
+    warm_release(entry);
+    return e;
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The inside of a policy view: all cooldown decisions about one
+ * package. */
+#ifndef REGISTRY_POLICY_VIEW_H
+#define REGISTRY_POLICY_VIEW_H
+
+#include "pantera/document.h"
+#include "pantera/meta_cooldown.h"
+#include "src/registry/internal.h"
+
+struct policy_row {
+    const char *version, *reason;
+    bool allowed, by_age;
+    int64_t released_ms, until_ms; /* released_ms: of an allowed row, when somebody decided */
+    int64_t seen_ms;               /* not a block: since when this undated version is known; or 0 */
+};
+struct policy_exemption {
+    struct exempted what;
+    int64_t until_ms; /* 0: until somebody removes it */
+};
+struct policy_block { /* a block of the package for the whole cluster (meta_block.h) */
+    const char *key, *versions, *reason;
+    int64_t created_ms, until_ms;
+};
+struct policy_unseen;
+struct policy_view {
+    _Atomic unsigned refs;
+    int64_t repo_id;
+    const char *package, *type;
+    uint64_t hash, block_hash, rows_stamp, block_stamp, setting_stamp, repo_stamp;
+    struct cooldown_rule rule;
+    struct policy_row *rows; /* sorted by version, an "allowed" row before blocks */
+    unsigned count, capacity;
+    struct policy_block *blocks; /* sorted by key */
+    unsigned block_count, block_capacity;
+    struct policy_exemption *exemptions;
+    unsigned exemption_count;
+    const char *contact;          /* whom users ask for a release; NULL: not configured */
+    struct policy_unseen *unseen; /* new undated versions, see policy_view_note; has a lock */
+    struct arena arena;
+};
+
+/* The current view, with a reference. Any thread may judge by it and release it. `package` "": all packages
+ * of the repository. Then every version in the view and its questions is "PACKAGE VERSION". */
+struct policy_view *policy_view_get(struct registry *r, const struct repo *repo, const char *package);
+void policy_view_release(struct policy_view *v); /* NULL is fine */
+uint64_t policy_view_stamp(const struct policy_view *v);
+bool policy_view_idle(const struct policy_view *v); /* everything is allowed */
+/* When the next exemption ends. 0: never. */
+int64_t policy_view_until(const struct policy_view *v, int64_t now_ms);
+/* Any thread notes a new version without a date, whose age counts from now on. The worker's
+ * policy_view_flush stores the notes. */
+void policy_view_note(const struct policy_view *v, const char *version);
+void policy_view_flush(struct worker *w, const struct policy_view *v);
+struct policy_cache *policies_new(void);
+void policies_free(struct policy_cache *c);
+
+/* The index of the first row whose version is not less than `version`. */
+unsigned policy_rows_from(const struct policy_view *v, const char *version);
+/* The verdict, and whether policy_record has to store it. */
+struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
+                                          int64_t released_ms, int64_t now_ms);
+/* The same for a version with two names. Reason "": ask upstream for the release date first. */
+struct cooldown_verdict policy_named_verdict(const struct policy_view *v, const struct policy_named *n,
+                                             int64_t now);
+/* Stores a block by age in the cluster, without waiting. */
+void policy_record(struct worker *w, const struct repo *repo, const char *package, const char *version,
+                   const struct cooldown_verdict *verdict);
+/* The verdict of blocks alone, which every repository obeys. A decision of a person counts only if it is
+ * newer than the block. */
+struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const char *version,
+                                             int64_t now_ms);
+/* FORBIDDEN. `why` tells the user the reason, the time left and whom to ask. */
+enum err policy_refuse(struct why *why, const struct policy_view *v, const char *package, const char *version,
+                       const struct cooldown_verdict *verdict);
+/* policy_verdict_of and policy_refuse in one call. `record`: also policy_record; an explanation does not want
+ * that. */
+enum err policy_enforce(struct worker *w, const struct repo *repo, const char *package, const char *version,
+                        int64_t released_ms, bool record, struct why *why, int64_t *ret_until_ms);
+/* The same for a file that no index names. It counts as version "unknown" of a package that has the file's
+ * path as its name. `package` and `version`: a guess, or NULL.
+ * `modified_ms`: upstream's Last-Modified, or 0. */
+enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const char *path,
+                                const char *package, const char *version, int64_t modified_ms, bool record,
+                                struct why *why, int64_t *ret_until_ms);
+
+#endif

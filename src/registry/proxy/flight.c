@@ -1,0 +1,469 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Starts flights, wakes their followers, agrees with other nodes on who
+ * fetches.
+ *
+ *   CLAIM ──granted──→ LOCATE ──→ FETCH ──→ RECEIVED ──→ SEAL ──→ STAGED ──→ COMMIT ──→ OVER
+ *     │ ↑                           ↑                               │
+ *     ↓ │ the claim changed,        └──wrong bytes: another remote──┘          any → OVER
+ *   WAIT  or time passed
+ *     ├──the artifact is there──→ OVER                      a single node needs no claim
+ *     └──it takes too long──→ LOCATE, without a claim
+ *
+ * A claim is a row that expires (fetch.claim). Its node renews it during the fetch, and the
+ * operation that stores the result ends it. A restart of the node drops it. A waiting flight
+ * compares generations (gen.h) on a timer. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/arena.h"
+#include "pantera/clock.h"
+#include "pantera/gen.h"
+#include "pantera/ids.h"
+#include "pantera/log.h"
+#include "pantera/meta_upstream.h"
+#include "pantera/state.h"
+#include "pantera/text.h"
+#include "src/registry/proxy/flying.h"
+
+enum {
+    BUCKETS = 1024,
+    TICK_MS = 20,
+    CLAIM_TTL_MS = 6000,
+    CLAIM_RENEW_MS = 2000,
+    CLAIM_RETRY_MS = 1000,
+    SLOW_MS = 200,
+    PATIENCE_MS = 8000
+};
+
+static uv_once_t once = UV_ONCE_INIT;
+static uv_mutex_t lock;
+static struct flight *buckets[BUCKETS];
+static unsigned flying;
+
+static void init(void)
+{
+    check(uv_mutex_init(&lock) == 0);
+}
+
+/* --- states --- */
+
+#define OR_OVER(states) ((states) | STATE_TO(FLIGHT_OVER))
+static const struct state flight_states[] = {
+    [FLIGHT_CLAIM] = { "claim", OR_OVER(STATE_TO(FLIGHT_WAIT) | STATE_TO(FLIGHT_LOCATE)) },
+    [FLIGHT_WAIT] = { "wait", OR_OVER(STATE_TO(FLIGHT_CLAIM) | STATE_TO(FLIGHT_LOCATE)) },
+    [FLIGHT_LOCATE] = { "locate", OR_OVER(STATE_TO(FLIGHT_FETCH)) },
+    [FLIGHT_FETCH] = { "fetch", OR_OVER(STATE_TO(FLIGHT_FETCH) | STATE_TO(FLIGHT_RECEIVED) |
+                                        STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_COMMIT)) },
+    [FLIGHT_RECEIVED] = { "received", OR_OVER(STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_STAGED)) },
+    [FLIGHT_SEAL] = { "seal", OR_OVER(STATE_TO(FLIGHT_STAGED)) },
+    [FLIGHT_STAGED] = { "staged", OR_OVER(STATE_TO(FLIGHT_COMMIT) | STATE_TO(FLIGHT_FETCH)) },
+    [FLIGHT_COMMIT] = { "commit", OR_OVER(0) },
+    [FLIGHT_OVER] = { "over", 0 },
+};
+
+static const struct state claim_states[] = {
+    [CLAIM_NONE] = { "no claim", STATE_TO(CLAIM_ASKED) },
+    [CLAIM_ASKED] = { "asked", STATE_TO(CLAIM_NONE) | STATE_TO(CLAIM_HELD) },
+    [CLAIM_HELD] = { "held", STATE_TO(CLAIM_NONE) | STATE_TO(CLAIM_RENEWING) },
+    /* If the claim ends during a renewal, the renewal may make it anew: it is then like a first request. */
+    [CLAIM_RENEWING] = { "renewing", STATE_TO(CLAIM_HELD) | STATE_TO(CLAIM_ASKED) },
+};
+
+void flight_enter(struct flight *f, enum flight_state next)
+{
+    f->state = state_move(flight_states, f->state, next);
+}
+
+static void claim_enter(struct flight *f, enum claim_state next)
+{
+    f->claim_state = state_move(claim_states, f->claim_state, next);
+}
+
+void flight_claim_ended(struct flight *f)
+{
+    if (flight_has_claim(f))
+        claim_enter(f, f->claim_state == CLAIM_HELD ? CLAIM_NONE : CLAIM_ASKED);
+}
+
+/* --- following --- */
+
+static struct flight **place_of(int64_t repo_id, const char *path)
+{
+    return &buckets[gen_artifact_hash(repo_id, path) % BUCKETS];
+}
+
+void flight_ref(struct flight *f)
+{
+    uv_mutex_lock(&lock);
+    f->refs++;
+    uv_mutex_unlock(&lock);
+}
+
+void flight_unref(struct flight *f)
+{
+    uv_mutex_lock(&lock);
+    bool last = --f->refs == 0;
+    uv_mutex_unlock(&lock);
+    if (!last)
+        return;
+    scratch_unref(f->scratch);
+    free(f->before);
+    arena_release(&f->arena);
+    free(f);
+}
+
+static void on_wake(struct task *task)
+{
+    struct follower *f = container_of(task, struct follower, task);
+
+    uv_mutex_lock(&lock);
+    f->posted = false;
+    bool gone = f->gone;
+    uv_mutex_unlock(&lock);
+    if (gone)
+        free(f);
+    else
+        f->wake(f);
+}
+
+/* With the lock held. */
+static void wake_all(struct flight *f)
+{
+    for (struct follower *o = f->followers; o; o = o->next) {
+        if (o->posted)
+            continue;
+        o->posted = true;
+        o->task.run = on_wake;
+        loop_post(o->home, &o->task);
+    }
+}
+
+void flight_changed(struct flight *f, void (*change)(struct flight *f, void *arg), void *arg)
+{
+    uv_mutex_lock(&lock);
+    change(f, arg);
+    wake_all(f);
+    uv_mutex_unlock(&lock);
+}
+
+void flight_look(struct follower *f, struct flight_view *ret)
+{
+    uv_mutex_lock(&lock);
+    *ret = f->flight->view;
+    uv_mutex_unlock(&lock);
+}
+
+bool flight_commits(struct follower *f, struct flight_view *ret)
+{
+    struct flight *flight = f->flight;
+
+    uv_mutex_lock(&lock);
+    bool good = !f->late && flight->view.fd >= 0 && (!flight->view.over || flight->view.good);
+    if (good)
+        flight->begun = true;
+    *ret = flight->view;
+    uv_mutex_unlock(&lock);
+    return good;
+}
+
+void flight_leave(struct follower *f)
+{
+    struct flight *flight = f->flight;
+    struct follower **at = &flight->followers;
+
+    uv_mutex_lock(&lock);
+    while (*at != f)
+        at = &(*at)->next;
+    *at = f->next;
+    bool posted = f->posted;
+    f->gone = true;
+    uv_mutex_unlock(&lock);
+    flight_unref(flight);
+    if (!posted)
+        free(f);
+}
+
+/* --- its end --- */
+
+struct ending {
+    enum err err;
+    const struct why *why;
+};
+
+/* With the lock held. The next request finds the artifact or begins a new flight. */
+static void change_over(struct flight *f, void *arg)
+{
+    const struct ending *end = arg;
+    struct flight **at = place_of(f->repo.id, f->order.path);
+
+    while (*at != f)
+        at = &(*at)->next;
+    *at = f->next;
+    flying--;
+    f->view.over = true;
+    f->view.err = end->err;
+    if (end->why)
+        f->view.why = *end->why;
+}
+
+static void release_claim(struct flight *f)
+{
+    if (flight_has_claim(f) && !f->worker->registry->closing)
+        registry_release(f->worker, f->repo.id, f->order.path, f->token);
+    flight_claim_ended(f);
+}
+
+void flight_end(struct flight *f, enum err e, const struct why *why)
+{
+    flight_enter(f, FLIGHT_OVER);
+    flight_stop(f);
+    release_claim(f);
+    flight_changed(f, change_over, &(struct ending){ e, why });
+    *f->mine_prev = f->mine_next;
+    if (f->mine_next)
+        f->mine_next->mine_prev = f->mine_prev;
+    flight_unref(f);
+}
+
+const struct repo *flight_repo(struct flight *f)
+{
+    return repo_ref_get(f->worker->registry, &f->repo);
+}
+
+/* --- claims --- */
+
+static bool is_there(struct flight *f)
+{
+    struct artifact_row row;
+    struct upstream_row date;
+    struct arena a;
+
+    arena_init(&a);
+    bool there = f->order.date ? !upstream_row_get(f->worker->reader, &a, f->repo.id, f->order.path, &date)
+                               : !artifact_get(f->worker->reader, &a, f->repo.id, f->order.path, &row);
+    arena_release(&a);
+    return there;
+}
+
+static void on_claim(struct proposal *p)
+{
+    struct flight *f = container_of(p, struct flight, claim);
+    bool granted = json_is_true(json_object_get(p->result, "granted"));
+
+    json_decref(p->result);
+    claim_enter(f, granted || f->claim_state == CLAIM_RENEWING ? CLAIM_HELD : CLAIM_NONE);
+    if (f->state == FLIGHT_OVER) {
+        release_claim(f);
+    } else if (f->state != FLIGHT_CLAIM) {
+        /* a renewal: the fetch goes on even if it was refused */
+    } else if (p->err) {
+        flight_end(f, p->err, &p->why);
+    } else if (!granted) {
+        flight_enter(f, FLIGHT_WAIT);
+    } else {
+        /* While we waited for the claim, another node may have stored the file. */
+        if (is_there(f))
+            flight_end(f, OK, NULL);
+        else
+            flight_locate(f);
+    }
+    flight_unref(f);
+}
+
+static void claim_ask(struct flight *f)
+{
+    f->tried_ms = clock_mono_ms();
+    claim_enter(f, f->claim_state == CLAIM_HELD ? CLAIM_RENEWING : CLAIM_ASKED);
+    flight_ref(f);
+    /* Take the stamps before the proposal, so that wait_look sees every later change. */
+    f->artifact_stamp = gen_get(GEN_ARTIFACT, gen_artifact_hash(f->repo.id, f->order.path));
+    f->claim_stamp = gen_get(GEN_CLAIM, gen_artifact_hash(f->repo.id, f->order.path));
+    f->claim = (struct proposal){
+        .op = "fetch.claim",
+        .home = &f->worker->loop,
+        .on_done = on_claim,
+        .args = claim_args(f->worker, f->repo.id, f->order.path, f->token, CLAIM_TTL_MS),
+    };
+    cluster_propose(f->worker->cluster, &f->claim);
+}
+
+static void wait_look(struct flight *f, uint64_t now)
+{
+    uint64_t hash = gen_artifact_hash(f->repo.id, f->order.path);
+
+    if (gen_get(GEN_ARTIFACT, hash) != f->artifact_stamp && is_there(f)) {
+        flight_end(f, OK, NULL);
+    } else if (now - f->begun_ms >= PATIENCE_MS) { /* clients give up after so long without a byte */
+        flight_locate(f);
+    } else if (gen_get(GEN_CLAIM, hash) != f->claim_stamp || now - f->tried_ms >= CLAIM_RETRY_MS) {
+        flight_enter(f, FLIGHT_CLAIM);
+        claim_ask(f);
+    }
+}
+
+static void change_slow(struct flight *f, void *arg)
+{
+    (void)arg;
+    f->view.slow = true;
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct registry *r = timer->data;
+    uint64_t now = clock_mono_ms();
+
+    for (struct flight *f = r->flights, *next; f; f = next) {
+        next = f->mine_next;
+        if (!f->view.slow && now - f->begun_ms >= SLOW_MS) /* no lock: only this thread writes it */
+            flight_changed(f, change_slow, NULL);
+        if (f->state == FLIGHT_WAIT)
+            wait_look(f, now);
+        else if (f->claim_state == CLAIM_HELD && now - f->tried_ms >= CLAIM_RENEW_MS)
+            claim_ask(f);
+    }
+    if (!r->flights)
+        uv_timer_stop(timer);
+}
+
+/* --- the beginning --- */
+
+static void order_copy(struct flight *f, const struct flight_order *o)
+{
+    struct arena *a = &f->arena;
+
+    f->order = *o;
+    f->order.path = arena_strdup(a, o->path);
+    f->order.url_path = o->url_path ? arena_strdup(a, o->url_path) : percent_encode(a, o->path, true);
+    f->order.accept = arena_strdup_or_null(a, o->accept);
+    f->order.content_type = arena_strdup_or_null(a, o->content_type);
+    f->order.package = arena_strdup_or_null(a, o->package);
+    f->order.version = arena_strdup_or_null(a, o->version);
+    if (o->urls) {
+        struct remote_urls *urls = arena_memdup(a, o->urls, sizeof *urls);
+        for (unsigned i = 0; i < urls->count; i++)
+            urls->list[i] = arena_strdup_or_null(a, urls->list[i]);
+        f->order.urls = urls;
+    }
+    if (o->facts) {
+        f->facts = file_facts_copy(a, o->facts);
+        f->order.facts = &f->facts;
+    }
+    if (!o->index)
+        return;
+    f->index = *o->index;
+    f->index.path = arena_strdup(a, o->index->path);
+    f->index.package = arena_strdup_or_null(a, o->index->package);
+    f->index.url_path = arena_strdup_or_null(a, o->index->url_path);
+    f->index.accept = arena_strdup_or_null(a, o->index->accept);
+    f->index.variant = arena_strdup_or_null(a, o->index->variant);
+    f->order.index = &f->index;
+}
+
+static struct flight *flight_new(struct worker *w, const struct repo *repo, const struct flight_order *o)
+{
+    struct flight *f = calloc(1, sizeof *f);
+    struct registry *r = w->registry;
+
+    check(f != NULL);
+    arena_init(&f->arena);
+    f->worker = w;
+    f->repo = repo_ref_of(repo);
+    f->ttl_ms = repo_entry_of(repo)->rules.missing_ttl_ms;
+    order_copy(f, o);
+    f->view.fd = -1;
+    f->view.length = -1;
+    f->refs = 2; /* of registry->flights and of the `begin` task */
+    f->begun_ms = clock_mono_ms();
+    f->missing_stamp = missing_stamp(f->repo.id);
+    random_hex(f->token, 16);
+    figure_add(repo, FIGURE_MISS, 1);
+    f->mine_next = r->flights;
+    f->mine_prev = &r->flights;
+    if (r->flights)
+        r->flights->mine_prev = &f->mine_next;
+    r->flights = f;
+    return f;
+}
+
+static void on_begin(struct task *task)
+{
+    struct flight *f = container_of(task, struct flight, begin);
+
+    /* A single node needs no claim. Neither does a cached document: the conditional request is
+     * cheaper than a claim. And a peek stores nothing. */
+    if (f->state != FLIGHT_OVER) {
+        f->known = f->order.document && is_there(f);
+        if (cluster_alone(f->worker->cluster) || f->known || f->order.peek)
+            flight_locate(f);
+        else
+            claim_ask(f);
+    }
+    flight_unref(f);
+}
+
+void flight_join(struct worker *w, const struct repo *repo, const struct flight_order *o, struct follower *f)
+{
+    struct flight *flight, **place = place_of(repo->id, o->path);
+    bool fresh = false;
+
+    f->home = &w->loop;
+    uv_mutex_lock(&lock);
+    for (flight = *place; flight; flight = flight->next)
+        if (flight->repo.id == repo->id && flight->order.peek == o->peek &&
+            strcmp(flight->order.path, o->path) == 0)
+            break;
+    if (!flight) {
+        fresh = true;
+        flight = flight_new(w, repo, o);
+        flight->next = *place;
+        *place = flight;
+        flying++;
+    }
+    flight->refs++;
+    f->flight = flight;
+    f->late = flight->view.good;
+    f->next = flight->followers;
+    flight->followers = f;
+    if (!fresh)
+        wake_all(flight);
+    uv_mutex_unlock(&lock);
+    if (!fresh)
+        return;
+    flight->begin.run = on_begin;
+    loop_post(&w->loop, &flight->begin);
+    if (!uv_is_active((uv_handle_t *)w->registry->flight_timer))
+        uv_timer_start(w->registry->flight_timer, on_tick, TICK_MS, TICK_MS);
+}
+
+void flights_start(struct registry *r)
+{
+    uv_once(&once, init);
+    r->flight_timer = calloc(1, sizeof *r->flight_timer);
+    check(r->flight_timer != NULL);
+    check(uv_timer_init(&r->worker->loop.uv, r->flight_timer) == 0);
+    r->flight_timer->data = r;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    free(handle);
+}
+
+void flights_stop(struct registry *r)
+{
+    struct why why;
+
+    fail(&why, ERR_UNAVAILABLE, "this node is stopping");
+    while (r->flights)
+        flight_end(r->flights, ERR_UNAVAILABLE, &why);
+    uv_close((uv_handle_t *)r->flight_timer, on_closed);
+}
+
+unsigned flights_count(void)
+{
+    uv_once(&once, init);
+    uv_mutex_lock(&lock);
+    unsigned n = flying;
+    uv_mutex_unlock(&lock);
+    return n;
+}

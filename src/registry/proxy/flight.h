@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A flight fetches one path from upstream, once for all requests.
+ * What:      a process has at most one flight for a (repository, path). Later requests follow it.
+ *            A claim (meta_upstream.h) makes other nodes wait until the fetch has ended.
+ * Not here:  what happens to the bytes afterwards (serve.c, document.c).
+ * Threads:   the worker that begins a flight runs it on its loop. Followers may be on any loop;
+ *            flight_look copies the state for them under a lock.
+ *
+ *     flight_join(w, repo, &order, &f->follower)   → wake(follower), again and again, on the follower's loop
+ *     flight_look(&f->follower, &view)             → the current state
+ *     flight_leave(&f->follower)                   → no wake after that; frees the follower */
+#ifndef REGISTRY_FLIGHT_H
+#define REGISTRY_FLIGHT_H
+
+#include "pantera/document.h"
+#include "src/registry/internal.h"
+
+/* Where each remote of a proxy has a document. */
+struct remote_urls {
+    const char *list[UPSTREAM_REMOTES]; /* in the order of the remotes; NULL: it is not asked */
+    unsigned count;
+    enum err err; /* why one has no URL. Unless that is NOT_FOUND, it may have the document */
+    struct why why;
+};
+
+/* What to fetch. flight_join copies it. */
+struct flight_order {
+    const char *path;
+    bool document; /* an index: asked for conditionally if it is cached */
+    bool date;     /* fetch only Last-Modified; `path` names the row that keeps it */
+    bool peek;     /* only find out whether upstream has the file and the policy allows it; store nothing */
+    bool paged;    /* the document may have several pages */
+    bool may_be_html; /* as in document_kind */
+    bool resumed;     /* document_kind.resumed: fetch only what was added to the cached copy */
+    const char *url_path, *accept, *content_type;
+    const struct remote_urls *urls; /* instead of url_path; or NULL */
+    unsigned kinds;
+    struct digest_values expected;
+    const char *digest_header, *body_header; /* as in document_kind */
+    const char *package, *version;           /* NULL: no policy */
+    bool hidden, in_folder;                  /* as in file_want */
+    size_t limit;                            /* 0: none */
+    /* Of a file: the index that knows its URL. The document's strings are copied too. */
+    const struct document *index;
+    enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
+                       struct file_facts *ret, struct why *why);
+    bool index_optional;
+    const struct file_facts *facts; /* instead of `index`: the caller has read it */
+    bool unnamed;                   /* no index names the file, so `package` and `version` are a guess */
+};
+
+struct flight_view {
+    bool over;    /* the flight has ended */
+    bool good;    /* all bytes are here and verified; the row may follow later */
+    enum err err; /* when over */
+    struct why why;
+    /* Of an error: each remote lacks the path or may be concealing that (upstream_request.concealed). */
+    enum concealment { NOT_CONCEALED, CONCEALED_BY_401, CONCEALED_BY_403 } concealed;
+    int64_t until_ms; /* of an error: when a retry may help; 0: not known */
+    uint64_t judged;  /* stamp of the policy that judged it; 0: not judged yet */
+    /* the scratch file; fd -1: there is none (yet) */
+    int fd;
+    int64_t length, visible;  /* length -1: not known before the end */
+    unsigned char sha256[32]; /* when good */
+    bool slow;                /* takes long: begin the reply with the first bytes */
+    const char *content_type; /* NULL: none was given */
+};
+
+/* The first member of a malloc'ed struct, which flight_leave frees. */
+struct follower {
+    struct follower *next;
+    struct flight *flight;
+    struct loop *home;
+    struct task task;
+    bool late; /* it came after the policy had judged the digests, so it waits for the stored file */
+    bool posted, gone;
+    void (*wake)(struct follower *f);
+};
+void flight_join(struct worker *w, const struct repo *repo, const struct flight_order *o, struct follower *f);
+void flight_look(struct follower *f, struct flight_view *ret);
+/* Call it before a client gets the first byte: from then on the flight can't restart with another
+ * remote. *ret is the state at that moment. False: there are no bytes to send. */
+bool flight_commits(struct follower *f, struct flight_view *ret);
+void flight_leave(struct follower *f);
+
+void flights_start(struct registry *r);
+void flights_stop(struct registry *r);
+unsigned flights_count(void);
+
+/* --- paths that upstream does not have: missing.c; shared by the process --- */
+bool missing_known(int64_t repo_id, const char *path);
+/* `stamp`: what missing_stamp gave before the request to upstream. */
+uint64_t missing_stamp(int64_t repo_id);
+void missing_note(int64_t repo_id, const char *path, int64_t ttl_ms, uint64_t stamp);
+
+/* --- when a document was last known to be current: missing.c; shared by the process --- */
+void fresh_note(int64_t repo_id, const char *path); /* now */
+void fresh_note_at(int64_t repo_id, const char *path, int64_t wall_ms);
+int64_t fresh_ms(int64_t repo_id, const char *path); /* wall clock; 0: not known here */
+
+/* The document is served although upstream could not say whether it has changed. fresh_note ends
+ * that. */
+void stale_note(int64_t repo_id, const char *path);
+bool stale_known(int64_t repo_id, const char *path);
+
+/* --- figures: figures.c; shared by the process --- */
+enum figure {
+    FIGURE_HIT,
+    FIGURE_MISS,
+    FIGURE_STALE,
+    FIGURE_NEGATIVE,
+    FIGURE_BYTES,
+    FIGURE_REQUESTS,
+    FIGURE_RECEIVED,
+    FIGURE_SENT,
+    FIGURE_OUTCOMES
+};
+enum { FIGURES = FIGURE_OUTCOMES + UPSTREAM_BLOCKED + 1 };
+void figure_add(const struct repo *repo, unsigned figure, uint64_t by);
+
+#endif

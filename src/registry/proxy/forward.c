@@ -1,0 +1,230 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sends a request to a proxy's first remote and passes the response
+ * back, whatever its status. Nothing is stored. One piece of the response is in memory at a
+ * time. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/limits.h"
+#include "pantera/log.h"
+#include "pantera/meta_repository.h"
+#include "src/registry/members.h"
+
+#define PIECE KIB(128) /* the most that the HTTP client gives at once */
+
+struct forward {
+    struct http_request *req; /* NULL: it has ended */
+    struct worker *worker;
+    registry_fail_cb *failed;
+    struct arena arena;
+    int64_t proxy_id; /* of the repository whose remote is asked */
+    struct upstream_remote remote;
+    const char *path, *method;
+    const char *notice; /* the header "<format>-notice": a text for the person at the client */
+    char *body;         /* may still be sent after the request has ended */
+    struct upstream_request request;
+    char piece[PIECE];
+    size_t piece_size, piece_at;
+    int64_t received;
+    bool asking, begun, writing, paused, over, broken;
+};
+
+struct forward_link { /* the request's memory */
+    struct forward *forward;
+};
+
+static void forward_free(struct forward *w)
+{
+    arena_release(&w->arena);
+    free(w->body);
+    free(w);
+}
+
+static void on_request_end(void *arg)
+{
+    struct forward_link *link = arg;
+    struct forward *w = link->forward;
+
+    if (!w)
+        return;
+    w->req = NULL;
+    if (w->asking)
+        upstream_cancel(&w->request);
+    else
+        forward_free(w);
+}
+
+static void forward_end(struct forward *w)
+{
+    if (!w->over || w->writing || !w->req)
+        return;
+    if (w->broken)
+        http_reply_abort(w->req);
+    else
+        http_reply_end(w->req);
+}
+
+static void on_sent(struct http_request *req, void *arg)
+{
+    struct forward *w = arg;
+
+    (void)req;
+    w->writing = false;
+    if (w->paused && w->asking) {
+        w->paused = false;
+        upstream_resume(&w->request);
+    }
+    forward_end(w);
+}
+
+static bool on_data(struct upstream_request *r, const void *data, size_t size)
+{
+    struct forward *w = r->arg;
+
+    if (!w->req || !w->begun)
+        return true;
+    if (w->writing) {
+        w->paused = true;
+        return false;
+    }
+    if (size > PIECE) {
+        w->broken = true;
+        upstream_cancel(r);
+        return true;
+    }
+    memcpy(w->piece, data, size);
+    w->received += (int64_t)size;
+    w->writing = true;
+    http_reply_write(w->req, w->piece, size, on_sent, w);
+    return true;
+}
+
+static enum err may_ask(struct upstream_request *r, const char *url, struct why *why)
+{
+    struct forward *w = r->arg;
+
+    return upstream_judge(w->worker->registry, w->proxy_id, url, why);
+}
+
+static void on_head(struct upstream_request *r)
+{
+    struct forward *w = r->arg;
+
+    if (!w->req)
+        return;
+    const char *const kept[] = { "etag",        "last-modified", "cache-control", "vary", "content-encoding",
+                                 "retry-after", "link",          w->notice };
+    for (size_t i = 0; i < sizeof kept / sizeof *kept; i++) {
+        const char *value = upstream_header(r, kept[i]);
+        if (value)
+            http_set_header(w->req, kept[i], value);
+    }
+    w->begun = true;
+    http_reply_begin(w->req, r->status, upstream_header(r, "content-type"), r->length);
+}
+
+static void on_done(struct upstream_request *r)
+{
+    struct forward *w = r->arg;
+
+    w->asking = false;
+    w->over = true;
+    if (!w->req) {
+        forward_free(w);
+        return;
+    }
+    if (!w->begun) {
+        w->failed(w->req, r->err ? r->err : ERR_UPSTREAM, &r->why);
+        return;
+    }
+    if ((r->length >= 0 && w->req->method != HTTP_M_HEAD && w->received < r->length) ||
+        (r->status / 100 == 2 && r->outcome != UPSTREAM_OK))
+        w->broken = true;
+    forward_end(w);
+}
+
+static void forward_ask(struct forward *w)
+{
+    const char *headers[8];
+    unsigned n = 0;
+    static const char *const passed[] = { "accept", "content-type", "if-none-match" };
+    struct why why = { "" };
+    enum err e;
+
+    for (size_t i = 0; i < sizeof passed / sizeof *passed; i++) {
+        const char *value = http_header(w->req, passed[i]);
+        if (value)
+            headers[n++] = arena_printf(&w->arena, "%s: %s", passed[i], value);
+    }
+    headers[n] = NULL;
+    w->request = (struct upstream_request){
+        .remote = &w->remote,
+        .path = w->path,
+        .method = w->method,
+        .headers = headers,
+        .body = w->body,
+        .body_size = w->body ? strlen(w->body) : 0,
+        .any_status = true,
+        .may_ask = may_ask,
+        .on_head = on_head,
+        .on_data = on_data,
+        .on_done = on_done,
+        .arg = w,
+    };
+    e = upstream_submit(w->worker->upstream, &w->request, &why);
+    if (e)
+        w->failed(w->req, e, &why);
+    else
+        w->asking = true;
+}
+
+/* Copies the remote, because the configuration may change before the response ends. */
+static bool remote_find(struct forward *w, const struct repo *repo)
+{
+    struct members members;
+
+    members_of(w->worker->registry, &w->arena, repo, NULL, NULL, &members);
+    for (unsigned i = 0; i < members.count; i++) {
+        const struct member *m = &members.list[i];
+        const struct repo *proxy = m->proxy ? member_repo(w->worker->registry, m) : NULL;
+        const struct repo_rules *rules = proxy ? &repo_entry_of(proxy)->rules : NULL;
+        if (!rules || !rules->remote_count)
+            continue;
+        const struct upstream_remote *r = &rules->remotes[0];
+        w->proxy_id = proxy->id;
+        w->remote = (struct upstream_remote){
+            .url = arena_strdup(&w->arena, r->url),
+            .priority = r->priority,
+            .username = r->username ? arena_strdup(&w->arena, r->username) : NULL,
+            .auth_host = r->auth_host ? arena_strdup(&w->arena, r->auth_host) : NULL,
+            .password = r->password ? arena_strdup(&w->arena, r->password) : NULL,
+            .token = r->token ? arena_strdup(&w->arena, r->token) : NULL,
+        };
+        return true;
+    }
+    return false;
+}
+
+void registry_forward(struct http_request *req, const struct repo *repo, const char *url_path, char *body,
+                      registry_fail_cb *failed)
+{
+    struct forward *w = calloc(1, sizeof *w);
+    struct forward_link *link = arena_alloc(&req->arena, sizeof *link);
+    struct why why;
+
+    check(w != NULL);
+    arena_init(&w->arena);
+    w->req = req;
+    w->worker = worker_of(req);
+    w->failed = failed;
+    w->path = arena_strdup(&w->arena, url_path);
+    w->method = arena_strdup(&w->arena, req->method_text);
+    w->notice = arena_printf(&w->arena, "%s-notice", repo->format);
+    w->body = body;
+    link->forward = w;
+    http_on_end(req, on_request_end, link);
+    if (!remote_find(w, repo))
+        failed(req, fail(&why, ERR_NOT_FOUND, "'%.200s' has no upstream to ask", repo->name), &why);
+    else
+        forward_ask(w);
+}

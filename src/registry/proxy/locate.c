@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds what a proxy's indexes say about a file, and judges the file before it is
+ * fetched. Indexes can point to further ones, so the search goes depth first until an entry names the
+ * file. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/arena.h"
+#include "pantera/budget.h"
+#include "pantera/clock.h"
+#include "pantera/gen.h"
+#include "pantera/text.h"
+#include "src/registry/index/compose.h"
+#include "src/registry/proxy/flying.h"
+
+static void change_until(struct flight *f, void *arg)
+{
+    f->view.until_ms = *(const int64_t *)arg;
+}
+
+static void change_judged(struct flight *f, void *arg)
+{
+    f->view.judged = *(const uint64_t *)arg;
+}
+
+enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
+{
+    const struct repo *repo = flight_repo(f);
+    struct policy_view *v;
+    int64_t until_ms = 0;
+    uint64_t stamp;
+    enum err e = OK;
+
+    if (repo && f->order.package && f->order.version) {
+        v = policy_view_get(f->worker->registry, repo, f->order.package);
+        stamp = policy_view_stamp(v); /* before judging */
+        policy_view_release(v);
+        flight_changed(f, change_judged, &stamp);
+        e = policy_enforce(f->worker, repo, f->order.package, f->order.version, released_ms, !f->order.peek,
+                           why, &until_ms);
+    }
+    if (!e && repo && f->order.unnamed)
+        e = policy_enforce_unnamed(f->worker, repo, f->order.path, f->order.package, f->order.version,
+                                   released_ms, !f->order.peek, why, &until_ms);
+    if (e)
+        flight_changed(f, change_until, &until_ms);
+    return e;
+}
+
+/* --- asking an index --- */
+
+/* The documents that may lead to the file at one depth of the search. */
+struct candidates {
+    const struct document *list;
+    unsigned count, tried;
+    struct file_facts facts; /* what the documents above have said */
+};
+
+struct locating {
+    struct work work;
+    struct worker *worker;
+    struct arena arena;
+    struct repo_ref repo;
+    struct document index; /* the one that is being read */
+    struct file_want want;
+    struct candidates levels[LOCATE_DEPTH];
+    struct index_trail trail; /* its count is the number of levels in use */
+    struct source *source;
+    const char *remote;          /* source->remote */
+    bool concealed;              /* source->concealed */
+    struct document_source part; /* what `locate` reads */
+    bool stale;                  /* upstream does not answer and may have a newer index */
+    unsigned char key[32];
+    struct compose_wait wait;
+    struct composed *making;   /* set if we have to make the composed index */
+    struct composed *composed; /* the composed index; NULL: `source` has the bytes */
+    struct file_facts facts;
+    enum err err, failure; /* of this document; of the search, if no other document names the file */
+    struct why why, failure_why;
+    located_cb *done;
+    void *arg;
+};
+
+static void index_close(struct locating *l)
+{
+    if (l->composed)
+        composed_release(l->composed);
+    source_free(l->source);
+    l->composed = NULL;
+    l->source = NULL;
+}
+
+static void locating_end(struct locating *l, enum err e, const struct why *why)
+{
+    l->done(&(struct located){ .err = e,
+                               .why = why,
+                               .concealed = e && l->concealed && l->trail.count == 1,
+                               .facts = &l->facts,
+                               .trail = &l->trail },
+            l->arg);
+    index_close(l);
+    arena_release(&l->arena);
+    free(l);
+}
+
+static void locate_run(struct work *work)
+{
+    struct locating *l = container_of(work, struct locating, work);
+
+    budget_begin(0);
+    source_add_to_budget(&l->part);
+    enum err e = l->want.locate(&l->part, &l->want, &l->arena, &l->facts, &l->why);
+    l->err = source_blame(&l->part, budget_end(e, "the index", &l->why));
+    if (l->err == ERR_NOT_FOUND && l->stale) /* a newer index may have the file */
+        l->err = fail(&l->why, ERR_UPSTREAM,
+                      "the index that is here knows no '%.150s', and upstream can't "
+                      "be asked for a newer one",
+                      l->want.path);
+    l->facts.remote = l->remote;
+    if (!l->err && l->facts.url)
+        l->facts.url = url_resolve(&l->arena, l->part.url ? l->part.url : "", l->facts.url);
+}
+
+static void on_index_opened(struct source *s, void *arg);
+
+/* Opens the next candidate: the deepest one that has not been tried. */
+static void locate_next(struct locating *l)
+{
+    const struct repo *repo = repo_ref_get(l->worker->registry, &l->repo);
+    struct candidates *level = &l->levels[l->trail.count - 1];
+
+    index_close(l);
+    while (level->tried == level->count && level > l->levels)
+        level--;
+    if (level->tried == level->count || !repo) {
+        locating_end(l, l->failure ? l->failure : ERR_NOT_FOUND, &l->failure_why);
+        return;
+    }
+    l->trail.count = (unsigned)(level - l->levels) + 1;
+    l->index = level->list[level->tried++];
+    l->facts = level->facts;
+    (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
+                         on_index_opened, l);
+}
+
+/* This document does not lead to the file. An index that cannot be read outweighs one without the file. */
+static void locate_failed(struct locating *l, enum err e, const struct why *why)
+{
+    if (!l->failure || (l->failure == ERR_NOT_FOUND && e != ERR_NOT_FOUND)) {
+        l->failure = e;
+        l->failure_why = *why;
+    }
+    locate_next(l);
+}
+
+static void locate_among(struct locating *l, const struct document *list, unsigned count)
+{
+    check(l->trail.count < LOCATE_DEPTH);
+    l->facts.next = NULL;
+    l->facts.next_count = 0;
+    l->levels[l->trail.count++] = (struct candidates){ .list = list, .count = count, .facts = l->facts };
+    locate_next(l);
+}
+
+static void on_located(struct work *work)
+{
+    struct locating *l = container_of(work, struct locating, work);
+
+    if (l->err)
+        locate_failed(l, l->err, &l->why);
+    else if (l->facts.next && l->trail.count < LOCATE_DEPTH)
+        locate_among(l, l->facts.next, l->facts.next_count ? l->facts.next_count : 1);
+    else
+        locating_end(l, OK, &l->why);
+}
+
+/* There is no such document, or it cannot be read. */
+static void locate_none(struct locating *l, enum err e, const struct why *why)
+{
+    if (e == ERR_NOT_FOUND && l->want.index_optional && !l->want.indexes && l->trail.count == 1)
+        locating_end(l, OK, why);
+    else
+        locate_failed(l, e, why);
+}
+
+/* --- a composed index --- */
+
+/* Takes the reference to `c`. */
+static void locate_in(struct locating *l, struct composed *c)
+{
+    l->composed = c;
+    l->part.data = c->data ? c->data : "";
+    l->part.size = c->size;
+    if (c->err)
+        locate_none(l, c->err, &c->why);
+    else
+        work_submit(&l->work, &l->worker->loop, locate_run, on_located);
+}
+
+static void on_made(struct compose_wait *wait, struct composed *c)
+{
+    locate_in(container_of(wait, struct locating, wait), c);
+}
+
+/* The key of a composed index is a digest of its source. */
+static void locating_key(struct locating *l)
+{
+    const struct document *d = &l->index;
+    struct buf b;
+
+    buf_init(&b, 1 << 20);
+    (void)buf_printf(&b, "locate\n%s\n%s\n%s\n%s\n", d->kind->name, l->part.repo, d->path,
+                     d->variant ? d->variant : "");
+    (void)buf_add(&b, l->source->sha256, 32);
+    sha256(b.data, b.length, l->key);
+    buf_free(&b);
+}
+
+/* Keeps what `locate` needs, because composed_make takes the source. */
+static void part_keep(struct locating *l)
+{
+    l->stale = l->source->stale;
+    l->part = (struct document_source){
+        .repo = arena_strdup(&l->arena, l->source->pub.repo),
+        .proxied = l->source->pub.proxied,
+        .url = l->source->pub.url ? arena_strdup(&l->arena, l->source->pub.url) : NULL,
+        .data = "",
+    };
+}
+
+static void locating_make(struct locating *l)
+{
+    struct composed *making = l->making;
+    struct source *s = l->source;
+
+    l->making = NULL;
+    if (s->err) {
+        composed_fail(making, s->err, &s->why);
+        return;
+    }
+    locating_key(l); /* again: the source may have changed */
+    l->source = NULL;
+    composed_make(making, l->worker, l->key, &l->index, l->part.repo, "", false, &s, 1);
+}
+
+/* --- the index as upstream sent it --- */
+
+static void on_index_read(struct source *s, void *arg)
+{
+    struct locating *l = arg;
+
+    l->source = s;
+    if (l->making) {
+        locating_make(l);
+    } else if (s->err) {
+        locate_none(l, s->err, &s->why);
+    } else {
+        l->part = s->pub;
+        l->stale = s->stale;
+        work_submit(&l->work, &l->worker->loop, locate_run, on_located);
+    }
+}
+
+static void on_index_opened(struct source *s, void *arg)
+{
+    struct locating *l = arg;
+    struct composed *c = NULL;
+    unsigned depth = l->trail.count - 1;
+
+    l->source = s;
+    l->remote = arena_strdup_or_null(&l->arena, s->remote);
+    if (s->concealed && (l->want.index_optional || l->want.named_by_index))
+        s->err = ERR_NOT_FOUND;
+    l->concealed = s->concealed;
+    l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->path);
+    l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);
+    if (!s->err && l->index.composed) {
+        part_keep(l);
+        locating_key(l);
+        l->wait.done = on_made;
+        c = composed_join(l->key, &l->wait, &l->worker->loop, &l->making);
+        if (!c && !l->making)
+            return; /* another request makes it */
+    }
+    if (c)
+        locate_in(l, c);
+    else
+        source_read(s, on_index_read, l);
+}
+
+struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts)
+{
+    struct file_facts copy = *facts;
+
+    copy.url = arena_strdup_or_null(a, facts->url);
+    copy.remote = arena_strdup_or_null(a, facts->remote);
+    copy.package = arena_strdup_or_null(a, facts->package);
+    copy.version = arena_strdup_or_null(a, facts->version);
+    return copy;
+}
+
+static struct document document_copy(struct arena *a, const struct document *d)
+{
+    struct document copy = *d;
+
+    copy.path = arena_strdup(a, d->path);
+    copy.package = arena_strdup_or_null(a, d->package);
+    copy.url_path = arena_strdup_or_null(a, d->url_path);
+    copy.accept = arena_strdup_or_null(a, d->accept);
+    copy.variant = arena_strdup_or_null(a, d->variant);
+    copy.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
+    return copy;
+}
+
+void index_locate(struct worker *w, const struct repo *repo, const struct file_want *want, located_cb *done,
+                  void *arg)
+{
+    struct locating *l = calloc(1, sizeof *l);
+    struct arena *a = &l->arena;
+    unsigned count = want->indexes ? LOCATE_INDEXES : 1;
+
+    check(l != NULL);
+    arena_init(a);
+    l->worker = w;
+    l->repo = repo_ref_of(repo);
+    l->done = done;
+    l->arg = arg;
+    l->want = *want;
+    l->want.path = arena_strdup(a, want->path);
+    l->want.package = arena_strdup_or_null(a, want->package);
+    l->want.version = arena_strdup_or_null(a, want->version);
+    l->want.url_path = want->url_path ? arena_strdup(a, want->url_path) : percent_encode(a, want->path, true);
+    l->want.accept = l->want.content_type = NULL; /* they do not outlive the request */
+    l->want.index = &l->index;
+    struct document *list = arena_alloc(a, count * sizeof *list);
+    if (want->indexes)
+        count = want->indexes(w->registry, a, repo, &l->want, list, count);
+    else
+        *list = document_copy(a, want->index);
+    locate_among(l, list, count);
+}
+
+/* --- for flights --- */
+
+static void fetch_located(struct flight *f)
+{
+    struct why why = { "" };
+    enum err e = f->facts.released_ms ? flight_judge(f, f->facts.released_ms, &why) : OK;
+
+    if (e)
+        flight_end(f, e, &why);
+    else
+        flight_fetch(f);
+}
+
+static void change_concealed(struct flight *f, void *arg)
+{
+    (void)arg;
+    f->view.concealed = CONCEALED_BY_403;
+}
+
+static void on_facts(const struct located *found, void *arg)
+{
+    struct flight *f = arg;
+
+    if (f->state == FLIGHT_OVER) {
+        /* the node is stopping */
+    } else if (found->err) {
+        if (found->concealed)
+            flight_changed(f, change_concealed, NULL);
+        flight_end(f, found->err, found->why);
+    } else {
+        f->facts = file_facts_copy(&f->arena, found->facts);
+        fetch_located(f);
+    }
+    flight_unref(f);
+}
+
+void flight_locate(struct flight *f)
+{
+    const struct flight_order *o = &f->order;
+    const struct repo *repo = flight_repo(f);
+    const struct file_want want = { .path = o->path,
+                                    .package = o->package,
+                                    .version = o->version,
+                                    .url_path = o->url_path,
+                                    .expected = o->expected,
+                                    .digest_kinds = o->kinds,
+                                    .index = o->index,
+                                    .locate = o->locate,
+                                    .index_optional = o->index_optional };
+
+    flight_enter(f, FLIGHT_LOCATE);
+    if (o->facts || !o->index || !o->locate || !repo) {
+        fetch_located(f);
+        return;
+    }
+    flight_ref(f);
+    index_locate(f->worker, repo, &want, on_facts, f);
+}

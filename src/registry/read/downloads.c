@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Counts downloads, for retention (meta_retention.h) and for the pages of packages.
+ * Retention depends on a file's first download of a day, so a worker reports each of those. Further downloads
+ * only increase a tally, and tallies fill what room is left in the report of every few seconds: so reads
+ * cause a bounded number of writes. What a stopped process has not reported is lost. */
+#include <stdlib.h>
+
+#include "pantera/clock.h"
+#include "pantera/json.h"
+#include "pantera/meta_retention.h"
+#include "src/registry/internal.h"
+
+enum { REPORT_MS = 2000, TALLIES_MOST = 20000 };
+enum { TALLY_COUNT = 2 }; /* a tally is [repository, path, count]; count 0: it was reported */
+
+struct downloads {
+    struct worker *worker;
+    uv_timer_t timer;
+    int64_t day;
+    json_t *files;   /* [repository, path, count] */
+    json_t *tallies; /* oldest first; shared with their warm entries */
+};
+
+struct report {
+    struct proposal proposal;
+    struct downloads *downloads;
+    json_t *files;
+};
+
+static void on_reported(struct proposal *p)
+{
+    struct report *r = container_of(p, struct report, proposal);
+    json_t *waiting = r->downloads->files;
+
+    /* The next report has them too, unless there are many: then the next download is noted tomorrow. */
+    if (p->err && json_array_size(waiting) + json_array_size(r->files) < DOWNLOAD_NOTES)
+        json_array_extend(waiting, r->files);
+    json_decref(r->files);
+    json_decref(p->result);
+    free(r);
+}
+
+static void report(struct downloads *d)
+{
+    struct report *r = calloc(1, sizeof *r);
+
+    check(r != NULL);
+    *r = (struct report){
+        .proposal = { .op = "download.note",
+                      .args = json_pack("{s:I, s:O}", "day", (json_int_t)d->day, "files", d->files),
+                      .home = &d->worker->loop,
+                      .on_done = on_reported },
+        .downloads = d,
+        .files = d->files,
+    };
+    d->files = json_array();
+    cluster_propose(d->worker->cluster, &r->proposal);
+}
+
+static void on_timer(uv_timer_t *timer)
+{
+    struct downloads *d = timer->data;
+
+    /* A node that is stopping is not current. It must not report, because the answer could arrive after this
+     * worker has ended. */
+    if (!cluster_current(d->worker->cluster))
+        return;
+    while (json_array_size(d->tallies) && json_array_size(d->files) < DOWNLOAD_NOTES) {
+        json_t *tally = json_array_get(d->tallies, 0);
+        json_array_append_new(d->files, json_deep_copy(tally));
+        json_integer_set(json_array_get(tally, TALLY_COUNT), 0);
+        json_array_remove(d->tallies, 0);
+    }
+    if (json_array_size(d->files))
+        report(d);
+    d->day = clock_wall_ms() / DAY_MS;
+}
+
+static void tally_add(struct downloads *d, struct warm_entry *e)
+{
+    if (!e->tally)
+        e->tally = json_in(&e->arena, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, 0));
+    json_t *count = json_array_get(e->tally, TALLY_COUNT);
+    if (!json_integer_value(count)) {
+        if (json_array_size(d->tallies) >= TALLIES_MOST)
+            return;
+        json_array_append(d->tallies, e->tally);
+    }
+    json_integer_set(count, json_integer_value(count) + 1);
+}
+
+/* Indexes (".packages/…") do not count. Layers of images do, although people do not see them. */
+void downloads_note(struct downloads *d, struct warm_entry *e, bool counts)
+{
+    if (*e->path == '.')
+        return;
+    if (e->downloaded == d->day) {
+        if (counts)
+            tally_add(d, e);
+        return;
+    }
+    e->downloaded = d->day;
+    json_array_append_new(d->files, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, counts));
+    if (json_array_size(d->files) >= DOWNLOAD_NOTES)
+        report(d);
+}
+
+struct downloads *downloads_new(struct worker *w)
+{
+    struct downloads *d = calloc(1, sizeof *d);
+
+    check(d != NULL);
+    d->worker = w;
+    d->tallies = json_array();
+    d->files = json_array();
+    d->day = clock_wall_ms() / DAY_MS;
+    check(uv_timer_init(&w->loop.uv, &d->timer) == 0);
+    d->timer.data = d;
+    check(uv_timer_start(&d->timer, on_timer, REPORT_MS, REPORT_MS) == 0);
+    return d;
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct downloads *d = handle->data;
+
+    json_decref(d->files);
+    json_decref(d->tallies);
+    free(d);
+}
+
+void downloads_free(struct downloads *d)
+{
+    uv_close((uv_handle_t *)&d->timer, on_closed);
+}

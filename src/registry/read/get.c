@@ -1,0 +1,486 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers GET and HEAD with an artifact.
+ *
+ *   row (warm, or read) → lease → conditions → ranges → bytes
+ *
+ * A HEAD asks the store whether the object exists, so that it does not succeed where a GET would
+ * fail. The store gives a file (for sendfile) or pieces of memory. A plain GET of a warm local
+ * object takes the fast path: a prepared response head and an open descriptor. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/clock.h"
+#include "pantera/explain.h"
+#include "pantera/ids.h"
+#include "pantera/limits.h"
+#include "pantera/log.h"
+#include "pantera/tether.h"
+#include "pantera/text.h"
+#include "src/registry/internal.h"
+
+struct get {
+    struct http_request *req;
+    struct registry *registry;
+    registry_fail_cb *failed;
+    const struct registry_as *as; /* or NULL */
+    const char *path;
+    struct warm_entry *entry;
+    struct store *store;
+    struct blob_get blob;
+    bool blob_open;
+    int fd; /* the entry's, or -1 */
+    /* The ranges to send. More than one: multipart/byteranges. */
+    struct http_range ranges[LIMIT_RANGES];
+    unsigned count, at;
+    int status;
+    int64_t length;                        /* of the reply */
+    const char *content_range;             /* or NULL */
+    int64_t copy_of;                       /* the proxy's id, if this is a proxy's copy; or 0 */
+    const struct get_otherwise *otherwise; /* or NULL */
+    bool begun;
+    char boundary[33];
+    char part_head[256];
+};
+
+static void release_entry(void *arg)
+{
+    warm_release(arg);
+}
+
+static void get_release(void *arg)
+{
+    struct get *g = arg;
+
+    if (g->blob_open)
+        blob_get_close(&g->blob);
+    if (g->store)
+        store_unref(g->registry, g->store);
+    warm_release(g->entry);
+}
+
+/* --- the object is missing --- */
+
+struct second { /* outlives the request */
+    struct http_request *req;
+    struct get_otherwise otherwise;
+};
+
+static void on_forgotten(void *arg)
+{
+    struct second *s = arg;
+
+    if (s->req)
+        s->otherwise.lost(s->req, s->otherwise.arg);
+    tether_free(s);
+}
+
+/* True: g->otherwise answers the request. */
+static bool get_lost(struct get *g, const struct why *reason, enum err *ret, struct why *why)
+{
+    const struct artifact_row *row = &g->entry->row;
+    struct second *s = NULL;
+
+    *ret = object_lost(g->path, row->store, row->key, reason, why);
+    if (row->hidden && *g->path == '.' && !g->copy_of) /* other hidden files are uploads, such as layers */
+        *ret = index_lost(g->path, row->store, why);
+    if (!g->copy_of)
+        return false;
+    *ret = fail(why, ERR_UNAVAILABLE,
+                "the copy of '%.200s' is missing from storage '%.60s'; it is fetched "
+                "again when you retry",
+                g->path, row->store);
+    if (!g->begun && g->otherwise) {
+        s = tether_new(sizeof *s);
+        s->otherwise = *g->otherwise;
+        tether_tie(s, g->req, &s->req);
+    }
+    copy_forget(worker_of(g->req), g->copy_of, g->path, row->key, s ? on_forgotten : NULL, s);
+    return s != NULL;
+}
+
+/* --- bytes --- */
+
+static void get_part(struct get *g);
+
+static void get_fail(struct get *g, enum err e, const struct why *reason)
+{
+    struct why text = *reason, *why = &text;
+
+    if (e == ERR_NOT_FOUND && get_lost(g, reason, &e, &text))
+        return;
+    if (g->begun) {
+        log_warn("registry", "download of '%s' broke off: %s", g->path, why_text(why, e));
+        http_reply_abort(g->req);
+    } else {
+        g->failed(g->req, e, why);
+    }
+}
+
+static const char *content_type(const struct get *g)
+{
+    return g->as ? g->as->content_type : g->entry->content_type;
+}
+
+static void set_headers(struct get *g, bool with_body);
+
+static void get_begin(struct get *g)
+{
+    const char *type = content_type(g);
+
+    if (g->begun)
+        return;
+    g->begun = true;
+    set_headers(g, true);
+    if (g->count > 1)
+        type = arena_printf(&g->req->arena, "multipart/byteranges; boundary=%s", g->boundary);
+    http_reply_begin(g->req, g->status, type, g->length);
+}
+
+static void on_part_sent(struct http_request *req, void *arg)
+{
+    struct get *g = arg;
+
+    (void)req;
+    if (g->blob_open) {
+        g->blob_open = false;
+        blob_get_close(&g->blob);
+    }
+    g->at++;
+    get_part(g);
+}
+
+static void on_file(struct blob_get *blob, int fd, void *arg)
+{
+    struct get *g = arg;
+    const struct http_range *r = &g->ranges[g->at];
+
+    (void)blob;
+    get_begin(g);
+    http_reply_file(g->req, fd, r->first, r->last - r->first + 1, on_part_sent, g);
+}
+
+static void on_piece_sent(struct http_request *req, void *arg)
+{
+    struct get *g = arg;
+
+    (void)req;
+    blob_get_more(&g->blob);
+}
+
+static void on_data(struct blob_get *blob, const void *data, size_t size, void *arg)
+{
+    struct get *g = arg;
+
+    (void)blob;
+    get_begin(g);
+    http_reply_write(g->req, data, size, on_piece_sent, g);
+}
+
+static void on_end(struct blob_get *blob, enum err e, const struct why *why, void *arg)
+{
+    struct get *g = arg;
+
+    (void)blob;
+    if (e)
+        get_fail(g, e, why);
+    else
+        on_part_sent(g->req, g);
+}
+
+static void get_bytes(struct get *g)
+{
+    static const struct blob_sink sink = { on_file, on_data, on_end };
+    const struct http_range *r = &g->ranges[g->at];
+    struct why why = { "" };
+    enum err e = OK;
+
+    if (g->fd >= 0) {
+        on_file(NULL, g->fd, g);
+        return;
+    }
+    if (!g->store)
+        e = store_ref(g->registry, g->entry->row.store, &g->store, &why);
+    if (!e)
+        e = blob_get_open(g->store->blobs, &g->blob, g->entry->row.key, g->entry->row.size, r->first,
+                          r->last - r->first + 1, &sink, g, &why);
+    if (e)
+        get_fail(g, e, &why);
+    else
+        g->blob_open = true;
+}
+
+static void on_part_head_sent(struct http_request *req, void *arg)
+{
+    (void)req;
+    get_bytes(arg);
+}
+
+static void on_all_sent(struct http_request *req, void *arg)
+{
+    (void)arg;
+    http_reply_end(req);
+}
+
+/* RFC 9110 §14.6: "\r\n--B\r\n", the part's headers, its bytes; "\r\n--B--\r\n" at the end. */
+static int part_head(const struct get *g, const struct http_range *r, char *ret, size_t size)
+{
+    return snprintf(
+        ret, size, "\r\n--%s\r\nContent-Type: %.120s\r\nContent-Range: bytes %lld-%lld/%lld\r\n\r\n",
+        g->boundary, content_type(g), (long long)r->first, (long long)r->last, (long long)g->entry->row.size);
+}
+
+static void get_part(struct get *g)
+{
+    int n;
+
+    if (g->count == 1 && g->at == 0) {
+        get_bytes(g);
+    } else if (g->count == 1) {
+        http_reply_end(g->req);
+    } else if (g->at < g->count) {
+        n = part_head(g, &g->ranges[g->at], g->part_head, sizeof g->part_head);
+        get_begin(g);
+        http_reply_write(g->req, g->part_head, (size_t)n, on_part_head_sent, g);
+    } else {
+        n = snprintf(g->part_head, sizeof g->part_head, "\r\n--%s--\r\n", g->boundary);
+        http_reply_write(g->req, g->part_head, (size_t)n, on_all_sent, g);
+    }
+}
+
+/* --- headers --- */
+
+static void set_headers(struct get *g, bool with_body)
+{
+    struct warm_entry *e = g->entry;
+    const struct digest_values *d = &e->row.digests;
+    char hex[65], date[32];
+
+    http_set_header(g->req, "ETag", e->etag);
+    http_set_header(g->req, "Last-Modified", clock_http_date(http_modified(e->row.modified_ms), date));
+    http_set_header(g->req, "Accept-Ranges", "bytes");
+    if (!with_body)
+        return;
+    if (g->as && g->as->disposition)
+        http_set_header(g->req, "Content-Disposition", g->as->disposition);
+    if (g->content_range)
+        http_set_header(g->req, "Content-Range", g->content_range);
+    hex_encode(d->sha256, 32, hex);
+    http_set_header(g->req, "X-Checksum-Sha256", hex);
+    if (d->kinds & DIGEST_SHA1) {
+        hex_encode(d->sha1, 20, hex);
+        http_set_header(g->req, "X-Checksum-Sha1", hex);
+    }
+    if (d->kinds & DIGEST_MD5) {
+        hex_encode(d->md5, 16, hex);
+        http_set_header(g->req, "X-Checksum-Md5", hex);
+    }
+}
+
+/* --- conditions, ranges, HEAD --- */
+
+static void reply_range_failed(struct get *g)
+{
+    char range[48];
+
+    snprintf(range, sizeof range, "bytes */%lld", (long long)g->entry->row.size);
+    http_set_header(g->req, "Content-Range", range);
+    g->failed(g->req, ERR_RANGE, NULL);
+}
+
+/* Chooses the status and the ranges. False: the range is not valid, and the reply says so. */
+static bool get_plan(struct get *g, const char *range)
+{
+    int64_t size = g->entry->row.size;
+    int n = range && g->req->method == HTTP_M_GET ? http_ranges(range, size, g->ranges) : 0;
+
+    if (n < 0) {
+        reply_range_failed(g);
+        return false;
+    }
+    g->status = n ? 206 : 200;
+    g->count = n ? (unsigned)n : 1;
+    if (!n)
+        g->ranges[0] = (struct http_range){ 0, size - 1 };
+    g->length = g->ranges[0].last - g->ranges[0].first + 1;
+    if (n == 1) {
+        g->content_range = arena_printf(&g->req->arena, "bytes %lld-%lld/%lld", (long long)g->ranges[0].first,
+                                        (long long)g->ranges[0].last, (long long)size);
+    } else if (n > 1) {
+        random_hex(g->boundary, 16);
+        g->length = (int64_t)sizeof "\r\n----\r\n" - 1 + 32;
+        for (int i = 0; i < n; i++)
+            g->length += part_head(g, &g->ranges[i], g->part_head, sizeof g->part_head) + g->ranges[i].last -
+                         g->ranges[i].first + 1;
+    }
+    return true;
+}
+
+struct promise { /* outlives the request */
+    struct blob_check check;
+    struct http_request *req;
+    struct registry *registry;
+    struct store *store;
+    struct get *get;
+};
+
+static void on_promise(struct blob_check *check, enum err e, const struct why *why)
+{
+    struct promise *p = check->arg;
+    struct get *g = p->get;
+
+    store_unref(p->registry, p->store);
+    if (p->req && e) {
+        get_fail(g, e, why);
+    } else if (p->req) {
+        get_begin(g);
+        http_reply_end(g->req);
+    }
+    tether_free(p);
+}
+
+static void get_head(struct get *g)
+{
+    struct promise *p = tether_new(sizeof *p);
+    const struct artifact_row *row = &g->entry->row;
+    struct why why = { "" };
+    enum err e;
+
+    if ((e = store_ref(g->registry, row->store, &p->store, &why))) {
+        tether_free(p);
+        get_fail(g, e, &why);
+        return;
+    }
+    p->registry = g->registry;
+    p->get = g;
+    tether_tie(p, g->req, &p->req);
+    blob_check(p->store->blobs, &p->check, row->key, row->size, on_promise, p);
+}
+
+static void get_full(struct get *g)
+{
+    struct http_request *req = g->req;
+    const struct warm_entry *entry = g->entry;
+    const char *range = http_header(req, "range");
+    int verdict;
+
+    http_on_end(req, get_release, g);
+    verdict = http_conditions(req, entry->etag, entry->row.modified_ms, &range);
+    if (verdict == 304) {
+        set_headers(g, false);
+        http_reply(req, 304, NULL, NULL, 0);
+        return;
+    }
+    if (verdict == 412) {
+        g->failed(req, ERR_PRECONDITION, NULL);
+        return;
+    }
+    if (!get_plan(g, range))
+        return;
+    if (entry->row.size == 0) {
+        get_begin(g);
+        http_reply_end(req);
+        return;
+    }
+    if (req->method == HTTP_M_HEAD) {
+        get_head(g);
+        return;
+    }
+    entry_open(g->registry, g->entry);
+    g->fd = entry->fd; /* open as long as we hold the entry */
+    get_part(g);
+}
+
+/* --- entrance --- */
+
+bool request_is_plain(const struct http_request *req)
+{
+    return req->method == HTTP_M_GET && !http_header(req, "range") && !http_header(req, "if-none-match") &&
+           !http_header(req, "if-modified-since") && !http_header(req, "if-match") &&
+           !http_header(req, "if-unmodified-since");
+}
+
+void retry_after_set(struct http_request *req, int64_t until_ms)
+{
+    int64_t left = until_ms - clock_wall_ms();
+
+    if (left > 0)
+        http_set_header(req, "Retry-After",
+                        arena_printf(&req->arena, "%lld", (long long)(left + 999) / 1000));
+}
+
+/* False: not found. True and *ret NULL: an error was sent. */
+static bool get_admit(struct http_request *req, const struct repo *repo, const char *path,
+                      struct warm_entry **ret, registry_fail_cb *failed)
+{
+    struct worker *w = worker_of(req);
+    struct why why = { "" };
+    int64_t until_ms = 0;
+    enum err e = entry_get(w->registry, repo->id, path, ret), answer = OK;
+
+    if (!e && (answer = entry_judge(w->registry, repo, *ret, &why, &until_ms)))
+        explain(req, "policy", repo->name, EXPLAIN_REFUSED, "%s", why.text);
+    /* Check after reading: the row was current only if this node still holds its lease. */
+    if (!cluster_current(w->cluster)) {
+        answer = ERR_NOT_CURRENT;
+        *why.text = 0;
+    }
+    if (!answer)
+        return e == OK;
+    if (!e)
+        warm_release(*ret);
+    *ret = NULL;
+    retry_after_set(req, until_ms);
+    failed(req, answer, &why);
+    return true;
+}
+
+bool get_or_otherwise(struct http_request *req, const struct repo *repo, const char *path,
+                      const struct registry_as *as, const struct get_otherwise *otherwise,
+                      registry_fail_cb *failed)
+{
+    struct warm_entry *entry;
+    struct get *g;
+
+    if (!get_admit(req, repo, path, &entry, failed))
+        return false;
+    if (!entry)
+        return true;
+    explain(req, repository_kind(repo) == REPO_PROXY ? "cache" : "storage", repo->name, EXPLAIN_PASSED,
+            "has '%.200s', %lld bytes", path, (long long)entry->row.size);
+    downloads_note(worker_of(req)->registry->downloads, entry,
+                   req->method == HTTP_M_GET && !req->explanation);
+    if (!as && entry->fd >= 0 && entry->head && request_is_plain(req) &&
+        http_modified(entry->row.modified_ms) == entry->row.modified_ms) {
+        http_on_end(req, release_entry, entry);
+        if (entry->bytes)
+            http_reply_prepared_bytes(req, 200, entry->head, entry->head_size, entry->bytes,
+                                      (size_t)entry->row.size);
+        else
+            http_reply_prepared(req, 200, entry->head, entry->head_size, entry->fd, 0, entry->row.size);
+        return true;
+    }
+    g = arena_alloc(&req->arena, sizeof *g);
+    *g = (struct get){ .req = req,
+                       .registry = worker_of(req)->registry,
+                       .failed = failed,
+                       .as = as,
+                       .entry = entry,
+                       .path = arena_strdup(&req->arena, path),
+                       .fd = -1,
+                       .copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0,
+                       .otherwise = otherwise };
+    get_full(g);
+    return true;
+}
+
+bool registry_get_as(struct http_request *req, const struct repo *repo, const char *path,
+                     const struct registry_as *as, registry_fail_cb *failed)
+{
+    return get_or_otherwise(req, repo, path, as, NULL, failed);
+}
+
+bool registry_get(struct http_request *req, const struct repo *repo, const char *path,
+                  registry_fail_cb *failed)
+{
+    return registry_get_as(req, repo, path, NULL, failed);
+}
