@@ -8,7 +8,8 @@
  * Sets:      one commit replaces a set. Files of earlier sets stay for at least ten minutes under names that
  *            contain their digests, so that clients can finish. One node at a time writes the sets of a
  *            repository, and combines all changes that wait.
- * Costs:     only the part of an index that contains the package is written again (src/packages/shards.h).
+ * Costs:     only the part of an index that contains the package is written again
+ *            (src/packages/suite/shards.h).
  * Threads:   functions of a format run on a pool thread and only use their arguments, except where a comment
  *            says "on the loop". suite_get is for the loop. */
 #ifndef PANTERA_SUITE_H

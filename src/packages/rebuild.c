@@ -18,7 +18,7 @@
 #include "pantera/log.h"
 #include "pantera/text.h"
 #include "src/packages/rebuilding.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 /* --- what a format calls --- */
 

@@ -9,7 +9,7 @@
 
 #include "pantera/budget.h"
 #include "pantera/text.h"
-#include "src/packages/publication.h"
+#include "src/packages/publish/publication.h"
 #include "src/packages/rebuilding.h"
 
 enum { NAMED_MOST = 5 }; /* files that the report names; it counts the others */

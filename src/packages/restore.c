@@ -11,7 +11,7 @@
 #include "pantera/meta_deleted.h"
 #include "pantera/tether.h"
 #include "pantera/text.h"
-#include "src/packages/publication.h"
+#include "src/packages/publish/publication.h"
 
 enum { FILES = 200 }; /* of one request */
 

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "src/formats/deb/deb.h"
-#include "src/packages/publication.h"
+#include "src/packages/publish/publication.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/packages/json_file.h"
+#include "src/packages/publish/json_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,8 +6,8 @@
 
 #include "src/formats/pypi/form.h"
 #include "pantera/json.h"
-#include "src/packages/multipart.h"
 #include "src/formats/pypi/page.h"
+#include "src/packages/publish/multipart.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

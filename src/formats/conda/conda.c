@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/conda/conda.c: channels for conda, mamba and pixi.
- * Not here: uploads (src/packages/publish.c), writing of indexes (src/packages/suite_*.c). */
+ * Not here: uploads (src/packages/publish/publish.c), writing of indexes (src/packages/suite_*.c). */
 #include "src/formats/conda/conda.h"
 
 #include <string.h>
@@ -8,9 +8,9 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/verbs.h"
 #include "src/formats/clients.h"
 #include "src/formats/retention.h"
+#include "src/formats/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
 {

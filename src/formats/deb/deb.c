@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/deb/deb.c: repositories for apt.
- * Not here: uploads (src/packages/publish.c), writing and serving of indexes (src/packages/suite_*.c). */
+ * Not here: uploads (src/packages/publish/publish.c), writing and serving of indexes
+ * (src/packages/suite_*.c). */
 #include "src/formats/deb/deb.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/reply.h"
 #include "pantera/format.h"
+#include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/verbs.h"
 #include "src/formats/clients.h"
 #include "src/formats/retention.h"
+#include "src/formats/verbs.h"
 
 #define KEY_FILE "key.asc"
 

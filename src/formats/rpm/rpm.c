@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/rpm/rpm.c: repositories for dnf, yum and zypper.
- * Not here: uploads (src/packages/publish.c), writing and serving of indexes (src/packages/suite_*.c). */
+ * Not here: uploads (src/packages/publish/publish.c), writing and serving of indexes
+ * (src/packages/suite_*.c). */
 #include "src/formats/rpm/rpm.h"
 
 #include <string.h>
@@ -8,9 +9,9 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/verbs.h"
 #include "src/formats/clients.h"
 #include "src/formats/retention.h"
+#include "src/formats/verbs.h"
 
 enum { DEPTH_MOST = 8 };
 

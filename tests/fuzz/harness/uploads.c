@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* tests/fuzz/harness/uploads.c: stand-ins around src/packages/publish.c. They give it the body of the input,
- * and write what `inspect` has accepted into the documents and suites of the node. */
+/* tests/fuzz/harness/uploads.c: stand-ins around src/packages/publish/publish.c. They give it the body of the
+ * input, and write what `inspect` has accepted into the documents and suites of the node. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "src/packages/publication.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/publish/publication.h"
+#include "src/packages/suite/suite_build.h"
 #include "tests/fuzz/harness/node.h"
 
 /* --- the body --- */

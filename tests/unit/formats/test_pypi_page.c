@@ -11,8 +11,8 @@
 
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
-#include "src/packages/publication.h"
 #include "src/formats/pypi/pypi.h"
+#include "src/packages/publish/publication.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail

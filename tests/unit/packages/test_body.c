@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Dividing the body of an upload (src/packages/body.c), however the network cuts it. */
+/* Dividing the body of an upload (src/packages/publish/body.c), however the network cuts it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/packages/body.h"
+#include "src/packages/publish/body.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail

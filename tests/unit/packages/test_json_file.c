@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A file in the middle of a JSON object (src/packages/json_file.c), however the network cuts it. */
+/* A file in the middle of a JSON object (src/packages/publish/json_file.c), however the network cuts it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "pantera/text.h"
-#include "src/packages/json_file.h"
+#include "src/packages/publish/json_file.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 

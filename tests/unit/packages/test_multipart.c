@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* multipart/form-data (src/packages/multipart.c), however the network cuts it. */
+/* multipart/form-data (src/packages/publish/multipart.c), however the network cuts it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "pantera/limits.h"
-#include "src/packages/multipart.h"
+#include "src/packages/publish/multipart.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* An index in shards is at any time the joined entries of all packages, with the right sizes and
  * digests, and a change writes only the shards that it concerns. */
-#include "src/packages/shards.h"
+#include "src/packages/suite/shards.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/gzip.h"
 #include "pantera/limits.h"
 #include "pantera/loop.h"
 #include "pantera/text.h"
-#include "pantera/gzip.h"
 
 #include "tests/support/fx_arena.h"
 

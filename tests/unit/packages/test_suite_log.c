@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "pantera/limits.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_vendor.c: passes on the files that vendors keep beside their packages and that no index
+/* Passes on the files that vendors keep beside their packages and that no index
  * names: public keys, and configurations for clients. */
 #include <fnmatch.h>
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_parts.c: a whole index as the source of a document (document.h): the artifact is the
+/* A whole index as the source of a document (document.h): the artifact is the
  * list of its shards, and the shards are the document's parts. So a cached document needs none of them. */
 #include <string.h>
 
 #include "pantera/gzip.h"
 #include "pantera/json.h"
 #include "pantera/limits.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 #define SHARD_MOST MIB(128)
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/body.h: divides the body of an upload into texts, which it keeps, and one file, which it
+/* Divides the body of an upload into texts, which it keeps, and one file, which it
  * passes on. No I/O: bytes in, callbacks out. */
 #ifndef PACKAGES_BODY_H
 #define PACKAGES_BODY_H
 
-#include "src/packages/multipart.h"
+#include "src/packages/publish/multipart.h"
 #include "pantera/package.h"
-#include "src/packages/json_file.h"
+#include "src/packages/publish/json_file.h"
 
 struct body {
     struct upload *upload; /* gets the parts and the file's name */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/publish.c: receives and inspects an upload or import. store.c does the rest.
+/* Receives and inspects an upload or import. store.c does the rest.
  *
  * `states` lists the steps, what each one waits for, and which step may follow. publication_enter() aborts on
  * any other move. The publication owns everything that an upload holds, and publication_end() is the only
@@ -8,14 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/package_restore.h"
 #include "pantera/budget.h"
 #include "pantera/clock.h"
 #include "pantera/json.h"
+#include "pantera/package_restore.h"
 #include "pantera/state.h"
 #include "pantera/tether.h"
 #include "pantera/text.h"
-#include "src/packages/publication.h"
+#include "src/packages/publish/publication.h"
 
 /* --- what `inspect` calls --- */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_table.c: finds what an upstream's index says about a file.
+/* Finds what an upstream's index says about a file.
  *
  * An index can have 60,000 entries, and every download asks about one of them. So the index is parsed once
  * into a table, which the cache of composed documents keeps, and a download is a binary search.
@@ -11,7 +11,7 @@
 
 #include "pantera/budget.h"
 #include "pantera/text.h"
-#include "src/packages/suite_member.h"
+#include "src/packages/suite/suite_member.h"
 
 enum column { PACKAGE, VERSION, DIGEST, URL, SIZE, RELEASED_MS, COLUMNS };
 

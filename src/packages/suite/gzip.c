@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/gzip.c: gzip members (RFC 1952) in memory, with zlib. */
+/* Gzip members (RFC 1952) in memory, with zlib. */
 #include "pantera/budget.h"
 #include "pantera/gzip.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/json_file.h: splits a JSON object that contains a file in base64, as it arrives.
+/* Splits a JSON object that contains a file in base64, as it arrives.
  * What:    `member` has the keys that lead to the file, as "_attachments *.tgz data": at most
  *          JSON_FILE_LEVELS, and '*' stands for the beginning of a key. The decoded file goes to `data`, and
  *          an empty string replaces it. The rest is kept for a JSON parser.

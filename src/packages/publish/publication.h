@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/publication.h: one upload, import or other change, from its first byte to the answer.
+/* One upload, import or other change, from its first byte to the answer.
  * publish.c receives and inspects it, store.c compares, stores and commits it. */
 #ifndef PACKAGES_PUBLICATION_H
 #define PACKAGES_PUBLICATION_H
 
-#include "src/packages/body.h"
+#include "src/packages/publish/body.h"
 
 enum publication_state { RECEIVE, SEAL, INSPECT, COMPARE, STORE, COMMIT, INDEX, STATES };
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/json_file.c: a state machine over bytes. It follows strings, braces and the keys of
+/* A state machine over bytes. It follows strings, braces and the keys of
  * the first levels, which is enough to find the file. It never looks back and does not store the
  * file. */
-#include "src/packages/json_file.h"
+#include "src/packages/publish/json_file.h"
 
 #include <string.h>
 

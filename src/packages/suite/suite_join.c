@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_join.c: writes the suites of proxies and groups again (struct suite_joint).
+/* Writes the suites of proxies and groups again (struct suite_joint).
  *
  *   sources   the root document of each member; its parts are the indexes that the root names
  *   merge     each index: hosted members first; without blocked versions and names that upstream may not have
@@ -19,8 +19,8 @@
 #include "pantera/reply.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
-#include "src/packages/suite_build.h"
-#include "src/packages/suite_member.h"
+#include "src/packages/suite/suite_build.h"
+#include "src/packages/suite/suite_member.h"
 
 static const struct suite_joint *joint_of(const struct document_kind *kind)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/store.c: compares a publication with what the repository has, and commits the rest: the
+/* Compares a publication with what the repository has, and commits the rest: the
  * document and all files in one operation.
  *
  * Our replica can be behind the leader, so the commit repeats the conditions under which COMPARE decided. If
@@ -11,7 +11,7 @@
 #include "pantera/restore.h"
 #include "pantera/suite.h"
 #include "pantera/text.h"
-#include "src/packages/publication.h"
+#include "src/packages/publish/publication.h"
 
 enum { TRIES = 8 };   /* a client can send a file and its four checksums at once */
 enum { PLACES = 64 }; /* files with equal bytes among which one of this repository is sought */

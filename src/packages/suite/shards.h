@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/shards.h: a large index that consists of shards.
+/* A large index that consists of shards.
  * What:      the entries of an index are sorted by key and divided into shards of some hundred entries.
  *            Each shard is a file: its entries packed as one gzip member, then a packed table of their keys.
  *            The joined members of all shards are the packed index, which no file contains as a whole. The

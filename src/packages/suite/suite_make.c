@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_make.c: makes the next sets of a repository from the documents of the packages that have
+/* Makes the next sets of a repository from the documents of the packages that have
  * changed. Pure, apart from the files that it asks for: each step returns AGAIN until its files are here.
  *
  *   place    documents of the packages → entries of indexes
@@ -15,7 +15,7 @@
 #include "pantera/limits.h"
 #include "pantera/meta_time.h"
 #include "pantera/text.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 enum { RETIRED_MOST = 2000, DELETED_MOST = 1000, OLD_MS = 2 * TIME_SETTLE_MS };
 #define DOCUMENT_MOST MIB(64)

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_wait.c: waits until the sets contain a change, and sees to it that some node writes
+/* Waits until the sets contain a change, and sees to it that some node writes
  * them: the one whose client waits, or the leader if that node has failed. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/clock.h"
 #include "pantera/gen.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 enum { TICK_MS = 5, PAUSE_MOST_MS = 500, PATIENCE_MS = 60000, KEEPER_MS = 3000 };
 

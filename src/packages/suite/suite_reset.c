@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_reset.c: rebuilds the indexes of a whole repository after one of their files was lost.
+/* Rebuilds the indexes of a whole repository after one of their files was lost.
  * One commit writes a state.json in which every index is empty and every old file is retired, and puts all
  * packages into the queue. suite_build.c does the rest, also after a crash or on another node.
  *
@@ -14,7 +14,7 @@
 #include "pantera/meta_time.h"
 #include "pantera/text.h"
 #include "src/packages/rebuilding.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 #define STATE_MOST MIB(128)
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_get.c: answers with an index whose shards are separate files: reads the list of shards,
+/* Answers with an index whose shards are separate files: reads the list of shards,
  * then sends the packed entries of each.
  *
  *   LIST → OPEN → SEND → OPEN → … → end    LIST, OPEN wait for the store, SEND for the client */
@@ -11,7 +11,7 @@
 #include "pantera/log.h"
 #include "pantera/tether.h"
 #include "pantera/text.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 #define LIST_MOST MIB(64)
 

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/shards.c: changes an index that consists of shards (shards.h).
+/* Changes an index that consists of shards (shards.h).
  *
  *   find the shards of the changed packages → replace their entries, divide shards that became too large
  *   → continue the digests from the first changed shard on → changed shards last */
-#include "src/packages/shards.h"
+#include "src/packages/suite/shards.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/gzip.h"
 #include "pantera/ids.h"
 #include "pantera/limits.h"
-#include "pantera/gzip.h"
 #include "pantera/text.h"
 
 enum { NAME_BYTES = 8, READ_AHEAD = 32 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_key.c: answers with the public keys that sign a repository. */
+/* Answers with the public keys that sign a repository. */
 #include "pantera/limits.h"
 #include "pantera/reply.h"
 #include "pantera/suite.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_build.h: one writing of the sets of a repository (suite.h). suite_make.c has the pure
+/* One writing of the sets of a repository (suite.h). suite_make.c has the pure
  * part, which runs on the pool and asks for files; suite_build.c loads and stores them. */
 #ifndef PACKAGES_SUITE_BUILD_H
 #define PACKAGES_SUITE_BUILD_H
 
 #include "pantera/meta_index_queue.h"
 #include "pantera/suite.h"
-#include "src/packages/shards.h"
+#include "src/packages/suite/shards.h"
 
 enum { SUITE_PACKAGES = 256 }; /* in one set */
 #define SUITE_STATE ".suites/state.json"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/body.c: forms, length-prefixed frames, and objects with a file inside. */
-#include "src/packages/body.h"
+/* Forms, length-prefixed frames, and objects with a file inside. */
+#include "src/packages/publish/body.h"
 
 #include <string.h>
 

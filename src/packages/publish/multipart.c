@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/multipart.c: searches for the delimiter: CRLF, two dashes and the boundary. A CR
+/* Searches for the delimiter: CRLF, two dashes and the boundary. A CR
  * occurs only at its start, so after a mismatch the matched bytes cannot contain the start of
  * another match. */
-#include "src/packages/multipart.h"
+#include "src/packages/publish/multipart.h"
 
 #include <string.h>
 #include <strings.h>

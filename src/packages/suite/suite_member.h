@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_member.h: reads the indexes that one repository's root document names (struct
+/* Reads the indexes that one repository's root document names (struct
  * suite_joint), for suite_join.c and suite_table.c. Pure; pool threads. */
 #ifndef PACKAGES_SUITE_MEMBER_H
 #define PACKAGES_SUITE_MEMBER_H

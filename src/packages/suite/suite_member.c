@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_member.c: reads the indexes that one repository's root document names. */
-#include "src/packages/suite_member.h"
+/* Reads the indexes that one repository's root document names. */
+#include "src/packages/suite/suite_member.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_log.c: a text about a whole repository that only grows, such as RubyGems' /versions.
+/* A text about a whole repository that only grows, such as RubyGems' /versions.
  *
  * It is stored in pieces. A new piece takes in the last ones that are not larger, so the sizes of the pieces
  * fall like the digits of a binary number: there are few of them, and a line is copied only log(n) times.
@@ -10,7 +10,7 @@
 
 #include "pantera/ids.h"
 #include "pantera/limits.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 #define TEXT_MOST MIB(64)
 #define PIECE_LEAST KIB(16) /* a smaller piece is always taken in */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/suite_build.c: writes the sets of a repository until no package waits: loads what suite_make
+/* Writes the sets of a repository until no package waits: loads what suite_make
  * asks for, stores what it makes, and commits everything at once.
  *
  *   CLAIM → BEGIN → MAKE ⇄ LOAD           CLAIM         waits for the cluster: another node may do the work
@@ -19,7 +19,7 @@
 #include "pantera/mend.h"
 #include "pantera/meta_time.h"
 #include "pantera/text.h"
-#include "src/packages/suite_build.h"
+#include "src/packages/suite/suite_build.h"
 
 enum { CLAIM_MS = 10000, PARALLEL = 8, MENDS_MOST = 8 };
 #define CLAIM_PATH ".suites"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/multipart.h: parses multipart/form-data (RFC 7578) as a stream. Buffers only the
+/* Parses multipart/form-data (RFC 7578) as a stream. Buffers only the
  * headers of the current part. No I/O: bytes in, callbacks out. */
 #ifndef PACKAGES_MULTIPART_H
 #define PACKAGES_MULTIPART_H
