@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writes to the audit log what no operation records: sign-ins by password, and notes of other modules.
- * Operations record themselves (storage/meta/audit.def); audit_envelope tells them who sent the request.
+ * Operations record themselves (storage/meta/audit/audit.def); audit_envelope tells them who sent the
+ * request.
  *
  * A stranger can fail to sign in very often, but must not make the log grow without limit. So per
  * minute only the first attempts of each address, and a limited number in total, get their own row.

@@ -8,7 +8,7 @@
 
 #include "pantera/meta_backup.h"
 #include "pantera/meta_secret.h"
-#include "storage/meta/objects.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 

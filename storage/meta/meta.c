@@ -13,9 +13,9 @@
 #include "pantera/gen.h"
 #include "pantera/log.h"
 #include "pantera/migrations.h"
-#include "storage/meta/audit.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
-#include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 
 static const struct {

@@ -2,8 +2,8 @@
 /* storage/meta/node.c: records the current start of each node, and which members an operator
  * removed. Keys that an earlier start had reserved become garbage, because those uploads cannot
  * finish any more (artifact.put refuses a key that is not reserved). */
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
-#include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 
 enum { EXCLUDED_SCHEMA = 12 };

@@ -8,8 +8,8 @@
 
 #include "pantera/gen.h"
 #include "pantera/text.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
-#include "storage/meta/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 

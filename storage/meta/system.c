@@ -9,7 +9,7 @@
 #include "pantera/meta_role.h"
 #include "pantera/meta_secret.h"
 #include "pantera/text.h"
-#include "storage/meta/objects.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 

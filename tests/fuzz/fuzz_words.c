@@ -7,7 +7,7 @@
 
 #include "pantera/format.h"
 #include "pantera/meta_notation.h"
-#include "storage/meta/search_match.h"
+#include "storage/meta/search/search_match.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
  * but its next step: it may end at any time, be late, or run beside another one. */
 #include <stdlib.h>
 
-#include "storage/meta/objects.h"
+#include "storage/meta/artifacts/objects.h"
 #include "tests/simulation/scenario.h"
 
 #define EPOCH "simulated.epoch"

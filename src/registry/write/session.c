@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Uploads of several requests. Adds chunks to a session
- * (storage/meta/session.c) and joins them into one object:
+ * (storage/meta/artifacts/session.c) and joins them into one object:
  *
  *   one piece        its object is the blob, nothing is copied
  *   several pieces   are copied one after the other into a new object, which gets its digests */

@@ -4,7 +4,7 @@
 #include "fx_meta.h"
 
 #include "pantera/meta_audit.h"
-#include "storage/meta/audit.h"
+#include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
 
 static struct fx_meta fx;
@@ -295,7 +295,8 @@ static void every_operation_has_a_rule(void **state)
     };
     for (size_t i = 0; i < sizeof ops / sizeof *ops; i++)
         if (!audit_ruled(ops[i]))
-            print_error("%s has no line in storage/meta/audit.def\n", ops[i]), _fail(__FILE__, __LINE__);
+            print_error("%s has no line in storage/meta/audit/audit.def\n", ops[i]),
+                _fail(__FILE__, __LINE__);
 }
 
 static void second_factors_show_no_secret(void **state)

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Revokes a user's tokens, for operations that change how the user signs
+ * in. */
+#ifndef STORAGE_META_SESSIONS_H
+#define STORAGE_META_SESSIONS_H
+
+#include <jansson.h>
+
+#include "pantera/meta.h"
+
+/* Revokes all refresh, API and access tokens of `user`: marks the rows as revoked and sets a new
+ * epoch. *ret_count: how many refresh and API tokens were still valid. */
+enum err sessions_end(struct txn *t, const char *user, int64_t *ret_count, struct why *why);
+/* The same, after a change of password or second factor. `args` may have a `session`: a refresh
+ * token that the caller's node has just signed, {id, family, expires_ms, epoch_ms}. That token then
+ * becomes the user's only one, and *ret_result is {"session": true}. AGAIN: the user was changed
+ * after the token was signed. */
+enum err sessions_replace(struct txn *t, const char *user, const json_t *args, json_t **ret_result,
+                          struct why *why);
+
+#endif

@@ -1,0 +1,251 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps deleted files for a while (pantera/meta_deleted.h). */
+#include "pantera/meta_deleted.h"
+
+#include <string.h>
+
+#include "pantera/clock.h"
+#include "pantera/meta_format.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+#define PERIOD_MOST_MS (366ll * 24 * 3600 * 1000)
+#define SWEEP_MOST 500
+
+static bool period_read(const char *text, int64_t *ret_ms)
+{
+    uint64_t ms;
+
+    if (!text || !clock_parse_duration(text, &ms) || !ms || ms > PERIOD_MOST_MS)
+        return false;
+    *ret_ms = (int64_t)ms;
+    return true;
+}
+
+enum err deleted_check(const json_t *period, struct why *why)
+{
+    int64_t ms;
+
+    if (!period || period_read(json_string_value(period), &ms))
+        return OK;
+    return fail(why, ERR_BAD_REQUEST, "'keep_deleted' must be a duration like \"14d\", of at most 366 days");
+}
+
+/* --- reading --- */
+
+static void row_read(struct sql *q, struct arena *a, struct deleted_row *ret)
+{
+    struct digest_values *d = &ret->digests;
+
+    *ret = (struct deleted_row){ .id = sql_int(q, 0),
+                                 .path = sql_str(q, 1, a),
+                                 .size = sql_int(q, 2),
+                                 .content_type = sql_str(q, 3, a),
+                                 .created_ms = sql_int(q, 4),
+                                 .owner = sql_str(q, 5, a),
+                                 .version = sql_str(q, 6, a),
+                                 .hidden = sql_int(q, 7) != 0,
+                                 .deleted_ms = sql_int(q, 8),
+                                 .until_ms = sql_int(q, 9),
+                                 .store = sql_str(q, 10, a),
+                                 .key = sql_str(q, 11, a) };
+    d->kinds = (sql_digest(q, 12, d->sha256, sizeof d->sha256) ? DIGEST_SHA256 : 0u) |
+               (sql_digest(q, 13, d->sha1, sizeof d->sha1) ? DIGEST_SHA1 : 0u) |
+               (sql_digest(q, 14, d->md5, sizeof d->md5) ? DIGEST_MD5 : 0u) |
+               (sql_digest(q, 15, d->sha512, sizeof d->sha512) ? DIGEST_SHA512 : 0u);
+}
+
+#define COLUMNS                                                                                              \
+    "SELECT d.id, d.path, d.size, d.content_type, d.created_ms, d.owner, d.version, d.hidden, "              \
+    "d.deleted_ms, d.until_ms, b.store, b.key, b.sha256, b.sha1, b.md5, b.sha512 "
+
+enum err deleted_before(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path, int64_t id,
+                        struct deleted_row *ret)
+{
+    struct sql *q = sql_read(r, COLUMNS "FROM deleted_artifact d JOIN blob b ON b.id = d.blob_id "
+                                        "WHERE d.repo_id = ? AND d.path = ? AND d.id < ? "
+                                        "ORDER BY d.id DESC LIMIT 1");
+    bool found;
+
+    sql_bind(q, "isi", repo_id, path, id);
+    if ((found = sql_row(q)))
+        row_read(q, a, ret);
+    sql_end(q);
+    return found ? OK : ERR_NOT_FOUND;
+}
+
+unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                      const char *after, unsigned limit, struct deleted_row *ret)
+{
+    const char *from = *path ? arena_printf(a, "%s/", path) : "";
+    const char *to = *path ? arena_printf(a, "%s0", path) : "\xf4\x90"; /* '0' is the byte after '/' */
+    unsigned n = 0;
+    struct sql *q;
+
+    if (!reader_has(r, "deleted_artifact"))
+        return 0;
+    q = sql_read(r, COLUMNS
+                 "FROM (SELECT max(id) AS last FROM deleted_artifact WHERE repo_id = ?1 AND path > ?2 "
+                 "AND (path = ?3 OR (path >= ?4 AND path < ?5)) GROUP BY path) "
+                 "CROSS JOIN deleted_artifact d ON d.id = last JOIN blob b ON b.id = d.blob_id "
+                 "WHERE NOT EXISTS (SELECT 1 FROM artifact a WHERE a.repo_id = ?1 AND a.path = d.path) "
+                 "ORDER BY d.path LIMIT ?6");
+    sql_bind(q, "issssi", repo_id, after, path, from, to, (int64_t)limit);
+    while (n < limit && sql_row(q))
+        row_read(q, a, &ret[n++]);
+    sql_end(q);
+    return n;
+}
+
+bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
+{
+    struct sql *q;
+    bool due;
+
+    if (!reader_has(r, "deleted_artifact"))
+        return false;
+    q = sql_read(r, "SELECT 1 FROM deleted_artifact WHERE until_ms < ? LIMIT 1");
+    sql_bind(q, "i", now_ms);
+    due = sql_row(q);
+    sql_end(q);
+    return due;
+}
+
+/* --- operations --- */
+
+int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden)
+{
+    struct sql *q = sql_txn(t, "SELECT json_extract(config, '$.repo.keep_deleted'), type FROM repository "
+                               "WHERE id = ? AND type NOT LIKE '%-proxy'");
+    int64_t ms = 0;
+
+    sql_bind(q, "i", repo_id);
+    if (sql_row(q) && period_read(sql_str(q, 0, NULL), &ms))
+        *ret_hidden = type_is_its_files(sql_str(q, 1, NULL));
+    sql_end(q);
+    return ms && txn_has(t, "deleted_artifact") ? ms : 0;
+}
+
+bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden)
+{
+    if (!period_ms)
+        return false;
+    check(!sql_do(t,
+                  "INSERT INTO deleted_artifact (id, repo_id, path, blob_id, size, content_type, created_ms, "
+                  "owner, name, version, hidden, deleted_ms, until_ms) "
+                  "SELECT ?3, repo_id, path, blob_id, size, content_type, created_ms, owner, name, version, "
+                  "doc IS NULL, ?4, ?5 FROM artifact WHERE repo_id = ?1 AND path = ?2 "
+                  "AND (doc IS NOT NULL OR ?6)",
+                  "isiiii", repo_id, path, counter_next(t, "deleted"), txn_now(t), txn_now(t) + period_ms,
+                  (int64_t)hidden));
+    return sql_changes(t) > 0;
+}
+
+static bool is_hidden(struct txn *t, int64_t repo_id, const char *path, bool hidden)
+{
+    struct sql *q = sql_txn(t, "SELECT doc IS NULL FROM artifact WHERE repo_id = ? AND path = ?");
+    bool found;
+
+    sql_bind(q, "is", repo_id, path);
+    found = sql_row(q) && (sql_int(q, 0) != 0) == hidden;
+    sql_end(q);
+    return found;
+}
+
+/* Is there an item that does this to such a file? */
+static bool item_fits(struct txn *t, int64_t repo_id, const json_t *item, const char *what, bool hidden)
+{
+    const char *path = arg_text(item, "path"), *does = arg_text(item, "do");
+
+    return path && does && strcmp(does, what) == 0 && is_hidden(t, repo_id, path, hidden);
+}
+
+void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items)
+{
+    bool all = false, deletes = false;
+    const json_t *item;
+    int64_t period;
+    size_t i;
+
+    json_array_foreach ((json_t *)items, i, item)
+        deletes = deletes || item_fits(t, repo_id, item, "delete", false);
+    if (!deletes || !(period = deleted_period(t, repo_id, &all)) || all)
+        return;
+    json_array_foreach ((json_t *)items, i, item)
+        if ((item_fits(t, repo_id, item, "put", true) || item_fits(t, repo_id, item, "delete", true)) &&
+            deleted_keep(t, repo_id, arg_text(item, "path"), period, true))
+            check(!sql_do(t,
+                          "UPDATE blob SET refs = refs + 1 WHERE id = (SELECT blob_id FROM artifact "
+                          "WHERE repo_id = ? AND path = ?)",
+                          "is", repo_id, arg_text(item, "path")));
+}
+
+bool deleted_holds(struct txn *t, const char *key, const char *store)
+{
+    return txn_has(t, "deleted_artifact") &&
+           sql_exists(t,
+                      "SELECT 1 FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
+                      "WHERE b.key = ? AND b.store = ? LIMIT 1",
+                      "ss", key, store);
+}
+
+struct victim {
+    int64_t id, blob;
+};
+
+static int64_t forget(struct txn *t, struct sql *q, int64_t limit)
+{
+    struct victim *rows = arena_alloc(txn_arena(t), (size_t)(limit + 1) * sizeof *rows);
+    int64_t n = 0;
+
+    while (n < limit && sql_row(q))
+        rows[n++] = (struct victim){ sql_int(q, 0), sql_int(q, 1) };
+    sql_end(q);
+    for (int64_t i = 0; i < n; i++) {
+        check(!sql_do(t, "DELETE FROM deleted_artifact WHERE id = ?", "i", rows[i].id));
+        blob_unref(t, rows[i].blob);
+    }
+    return n;
+}
+
+bool deleted_forget(struct txn *t, int64_t repo_id, int64_t limit)
+{
+    struct sql *q;
+
+    if (!txn_has(t, "deleted_artifact"))
+        return true;
+    q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE repo_id = ? LIMIT ?");
+    sql_bind(q, "ii", repo_id, limit);
+    return forget(t, q, limit) < limit;
+}
+
+enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    int64_t limit = arg_int(args, "limit", SWEEP_MOST);
+    struct sql *q;
+
+    if (!txn_has(t, "deleted_artifact"))
+        return schema_too_old(why);
+    if (limit < 1 || limit > SWEEP_MOST)
+        return fail(why, ERR_BAD_REQUEST, "deleted.sweep: limit is 1 to %d", SWEEP_MOST);
+    q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE until_ms < ? ORDER BY until_ms LIMIT ?");
+    sql_bind(q, "ii", txn_settled(t), limit);
+    *ret_result = json_pack("{s:b}", "more", forget(t, q, limit) == limit);
+    return OK;
+}
+
+enum err op_deleted_lose(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *store = arg_text(args, "store"), *key = arg_text(args, "key");
+    struct sql *q;
+
+    if (!txn_has(t, "deleted_artifact"))
+        return schema_too_old(why);
+    if (!store || !key)
+        return fail(why, ERR_BAD_REQUEST, "deleted.lose: expected store and key");
+    q = sql_txn(t, "SELECT d.id, d.blob_id FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
+                   "WHERE b.key = ? AND b.store = ? LIMIT ?");
+    sql_bind(q, "ssi", key, store, (int64_t)SWEEP_MOST);
+    *ret_result = json_pack("{s:b}", "more", forget(t, q, SWEEP_MOST) == SWEEP_MOST);
+    return OK;
+}

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Packages that the indexes of their repository do not show yet as they
+ * are. */
+#include "pantera/meta_index_queue.h"
+
+#include "storage/meta/artifacts/objects.h"
+
+unsigned index_queue_list(struct meta_reader *r, struct arena *a, int64_t repo_id, unsigned limit,
+                          struct index_queue_row *ret)
+{
+    struct sql *q =
+        sql_read(r, "SELECT package, serial FROM index_queue WHERE repo_id = ? ORDER BY serial LIMIT ?");
+    unsigned n = 0;
+
+    sql_bind(q, "ii", repo_id, (int64_t)limit);
+    while (n < limit && sql_row(q))
+        ret[n++] = (struct index_queue_row){ sql_str(q, 0, a), sql_int(q, 1) };
+    sql_end(q);
+    return n;
+}
+
+int64_t index_queue_serial(struct meta_reader *r, int64_t repo_id, const char *package)
+{
+    struct sql *q = sql_read(r, "SELECT serial FROM index_queue WHERE repo_id = ? AND package = ?");
+
+    sql_bind(q, "is", repo_id, package);
+    int64_t serial = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return serial;
+}
+
+bool index_queue_done(struct meta_reader *r, int64_t repo_id, const char *package, int64_t serial)
+{
+    struct sql *q =
+        sql_read(r, "SELECT 1 FROM index_queue WHERE repo_id = ? AND package = ? AND indexed < ?");
+
+    sql_bind(q, "isi", repo_id, package, serial);
+    bool waits = sql_row(q);
+    sql_end(q);
+    return !waits;
+}
+
+bool index_queue_next(struct meta_reader *r, struct arena *a, int64_t after, struct index_queue_repo *ret)
+{
+    struct sql *q = sql_read(r, "SELECT q.repo_id, q.serial, r.name FROM index_queue q "
+                                "JOIN repository r ON r.id = q.repo_id WHERE q.repo_id > ? "
+                                "ORDER BY q.repo_id, q.serial LIMIT 1");
+
+    sql_bind(q, "i", after);
+    bool found = sql_row(q);
+    if (found)
+        *ret = (struct index_queue_repo){ sql_int(q, 0), sql_int(q, 1), sql_str(q, 2, a) };
+    sql_end(q);
+    return found;
+}
+
+/* --- items of artifact.commit --- */
+
+enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, struct why *why)
+{
+    int64_t serial = counter_next(t, "index_queue");
+    /* Without a row, the indexes contain all earlier changes. */
+    enum err e = sql_do(t,
+                        "INSERT INTO index_queue (repo_id, package, serial, indexed) VALUES (?, ?, ?, ?) "
+                        "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
+                        "isii", repo_id, package, serial, serial - 1);
+
+    return e ? schema_too_old(why) : OK;
+}
+
+enum err index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
+                             struct why *why)
+{
+    enum err e = sql_do(t,
+                        "INSERT INTO index_queue (repo_id, package, serial, indexed) "
+                        "SELECT ?1, substr(path, length(?2) + 1, length(path) - length(?2) - length(?3)), "
+                        "?4, ?4 - 1 FROM artifact WHERE repo_id = ?1 AND path > ?2 "
+                        "AND path < ?2 || char(0x10ffff) AND substr(path, -length(?3)) = ?3 "
+                        "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
+                        "issi", repo_id, prefix, suffix, counter_next(t, "index_queue"));
+
+    return e ? schema_too_old(why) : OK;
+}
+
+void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial)
+{
+    check(!sql_do(t, "DELETE FROM index_queue WHERE repo_id = ? AND package = ? AND serial <= ?", "isi",
+                  repo_id, package, serial));
+    check(!sql_do(t, "UPDATE index_queue SET indexed = ? WHERE repo_id = ? AND package = ?", "iis", serial,
+                  repo_id, package));
+}
+
+void index_queue_drop(struct txn *t, int64_t repo_id)
+{
+    (void)sql_do(t, "DELETE FROM index_queue WHERE repo_id = ?", "i", repo_id); /* older schemas have none */
+}

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Helpers that the files of this folder share, mostly about objects and
+ * their keys. Other folders use meta_blob.h. */
+#ifndef STORAGE_META_OBJECTS_H
+#define STORAGE_META_OBJECTS_H
+
+#include "storage/meta/sql.h"
+
+/* UNAVAILABLE before migration 0003: in a new cluster and during an upgrade. The first step of
+ * operations that need its tables. */
+enum err schema_ready(struct txn *t, struct why *why);
+/* Marks an object for deletion. The caller has removed its key from `upload` or `blob`. */
+void garbage_add(struct txn *t, const char *key, const char *store);
+/* Drops one reference. With the last one, the blob's object becomes garbage. */
+void blob_unref(struct txn *t, int64_t blob_id);
+/* `key` holds the same bytes as the blob's object. The blob takes `key` if its object is `missing`;
+ * the key that is not used becomes garbage. The caller has removed `key` from `upload`. */
+void blob_rekey(struct txn *t, int64_t blob_id, const char *key, const char *store, const char *missing);
+/* True if the store has objects in any state. */
+bool store_in_use(struct txn *t, const char *store);
+bool store_has_blobs(struct txn *t, const char *store);
+/* Conditions of the partial indexes on `block`; a query uses them only if it has the same words. */
+#define NOT_OF_FEED "substr(created_by, 1, 5) IS NOT 'feed:'"
+#define OF_FEED "substr(created_by, 1, 5) = 'feed:'"
+/* block.c: afterwards `source` has exactly one block for each of the subjects. Adds to *changes. */
+struct block_subject;
+struct block_changes {
+    int added, removed;
+};
+void blocks_replace(struct txn *t, const char *source, const char *reason,
+                    const struct block_subject *subjects, size_t count, struct block_changes *changes);
+/* threat.c: an administrator removes a block. If an indicator made it, that counts as the verdict
+ * "benign". */
+void threat_block_removed(struct txn *t, int64_t block_id);
+/* threat.c: the reports of a deleted user still count, but lose the user's name. */
+void threat_reporter_forget(struct txn *t, const char *user);
+struct meta_format;
+const struct meta_format *type_rules(const char *type); /* format.c; NULL: no such type, or no rules */
+/* True if the statement gives a row. */
+bool sql_exists(struct txn *t, const char *text, const char *kinds, const char *a, const char *b);
+/* The next number of a counter: 1, 2, ... */
+int64_t counter_next(struct txn *t, const char *name);
+/* Call stats_add after each insertion, deletion or change of size in `artifact`, with the
+ * difference (repository_stats; dashboard.c). */
+void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes);
+void stats_drop(struct txn *t, int64_t repo_id);
+/* Deletes up to `limit` cooldown rows of a deleted repository. True: none is left. */
+bool cooldown_forget(struct txn *t, int64_t repo_id, int64_t limit);
+/* Adjusts up to `limit` blocks to a repository's new configuration. True: there may be more
+ * (cooldown.review). */
+bool cooldown_review(struct txn *t, int64_t repo_id, const char *type, const json_t *config, int64_t limit);
+enum { COOLDOWN_STEP = 1000 }; /* rows per operation, so that log entries stay small */
+int64_t cooldown_exemptions_forget(struct txn *t, int64_t repo_id, int64_t limit); /* how many */
+/* For an operation that ends an upload session (session.c). The first call lets the operation use
+ * the session's keys; the second one, at the end, turns unused keys into garbage. */
+enum err session_begin_end(struct txn *t, const char *id, struct why *why);
+void session_finish_end(struct txn *t, const char *id);
+bool session_in_store(struct txn *t, const char *store);
+/* Deletes up to `limit` upstream rows of a deleted repository. True: none is left. */
+bool upstream_forget(struct txn *t, int64_t repo_id, int64_t limit);
+/* After a restart of `node`: deletes the fetch claims of its earlier starts. */
+void claims_drop(struct txn *t, int64_t node, const char *incarnation);
+/* For an operation that stores an import; `args` as in import.put. Call import_begin first;
+ * *ret_done: this key was imported before, so write nothing. Then import_created for each path, and
+ * import_end last. */
+enum err import_begin(struct txn *t, const json_t *args, bool *ret_done, struct why *why);
+enum err import_end(struct txn *t, const json_t *args, struct why *why);
+void import_created(struct txn *t, const json_t *args, const char *path);
+/* setting.c: reads a setting inside an operation. Returns a new reference or NULL. */
+json_t *setting_of(struct txn *t, const char *name);
+/* setting.c: true if a global prefix would hide a repository of that name. */
+bool prefix_taken(struct txn *t, const char *name);
+/* read_only.c: FORBIDDEN if an operator has made the repository read-only. */
+enum err signing_key_add(struct txn *t, const json_t *key, struct why *why); /* it signs from now on */
+/* artifact_scan.c: PRECONDITION unless the package has so many files that are not hidden, whose modified_ms
+ * add up to `stamp`. */
+enum err package_unchanged(struct txn *t, int64_t repo_id, const char *package, int64_t files, int64_t stamp,
+                           struct why *why);
+/* user.c: deletes a user whose time has come, if there is one. */
+enum err users_erase_due(struct txn *t, int64_t now, struct why *why);
+/* project.c: the members of a project can read `repo` too; a repository was renamed, or deleted (NULL). */
+enum err project_repo_add(struct txn *t, const char *project, const char *repo, struct why *why);
+void project_repo_renamed(struct txn *t, const char *name, const char *new_name);
+/* quota.c. NO_SPACE: the operation has made the repository larger than it may be. `before`: what
+ * quota_used gave before the operation. */
+int64_t quota_used(struct txn *t, int64_t repo_id);
+enum err quota_refuses(struct txn *t, int64_t repo_id, const json_t *args, int64_t before, struct why *why);
+enum err read_only_refuses(struct txn *t, int64_t repo_id, struct why *why);
+/* caller.c: the first of these repositories that the caller (`by` in args) may not read. NULL:
+ * there is none, or the server itself asks (no `by`). */
+const char *caller_hidden(struct txn *t, const json_t *args, const char *const *repos, unsigned count);
+/* retired.c: call it for each deleted file, so that nobody takes over its package. `name`: the
+ * artifact's name, NULL for a hidden document. `type`: from retired_type. */
+void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *path, const char *name);
+const char *retired_type(struct txn *t, int64_t repo_id); /* NULL: not hosted, nothing to remember */
+/* Deletes up to `limit` names of a deleted repository. True: none is left. */
+bool retired_forget(struct txn *t, int64_t repo_id, int64_t limit);
+/* repo_key.c: deletes the signing keys of a repository. */
+void repo_keys_drop(struct txn *t, int64_t repo_id);
+/* index_queue.c: a package has changed (UNAVAILABLE during an upgrade); the indexes contain its
+ * change `serial`; the repository was deleted. */
+enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, struct why *why);
+enum err index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
+                             struct why *why);
+void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial);
+void index_queue_drop(struct txn *t, int64_t repo_id);
+void retention_drop(struct txn *t, int64_t repo_id); /* retention.c: the repository was deleted */
+/* deleted.c. For how long a repository keeps deleted files; 0: not at all. *ret_hidden: also hidden ones. */
+int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden);
+/* Call it before the row of a deleted file goes. True: the file is kept, with the reference to the blob. */
+bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t period_ms, bool hidden);
+/* Before a commit that deletes files: also keeps the documents that it changes, as they list the files. */
+void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
+bool deleted_holds(struct txn *t, const char *key, const char *store); /* the object of a deleted file */
+/* Forgets up to `limit` files of a deleted repository. True: none is left. */
+bool deleted_forget(struct txn *t, int64_t repo_id, int64_t limit);
+/* Deletes hidden aliases whose stores are empty. */
+void alias_purge(struct txn *t);
+/* Hides the aliases of a deleted repository. */
+void alias_hide_all(struct txn *t, int64_t repo_id);
+
+#endif

@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads packages by the names of their artifacts. The index artifact_by_name leaves
+ * hidden artifacts out and has the newest one of each package first. */
+#include "pantera/meta_package.h"
+
+#include <string.h>
+
+#include "pantera/meta_notation.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/sql.h"
+
+enum { LATEST_ROWS = 1000, LATEST_VERSIONS = 100, FOUND_MOST = 10000, DOTS_MOST = 16, FOLDERS_MOST = 100 };
+
+/* An older schema has no such index. The statement then has no rows, instead of reading the whole table. */
+#define NAMED " FROM artifact a INDEXED BY artifact_by_name "
+
+static const struct meta_format *rules_of(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT type FROM repository WHERE id = ?");
+
+    sql_bind(q, "i", repo_id);
+    const struct meta_format *rules = sql_row(q) ? type_rules(sql_str(q, 0, NULL)) : NULL;
+    sql_end(q);
+    return rules;
+}
+
+/* Reads on from the newest file of a package, because that file can be a fix of an old version. */
+static void latest_find(struct sql *q, struct arena *a, const struct meta_format *rules,
+                        struct package_row *row)
+{
+    const char *previous = row->latest;
+    unsigned versions = 0;
+
+    while (versions < LATEST_VERSIONS && sql_row(q) && strcmp(sql_str(q, 0, NULL), row->name) == 0) {
+        if (strcmp(sql_str(q, 1, NULL), previous) == 0 || !*sql_str(q, 1, NULL))
+            continue;
+        previous = sql_str(q, 1, a);
+        versions++;
+        if (!*row->latest || version_latest_compare(rules, previous, row->latest) > 0)
+            row->latest = previous;
+    }
+}
+
+unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                      const char *after, unsigned limit, struct package_row *ret)
+{
+    const char *from = after ? arena_printf(a, "%s\x01", after) : prefix; /* no name has a control byte */
+    unsigned n = 0;
+
+    sql_snapshot_begin(r);
+    const struct meta_format *rules = rules_of(r, repo_id);
+    while (n < limit) {
+        struct sql *q =
+            sql_read(r, "SELECT name, version, created_ms" NAMED "WHERE repo_id = ? AND name >= ? "
+                        "AND doc IS NOT NULL ORDER BY name, created_ms DESC LIMIT ?");
+        sql_bind(q, "isi", repo_id, from, (int64_t)LATEST_ROWS);
+        bool found = sql_row(q);
+        if (found)
+            ret[n] = (struct package_row){ sql_str(q, 0, a), sql_str(q, 1, a), sql_int(q, 2) };
+        if (found && rules && rules->version_compare)
+            latest_find(q, a, rules, &ret[n]);
+        sql_end(q);
+        if (!found || strncmp(ret[n].name, prefix, strlen(prefix)) != 0)
+            break;
+        from = arena_printf(a, "%s\x01", ret[n++].name);
+    }
+    sql_snapshot_end(r);
+    return n;
+}
+
+unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                       const char *version, unsigned limit, struct package_file_row *ret)
+{
+    struct sql *q = sql_read(r, "SELECT a.path, a.version, a.owner, a.size, a.created_ms, b.sha256, b.sha1, "
+                                "b.md5, b.sha512, d.count" NAMED "JOIN blob b ON b.id = a.blob_id "
+                                "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
+                                "WHERE a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL "
+                                "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC LIMIT ?4");
+    unsigned n = 0;
+
+    sql_bind(q, "issi", repo_id, name, version, (int64_t)limit);
+    while (n < limit && sql_row(q)) {
+        struct package_file_row *f = &ret[n++];
+        *f = (struct package_file_row){ .path = sql_str(q, 0, a),
+                                        .version = sql_str(q, 1, a),
+                                        .owner = sql_str(q, 2, a),
+                                        .size = sql_int(q, 3),
+                                        .created_ms = sql_int(q, 4),
+                                        .downloads = sql_int(q, 9) };
+        sql_digests(q, 5, &f->digests);
+    }
+    sql_end(q);
+    return n;
+}
+
+/* --- a package under every spelling --- */
+
+struct finding {
+    struct meta_reader *reader;
+    struct arena *arena;
+    const char *type, *key;
+    void (*each)(const struct package_stored *stored, void *arg);
+    void *arg;
+};
+
+static struct package_stored stored_read(struct sql *q)
+{
+    return (struct package_stored){ sql_int(q, 0), sql_str(q, 1, NULL), sql_str(q, 2, NULL),
+                                    sql_str(q, 3, NULL), sql_str(q, 4, NULL) };
+}
+
+/* The index ignores case, so the key decides whether a name between `from` and `to` is the package. */
+static void names_find(const struct finding *f, const char *from, const char *to)
+{
+    struct sql *q = sql_read(f->reader, "SELECT DISTINCT r.id, r.name, r.type, a.name, a.version "
+                                        "FROM artifact a INDEXED BY artifact_by_folded_name "
+                                        "CROSS JOIN repository r ON r.id = a.repo_id WHERE a.doc IS NOT NULL "
+                                        "AND a.name COLLATE NOCASE BETWEEN ? AND ? LIMIT ?");
+
+    sql_bind(q, "ssi", from, to, (int64_t)FOUND_MOST);
+    while (sql_row(q)) {
+        struct package_stored s = stored_read(q);
+        const char *key = package_key(f->arena, f->type, s.name);
+        const char *stem = package_stem(f->arena, f->type, key).name;
+        if (types_fit(f->type, s.type) && (strcmp(key, f->key) == 0 || (stem && strcmp(stem, f->key) == 0)))
+            f->each(&s, f->arg);
+    }
+    sql_end(q);
+}
+
+/* Finds the names that have a folder before the key, through the full-text index of distinct names. */
+static void folders_find(const struct finding *f)
+{
+    struct sql *q = sql_read(f->reader, "SELECT name FROM local_search_name_text WHERE name MATCH "
+                                        "'\"/' || replace(?1, '\"', '\"\"') || '\"' "
+                                        "AND substr(name, -length(?1) - 1) = '/' || ?1 LIMIT ?2");
+
+    sql_bind(q, "si", f->key, (int64_t)FOLDERS_MOST);
+    while (sql_row(q))
+        names_find(f, sql_str(q, 0, NULL), sql_str(q, 0, NULL));
+    sql_end(q);
+}
+
+static void path_find(const struct finding *f)
+{
+    struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version FROM repository r "
+                                        "CROSS JOIN artifact a ON a.repo_id = r.id AND a.path = ?1 "
+                                        "WHERE a.doc IS NOT NULL AND a.name <> ?1");
+
+    sql_bind(q, "s", f->key);
+    while (sql_row(q)) {
+        struct package_stored s = stored_read(q);
+        if (types_fit(f->type, s.type))
+            f->each(&s, f->arg);
+    }
+    sql_end(q);
+}
+
+/* Formats store a name as its key, apart from case. The exceptions are GROUP:ARTIFACT, whose key has a dot
+ * in the place of the colon, and names with a folder that the key leaves out. */
+void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
+                  void (*each)(const struct package_stored *stored, void *arg), void *arg)
+{
+    const struct finding f = { r, a, type, package_key(a, type, name), each, arg };
+    const struct meta_format *rules = package_rules(a, type, f.key);
+    char *spelling = arena_strdup(a, f.key), *dot = spelling;
+
+    names_find(&f, f.key, f.key);
+    if (!rules->notation)
+        path_find(&f);
+    else if (rules != type_rules(type))
+        names_find(&f, arena_printf(a, "%s/", f.key), arena_printf(a, "%s/\x7f", f.key));
+    else if (strcmp(package_key(a, type, arena_printf(a, "folder/%s", f.key)), f.key) == 0)
+        folders_find(&f);
+    for (unsigned i = 0; i < DOTS_MOST && (dot = strchr(dot, '.')); i++) {
+        *dot = ':';
+        if (strcmp(package_key(a, type, spelling), f.key) == 0)
+            names_find(&f, spelling, spelling);
+        *dot++ = '.';
+    }
+}
+
+struct respelling {
+    struct arena *arena;
+    int64_t repo_id;
+    const char *wanted_name, *wanted_version;
+    const char *name, *version; /* the best so far, or NULL */
+};
+
+static void on_spelling(const struct package_stored *s, void *arg)
+{
+    struct respelling *r = arg;
+
+    if (s->repo_id != r->repo_id)
+        return;
+    if (!r->name || (strcmp(r->name, s->name) != 0 && strcmp(s->name, r->wanted_name) == 0))
+        r->name = arena_strdup(r->arena, s->name);
+    if (r->wanted_version && (r->version ? strcmp(s->version, r->wanted_version) == 0
+                                         : version_is(type_rules(s->type), s->version, r->wanted_version)))
+        r->version = arena_strdup(r->arena, s->version);
+}
+
+void package_respell(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                     const char **name, const char **version)
+{
+    struct respelling found = { a, repo_id, *name, *version, NULL, NULL };
+
+    if (package_rules(a, type, *name) != type_rules(type)) /* a stem stands for many packages */
+        return;
+    package_find(r, a, type, *name, on_spelling, &found);
+    *name = found.name ? found.name : *name;
+    *version = found.version ? found.version : *version;
+}

@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The rules of pantera/meta_retention.h, the packages that a run must look at, and
+ * when files were downloaded. retention_files.c reads the files of a package. */
+#include "pantera/meta_retention.h"
+
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/clock.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
+#include "pantera/meta_format.h"
+#include "pantera/meta_repository.h"
+#include "pantera/strbuf.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366, SWEEP_ROWS = 500 };
+/* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
+enum { RULES_MEANING = 2 };
+
+/* --- rules --- */
+
+static enum err duration_read(const json_t *rule, const char *key, int64_t most_ms, const char **ret_text,
+                              int64_t *ret_ms, struct why *why)
+{
+    const json_t *value = json_object_get(rule, key);
+    uint64_t ms = 0;
+
+    if (!value)
+        return OK;
+    *ret_text = json_string_value(value);
+    if (!*ret_text || !clock_parse_duration(*ret_text, &ms) || !ms || ms > (uint64_t)most_ms)
+        return fail(why, ERR_BAD_REQUEST,
+                    "'retention': %s must be a duration like \"30d\", of at most %d days", key,
+                    (int)(most_ms / DAY_MS));
+    *ret_ms = (int64_t)ms;
+    return OK;
+}
+
+static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
+{
+    static const char *const keys[] = { "match", "older_than", "unused_for", "keep_versions" };
+    const json_t *match = json_object_get(rule, "match"), *keep = json_object_get(rule, "keep_versions");
+    size_t known = 0;
+    enum err e;
+
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        known += json_object_get(rule, keys[i]) != NULL;
+    if (!known || known != json_object_size(rule) || (known == 1 && match))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'retention': a rule has older_than, unused_for or keep_versions, and perhaps match");
+    ret->match = json_string_value(match);
+    if (match && (!ret->match || !*ret->match || strlen(ret->match) > LIMIT_PATH))
+        return fail(why, ERR_BAD_REQUEST, "'retention': match must be a pattern like \"*-SNAPSHOT/*\"");
+    ret->keep_versions = json_integer_value(keep);
+    if (keep && (ret->keep_versions < 1 || ret->keep_versions > INT32_MAX))
+        return fail(why, ERR_BAD_REQUEST, "'retention': keep_versions must be a number from 1");
+    e = duration_read(rule, "older_than", 36500 * DAY_MS, &ret->older_than, &ret->older_ms, why);
+    return e ? e
+             : duration_read(rule, "unused_for", UNUSED_DAYS_MOST * DAY_MS, &ret->unused_for, &ret->unused_ms,
+                             why);
+}
+
+static enum err rules_read(const json_t *rules, struct retention *ret, struct why *why)
+{
+    const json_t *rule;
+    enum err e = OK;
+    size_t i;
+
+    if (!json_is_array(rules) || json_array_size(rules) > RETENTION_RULES)
+        return fail(why, ERR_BAD_REQUEST, "'retention' must be an array of at most %d rules",
+                    RETENTION_RULES);
+    json_array_foreach ((json_t *)rules, i, rule)
+        if (!e)
+            e = rule_read(rule, &ret->rules[ret->count++], why);
+    return e;
+}
+
+enum err retention_check(const json_t *rules, struct why *why)
+{
+    struct retention ignored = { .count = 0 };
+
+    return rules ? rules_read(rules, &ignored, why) : OK;
+}
+
+/* 0: downloads were never noted, so nothing counts as unused. */
+static int64_t noted_since(struct meta_reader *r)
+{
+    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'download_since'");
+    int64_t day = sql_row(q) ? sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return day * DAY_MS;
+}
+
+const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo)
+{
+    struct retention *t = arena_alloc(a, sizeof *t);
+    struct repository_row row;
+    json_t *config, *rules;
+    char *text;
+
+    if (!reader_has(r, "retention") || repository_get(r, a, repo, &row) ||
+        !(config = json_loads(row.config, 0, NULL)))
+        return NULL;
+    arena_on_release(a, json_release, config); /* the rules borrow its strings */
+    rules = json_object_get(json_object_get(config, "repo"), "retention");
+    if (json_array_size(rules) == 0 || rules_read(rules, t, NULL))
+        return NULL;
+    text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
+    check(text != NULL);
+    t->text = arena_printf(a, "%d %s", RULES_MEANING, text);
+    free(text);
+    t->repo_id = row.id;
+    t->repo = row.name;
+    t->type = row.type;
+    t->noted_ms = noted_since(r);
+    t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
+    return t;
+}
+
+const char *retention_reason(struct arena *a, const struct retention_rule *rule)
+{
+    const char *text = "";
+
+    if (rule->older_than)
+        text = arena_printf(a, "older than %s", rule->older_than);
+    if (rule->unused_for)
+        text = arena_printf(a, "%s%snot downloaded for %s", text, *text ? ", " : "", rule->unused_for);
+    if (rule->keep_versions)
+        text = arena_printf(a, "%s%snot among the newest %lld", text, *text ? ", " : "",
+                            (long long)rule->keep_versions);
+    return text;
+}
+
+/* --- packages --- */
+
+unsigned retention_packages(struct meta_reader *r, struct arena *a, const struct retention *t,
+                            const char *after, unsigned limit, const char **ret)
+{
+    unsigned n = 0;
+
+    for (; n < limit; n++) { /* one seek for each package, however many files it has */
+        struct sql *q = sql_read(r, "SELECT min(name) FROM artifact WHERE repo_id = ? AND name > ? "
+                                    "AND doc IS NOT NULL");
+        sql_bind(q, "is", t->repo_id, after);
+        ret[n] = sql_row(q) ? sql_str(q, 0, a) : NULL;
+        sql_end(q);
+        if (!ret[n])
+            break;
+        after = ret[n];
+    }
+    return n;
+}
+
+struct names {
+    struct arena *arena;
+    const char **list;
+    unsigned count;
+};
+
+static void names_take(struct names *n, struct sql *q)
+{
+    while (sql_row(q)) {
+        const char *name = sql_str(q, 0, NULL);
+        if (n->count && strcmp(n->list[n->count - 1], name) == 0)
+            continue;
+        n->list = arena_grow(n->arena, n->list, n->count, sizeof *n->list);
+        n->list[n->count++] = arena_strdup(n->arena, name);
+    }
+    sql_end(q);
+}
+
+/* Packages with files that were changed in this time. */
+static void names_changed(struct names *n, struct meta_reader *r, int64_t repo_id, int64_t from, int64_t to)
+{
+    struct sql *q = sql_read(r, "SELECT name FROM artifact WHERE repo_id = ? AND modified_ms >= ? "
+                                "AND modified_ms <= ? AND doc IS NOT NULL");
+
+    sql_bind(q, "iii", repo_id, from, to);
+    names_take(n, q);
+}
+
+static void names_downloaded(struct names *n, struct meta_reader *r, int64_t repo_id, int64_t from,
+                             int64_t to)
+{
+    struct sql *q = sql_read(r, "SELECT a.name FROM download d CROSS JOIN artifact a "
+                                "ON a.repo_id = d.repo_id AND a.path = d.path AND a.doc IS NOT NULL "
+                                "WHERE d.day >= ? AND d.day <= ? AND d.repo_id = ?");
+
+    sql_bind(q, "iii", from / DAY_MS, to / DAY_MS, repo_id);
+    names_take(n, q);
+}
+
+static void names_marked(struct names *n, struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT name FROM artifact WHERE repo_id = ?1 AND path > ?2 "
+                                "AND path < ?2 || char(127) AND doc IS NULL");
+
+    sql_bind(q, "is", repo_id, RETENTION_MARKS);
+    names_take(n, q);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* A file's last change and last download pass the limit of a rule once. A version can also become one too
+ * many when a newer one is published. */
+const char **retention_changed(struct meta_reader *r, struct arena *a, const struct retention *t,
+                               int64_t since_ms, int64_t now_ms, unsigned *ret_count)
+{
+    struct names n = { .arena = a };
+    int64_t from = since_ms - DAY_MS; /* dates are those of the leader's clock, which can be ahead */
+    unsigned unique = 0;
+
+    for (unsigned i = 0; i < t->count; i++) {
+        const struct retention_rule *rule = &t->rules[i];
+        if (rule->keep_versions)
+            names_changed(&n, r, t->repo_id, from, INT64_MAX);
+        if (rule->older_ms)
+            names_changed(&n, r, t->repo_id, from - rule->older_ms, now_ms - rule->older_ms);
+        if (rule->unused_ms) {
+            names_changed(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);
+            names_downloaded(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);
+        }
+    }
+    names_marked(&n, r, t->repo_id);
+    if (n.count)
+        qsort(n.list, n.count, sizeof *n.list, by_name);
+    for (unsigned i = 0; i < n.count; i++)
+        if (!unique || strcmp(n.list[unique - 1], n.list[i]) != 0)
+            n.list[unique++] = n.list[i];
+    *ret_count = unique;
+    return n.list;
+}
+
+/* --- points --- */
+
+enum point { POINT_NONE, POINT_MATCH, POINT_KEEP, POINT_OLDER, POINT_UNUSED };
+
+/* The first point of the rule that does not fit. */
+static enum point point_missed(const struct retention *t, const struct retention_rule *rule,
+                               const struct retention_facts *f, int64_t now_ms)
+{
+    int64_t used = f->downloaded_ms + DAY_MS; /* the end of that day */
+
+    used = used > t->noted_ms ? used : t->noted_ms;
+    used = used > f->changed_ms ? used : f->changed_ms;
+    if (rule->match && fnmatch(rule->match, f->path, 0) != 0)
+        return POINT_MATCH;
+    if (f->newer < rule->keep_versions)
+        return POINT_KEEP;
+    if (rule->older_ms && f->changed_ms >= now_ms - rule->older_ms)
+        return POINT_OLDER;
+    if (rule->unused_ms && (!t->noted_ms || used >= now_ms - rule->unused_ms))
+        return POINT_UNUSED;
+    return POINT_NONE;
+}
+
+const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
+                                                int64_t now_ms)
+{
+    for (unsigned i = 0; now_ms && i < t->count; i++)
+        if (point_missed(t, &t->rules[i], f, now_ms) == POINT_NONE)
+            return &t->rules[i];
+    return NULL;
+}
+
+const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
+                                int64_t now_ms)
+{
+    struct strbuf text = strbuf_in(a);
+
+    if (!now_ms)
+        return "the cluster's time is not settled yet";
+    for (unsigned i = 0; i < t->count; i++) {
+        const struct retention_rule *rule = &t->rules[i];
+        enum point point = point_missed(t, rule, f, now_ms);
+        const char *comma = text.length ? ", " : "";
+        if (point == POINT_KEEP)
+            strbuf_printf(&text, "%samong the newest %lld", comma, (long long)rule->keep_versions);
+        else if (point == POINT_OLDER)
+            strbuf_printf(&text, "%schanged within %s", comma, rule->older_than);
+        else if (point == POINT_UNUSED)
+            strbuf_printf(&text, "%snot known to be unused for %s", comma, rule->unused_for);
+    }
+    return text.length ? text.text : "no rule matches its path";
+}
+
+/* --- runs --- */
+
+/* As long as downloads are noted for less than a rule's `unused_for`, nothing counts as unused. At the end of
+ * this time any package can. */
+static bool notes_came_of_age(const struct retention *t, int64_t since_ms, int64_t now_ms)
+{
+    bool came = false;
+
+    for (unsigned i = 0; i < t->count; i++) {
+        int64_t end = t->noted_ms + t->rules[i].unused_ms;
+        came = came || (t->noted_ms && t->rules[i].unused_ms && end >= since_ms && end < now_ms);
+    }
+    return came;
+}
+
+int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t now_ms)
+{
+    struct sql *q = sql_read(r, "SELECT done_ms FROM retention WHERE repo_id = ? AND rules = ?");
+    int64_t done;
+
+    sql_bind(q, "is", t->repo_id, t->text);
+    done = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return notes_came_of_age(t, done, now_ms) ? 0 : done;
+}
+
+bool retention_wanted(struct meta_reader *r)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM repository "
+                                "WHERE json_array_length(config, '$.repo.retention') > 0 LIMIT 1");
+    bool wanted = sql_row(q);
+
+    sql_end(q);
+    return wanted;
+}
+
+/* --- operations --- */
+
+enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *rules = arg_text(args, "rules");
+    enum err e = schema_require(t, "retention", why);
+
+    if (e)
+        return e;
+    if (!rules)
+        return fail(why, ERR_BAD_REQUEST, "retention.done: bad arguments");
+    return sql_do(t,
+                  "INSERT INTO retention (repo_id, rules, done_ms) SELECT id, ?2, ?3 FROM repository "
+                  "WHERE id = ?1 ON CONFLICT (repo_id) DO UPDATE SET rules = ?2, done_ms = ?3",
+                  "isi", arg_int(args, "repo_id", 0), rules, arg_int(args, "done_ms", 0));
+}
+
+void retention_drop(struct txn *t, int64_t repo_id)
+{
+    if (!schema_require(t, "retention", NULL))
+        check(!sql_do(t, "DELETE FROM retention WHERE repo_id = ?", "i", repo_id));
+}
+
+enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const json_t *files = json_object_get(args, "files"), *file;
+    int64_t day = arg_int(args, "day", 0);
+    enum err e = schema_require(t, "retention", why);
+    size_t i;
+
+    if (e)
+        return e;
+    if (day < 1 || day > txn_now(t) / DAY_MS + 1 || json_array_size(files) > DOWNLOAD_NOTES)
+        return fail(why, ERR_BAD_REQUEST, "download.note: bad arguments");
+    check(!sql_do(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_since', ?)", "i", day));
+    json_array_foreach ((json_t *)files, i, file) {
+        const char *path = json_string_value(json_array_get(file, 1));
+        int64_t count = json_array_size(file) > 2 ? json_integer_value(json_array_get(file, 2)) : 1;
+        if (path && sql_do(t,
+                           "INSERT INTO download (repo_id, path, day, count) VALUES (?1, ?2, ?3, ?4) "
+                           "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4",
+                           "isii", json_integer_value(json_array_get(file, 0)), path, day, count))
+            return schema_too_old(why);
+    }
+    return sql_do(t,
+                  "DELETE FROM download WHERE (repo_id, path) IN "
+                  "(SELECT repo_id, path FROM download WHERE day < ? LIMIT ?)",
+                  "ii", txn_settled(t) / DAY_MS - KEEP_DAYS, (int64_t)SWEEP_ROWS);
+}

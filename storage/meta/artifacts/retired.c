@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Remembers the package names of hosted repositories after their last file
+ * is deleted. Otherwise anybody could publish such a name upstream and take the package over
+ * (dependency confusion). Formats identify a package by a folder or by its own name (package_owns
+ * in pantera/document.h), so the table keeps both for every deleted file. */
+#include <string.h>
+
+#include "pantera/meta_artifact.h"
+#include "pantera/meta_cooldown.h"
+#include "storage/meta/artifacts/objects.h"
+
+/* --- operations --- */
+
+const char *retired_type(struct txn *t, int64_t repo_id)
+{
+    struct sql *q = sql_txn(t, "SELECT type FROM repository WHERE id = ? AND type NOT LIKE '%-proxy'");
+    const char *type;
+
+    sql_bind(q, "i", repo_id);
+    type = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    return type;
+}
+
+static void add(struct txn *t, int64_t repo_id, const char *name)
+{
+    enum err e = sql_do(t, "INSERT INTO retired_name (repo_id, name) VALUES (?, ?) ON CONFLICT DO NOTHING",
+                        "is", repo_id, name);
+
+    check(!e || e == ERR_NOT_IMPLEMENTED); /* the schema is older while a cluster is being upgraded */
+}
+
+void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *path, const char *name)
+{
+    struct arena *a = txn_arena(t);
+    const char *slash = strrchr(path, '/');
+
+    if (!type || !name) /* a proxy's copy, or a hidden document */
+        return;
+    add(t, repo_id, package_key(a, type, name));
+    add(t, repo_id, arena_printf(a, "/%.*s/", (int)(slash ? slash - path : (long)strlen(path)), path));
+}
+
+bool retired_forget(struct txn *t, int64_t repo_id, int64_t limit)
+{
+    enum err e = sql_do(t,
+                        "DELETE FROM retired_name WHERE (repo_id, name) IN (SELECT repo_id, name FROM "
+                        "retired_name WHERE repo_id = ? LIMIT ?)",
+                        "ii", repo_id, limit);
+
+    return e || sql_changes(t) < limit;
+}
+
+/* --- reading --- */
+
+bool artifact_retired(struct meta_reader *r, int64_t repo_id, const char *package)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM retired_name WHERE repo_id = ? AND name = ?");
+    bool found;
+
+    sql_bind(q, "is", repo_id, package);
+    found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+bool artifact_retired_folder(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *folder)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM retired_name WHERE repo_id = ? AND name >= ? AND name < ? "
+                                "LIMIT 1");
+    bool found;
+
+    /* The folder and all below it: '0' is the byte after '/'. */
+    sql_bind(q, "iss", repo_id, arena_printf(a, "/%s/", folder), arena_printf(a, "/%s0", folder));
+    found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+bool artifact_retired_releases(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *folder)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM retired_name WHERE repo_id = ?1 AND name = ?2 UNION ALL "
+                                "SELECT 1 FROM retired_name WHERE repo_id = ?1 AND name >= ?2 || '0' "
+                                "AND name < ?2 || ':' LIMIT 1");
+    bool found;
+
+    /* The folder itself, or one in it that begins with a digit: ':' is the byte after '9'. */
+    sql_bind(q, "is", repo_id, arena_printf(a, "/%s/", folder));
+    found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+void artifact_retired_each(struct meta_reader *r, int64_t repo_id,
+                           void (*each)(const char *package, void *arg), void *arg)
+{
+    struct sql *q = sql_read(r, "SELECT name FROM retired_name WHERE repo_id = ? AND name >= '0'");
+
+    sql_bind(q, "i", repo_id); /* '0' is the byte after '/', with which folders begin */
+    while (sql_row(q))
+        each(sql_str(q, 0, NULL), arg);
+    sql_end(q);
+}

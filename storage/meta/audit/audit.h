@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Writes the audit log; for meta.c, which runs the operations, and for the
+ * audit_*.c files. To read the log, use pantera/meta_audit.h. */
+#ifndef STORAGE_META_AUDIT_H
+#define STORAGE_META_AUDIT_H
+
+#include <jansson.h>
+
+#include "pantera/meta.h"
+#include "pantera/meta_audit.h"
+
+/* The first schema with the audit tables. */
+#define AUDIT_SCHEMA 5
+
+/* Names and reads one kind of resource, inside the operation's transaction. */
+struct audit_family {
+    /* Allocated in the transaction's arena; never NULL. */
+    const char *(*name)(struct txn *t, const json_t *args);
+    /* Returns a new reference without secrets, or NULL if there is no such resource. `args` are the
+     * operation's. */
+    json_t *(*read)(struct txn *t, const json_t *args, bool after);
+};
+#define AUDIT_FAMILY(name) extern const struct audit_family audit_family_##name
+AUDIT_FAMILY(bootstrap);
+AUDIT_FAMILY(user);
+AUDIT_FAMILY(role);
+AUDIT_FAMILY(token);
+AUDIT_FAMILY(setting);
+AUDIT_FAMILY(alias);
+AUDIT_FAMILY(repository);
+AUDIT_FAMILY(artifact);
+AUDIT_FAMILY(commit);
+AUDIT_FAMILY(prefixes); /* from here on: audit_access.c */
+AUDIT_FAMILY(cooldown);
+AUDIT_FAMILY(plain);
+AUDIT_FAMILY(job);
+AUDIT_FAMILY(read_only);
+AUDIT_FAMILY(member);
+AUDIT_FAMILY(project);
+AUDIT_FAMILY(device);
+AUDIT_FAMILY(repo_key);
+AUDIT_FAMILY(block);
+AUDIT_FAMILY(exemption);
+AUDIT_FAMILY(policy_block);
+AUDIT_FAMILY(feed);
+AUDIT_FAMILY(threat);
+AUDIT_FAMILY(provider);
+AUDIT_FAMILY(sign_in);
+AUDIT_FAMILY(link);
+AUDIT_FAMILY(factor);
+#undef AUDIT_FAMILY
+
+/* The operation that is running. */
+struct audit_trace {
+    bool wanted;
+    const char *op, *type;
+    const struct audit_family *family; /* NULL: no state is recorded */
+    json_t *envelope;                  /* {"actor", "address", "request_id"}, or NULL */
+    const char *name;
+    json_t *before;
+};
+/* True if audit.def lists the operation. */
+bool audit_ruled(const char *op);
+/* Removes the member "_audit" from `args`. */
+void audit_begin(struct txn *t, const char *op, json_t *args, struct audit_trace *ret);
+/* Call it after the operation. Writes a row if the operation `changed` something, and frees what
+ * the trace holds. */
+void audit_end(struct txn *t, const json_t *args, const json_t *result, bool changed,
+               struct audit_trace *trace);
+
+/* Appends a row to the chain. Borrows `before` and `after` (NULL: no state). Texts are UTF-8. */
+struct audit_entry {
+    const char *actor, *address, *request_id, *action, *type, *resource;
+    const json_t *before, *after;
+};
+void audit_append(struct txn *t, const struct audit_entry *e);
+
+/* Calculates the hash of a row; `prev` is the hash of the row before. */
+void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsigned char ret[32]);
+
+/* --- for families; all return new references --- */
+struct sql;
+json_t *audit_user(struct txn *t, const char *name);    /* NULL: there is none */
+json_t *audit_setting(struct txn *t, const char *name); /* NULL: not set */
+json_t *audit_parsed(struct sql *q, int column);        /* a column of JSON, redacted */
+/* Replaces each sealed secret below `value` with "***#" and the first digits of a digest of its
+ * sealed text, so that the log shows a change but not the secret. Other secrets become "***". */
+void audit_redact(json_t *value);
+
+#endif

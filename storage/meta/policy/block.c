@@ -1,0 +1,369 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the cluster serves to nobody. The registry asks for it with every decision
+ * about a version (src/registry/policy/policy.c). */
+#include "pantera/meta_block.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/gen.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
+#include "pantera/meta_cooldown.h"
+#include "pantera/meta_notation.h"
+#include "pantera/strbuf.h"
+#include "pantera/text.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+enum { RANGE_MOST = 4000, REASON_MOST = 500, EXEMPT_MOST = 100, ENDED_ROWS = 100 };
+#define KEPT_MS (30ll * 24 * 3600 * 1000) /* a block that has ended is listed for so long */
+
+/* --- reading --- */
+
+bool block_exempts(const struct block *b, int64_t repo_id)
+{
+    char id[32];
+
+    snprintf(id, sizeof id, ",%lld,", (long long)repo_id);
+    return strstr(b->exempt, id) != NULL;
+}
+
+#define FEED "feed:"
+
+bool block_is_from_feed(const struct block *b)
+{
+    return b->by && strncmp(b->by, FEED, strlen(FEED)) == 0;
+}
+
+bool block_applies(const struct block *b, int64_t repo_id, const char *type)
+{
+    return !block_exempts(b, repo_id) && (type_is_proxy(type) || !block_is_from_feed(b));
+}
+
+/* The blocks of a stem have another key, so a package with a stem follows the whole kind. */
+uint64_t blocks_hash(struct arena *a, const char *type, const char *key)
+{
+    return gen_block_hash(type_family(a, type), package_stem(a, type, key).name ? "" : key);
+}
+
+enum err block_check(struct arena *a, const struct block *b, struct why *why)
+{
+    struct written w;
+    enum err e = package_read(a, b->kind, b->package, NULL, &w, why);
+
+    if (!e && strcmp(package_key(a, b->kind, w.name), b->key) != 0)
+        e = fail(why, ERR_BAD_REQUEST, "no package has the name '%.100s'", b->package);
+    return e ? e : range_check(a, package_rules(a, b->kind, b->key), b->versions, why);
+}
+
+bool blocks_ready(struct meta_reader *r)
+{
+    return reader_has(r, "block");
+}
+
+#define COLUMNS "id, kind, key, package, versions, reason, exempt, until_ms, created_ms, created_by"
+
+static struct block row_read(struct sql *q, struct arena *a)
+{
+    return (struct block){
+        .id = sql_int(q, 0),
+        .kind = sql_str(q, 1, a),
+        .key = sql_str(q, 2, a),
+        .package = sql_str(q, 3, a),
+        .versions = sql_str(q, 4, a),
+        .reason = sql_str(q, 5, a),
+        .exempt = sql_str(q, 6, a),
+        .until_ms = sql_int(q, 7),
+        .created_ms = sql_int(q, 8),
+        .by = sql_str(q, 9, a),
+    };
+}
+
+void blocks_of(struct meta_reader *r, const char *kind, const char *key,
+               void (*each)(const struct block *b, void *arg), void *arg)
+{
+    if (!blocks_ready(r))
+        return;
+    struct sql *q = sql_read(r, key ? "SELECT " COLUMNS " FROM block WHERE kind = ? AND key = ?"
+                                    : "SELECT " COLUMNS " FROM block WHERE kind = ?");
+    sql_bind(q, key ? "ss" : "s", kind, key);
+    while (sql_row(q)) {
+        struct block b = row_read(q, NULL);
+        each(&b, arg);
+    }
+    sql_end(q);
+}
+
+#define BY_ID " WHERE id = ?3"
+#define BY_TEXT                                                                                              \
+    " WHERE id IN (SELECT id FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED " AND "                 \
+    "(package LIKE ?4 ESCAPE '\\' OR versions LIKE ?4 ESCAPE '\\' OR reason LIKE ?4 ESCAPE '\\') "           \
+    "UNION ALL SELECT id FROM block WHERE " OF_FEED " AND package = ?5 "                                     \
+    "UNION ALL SELECT id FROM block WHERE created_by = '" FEED "' || ?5)"
+#define COUNT(where) "SELECT count(*), ?5 FROM block" where /* ?5: so that all take the same parameters */
+#define PAGE(where)                                                                                          \
+    "SELECT " COLUMNS ", (SELECT json_group_array(r.name) FROM repository r WHERE b.exempt <> '' AND "       \
+    "instr(b.exempt, ',' || r.id || ',')), ?5 FROM block b" where " ORDER BY id DESC LIMIT ?1 OFFSET ?2"
+
+void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, int64_t offset,
+                int64_t limit, struct block_row **ret, unsigned *ret_count, int64_t *ret_total)
+{
+    const char *like = sql_like(a, search && *search ? search : NULL);
+    struct block_row *rows = arena_alloc(a, (size_t)(limit + 1) * sizeof *rows);
+    unsigned n = 0;
+
+    *ret = rows;
+    *ret_count = 0;
+    *ret_total = 0;
+    if (!blocks_ready(r))
+        return;
+    sql_snapshot_begin(r);
+    struct sql *q = sql_read(r, id ? COUNT(BY_ID) : like ? COUNT(BY_TEXT) : COUNT(""));
+    sql_bind(q, "iiiss", limit, offset, id, like, search);
+    if (sql_row(q))
+        *ret_total = sql_int(q, 0);
+    sql_end(q);
+    q = sql_read(r, id ? PAGE(BY_ID) : like ? PAGE(BY_TEXT) : PAGE(""));
+    sql_bind(q, "iiiss", limit, offset, id, like, search);
+    while (n < limit && sql_row(q)) {
+        rows[n].block = row_read(q, a);
+        rows[n++].exempt = json_loads(sql_str(q, 10, NULL), 0, NULL);
+    }
+    sql_end(q);
+    sql_snapshot_end(r);
+    *ret_count = n;
+}
+
+/* --- operations --- */
+
+static enum err digest_read(struct arena *a, const char *text, struct block_subject *ret, struct why *why)
+{
+    unsigned char digest[32];
+
+    if (strncmp(text, "sha256:", 7) == 0)
+        text += 7;
+    if (strlen(text) != 64 || !hex_decode(text, 64, digest))
+        return fail(why, ERR_BAD_REQUEST, "'digest' must be a SHA-256 in hex, as in \"sha256:9f86d0...\"");
+    ret->key = text_lower(a, text);
+    ret->package = arena_printf(a, "sha256:%s", ret->key);
+    return OK;
+}
+
+static enum err upstream_read(const char *url, struct block_subject *ret, struct why *why)
+{
+    const char *host = strstr(url, "://");
+
+    if (!host || (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0) || !host[3] ||
+        strlen(url) > LIMIT_PATH || strpbrk(url, " \t\r\n"))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'upstream' must be the beginning of the URLs to block, as in \"https://evil.example/\"");
+    ret->key = ret->package = url;
+    return OK;
+}
+
+static enum err format_check(const char *format, struct why *why)
+{
+    if (!format || !type_exists(format) || format[type_format_length(format)])
+        return fail(why, ERR_BAD_REQUEST, "'%.40s' is not a format of packages", format ? format : "");
+    return OK;
+}
+
+/* `plain`: the name and the range come from a feed, which does not use the notation of a client. */
+static enum err named_read(struct arena *a, const json_t *args, bool plain, struct block_subject *ret,
+                           struct why *why)
+{
+    const char *format = arg_text(args, "format"), *package = arg_text(args, "package");
+    const char *versions = arg_text(args, "versions");
+    struct written w = { package, versions ? versions : "*" };
+    enum err e = format_check(format, why);
+
+    if (e)
+        return e;
+    if (!package || !*package || strlen(package) > LIMIT_PATH)
+        return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
+    if (versions && strlen(versions) > RANGE_MOST)
+        return fail(why, ERR_BAD_REQUEST, "'versions' is longer than %d bytes", RANGE_MOST);
+    if (!plain && (e = package_read(a, format, package, versions, &w, why)))
+        return e;
+    *ret =
+        (struct block_subject){ type_family(a, format), package_key(a, format, w.name), w.name, w.versions };
+    return OK;
+}
+
+enum err block_subject_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why)
+{
+    const char *digest = arg_text(args, "digest"), *upstream = arg_text(args, "upstream");
+
+    *ret = (struct block_subject){ .kind = digest ? BLOCK_DIGEST : BLOCK_UPSTREAM, .versions = "*" };
+    if ((digest != NULL) + (upstream != NULL) + (arg_text(args, "package") != NULL) != 1)
+        return fail(why, ERR_BAD_REQUEST, "exactly one of 'package', 'digest' and 'upstream' is required");
+    return digest     ? digest_read(a, digest, ret, why)
+           : upstream ? upstream_read(upstream, ret, why)
+                      : named_read(a, args, false, ret, why);
+}
+
+static enum err reason_check(const char *reason, struct why *why)
+{
+    if (!reason || !*reason || strlen(reason) > REASON_MOST || strpbrk(reason, "\r\n"))
+        return fail(why, ERR_BAD_REQUEST, "'reason' is required: one line of at most %d bytes", REASON_MOST);
+    return OK;
+}
+
+/* The column `exempt` for a list of names. */
+static enum err exempt_read(struct txn *t, const json_t *names, const char **ret, struct why *why)
+{
+    struct strbuf ids = strbuf_in(txn_arena(t));
+    const json_t *name;
+    size_t i;
+
+    if (json_array_size(names) > EXEMPT_MOST)
+        return fail(why, ERR_BAD_REQUEST, "at most %d repositories can be exempt", EXEMPT_MOST);
+    json_array_foreach ((json_t *)names, i, name) {
+        struct sql *q = sql_txn(t, "SELECT id FROM repository WHERE name = ?");
+        sql_bind(q, "s", json_string_value(name));
+        bool found = sql_row(q);
+        if (found)
+            strbuf_printf(&ids, "%s%lld,", ids.length ? "" : ",", (long long)sql_int(q, 0));
+        sql_end(q);
+        if (!found)
+            return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", json_string_value(name));
+    }
+    *ret = ids.text;
+    return OK;
+}
+
+static enum err until_check(struct txn *t, int64_t *until, struct why *why)
+{
+    if (!*until)
+        *until = COOLDOWN_FOREVER_MS;
+    return *until > txn_now(t) ? OK : fail(why, ERR_BAD_REQUEST, "'expires' is in the past");
+}
+
+/* The id of the block that `source` has for this subject, or 0. source NULL: any user. */
+static int64_t same_block(struct txn *t, const struct block_subject *s, const char *source)
+{
+    struct sql *q = sql_txn(t, "SELECT id FROM block WHERE kind = ? AND key = ? AND +versions = ? AND "
+                               "iif(instr(created_by, ':'), created_by, NULL) IS ?");
+    sql_bind(q, "ssss", s->kind, s->key, s->versions, source);
+    int64_t id = sql_row(q) ? sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return id;
+}
+
+/* A block that exists gets the new reason, end and exemptions, so that a client can repeat its request. */
+enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *reason = arg_text(args, "reason"), *exempt;
+    int64_t until = arg_int(args, "until_ms", 0), id;
+    struct block_subject s;
+    enum err e = schema_require(t, "block", why);
+
+    if (e || (e = block_subject_read(txn_arena(t), args, &s, why)) || (e = reason_check(reason, why)) ||
+        (e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why)) ||
+        (e = until_check(t, &until, why)))
+        return e;
+    check(!sql_do(t,
+                  "DELETE FROM block WHERE id IN (SELECT id FROM block WHERE " NOT_OF_FEED
+                  " AND until_ms <= ? LIMIT ?)",
+                  "ii", txn_settled(t) - KEPT_MS, (int64_t)ENDED_ROWS));
+    id = same_block(t, &s, NULL);
+    if (id)
+        check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
+    else
+        id = counter_next(t, "block");
+    check(!sql_do(t, "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", "issssssiis",
+                  id, s.kind, s.key, s.package, s.versions, reason, exempt, until, txn_now(t),
+                  arg_text(args, "by")));
+    *ret_result = json_pack("{s:I}", "id", (json_int_t)id);
+    return OK;
+}
+
+enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *reason = arg_text(args, "reason"), *exempt = NULL;
+    int64_t until = arg_int(args, "until_ms", 0), id = arg_int(args, "id", 0);
+    enum err e = schema_require(t, "block", why);
+
+    if (!e && reason)
+        e = reason_check(reason, why);
+    if (!e && json_object_get(args, "exempt"))
+        e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why);
+    if (!e && json_object_get(args, "until_ms"))
+        e = until_check(t, &until, why);
+    if (e)
+        return e;
+    check(!sql_do(t,
+                  "UPDATE block SET reason = ifnull(?, reason), exempt = ifnull(?, exempt), "
+                  "until_ms = iif(?3, ?3, until_ms) WHERE id = ?4",
+                  "ssii", reason, exempt, until, id));
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no block %lld", (long long)id);
+}
+
+enum err op_block_remove(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    int64_t id = arg_int(args, "id", 0);
+    enum err e = schema_require(t, "block", why);
+
+    if (e)
+        return e;
+    threat_block_removed(t, id);
+    check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no block %lld", (long long)id);
+}
+
+/* --- blocks that follow an indicator or a feed --- */
+
+/* A block that stays keeps its date and its exemptions, so the decisions of people about it stay valid. */
+void blocks_replace(struct txn *t, const char *source, const char *reason,
+                    const struct block_subject *subjects, size_t count, struct block_changes *changes)
+{
+    json_t *kept = json_array();
+
+    for (size_t i = 0; i < count; i++) {
+        const struct block_subject *s = &subjects[i];
+        int64_t id = same_block(t, s, source);
+        if (id) {
+            check(
+                !sql_do(t, "UPDATE block SET reason = ?1 WHERE id = ?2 AND reason <> ?1", "si", reason, id));
+        } else {
+            id = counter_next(t, "block");
+            check(!sql_do(t, "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, '', ?, ?, ?)",
+                          "isssssiis", id, s->kind, s->key, s->package, s->versions, reason,
+                          (int64_t)COOLDOWN_FOREVER_MS, txn_now(t), source));
+            changes->added++;
+        }
+        json_array_append_new(kept, json_integer(id));
+    }
+    check(!sql_do(t, "DELETE FROM block WHERE created_by = ? AND id NOT IN (SELECT value FROM json_each(?))",
+                  "ss", source, json_text(txn_arena(t), kept)));
+    changes->removed += (int)sql_changes(t);
+}
+
+enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    struct arena *a = txn_arena(t);
+    struct block_changes changes = { 0 };
+    const json_t *record, *block;
+    size_t i, k;
+    int invalid = 0;
+
+    if (!txn_has(t, "block_by_creator"))
+        return schema_too_old(why);
+    json_array_foreach (json_object_get(args, "records"), i, record) {
+        const json_t *blocks = json_object_get(record, "blocks");
+        const char *id = arg_text(record, "id"), *reason = arg_text(record, "reason");
+        struct block_subject *subjects = arena_alloc(a, (json_array_size(blocks) + 1) * sizeof *subjects);
+        size_t count = 0;
+        if (!id || reason_check(reason, NULL))
+            return fail(why, ERR_BAD_REQUEST, "block.feed: each record needs an id and a reason");
+        json_array_foreach (blocks, k, block)
+            count += named_read(a, block, true, &subjects[count], NULL) == OK;
+        invalid += (int)(json_array_size(blocks) - count);
+        blocks_replace(t, arena_printf(a, FEED "%s", id), reason, subjects, count, &changes);
+    }
+    *ret_result =
+        json_pack("{s:i, s:i, s:i}", "added", changes.added, "removed", changes.removed, "invalid", invalid);
+    return OK;
+}

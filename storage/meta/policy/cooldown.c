@@ -1,0 +1,509 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Blocked versions, and those that an administrator allowed.
+ * cooldown_rule.c interprets the configuration; the registry decides whether to serve a version
+ * (cooldown_decide). */
+#include "pantera/meta_cooldown.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/limits.h"
+#include "pantera/meta_block.h"
+#include "pantera/meta_notation.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+#define TOO_YOUNG "TOO_YOUNG"
+#define UNKNOWN_AGE "UNKNOWN_AGE"
+#define FROZEN "FROZEN"
+#define STEP_ROWS COOLDOWN_STEP
+#define EXPIRED_ROWS 100 /* deleted with each new block */
+#define VERSION_MOST 255
+
+/* --- reading --- */
+
+/* True if the block is due to the version's age. */
+static bool is_age(const char *reason)
+{
+    return strcmp(reason, TOO_YOUNG) == 0 || strcmp(reason, FROZEN) == 0 || strcmp(reason, UNKNOWN_AGE) == 0;
+}
+
+void cooldown_state(struct meta_reader *r, int64_t repo_id, const char *key, const char *version,
+                    int64_t now_ms, struct cooldown_state *ret)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM cooldown_decision WHERE repo_id = ? AND key = ? AND "
+                                "version = ? AND decision = 'allow'");
+
+    *ret = (struct cooldown_state){ 0 };
+    sql_bind(q, "iss", repo_id, key, version);
+    ret->allowed = sql_row(q);
+    sql_end(q);
+    q = sql_read(r, "SELECT reason, released_ms, until_ms FROM cooldown_block "
+                    "WHERE repo_id = ? AND key = ? AND version = ?");
+    sql_bind(q, "iss", repo_id, key, version);
+    if (sql_row(q)) {
+        snprintf(ret->reason, sizeof ret->reason, "%s", sql_str(q, 0, NULL));
+        ret->by_age = is_age(ret->reason);
+        ret->released_ms = sql_int(q, 1);
+        ret->until_ms = sql_int(q, 2);
+        ret->blocked = ret->until_ms > now_ms;
+    }
+    sql_end(q);
+}
+
+#define ROWS(version, package)                                                                               \
+    "SELECT " version                                                                                        \
+    ", NULL, decided_ms, 0 FROM cooldown_decision WHERE repo_id = ?1 AND decision = 'allow'" package         \
+    " UNION ALL SELECT " version                                                                             \
+    ", reason, released_ms, until_ms FROM cooldown_block WHERE repo_id = ?1" package
+
+void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
+                   void (*each)(const struct cooldown_row_of *row, void *arg), void *arg)
+{
+    struct sql *q = sql_read(r, *key ? ROWS("version", " AND key = ?2") : ROWS("key || ' ' || version", ""));
+
+    sql_bind(q, *key ? "is" : "i", repo_id, key);
+    while (sql_row(q)) {
+        struct cooldown_row_of row = { .version = sql_str(q, 0, NULL),
+                                       .reason = sql_str(q, 1, NULL),
+                                       .released_ms = sql_int(q, 2),
+                                       .until_ms = sql_int(q, 3) };
+        row.allowed = !row.reason;
+        row.by_age = row.reason && is_age(row.reason);
+        each(&row, arg);
+    }
+    sql_end(q);
+}
+
+/* The '+' stops SQLite from using an index for the filter: it walks the index of the ORDER BY
+ * instead, and reads only one page. */
+#define WHERE                                                                                                \
+    " WHERE b.until_ms > ?1 AND (?2 IS NULL OR "                                                             \
+    "b.repo_id IN (SELECT value FROM json_each(?2))) AND (?3 IS NULL OR b.package LIKE ?3 ESCAPE '\\' "      \
+    "OR b.version LIKE ?3 ESCAPE '\\' OR r.name LIKE ?3 ESCAPE '\\')"
+#define ORDERED                                                                                              \
+    " WHERE +b.until_ms > ?1 AND (?2 IS NULL OR "                                                            \
+    "+b.repo_id IN (SELECT value FROM json_each(?2))) AND (?3 IS NULL OR b.package LIKE ?3 ESCAPE '\\' "     \
+    "OR b.version LIKE ?3 ESCAPE '\\' OR r.name LIKE ?3 ESCAPE '\\')"
+#define BLOCKS " FROM cooldown_block b CROSS JOIN repository r ON r.id = b.repo_id"
+#define REPOS " FROM repository r CROSS JOIN cooldown_block b ON b.repo_id = r.id"
+/* Blocks of packages, files and upstreams (meta_block.h) stand in the same list, as of the repository "*".
+ * SQLite merges the two by their indexes. By repository, a block stands where its format would. */
+#define PAGE(from, order)                                                                                    \
+    "SELECT b.package AS package, b.version AS version, r.name, r.type, b.reason, b.blocked_ms AS since, "   \
+    "b.until_ms AS until, r.name AS place, b.key AS key, b.version AS nth" from ORDERED                      \
+    " UNION ALL SELECT k.package, k.versions, '*', k.kind, k.reason, k.created_ms, k.until_ms, k.kind, "     \
+    "k.key, k.id FROM block k" OF_ALL(+) " ORDER BY " order " LIMIT ?4 OFFSET ?5"
+#define OF_ALL(plus)                                                                                         \
+    " WHERE " NOT_OF_FEED " AND " #plus                                                                      \
+    "k.until_ms > ?1 AND (?3 IS NULL OR k.package LIKE ?3 ESCAPE '\\' OR k.versions LIKE "                   \
+    "?3 ESCAPE '\\')"
+#define BOTH(q, from, up, down) ((q)->descending ? PAGE(from, down) : PAGE(from, up))
+
+const char *cooldown_list_sql(const struct cooldown_query *q)
+{
+    switch (q->sort) {
+    case COOLDOWN_BY_UNTIL: return BOTH(q, BLOCKS, "until", "until DESC");
+    case COOLDOWN_BY_PACKAGE: return BOTH(q, BLOCKS, "package, version", "package DESC, version DESC");
+    case COOLDOWN_BY_VERSION: return BOTH(q, BLOCKS, "version", "version DESC");
+    case COOLDOWN_BY_REPO: return BOTH(q, REPOS, "place, key, nth", "place DESC, key DESC, nth DESC");
+    case COOLDOWN_BY_DATE: break;
+    }
+    return BOTH(q, BLOCKS, "since", "since DESC");
+}
+
+void cooldown_list(struct meta_reader *r, struct arena *a, const struct cooldown_query *query,
+                   struct cooldown_row **ret, unsigned *ret_count, int64_t *ret_total)
+{
+    const char *like = sql_like(a, query->search);
+    char *ids = query->repo_ids ? json_dumps(query->repo_ids, JSON_COMPACT) : NULL;
+    struct cooldown_row *rows = arena_alloc(a, (size_t)(query->limit + 1) * sizeof *rows);
+    unsigned n = 0;
+
+    *ret = rows;
+    *ret_count = 0;
+    *ret_total = 0;
+    if (!blocks_ready(r)) { /* for the moment of an upgrade */
+        free(ids);
+        return;
+    }
+    sql_snapshot_begin(r);
+    struct sql *q =
+        sql_read(r, "SELECT (SELECT count(*)" BLOCKS WHERE ") + (SELECT count(*) FROM block k" OF_ALL() ")");
+    sql_bind(q, "iss", query->now_ms, ids, like);
+    *ret_total = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    q = sql_read(r, cooldown_list_sql(query));
+    sql_bind(q, "issii", query->now_ms, ids, like, query->limit, query->offset);
+    while (n < query->limit && sql_row(q)) {
+        struct cooldown_row *row = &rows[n++];
+        row->package = sql_str(q, 0, a);
+        row->version = sql_str(q, 1, a);
+        row->repo = sql_str(q, 2, a);
+        row->type = sql_str(q, 3, a);
+        row->reason = sql_str(q, 4, a);
+        row->blocked_ms = sql_int(q, 5);
+        row->until_ms = sql_int(q, 6);
+    }
+    sql_end(q);
+    sql_snapshot_end(r);
+    free(ids);
+    *ret_count = n;
+}
+
+/* --- operations --- */
+
+static enum err names_check(const char *package, const char *version, struct why *why)
+{
+    if (!package || !*package || strlen(package) > LIMIT_PATH || !version || !*version ||
+        strlen(version) > VERSION_MOST)
+        return fail(why, ERR_BAD_REQUEST, "'artifact' and 'version' are required and must be strings");
+    return OK;
+}
+
+static bool repo_by_name(struct txn *t, const char *name, int64_t *ret_id, const char **ret_type)
+{
+    struct sql *q = sql_txn(t, "SELECT id, type FROM repository WHERE name = ?");
+    bool found;
+
+    sql_bind(q, "s", name);
+    if ((found = sql_row(q))) {
+        *ret_id = sql_int(q, 0);
+        *ret_type = sql_str(q, 1, txn_arena(t));
+    }
+    sql_end(q);
+    return found;
+}
+
+static int64_t limit_of(const json_t *args)
+{
+    int64_t limit = arg_int(args, "limit", STEP_ROWS);
+    return limit < 1 || limit > STEP_ROWS ? STEP_ROWS : limit;
+}
+
+/* Deletes up to `limit` blocks that the repository's rule no longer wants. Returns how many. */
+static int64_t blocks_drop(struct txn *t, int64_t repo_id, struct cooldown_rule rule, int64_t limit)
+{
+    if (rule.enabled && rule.unknown != COOLDOWN_ALLOW)
+        return 0;
+    check(!sql_do(t,
+                  "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
+                  "version FROM cooldown_block WHERE repo_id = ?1 AND (reason = '" UNKNOWN_AGE "' OR "
+                  "(NOT ?2 AND reason IN ('" TOO_YOUNG "', '" FROZEN "'))) LIMIT ?3)",
+                  "iii", repo_id, (int64_t)rule.enabled, limit));
+    return sql_changes(t);
+}
+
+/* The remaining blocks get the end and reason that cooldown_rule_judge would give them now. Their
+ * age counts from released_ms. */
+#define REVIEW(set, reasons, differ)                                                                         \
+    "UPDATE cooldown_block SET " set " WHERE (repo_id, key, version) IN "                                    \
+    "(SELECT repo_id, key, version FROM cooldown_block WHERE repo_id = ?1 AND reason IN (" reasons           \
+    ") AND " differ " LIMIT ?2)"
+#define ENDS "CASE WHEN ?4 AND released_ms > ?4 THEN ?5 ELSE released_ms + ?3 END"
+
+static int64_t blocks_review(struct txn *t, int64_t repo_id, struct cooldown_rule rule, int64_t limit)
+{
+    int64_t changed = blocks_drop(t, repo_id, rule, limit), all = COOLDOWN_FOREVER_MS;
+    /* COOLDOWN_BLOCK has no end: treat every release as later than the freeze. */
+    int64_t unknown_frozen = rule.unknown == COOLDOWN_BLOCK ? 1 : rule.frozen_ms;
+
+    if (!rule.enabled || changed >= limit)
+        return changed;
+    check(!sql_do(t,
+                  REVIEW("until_ms = " ENDS ", reason = CASE WHEN ?4 AND released_ms > ?4 THEN '" FROZEN
+                         "' ELSE '" TOO_YOUNG "' END",
+                         "'" TOO_YOUNG "', '" FROZEN "'",
+                         "released_ms > 0 AND (until_ms <> " ENDS " OR (reason = '" FROZEN "') <> "
+                         "(?4 AND released_ms > ?4))"),
+                  "iiiii", repo_id, limit - changed, rule.age_ms, rule.frozen_ms, all));
+    changed += sql_changes(t);
+    check(!sql_do(t, REVIEW("until_ms = " ENDS, "'" UNKNOWN_AGE "'", "until_ms <> " ENDS), "iiiii", repo_id,
+                  limit - changed, rule.age_ms, unknown_frozen, all));
+    return changed + sql_changes(t);
+}
+
+struct reviewed {
+    int64_t id;
+    const char *type, *config;
+};
+
+/* Lists the repositories that have blocks. */
+static struct reviewed *reviewed_read(struct txn *t, size_t *ret_count)
+{
+    struct reviewed *list;
+    size_t n = 0, room = 0;
+    struct sql *q = sql_txn(t, "SELECT count(*) FROM repository");
+
+    if (sql_row(q))
+        room = (size_t)sql_int(q, 0);
+    sql_end(q);
+    list = arena_alloc(txn_arena(t), (room + 1) * sizeof *list);
+    q = sql_txn(t, "SELECT r.id, r.type, r.config FROM repository r WHERE EXISTS "
+                   "(SELECT 1 FROM cooldown_block b WHERE b.repo_id = r.id)");
+    while (n < room && sql_row(q)) {
+        list[n].id = sql_int(q, 0);
+        list[n].type = sql_str(q, 1, txn_arena(t));
+        list[n++].config = sql_str(q, 2, txn_arena(t));
+    }
+    sql_end(q);
+    *ret_count = n;
+    return list;
+}
+
+enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    json_t *patch = json_object_get(args, "patch"), *config, *put;
+    int64_t limit = limit_of(args), left = limit;
+    struct reviewed *repos;
+    size_t count;
+    enum err e = schema_require(t, "cooldown_decision", why);
+
+    if (e || (e = cooldown_config_check(patch, why)))
+        return e;
+    config = setting_of(t, COOLDOWN_SETTING);
+    if (!json_is_object(config)) {
+        json_decref(config);
+        config = json_object();
+    }
+    check(!json_object_update(config, patch));
+    put =
+        json_pack("{s:s, s:O, s:s?}", "name", COOLDOWN_SETTING, "value", config, "by", arg_text(args, "by"));
+    e = op_setting_put(t, put, ret_result, why);
+    json_decref(put);
+    repos = reviewed_read(t, &count);
+    for (size_t i = 0; i < count && !e && left > 0; i++) {
+        json_t *own = json_loads(repos[i].config, 0, NULL);
+        left -= blocks_review(t, repos[i].id, cooldown_rule(config, repos[i].type, own), left);
+        json_decref(own);
+    }
+    json_decref(config);
+    if (!e)
+        *ret_result = json_pack("{s:b}", "more", left <= 0);
+    return e;
+}
+
+bool cooldown_review(struct txn *t, int64_t repo_id, const char *type, const json_t *config, int64_t limit)
+{
+    struct why why;
+    int64_t changed;
+    json_t *all;
+
+    if (schema_require(t, "cooldown_decision", &why))
+        return false;
+    all = setting_of(t, COOLDOWN_SETTING);
+    changed = blocks_review(t, repo_id, cooldown_rule(all, type, config), limit);
+    json_decref(all);
+    return changed >= limit;
+}
+
+enum err op_cooldown_review(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    int64_t repo_id = arg_int(args, "repo_id", 0);
+    const char *type = NULL;
+    json_t *config = NULL;
+    bool more = false;
+    struct sql *q;
+    enum err e = schema_require(t, "cooldown_decision", why);
+
+    if (e)
+        return e;
+    q = sql_txn(t, "SELECT type, config FROM repository WHERE id = ?");
+    sql_bind(q, "i", repo_id);
+    if (sql_row(q)) {
+        type = sql_str(q, 0, txn_arena(t));
+        config = json_loads(sql_str(q, 1, txn_arena(t)), 0, NULL);
+    }
+    sql_end(q);
+    if (type) /* otherwise the repository was deleted */
+        more = cooldown_review(t, repo_id, type, config, limit_of(args));
+    json_decref(config);
+    *ret_result = json_pack("{s:b}", "more", more);
+    return OK;
+}
+
+enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *package = arg_text(args, "package"), *version = arg_text(args, "version"), *key;
+    const char *reason = arg_text(args, "reason"), *type = NULL;
+    int64_t repo_id = arg_int(args, "repo_id", 0), until = arg_int(args, "until_ms", 0);
+    int64_t released = arg_int(args, "released_ms", 0);
+    struct sql *q;
+    bool allowed;
+    enum err e = schema_require(t, "cooldown_decision", why);
+
+    if (e || (e = names_check(package, version, why)))
+        return e;
+    if (!reason || until < 0)
+        return fail(why, ERR_BAD_REQUEST, "cooldown.block: bad arguments");
+    if (!until)
+        until = COOLDOWN_FOREVER_MS;
+    if (released <= 0 && strcmp(reason, UNKNOWN_AGE) == 0)
+        released = txn_now(t);
+    q = sql_txn(t, "SELECT type FROM repository WHERE id = ?");
+    sql_bind(q, "i", repo_id);
+    if (sql_row(q))
+        type = sql_str(q, 0, txn_arena(t));
+    sql_end(q);
+    if (!type)
+        return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
+    key = package_key(txn_arena(t), type, package);
+    q = sql_txn(t, "SELECT 1 FROM cooldown_decision WHERE repo_id = ? AND key = ? AND version = ?");
+    sql_bind(q, "iss", repo_id, key, version);
+    allowed = sql_row(q);
+    sql_end(q);
+    if (!allowed)
+        check(!sql_do(t,
+                      "INSERT INTO cooldown_block (repo_id, key, version, package, reason, "
+                      "released_ms, blocked_ms, until_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?) "
+                      "ON CONFLICT (repo_id, key, version) DO UPDATE SET reason = excluded.reason, "
+                      "released_ms = excluded.released_ms, until_ms = excluded.until_ms",
+                      "issssiii", repo_id, key, version, package, reason, released, txn_now(t), until));
+    check(!sql_do(t,
+                  "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
+                  "version FROM cooldown_block WHERE until_ms <= ? LIMIT ?)",
+                  "ii", txn_settled(t), (int64_t)EXPIRED_ROWS));
+    *ret_result = json_pack("{s:b}", "blocked", !allowed);
+    return OK;
+}
+
+static void allow(struct txn *t, int64_t repo_id, const char *key, const char *version, const char *by)
+{
+    check(!sql_do(t,
+                  "INSERT INTO cooldown_decision (repo_id, key, version, decision, decided_ms, "
+                  "decided_by) VALUES (?, ?, ?, 'allow', ?, ?) ON CONFLICT (repo_id, key, version) "
+                  "DO UPDATE SET decided_ms = excluded.decided_ms, decided_by = excluded.decided_by",
+                  "issis", repo_id, key, version, txn_now(t), by));
+    check(!sql_do(t, "DELETE FROM cooldown_block WHERE repo_id = ? AND key = ? AND version = ?", "iss",
+                  repo_id, key, version));
+}
+
+/* Rows have a version as the index spells it. Allows the known spellings of `w`, and returns their number. */
+static size_t spellings_allow(struct txn *t, int64_t repo_id, const char *type, struct written w,
+                              const char *by)
+{
+    struct arena *a = txn_arena(t);
+    const char *key = package_key(a, type, w.name), **found = NULL;
+    size_t count = 0;
+    struct sql *q = sql_txn(t, "SELECT version FROM cooldown_block WHERE repo_id = ?1 AND key = ?2 UNION "
+                               "SELECT version FROM cooldown_seen WHERE repo_id = ?1 AND key = ?2 UNION "
+                               "SELECT version FROM artifact INDEXED BY artifact_by_name "
+                               "WHERE repo_id = ?1 AND name IN (?2, ?3) AND doc IS NOT NULL");
+
+    sql_bind(q, "iss", repo_id, key, w.name);
+    while (sql_row(q))
+        if (*sql_str(q, 0, NULL) && version_is(type_rules(type), sql_str(q, 0, NULL), w.versions)) {
+            found = arena_grow(a, found, count, sizeof *found);
+            found[count++] = sql_str(q, 0, a);
+        }
+    sql_end(q);
+    for (size_t i = 0; i < count; i++)
+        allow(t, repo_id, key, found[i], by);
+    return count;
+}
+
+/* Reads one version of one package, in the forms that a block accepts. Upstream can have versions outside
+ * its format's grammar, so only text that means several versions is refused. */
+static enum err decided_read(struct arena *a, const char *type, const json_t *args, struct written *ret,
+                             struct why *why)
+{
+    const char *package = arg_text(args, "package"), *version = arg_text(args, "version"), *plain;
+    struct written w = package_split(a, type, package ? package : "");
+
+    if (version && w.versions)
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' already names a version; give it only once", package);
+    w.versions = version ? version : w.versions;
+    enum err e = names_check(w.name, w.versions, why);
+    if (e)
+        return e;
+    const struct meta_format *rules = package_rules(a, type, w.name);
+    if (type_rules(type) && rules != type_rules(type))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' stands for several packages; name one as in %s", package,
+                    type_rules(type)->notation->name_example);
+    const char *single = version_single(a, rules, w.versions);
+    if (!single && !range_read(a, rules, w.versions, &plain, NULL))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' stands for several versions; unblock one, or add an exemption", w.versions);
+    *ret = (struct written){ w.name, single ? single : w.versions };
+    return OK;
+}
+
+enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *repo = arg_text(args, "repo"), *version = arg_text(args, "version"), *type;
+    const char *by = arg_text(args, "by");
+    struct arena *a = txn_arena(t);
+    struct written w = { "", "" };
+    int64_t id;
+    enum err e = schema_require(t, "cooldown_decision", why);
+
+    (void)ret_result;
+    if (e)
+        return e;
+    if (!repo || !repo_by_name(t, repo, &id, &type))
+        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
+    if ((e = decided_read(a, type, args, &w, why)))
+        return e;
+    if (spellings_allow(t, id, type, w, by))
+        return OK;
+    /* The version is not known yet, so upstream may spell it in either way. */
+    allow(t, id, package_key(a, type, w.name), w.versions, by);
+    if (version && version_read(a, package_rules(a, type, w.name), version))
+        allow(t, id, package_key(a, type, w.name), version, by);
+    return OK;
+}
+
+enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *repo = arg_text(args, "repo"), *type;
+    int64_t id, limit = limit_of(args), before = arg_int(args, "before_ms", txn_now(t)), n = 0;
+    struct {
+        const char *key, *version;
+    } * rows;
+    struct sql *q;
+    enum err e = schema_require(t, "cooldown_decision", why);
+
+    if (e)
+        return e;
+    if (!repo || !repo_by_name(t, repo, &id, &type))
+        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
+    rows = arena_alloc(txn_arena(t), (size_t)limit * sizeof *rows);
+    /* Leaves out blocks that are newer than the first step: the caller has not seen them. */
+    q = sql_txn(t, "SELECT key, version FROM cooldown_block WHERE repo_id = ? AND blocked_ms <= ? LIMIT ?");
+    sql_bind(q, "iii", id, before, limit);
+    while (n < limit && sql_row(q)) {
+        rows[n].key = sql_str(q, 0, txn_arena(t));
+        rows[n++].version = sql_str(q, 1, txn_arena(t));
+    }
+    sql_end(q);
+    for (int64_t i = 0; i < n; i++)
+        allow(t, id, rows[i].key, rows[i].version, arg_text(args, "by"));
+    *ret_result = json_pack("{s:I, s:b, s:I}", "unblocked", (json_int_t)n, "more", n == limit, "before_ms",
+                            (json_int_t)before);
+    return OK;
+}
+
+bool cooldown_forget(struct txn *t, int64_t repo_id, int64_t limit)
+{
+    int64_t gone;
+    struct why why;
+
+    if (schema_require(t, "cooldown_decision", &why))
+        return true;
+    check(!sql_do(t,
+                  "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
+                  "version FROM cooldown_block WHERE repo_id = ? LIMIT ?)",
+                  "ii", repo_id, limit));
+    gone = sql_changes(t);
+    if (gone >= limit)
+        return false;
+    gone += cooldown_exemptions_forget(t, repo_id, limit - gone);
+    if (gone >= limit)
+        return false;
+    check(!sql_do(t,
+                  "DELETE FROM cooldown_decision WHERE (repo_id, key, version) IN (SELECT repo_id, "
+                  "key, version FROM cooldown_decision WHERE repo_id = ? LIMIT ?)",
+                  "ii", repo_id, limit - gone));
+    return gone + sql_changes(t) < limit;
+}

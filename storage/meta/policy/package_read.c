@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the name of a package, and versions that are written with it
+ * (pantera/meta_notation.h). Blocks, exemptions, decisions, package pages and explanations all read names
+ * here. */
+#include <string.h>
+
+#include "pantera/meta_notation.h"
+#include "pantera/text.h"
+#include "storage/meta/artifacts/objects.h"
+
+#define BLANKS " \t\r\n"
+
+static const struct notation *notation_of(const char *type)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f ? f->notation : NULL;
+}
+
+/* Text that is copied from a web page can have no-break spaces. */
+static const char *trimmed(struct arena *a, const char *text)
+{
+    text = text_replace(a, text, "\xc2\xa0", " ");
+    text += strspn(text, BLANKS);
+    size_t length = strlen(text);
+    while (length && strchr(BLANKS, text[length - 1]))
+        length--;
+    return arena_strndup(a, text, length);
+}
+
+struct written notation_split(struct arena *a, const char *text)
+{
+    size_t length = *text ? 1 + strcspn(text + 1, BLANKS "@:=<>~^!([") : 0; /* npm's scopes begin with '@' */
+    const char *rest = text + length + strspn(text + length, BLANKS);
+
+    if (!*rest)
+        return (struct written){ arena_strndup(a, text, length), NULL };
+    return (struct written){ arena_strndup(a, text, length), rest + (*rest == '@' || *rest == ':') };
+}
+
+struct written package_split(struct arena *a, const char *type, const char *text)
+{
+    const struct notation *n = notation_of(type);
+
+    if (!n) /* the name is a path, which can have any character */
+        return (struct written){ text + strspn(text, "/"), NULL };
+    struct written w = (n->split ? n->split : notation_split)(a, trimmed(a, text));
+    return (struct written){ trimmed(a, w.name), w.versions ? trimmed(a, w.versions) : NULL };
+}
+
+struct written package_stem(struct arena *a, const char *type, const char *name)
+{
+    const struct notation *n = notation_of(type);
+
+    return n && n->stem ? n->stem(a, name) : (struct written){ 0 };
+}
+
+struct written package_parent(struct arena *a, const char *type, const char *name)
+{
+    const struct notation *n = notation_of(type);
+
+    return n && n->parent ? n->parent(a, name) : (struct written){ 0 };
+}
+
+const struct meta_format *package_rules(struct arena *a, const char *type, const char *name)
+{
+    static const struct meta_format no_rules;
+    const struct meta_format *f = type_rules(type);
+
+    if (f && f->notation && f->notation->stem && !f->notation->stem(a, name).name)
+        return f->notation->stem_rules;
+    return f ? f : &no_rules;
+}
+
+/* A name that would be divided again has a stray separator. */
+static bool is_name(struct arena *a, const char *type, const char *name)
+{
+    return !strpbrk(name, BLANKS "*?,;|\"'`<>=[]()\\") && !strchr(":/", name[strlen(name) - 1]) &&
+           strcmp(package_split(a, type, name).name, name) == 0;
+}
+
+enum err package_read(struct arena *a, const char *type, const char *text, const char *versions,
+                      struct written *ret, struct why *why)
+{
+    const struct notation *n = notation_of(type);
+    struct written w = package_split(a, type, text);
+
+    if (!*w.name)
+        return fail(why, ERR_BAD_REQUEST, "'package' is required: the name of a package");
+    if (n && !is_name(a, type, w.name))
+        return fail(why, ERR_BAD_REQUEST, "'%.80s' is not the name of one package; write it as in %s", text,
+                    n->name_example);
+    if (w.versions && versions)
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' already names versions; give them either there or in 'versions'", text);
+    const char *range = w.versions ? w.versions : versions ? trimmed(a, versions) : "*";
+    enum err e = range_read(a, package_rules(a, type, w.name), range, &w.versions, why);
+    if (!e)
+        *ret = w;
+    return e;
+}

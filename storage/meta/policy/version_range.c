@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Plain ranges of versions (meta_format.h), which are read anew for each
+ * version: they are short, and so need no memory of their own. range_read.c makes them. */
+#include <stdio.h>
+#include <string.h>
+
+#include "pantera/meta_notation.h"
+
+enum { VERSION_MOST = 255 };
+
+struct condition {
+    char sign[3]; /* "<", "<=", ">", ">=", "=" */
+    char version[VERSION_MOST + 1];
+};
+
+enum piece { PIECE_END, PIECE_OR, PIECE_CONDITION, PIECE_BAD };
+
+/* Reads the next piece of a range and advances *at. */
+static enum piece piece_next(const char **at, struct condition *ret)
+{
+    const char *s = *at + strspn(*at, " ");
+    size_t signs = strspn(s, "<>="), n;
+
+    if (!*s)
+        return PIECE_END;
+    if (strncmp(s, "||", 2) == 0) {
+        *at = s + 2;
+        return PIECE_OR;
+    }
+    snprintf(ret->sign, sizeof ret->sign, "%.*s", (int)(signs ? signs : 1), signs ? s : "=");
+    s += signs + strspn(s + signs, " ");
+    n = strcspn(s, " |");
+    snprintf(ret->version, sizeof ret->version, "%.*s", (int)n, s);
+    *at = s + n;
+    return signs <= 2 && n && n <= VERSION_MOST ? PIECE_CONDITION : PIECE_BAD;
+}
+
+static int compare(const struct meta_format *rules, const char *a, const char *b)
+{
+    int order = strcmp(a, b);
+
+    return order && rules && rules->version_compare ? rules->version_compare(a, b) : order;
+}
+
+/* True if `version` is `wanted` with a detail added: Debian's revision, or Python's local part. */
+static bool adds_detail(const struct meta_format *rules, const char *version, const char *wanted)
+{
+    int mark = rules && rules->notation ? rules->notation->detail_mark : 0;
+    const char *detail = mark ? strrchr(version, mark) : NULL;
+    char base[VERSION_MOST + 1];
+
+    if (!detail || strchr(wanted, mark))
+        return false;
+    snprintf(base, sizeof base, "%.*s", (int)(detail - version), version);
+    return compare(rules, base, wanted) == 0;
+}
+
+/* File names and advisories leave the epoch out, so people often do not know it. */
+bool version_is(const struct meta_format *rules, const char *version, const char *wanted)
+{
+    int mark = rules && rules->notation ? rules->notation->epoch_mark : 0;
+
+    if (mark && strchr(version, mark) && !strchr(wanted, mark))
+        version = strchr(version, mark) + 1;
+    return compare(rules, version, wanted) == 0 || adds_detail(rules, version, wanted);
+}
+
+static bool holds(const struct meta_format *rules, const char *version, const struct condition *c)
+{
+    if (*c->sign == '=')
+        return version_is(rules, version, c->version);
+    int order = compare(rules, version, c->version);
+    if (order == 0 || (strcmp(c->sign, "<=") == 0 && adds_detail(rules, version, c->version)))
+        return strchr(c->sign, '=') != NULL;
+    return *c->sign == (order < 0 ? '<' : '>');
+}
+
+bool range_contains(const struct meta_format *rules, const char *range, const char *version)
+{
+    enum piece piece = PIECE_OR;
+    struct condition c;
+
+    if (strcmp(range, "*") == 0)
+        return true;
+    while (piece == PIECE_OR) {
+        bool all = true;
+        while ((piece = piece_next(&range, &c)) == PIECE_CONDITION)
+            all = all && holds(rules, version, &c);
+        if (all)
+            return true;
+    }
+    return false;
+}
+
+/* --- checking --- */
+
+/* True if no version satisfies both conditions. */
+static bool conflict(const struct meta_format *rules, const struct condition *a, const struct condition *b)
+{
+    if (*a->sign == '=')
+        return !holds(rules, a->version, b);
+    if (*b->sign == '=')
+        return !holds(rules, b->version, a);
+    return *a->sign != *b->sign && !(holds(rules, a->version, b) && holds(rules, b->version, a));
+}
+
+enum err range_check(struct arena *a, const struct meta_format *rules, const char *range, struct why *why)
+{
+    enum piece piece = PIECE_OR;
+    const char *at = range;
+    bool possible = strcmp(range, "*") == 0;
+
+    if (possible)
+        return OK;
+    while (piece == PIECE_OR) {
+        struct condition c, previous = { "", "" };
+        bool consistent = true;
+        for (; (piece = piece_next(&at, &c)) == PIECE_CONDITION; previous = c) {
+            if (!version_read(a, rules, c.version))
+                return fail(why, ERR_BAD_REQUEST, "'%.80s' is not a version", c.version);
+            consistent = consistent && !(*previous.version && conflict(rules, &previous, &c));
+        }
+        possible = possible || (consistent && *previous.version);
+    }
+    return possible ? OK : fail(why, ERR_BAD_REQUEST, "no version can satisfy '%.80s'", range);
+}
+
+/* --- the latest version --- */
+
+/* In every format a pre-release is lower than the numbers that it begins with. */
+static bool is_prerelease(const struct meta_format *rules, const char *version)
+{
+    size_t length = strspn(version, "v0123456789.:!");
+    char numbers[VERSION_MOST + 1];
+
+    while (length && version[length - 1] == '.')
+        length--;
+    snprintf(numbers, sizeof numbers, "%.*s", (int)length, version);
+    return !length || compare(rules, version, numbers) < 0;
+}
+
+int version_latest_compare(const struct meta_format *rules, const char *a, const char *b)
+{
+    int order = is_prerelease(rules, b) - is_prerelease(rules, a);
+
+    return order ? order : compare(rules, a, b);
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The types of repositories, with the rules that src/formats supplies for them. */
+#include "pantera/meta_format.h"
+
+#include <string.h>
+
+#include "storage/meta/artifacts/objects.h"
+
+static const struct meta_format *(*find_format)(const char *type);
+
+void meta_set_formats(const struct meta_format *(*find)(const char *type))
+{
+    find_format = find;
+}
+
+const struct meta_format *type_rules(const char *type)
+{
+    return find_format ? find_format(type) : NULL;
+}
+
+size_t type_format_length(const char *type)
+{
+    const char *dash = strrchr(type, '-');
+
+    return dash && (strcmp(dash, "-proxy") == 0 || strcmp(dash, "-group") == 0) ? (size_t)(dash - type)
+                                                                                : strlen(type);
+}
+
+bool type_is_proxy(const char *type)
+{
+    return strcmp(type + type_format_length(type), "-proxy") == 0;
+}
+
+bool type_exists(const char *type)
+{
+    return !find_format || find_format(type);
+}
+
+bool types_fit(const char *type, const char *other)
+{
+    const struct meta_format *one = type_rules(type), *two = type_rules(other);
+    size_t n = type_format_length(type);
+
+    if (n == type_format_length(other) && memcmp(type, other, n) == 0)
+        return true;
+    return one && two && one->family && two->family && strcmp(one->family, two->family) == 0;
+}
+
+const char *type_versions(const char *type)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f && f->versions ? f->versions : "";
+}
+
+bool type_is_its_files(const char *type)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f && f->is_its_files;
+}
+
+bool type_has_bare_tokens(const char *type)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f && f->bare_tokens;
+}
+
+const char *package_key(struct arena *a, const char *type, const char *package)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f && f->package_key ? f->package_key(a, package) : package;
+}
+
+const char *type_family(struct arena *a, const char *type)
+{
+    const struct meta_format *f = type_rules(type);
+
+    return f && f->family ? f->family : arena_strndup(a, type, type_format_length(type));
+}

@@ -1,0 +1,471 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Repositories. The API has already asked the format about type and
+ * keys; the checks here depend on other rows. */
+#include "pantera/meta_repository.h"
+
+#include <string.h>
+
+#include "pantera/meta_alias.h"
+#include "pantera/meta_format.h"
+#include "pantera/meta_secret.h"
+#include "pantera/text.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+#define GROUP_DEPTH 8
+#define NO_MEMBER "member repository '%s' does not exist"
+
+const char *repository_aad(struct arena *a, int64_t id)
+{
+    return arena_printf(a, "repository:%lld", (long long)id);
+}
+
+enum err repository_get(struct meta_reader *r, struct arena *a, const char *name, struct repository_row *ret)
+{
+    struct sql *q =
+        sql_read(r, "SELECT r.id, r.name, r.type, r.storage, r.config, r.created_ms, r.updated_ms, "
+                    "coalesce((SELECT s.repo || '/' || s.name FROM storage_alias s "
+                    "WHERE s.repo = CAST(r.id AS TEXT) AND s.name = r.storage AND s.deleted_ms IS NULL), "
+                    "(SELECT s.name FROM storage_alias s "
+                    "WHERE s.repo = '' AND s.name = r.storage AND s.deleted_ms IS NULL)) "
+                    "FROM repository r WHERE r.name = ?");
+    bool found;
+
+    sql_bind(q, "s", name);
+    if ((found = sql_row(q))) {
+        ret->id = sql_int(q, 0);
+        ret->name = sql_str(q, 1, a);
+        ret->type = sql_str(q, 2, a);
+        ret->storage = sql_str(q, 3, a);
+        ret->config = sql_str(q, 4, a);
+        ret->created_ms = sql_int(q, 5);
+        ret->updated_ms = sql_int(q, 6);
+        ret->store = sql_str(q, 7, a);
+    }
+    sql_end(q);
+    return found ? OK : ERR_NOT_FOUND;
+}
+
+void repository_each(struct meta_reader *r, const char *type, const char *q,
+                     void (*each)(const char *name, const char *type, void *arg), void *arg)
+{
+    struct sql *s = sql_read(r, "SELECT name, type FROM repository WHERE "
+                                "(?1 IS NULL OR instr(lower(type), lower(?1)) > 0) AND "
+                                "(?2 IS NULL OR instr(lower(name), lower(?2)) > 0) ORDER BY name");
+
+    sql_bind(s, "ss", type, q);
+    while (sql_row(s))
+        each(sql_str(s, 0, NULL), sql_str(s, 1, NULL), arg);
+    sql_end(s);
+}
+
+/* --- operations --- */
+
+struct current {
+    int64_t id;
+    const char *type, *config;
+};
+
+static bool current_get(struct txn *t, const char *name, struct current *ret)
+{
+    struct sql *q = sql_txn(t, "SELECT id, type, config FROM repository WHERE name = ?");
+    bool found;
+
+    sql_bind(q, "s", name);
+    if ((found = sql_row(q))) {
+        ret->id = sql_int(q, 0);
+        ret->type = sql_str(q, 1, txn_arena(t));
+        ret->config = sql_str(q, 2, txn_arena(t));
+    }
+    sql_end(q);
+    return found;
+}
+
+static const json_t *members_of(const json_t *config)
+{
+    return json_object_get(json_object_get(config, "repo"), "members");
+}
+
+struct names {
+    const char **list;
+    unsigned count;
+};
+
+static void names_add(struct txn *t, struct names *n, const char *name)
+{
+    for (unsigned i = 0; i < n->count; i++)
+        if (strcmp(n->list[i], name) == 0)
+            return;
+    n->list = arena_grow(txn_arena(t), n->list, n->count, sizeof *n->list);
+    n->list[n->count++] = arena_strdup(txn_arena(t), name);
+}
+
+static void members_add(struct txn *t, struct names *n, const json_t *config)
+{
+    const json_t *member;
+    size_t i;
+
+    json_array_foreach (members_of(config), i, member)
+        if (json_is_string(member))
+            names_add(t, n, json_string_value(member));
+}
+
+/* Whoever can read a group can read all its members. So only a caller who can read every member,
+ * and every member of a member, may create, change or rename a group. `put`: the configuration is
+ * the caller's own; a hidden direct member then gives the same error as a missing one. */
+static enum err members_hidden(struct txn *t, const json_t *args, const json_t *config, bool put,
+                               struct why *why)
+{
+    struct names names = { 0 };
+    unsigned direct;
+    const char *hidden;
+
+    members_add(t, &names, config);
+    direct = names.count;
+    for (unsigned i = 0; i < names.count; i++) {
+        struct current row;
+        json_t *inner = current_get(t, names.list[i], &row) ? json_loads(row.config, 0, NULL) : NULL;
+        members_add(t, &names, inner);
+        json_decref(inner);
+    }
+    hidden = caller_hidden(t, args, names.list, names.count);
+    for (unsigned i = 0; hidden && put && i < direct; i++)
+        if (strcmp(names.list[i], hidden) == 0)
+            return fail(why, ERR_BAD_REQUEST, NO_MEMBER, hidden);
+    return hidden ? fail(why, ERR_FORBIDDEN, "this group has members that you may not read") : OK;
+}
+
+/* To change a repository, the caller must be able to read it and all its members. */
+static enum err target_hidden(struct txn *t, const json_t *args, const struct current *row, struct why *why)
+{
+    const char *const name[] = { arg_text(args, "name") };
+    json_t *config;
+    enum err e;
+
+    if (caller_hidden(t, args, name, 1))
+        return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name[0]);
+    config = json_loads(row->config, 0, NULL);
+    e = members_hidden(t, args, config, false, why);
+    json_decref(config);
+    return e;
+}
+
+/* Every member must exist and have the group's format, and none may contain `self`. */
+static enum err members_check(struct txn *t, const char *self, const char *type, const json_t *config,
+                              unsigned depth, struct why *why)
+{
+    const json_t *members = members_of(config), *member;
+    size_t i;
+
+    if (depth > GROUP_DEPTH)
+        return fail(why, ERR_BAD_REQUEST, "groups are nested too deeply");
+    json_array_foreach (members, i, member) {
+        const char *name = json_string_value(member);
+        struct current row;
+        json_t *inner;
+        enum err e;
+        if (!name)
+            return fail(why, ERR_BAD_REQUEST, "'members' must be an array of repository names");
+        if (strcmp(name, self) == 0)
+            return fail(why, ERR_BAD_REQUEST, "group '%s' would be a member of itself", self);
+        if (!current_get(t, name, &row)) {
+            if (depth == 0)
+                return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
+            continue;
+        }
+        if (depth == 0 && !types_fit(type, row.type))
+            return fail(why, ERR_BAD_REQUEST, "member '%.100s' is of type %s, which a %s can't hold", name,
+                        row.type, type);
+        inner = json_loads(row.config, 0, NULL);
+        e = members_check(t, self, type, inner, depth + 1, why);
+        json_decref(inner);
+        if (e)
+            return e;
+    }
+    return OK;
+}
+
+static enum err storage_check(struct txn *t, int64_t id, const char *storage, struct why *why)
+{
+    const char *scope = arena_printf(txn_arena(t), "%lld", (long long)id);
+
+    if (!storage || sql_exists(t,
+                               "SELECT 1 FROM storage_alias WHERE repo IN ('', ?) AND name = ? "
+                               "AND deleted_ms IS NULL",
+                               "ss", scope, storage))
+        return OK;
+    return fail(why, ERR_BAD_REQUEST, "storage alias '%s' does not exist", storage);
+}
+
+static bool has_artifacts(struct txn *t, int64_t id)
+{
+    struct sql *q = sql_txn(t, "SELECT 1 FROM artifact WHERE repo_id = ? LIMIT 1");
+    bool found;
+
+    sql_bind(q, "i", id);
+    found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+static void row_write(struct txn *t, int64_t id, bool exists, const json_t *args, json_t *config)
+{
+    char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+    const char *by = arg_text(args, "by");
+
+    check(text != NULL);
+    if (exists)
+        check(!sql_do(t,
+                      "UPDATE repository SET type = ?, storage = ?, config = ?, updated_ms = ?, "
+                      "updated_by = ? WHERE id = ?",
+                      "sssisi", arg_text(args, "type"), arg_text(args, "storage"), text, txn_now(t), by, id));
+    else
+        check(!sql_do(t,
+                      "INSERT INTO repository (id, name, type, storage, config, created_ms, "
+                      "updated_ms, created_by, updated_by) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                      "issssiiss", id, arg_text(args, "name"), arg_text(args, "type"),
+                      arg_text(args, "storage"), text, txn_now(t), txn_now(t), by, by));
+    free(text);
+}
+
+/* Checks what a PUT expects of the existing row, and whether it may change it. */
+static enum err expect_check(struct txn *t, const json_t *args, const struct current *row, bool exists,
+                             struct why *why)
+{
+    const char *expect = arg_text(args, "expect"), *name = arg_text(args, "name");
+
+    enum err e = exists ? target_hidden(t, args, row, why) : OK;
+
+    /* Names are unique, so a caller who may create repositories learns that this one is taken. */
+    if (exists && ((expect && strcmp(expect, "create") == 0) ||
+                   (e == ERR_NOT_FOUND && !(expect && strcmp(expect, "update") == 0))))
+        return fail(why, ERR_CONFLICT, "Repository '%s' already exists", name);
+    if (e)
+        return e;
+    if (expect && strcmp(expect, "update") == 0 && !exists)
+        return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name);
+    if (!exists && prefix_taken(t, name))
+        return fail(why, ERR_CONFLICT, "'%s' is a global prefix", name);
+    if (exists && strcmp(row->type, arg_text(args, "type")) != 0 && has_artifacts(t, row->id))
+        return fail(why, ERR_CONFLICT, "Cannot change the type of '%s': it holds artifacts", name);
+    return OK;
+}
+
+enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name = arg_text(args, "name"), *type = arg_text(args, "type");
+    json_t *config = json_deep_copy(json_object_get(args, "config")), *old = NULL;
+    struct current row = { 0 };
+    bool exists, more;
+    int64_t id;
+    enum err e = schema_ready(t, why);
+
+    if (e)
+        goto out;
+    if (!name || !type || !name_valid(name) || repo_name_reserved(name) || !json_is_object(config)) {
+        e = fail(why, ERR_BAD_REQUEST, "repo.put: bad arguments");
+        goto out;
+    }
+    exists = current_get(t, name, &row);
+    if ((e = exists ? OK : repo_name_check(name, why)) || (e = expect_check(t, args, &row, exists, why)))
+        goto out;
+    id = exists ? row.id : counter_next(t, "repository");
+    if ((e = storage_check(t, id, arg_text(args, "storage"), why)) ||
+        (e = members_hidden(t, args, config, true, why)) ||
+        (e = members_check(t, name, type, config, 0, why)))
+        goto out;
+    if (exists)
+        old = json_loads(row.config, 0, NULL);
+    e = secrets_seal(txn_arena(t), txn_seal_key(t), repository_aad(txn_arena(t), id), config, old, why);
+    if (e)
+        goto out;
+    row_write(t, id, exists, args, config);
+    if (arg_text(args, "project") && (e = project_repo_add(t, arg_text(args, "project"), name, why)))
+        goto out;
+    more = exists && cooldown_review(t, id, type, config, COOLDOWN_STEP);
+    *ret_result = json_pack("{s:I, s:b, s:b}", "id", (json_int_t)id, "created", !exists, "more", more);
+out:
+    json_decref(config);
+    json_decref(old);
+    return e;
+}
+
+enum err op_repo_storage(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name = arg_text(args, "name"), *storage = arg_text(args, "storage");
+    struct current row;
+    enum err e;
+
+    (void)ret_result;
+    if (!name || !storage)
+        return fail(why, ERR_BAD_REQUEST, "repo.storage: bad arguments");
+    if (!current_get(t, name, &row))
+        return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name);
+    if ((e = storage_check(t, row.id, storage, why)))
+        return e;
+    return sql_do(t,
+                  "UPDATE repository SET storage = ?1, config = json_set(config, '$.repo.storage', ?1), "
+                  "updated_ms = ?2 WHERE id = ?3 AND storage <> ?1",
+                  "sii", storage, txn_now(t), row.id);
+}
+
+/* Renames the member `name` in every group, or removes it (`new_name` NULL). */
+static void members_rename(struct txn *t, const char *name, const char *new_name)
+{
+    struct {
+        int64_t id;
+        const char *config;
+    } * groups;
+    struct sql *q = sql_txn(t, "SELECT count(*) FROM repository WHERE instr(config, ?) > 0");
+    size_t n = 0, capacity, index;
+    json_t *member;
+
+    sql_bind(q, "s", "\"members\"");
+    capacity = sql_row(q) ? (size_t)sql_int(q, 0) : 0;
+    sql_end(q);
+    groups = arena_alloc(txn_arena(t), (capacity + 1) * sizeof *groups);
+    q = sql_txn(t, "SELECT id, config FROM repository WHERE instr(config, ?) > 0");
+    sql_bind(q, "s", "\"members\"");
+    while (n < capacity && sql_row(q)) {
+        groups[n].id = sql_int(q, 0);
+        groups[n++].config = sql_str(q, 1, txn_arena(t));
+    }
+    sql_end(q);
+    while (n-- > 0) {
+        json_t *config = json_loads(groups[n].config, 0, NULL);
+        json_t *members = json_object_get(json_object_get(config, "repo"), "members");
+        bool changed = false;
+        for (index = json_array_size(members); index-- > 0;) {
+            member = json_array_get(members, index);
+            if (!json_is_string(member) || strcmp(json_string_value(member), name) != 0)
+                continue;
+            changed = true;
+            if (new_name)
+                json_array_set_new(members, index, json_string(new_name));
+            else
+                json_array_remove(members, index);
+        }
+        if (changed) {
+            char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
+            check(text && !sql_do(t,
+                                  "UPDATE repository SET config = ?, updated_ms = ? "
+                                  "WHERE id = ?",
+                                  "sii", text, txn_now(t), groups[n].id));
+            free(text);
+        }
+        json_decref(config);
+    }
+}
+
+enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name = arg_text(args, "name");
+    struct current row;
+    enum err e = schema_ready(t, why);
+
+    (void)ret_result;
+    if (e)
+        return e;
+    if (!name || !current_get(t, name, &row))
+        return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name ? name : "");
+    if ((e = target_hidden(t, args, &row, why)) == ERR_NOT_FOUND)
+        return e;
+    if ((e = read_only_refuses(t, row.id, why)))
+        return e;
+    if (json_is_true(json_object_get(args, "if_empty")) && has_artifacts(t, row.id))
+        return fail(why, ERR_CONFLICT, "'%s' is not empty", name);
+    check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
+    check(!sql_do(t, "INSERT INTO repo_sweep (repo_id, deleted_ms) VALUES (?, ?)", "ii", row.id, txn_now(t)));
+    stats_drop(t, row.id);
+    repo_keys_drop(t, row.id);
+    index_queue_drop(t, row.id);
+    retention_drop(t, row.id);
+    members_rename(t, name, NULL);
+    project_repo_renamed(t, name, NULL);
+    return OK;
+}
+
+enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name = arg_text(args, "name"), *new_name = arg_text(args, "new_name");
+    struct current row, other;
+    enum err e;
+
+    (void)ret_result;
+    if (!name || !new_name)
+        return fail(why, ERR_BAD_REQUEST, "repo.move: bad arguments");
+    if ((e = repo_name_check(new_name, why)))
+        return e;
+    if (!current_get(t, name, &row))
+        return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name);
+    if ((e = target_hidden(t, args, &row, why)))
+        return e;
+    if (strcmp(name, new_name) == 0)
+        return OK;
+    if (current_get(t, new_name, &other))
+        return fail(why, ERR_CONFLICT, "Repository '%s' already exists", new_name);
+    if (prefix_taken(t, new_name))
+        return fail(why, ERR_CONFLICT, "'%s' is a global prefix", new_name);
+    check(!sql_do(t, "UPDATE repository SET name = ?, updated_ms = ?, updated_by = ? WHERE id = ?", "sisi",
+                  new_name, txn_now(t), arg_text(args, "by"), row.id));
+    members_rename(t, name, new_name);
+    project_repo_renamed(t, name, new_name);
+    return OK;
+}
+
+/* Deletes up to `limit` artifacts of a deleted repository. *ret_done: none is left. */
+static int64_t sweep_one(struct txn *t, int64_t repo_id, int64_t limit, bool *ret_done)
+{
+    struct {
+        const char *path;
+        int64_t blob;
+    } * rows;
+    struct sql *q = sql_txn(t, "SELECT path, blob_id FROM artifact WHERE repo_id = ? LIMIT ?");
+    int64_t n = 0;
+
+    rows = arena_alloc(txn_arena(t), (size_t)limit * sizeof *rows);
+    sql_bind(q, "ii", repo_id, limit);
+    while (n < limit && sql_row(q)) {
+        rows[n].path = sql_str(q, 0, txn_arena(t));
+        rows[n++].blob = sql_int(q, 1);
+    }
+    sql_end(q);
+    for (int64_t i = 0; i < n; i++) {
+        check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, rows[i].path));
+        blob_unref(t, rows[i].blob);
+    }
+    *ret_done = n < limit;
+    return n;
+}
+
+enum err op_repo_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    int64_t limit = arg_int(args, "limit", 500), repo_id = 0, swept = 0;
+    struct sql *q;
+    bool done = false;
+    enum err e = schema_ready(t, why);
+
+    if (e)
+        return e;
+    if (limit < 1 || limit > 500)
+        return fail(why, ERR_BAD_REQUEST, "repo.sweep: limit is 1 to 500");
+    q = sql_txn(t, "SELECT repo_id FROM repo_sweep LIMIT 1");
+    if (sql_row(q))
+        repo_id = sql_int(q, 0);
+    sql_end(q);
+    if (repo_id) {
+        swept = sweep_one(t, repo_id, limit, &done);
+        if (done && cooldown_forget(t, repo_id, limit - swept) &&
+            upstream_forget(t, repo_id, limit - swept) && retired_forget(t, repo_id, limit - swept) &&
+            deleted_forget(t, repo_id, limit)) {
+            stats_drop(t, repo_id);
+            alias_hide_all(t, repo_id);
+            check(!sql_do(t, "DELETE FROM repo_sweep WHERE repo_id = ?", "i", repo_id));
+        }
+    }
+    alias_purge(t);
+    q = sql_txn(t, "SELECT 1 FROM repo_sweep LIMIT 1");
+    *ret_result = json_pack("{s:I, s:b}", "swept", (json_int_t)swept, "more", sql_row(q));
+    sql_end(q);
+    return OK;
+}
