@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "api/internal.h"
-#include "api/repositories.h"
+#include "api/repositories/repositories.h"
 #include "pantera/text.h"
 
 /* No inline scripts or styles, nothing from other servers. "trusted-types 'none'" also stops our own scripts

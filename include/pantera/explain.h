@@ -3,7 +3,7 @@
  * What:     GET /api/v1/explain rehearses a request (http_rehearse): the functions that decide real
  *           requests run and note here what they find. So an explanation cannot differ from the real
  *           answer. Ordinary requests have no explanation, and explain() does nothing for them.
- * Not here: who may see a step, and what would fix it (api/explain.c).
+ * Not here: who may see a step, and what would fix it (api/repository_port/explain.c).
  * Threads:  the worker's loop. */
 #ifndef PANTERA_EXPLAIN_H
 #define PANTERA_EXPLAIN_H

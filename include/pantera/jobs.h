@@ -2,7 +2,7 @@
 /* pantera/jobs.h: runs long jobs for the whole cluster: backups, restores, checks of the stores.
  * What:    the operation job.start (meta_job.h) creates a job, on any node. The leader runs it on a
  *          thread of its own. If the leader changes, the new one runs it again from its progress.
- * Not:     the endpoints (api/jobs.c).
+ * Not:     the endpoints (api/operate/jobs.c).
  * Threads: worker 0 calls jobs_start and jobs_stop. */
 #ifndef PANTERA_JOBS_H
 #define PANTERA_JOBS_H

@@ -2,7 +2,8 @@
 /* pantera/meta_audit.h: lists the audit log, and proves that nobody has edited it.
  * What:    storage/meta/audit/audit_record.c writes the rows in the same transaction as the change that
  *          they record.
- * Not:     which changes are recorded (storage/meta/audit/audit.def), who may read them (api/audit.c).
+ * Not:     which changes are recorded (storage/meta/audit/audit.def), who may read them
+ *          (api/operate/audit.c).
  * Threads: the reader's. */
 #ifndef PANTERA_META_AUDIT_H
 #define PANTERA_META_AUDIT_H

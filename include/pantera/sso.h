@@ -3,7 +3,7 @@
  * nonce.
  * What:    one implementation of OpenID Connect. The provider types okta, keycloak and oidc differ
  *          only in their configuration.
- * Not:     rows (meta_provider.h), HTTP bodies (api/providers.c).
+ * Not:     rows (meta_provider.h), HTTP bodies (api/accounts/providers.c).
  * Threads: the worker's loop. Callbacks may run inside the call, and do not run if the request has
  *          ended. Their strings are valid until they return.
  * Errors:  log `why` of sso_exchange, but tell the client only that the sign-in failed. */

@@ -39,7 +39,8 @@ enum { UPSTREAM_REMOTES = 16 }; /* largest number in a repository */
 
 /* Checks "remotes" in a proxy's configuration: each is {url, username?, password?, token?, auth_host?,
  * refuses_unknown?, priority?}. BAD_REQUEST names unknown keys. `cache` {"enabled": true} is accepted,
- * because caching is always on. api/repositories.c calls this for every proxy, so formats need not. */
+ * because caching is always on. api/repositories/repositories.c calls this for every proxy, so formats need
+ * not. */
 enum err upstream_check(const json_t *repo, struct why *why);
 /* Reads the remotes from a stored configuration (repository_row.config: {"repo": {...}},
  * sealed), in the order in which to ask them. All strings are the arena's. `aad`:

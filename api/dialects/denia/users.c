@@ -2,8 +2,8 @@
 /* Denia's sessions, users and API tokens. */
 #include <string.h>
 
+#include "api/accounts/users.h"
 #include "api/dialects/denia/denia.h"
-#include "api/users.h"
 #include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/meta_user.h"

@@ -2,8 +2,8 @@
 /* Panguard's Auth Server: what people do with their own account. A session is one of our access tokens. */
 #include <string.h>
 
+#include "api/accounts/mfa.h"
 #include "api/dialects/panguard/panguard.h"
-#include "api/mfa.h"
 #include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/meta_mfa.h"

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Signing in with a provider, in a browser (sso.c) or with a password (sso_password.c).
+ * During a sign-in, req->context points to a struct that begins with a struct sso_attempt. */
+#ifndef API_SIGN_IN_H
+#define API_SIGN_IN_H
+
+#include "pantera/http.h"
+#include "pantera/sso.h"
+
+struct sso_attempt {
+    struct provider provider;
+    const char *name;    /* as the user typed it, or "" */
+    const char *refusal; /* the message for the client if the sign-in fails; the reason is only logged */
+};
+/* --- providers.c: a provider by its type, secrets decrypted; NOT_FOUND, also for `local` --- */
+enum err provider_read(struct http_request *req, const char *type, struct provider *ret, struct why *why);
+/* --- sso.c --- */
+/* The provider has identified `who`: creates or updates the user, sets roles and sends new tokens;
+ * or refuses. */
+void sso_finish(struct http_request *req, const struct sso_identity *who);
+/* Logs the reason. The client gets 503 if this cluster is at fault, 409 if an administrator must
+ * act, and the same 401 for everything else. */
+void sso_fail(struct http_request *req, enum err e, const struct why *why);
+
+/* --- sso_password.c: POST /auth/token of a user who is not local --- */
+/* False: no provider is responsible for this name, so the caller must check the password locally. */
+bool sso_password_try(struct http_request *req, const char *name, const char *password, const char *mfa_code);
+/* True if a provider would be asked for the password of `name`, were it not the name of a local user. */
+bool sso_password_possible(struct http_request *req, const char *name);
+
+/* --- sign_in_delay.c: calls `refuse` later, at a time that does not tell who has checked the password --- */
+void sign_in_refuse_later(struct http_request *req, void (*refuse)(struct http_request *req));
+
+#endif

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Passwords that sign-in providers check.
+ *
+ * The password of a local user never leaves this server. The password of a provider's user is sent
+ * to that provider only. For an unknown name, all providers are tried in the order of their
+ * priority, until one accepts it. */
+#include <string.h>
+
+#include "api/accounts/sign_in.h"
+#include "api/internal.h"
+#include "pantera/limits.h"
+#include "pantera/log.h"
+#include "pantera/meta_user.h"
+
+struct chain {
+    struct sso_attempt attempt; /* with the current provider */
+    struct sso_password given;
+    struct provider providers[PROVIDERS];
+    unsigned count, at;
+    bool unreachable;
+};
+
+/* --- which providers to try --- */
+
+static void collect(struct http_request *req, struct chain *c, const char *only)
+{
+    struct worker *w = worker_of(req);
+    struct provider_row *rows;
+    unsigned count;
+    struct why why = { "" };
+    provider_list(w->reader, &req->arena, &rows, &count);
+    for (unsigned i = 0; i < count; i++) {
+        struct provider *p = &c->providers[c->count];
+        if (strcmp(rows[i].type, PROVIDER_LOCAL) == 0 || (only && strcmp(rows[i].type, only) != 0))
+            continue;
+        if (provider_open(&req->arena, cluster_seal_key(w->cluster), &rows[i], p, &why))
+            log_warn("auth", "%s", why.text);
+        else if (provider_takes_passwords(p) && provider_takes_name(p, c->given.name))
+            c->count++;
+    }
+}
+
+bool sso_password_possible(struct http_request *req, const char *name)
+{
+    struct chain *c = arena_alloc(&req->arena, sizeof *c);
+    c->given.name = name;
+    collect(req, c, NULL);
+    return c->count > 0;
+}
+
+/* --- trying them --- */
+
+static void ask(struct http_request *req);
+
+/* Responds 401 even if a provider cannot be reached. Any other response would reveal which names
+ * are local, because a local user's wrong password is always a 401. The log has the reason. */
+static void refuse(struct http_request *req)
+{
+    const struct chain *c = req->context;
+    struct why why = { "" };
+    sso_fail(req,
+             fail(&why, ERR_UNAUTHORIZED,
+                  c->unreachable ? "a provider can't be asked at the moment"
+                                 : "no provider takes this name and password"),
+             &why);
+}
+
+static void answered(struct http_request *req, enum err e, const struct why *why,
+                     const struct sso_identity *who)
+{
+    struct chain *c = req->context;
+    if (!e || e == ERR_FORBIDDEN)
+        auth_attempt_right(req, c->given.name); /* the password was right */
+    if (!e) {
+        sso_finish(req, who);
+    } else if (e == ERR_FORBIDDEN) {
+        c->attempt.refusal = arena_strdup(&req->arena, why_text(why, e));
+        sso_fail(req, e, why);
+    } else {
+        c->unreachable = c->unreachable || e != ERR_UNAUTHORIZED;
+        log_warn("auth", "request %s: %s does not sign '%s' in: %s", req->id, c->attempt.provider.type,
+                 c->given.name, why_text(why, e));
+        ask(req);
+    }
+}
+
+static void ask(struct http_request *req)
+{
+    struct chain *c = req->context;
+    struct worker *w = worker_of(req);
+    if (c->at == c->count) {
+        sign_in_refuse_later(req, refuse);
+        return;
+    }
+    c->attempt.provider = c->providers[c->at++];
+    sso_password(w->auth, w->client, req, &c->attempt.provider, &c->given, answered);
+}
+
+bool sso_password_try(struct http_request *req, const char *name, const char *password, const char *mfa_code)
+{
+    struct worker *w = worker_of(req);
+    struct chain *c;
+    struct user user;
+    struct why why = { "" };
+    bool known = user_get(w->reader, &req->arena, name, &user, NULL) == OK;
+    if (!*name || !*password || strlen(name) > LIMIT_NAME || strlen(password) > LIMIT_PASSWORD ||
+        (known && strcmp(user.provider, PROVIDER_LOCAL) == 0))
+        return false;
+    c = arena_alloc(&req->arena, sizeof *c);
+    c->given = (struct sso_password){ name, password, mfa_code };
+    collect(req, c, known ? user.provider : NULL);
+    if (!c->count)
+        return false;
+    c->attempt.provider = c->providers[0];
+    c->attempt.name = name;
+    c->attempt.refusal = "Invalid credentials";
+    req->context = c;
+    enum err e = auth_attempt(req, name, &why);
+    if (e) {
+        audit_refused(req, w->cluster, &w->loop, name, "password", why_text(&why, e));
+        reply_refuse(req, e, &why);
+    } else {
+        ask(req);
+    }
+    return true;
+}

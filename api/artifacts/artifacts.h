@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Helpers of the endpoints about artifacts. A function that returns NULL has
+ * already sent the error response. */
+#ifndef API_ARTIFACTS_H
+#define API_ARTIFACTS_H
+
+#include "pantera/api.h"
+#include "pantera/registry.h"
+
+/* The repository in the route, if the caller is allowed to do `action` there. Valid until control
+ * returns to the loop. */
+const struct repo *artifacts_repo(struct http_request *req, enum repo_action action);
+const struct repo *artifacts_repo_named(struct http_request *req, const char *name, enum repo_action action);
+
+enum artifacts_path_kind { PATH_FILE, PATH_ANY, PATH_ROOT_TOO };
+/* Checks and normalises a path from a request body or ?path=. A leading slash is optional. */
+const char *artifacts_path(struct http_request *req, const char *text, enum artifacts_path_kind kind);
+const char *artifacts_query_path(struct http_request *req, enum artifacts_path_kind kind);
+
+void artifacts_missing(struct http_request *req, const char *path); /* 404 */
+/* {"sha256": hex, ...}; a new reference. */
+json_t *artifacts_checksums(const struct digest_values *d);
+/* The shell commands that install an artifact from `repo`, an array; a new reference. `path` NULL: the
+ * release `name` `version`, of which no file is here yet. */
+json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
+                          const char *name, const char *version);
+
+#endif

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sends files to browsers. A request needs the usual credentials or a download
+ * token, which is safe in a URL because it is valid for one file and one minute. All nodes accept
+ * it. It ends early if its user is disabled or revoked. */
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/meta_artifact.h"
+#include "pantera/text.h"
+
+enum { TOKEN_SECONDS = 60 };
+
+/* --- sending --- */
+
+/* RFC 6266: the name in ASCII for all clients, and the real name in UTF-8 if it is different. */
+static const char *disposition(struct arena *a, const char *name)
+{
+    char *ascii = arena_strdup(a, name);
+
+    for (char *c = ascii; *c; c++)
+        if ((unsigned char)*c < 0x20 || (unsigned char)*c > 0x7e || *c == '"' || *c == '\\' || *c == '%')
+            *c = '_';
+    if (strcmp(ascii, name) == 0)
+        return arena_printf(a, "attachment; filename=\"%s\"", ascii);
+    return arena_printf(a, "attachment; filename=\"%s\"; filename*=UTF-8''%s", ascii,
+                        percent_encode(a, name, false));
+}
+
+static void send_file(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct registry_as *as = arena_alloc(&req->arena, sizeof *as);
+    struct why why = { "" };
+
+    if (registry_allowed(worker_of(req)->registry, repo, path, &why)) {
+        reply_fail(req, ERR_FORBIDDEN, &why);
+        return;
+    }
+    as->content_type = "application/octet-stream";
+    as->disposition = disposition(&req->arena, path_file_name(path));
+    if (!registry_get_as(req, repo, path, as, reply_fail))
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+}
+
+void artifacts_download(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL;
+
+    if (path)
+        send_file(req, repo, path);
+}
+
+/* --- download tokens: signatures (auth_sign) that come without the file's path --- */
+
+void artifacts_download_token(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL, *token;
+    struct artifact_row row;
+
+    if (!path)
+        return;
+    if (artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row)) {
+        artifacts_missing(req, path);
+        return;
+    }
+    token = auth_sign(worker_of(req)->auth, req,
+                      &(struct signed_request){ repo->id, HTTP_M_GET | HTTP_M_HEAD, path, repo->name },
+                      TOKEN_SECONDS);
+    reply_json(req, 200, json_pack("{s:s, s:i}", "token", token, "expires_in", TOKEN_SECONDS));
+}
+
+void artifacts_download_direct(struct http_request *req)
+{
+    const char *name = req->params[0], *token = query_get(&req->arena, req->query, "token");
+    const struct repo *repo = NULL;
+    struct why why = { "" };
+    enum err e = auth_signed(worker_of(req)->auth, req, token ? token : "", &why);
+
+    if (!e && !may_repo(principal_of(req), name, REPO_READ))
+        e = fail(&why, ERR_FORBIDDEN, "who made the download token may not read this repository any more");
+    if (!e &&
+        (!(repo = registry_repo(worker_of(req)->registry, name)) ||
+         repo->id != principal_of(req)->only->repo_id || !(principal_of(req)->only->methods & req->method)))
+        e = fail(&why, ERR_UNAUTHORIZED, "the download token is for another request");
+    if (e)
+        reply_refuse(req, e, &why);
+    else
+        send_file(req, repo, principal_of(req)->only->path);
+}

@@ -1,0 +1,434 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shows the packages of a repository, in one form for all formats. The metadata has the files of a package,
+ * the packages engine what its publisher says (package_about), and the policy which versions are blocked.
+ *
+ * A package's name can contain slashes, and proxies in front of this server change encoded ones. So the name
+ * is the end of the path, and the version a parameter. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/clock.h"
+#include "pantera/document.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
+#include "pantera/meta_cooldown.h"
+#include "pantera/meta_notation.h"
+#include "pantera/meta_package.h"
+#include "pantera/meta_upstream.h"
+#include "pantera/package.h"
+#include "pantera/tether.h"
+#include "pantera/text.h"
+
+enum { LIST_MOST = 1000, FILES_MOST = 1000, LONG_AGO_MS = 1 };
+#define OPENED_MOST MIB(16) /* larger files are not unpacked for a page */
+
+static void set_date(json_t *object, const char *name, int64_t ms)
+{
+    char text[32];
+
+    if (ms > 0)
+        json_object_set_new(object, name, json_string(clock_rfc3339(ms, text)));
+}
+
+static void set_text(json_t *object, const char *name, const char *text)
+{
+    if (text && *text)
+        json_object_set_new(object, name, json_string(text));
+}
+
+static void add_number(json_t *object, const char *name, int64_t n)
+{
+    json_object_set_new(object, name, json_integer(json_integer_value(json_object_get(object, name)) + n));
+}
+
+/* --- GET /packages --- */
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(((const struct package_row *)a)->name, ((const struct package_row *)b)->name);
+}
+
+/* A page of each member, merged: a name counts once, with the latest version and date of all members. */
+static json_t *list_merge(const struct meta_format *rules, struct package_row *rows, unsigned count,
+                          unsigned limit, bool *ret_more)
+{
+    json_t *items = json_array();
+    unsigned i = 0;
+
+    qsort(rows, count, sizeof *rows, by_name);
+    while (i < count && json_array_size(items) < limit) {
+        struct package_row row = rows[i];
+        for (i++; i < count && strcmp(rows[i].name, row.name) == 0; i++) {
+            if (rules->version_compare ? version_latest_compare(rules, rows[i].latest, row.latest) > 0
+                                       : rows[i].updated_ms > row.updated_ms)
+                row.latest = rows[i].latest;
+            row.updated_ms = rows[i].updated_ms > row.updated_ms ? rows[i].updated_ms : row.updated_ms;
+        }
+        json_t *item = json_pack("{s:s}", "name", row.name);
+        set_text(item, "latest", row.latest);
+        set_date(item, "updated", row.updated_ms);
+        json_array_append_new(items, item);
+    }
+    *ret_more = i < count;
+    return items;
+}
+
+void packages_list(struct http_request *req)
+{
+    struct arena *a = &req->arena;
+    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const char *prefix = query_get(a, req->query, "prefix"), *after = query_get(a, req->query, "after");
+    const char *size = query_get(a, req->query, "limit");
+    long limit = size ? strtol(size, NULL, 10) : 0;
+    unsigned members = 0, count = 0;
+    bool more;
+
+    if (!repo)
+        return;
+    if (limit < 1 || limit > LIST_MOST)
+        limit = LIST_MOST / 10;
+    const struct repo **member = registry_members(worker_of(req)->registry, a, repo, REPO_GROUP);
+    while (member[members])
+        members++;
+    /* One more of each member tells whether there is another page. */
+    struct package_row *rows = arena_alloc(a, (members * ((size_t)limit + 1) + 1) * sizeof *rows);
+    for (; *member; member++)
+        count += package_list(worker_of(req)->reader, a, (*member)->id, prefix ? prefix : "",
+                              after && *after ? after : NULL, (unsigned)limit + 1, rows + count);
+    json_t *items = list_merge(format_rules(repo->type), rows, count, (unsigned)limit, &more);
+    reply_json(req, 200, json_pack("{s:o, s:b}", "items", items, "hasMore", more));
+}
+
+/* --- GET /packages/NAME --- */
+
+struct view {
+    struct repo_ref asked, member; /* a group, and its member that has the package */
+    const char *package, *version; /* version NULL: all */
+    const struct meta_format *rules;
+    struct package_file_row *files;
+    unsigned file_count;
+    bool has_more;    /* there are older files than `files` */
+    json_t *versions; /* by name */
+    json_t *released; /* by version: the time that upstream gives, in ms; the cooldown judges by it */
+};
+
+/* The object about a version; NULL: the caller did not ask for it. */
+static json_t *version_of(const struct view *v, const char *version)
+{
+    json_t *item = json_object_get(v->versions, version);
+
+    if (item || (v->version && (json_object_size(v->versions) || !version_is(v->rules, version, v->version))))
+        return item;
+    item = json_pack("{s:s}", "version", version);
+    json_object_set_new(v->versions, version, item);
+    return item;
+}
+
+/* Files that describe others, such as a wheel's metadata, have the package's name and no version. */
+static bool has_versions(const struct view *v)
+{
+    for (unsigned i = 0; i < v->file_count; i++)
+        if (*v->files[i].version)
+            return true;
+    return false;
+}
+
+static void released_set(const struct view *v, const char *version, int64_t ms)
+{
+    if (ms <= 0)
+        return;
+    json_object_set_new(v->released, version, json_integer(ms));
+    set_date(json_object_get(v->versions, version), "published", ms);
+}
+
+/* The time of caching says nothing about the age of a version. */
+static void upstream_dates_add(struct http_request *req, const struct repo *member, const struct view *v)
+{
+    struct upstream_row row;
+
+    for (unsigned i = 0; repository_kind(member) == REPO_PROXY && i < v->file_count; i++)
+        if (json_object_get(v->versions, v->files[i].version) &&
+            !upstream_row_get(worker_of(req)->reader, &req->arena, member->id, v->files[i].path, &row))
+            released_set(v, v->files[i].version, row.released_ms);
+}
+
+/* The oldest file tells who published a version, and when: files are sorted by date, newest first. */
+static void files_add(struct http_request *req, const struct repo *asked, const struct view *v)
+{
+    bool versioned = has_versions(v);
+
+    for (unsigned i = 0; i < v->file_count; i++) {
+        const struct package_file_row *f = &v->files[i];
+        if (versioned && !*f->version)
+            continue;
+        json_t *item = version_of(v, f->version), *list = json_object_get(item, "files"), *file;
+        set_date(item, "published", f->created_ms);
+        set_text(item, "by", f->owner);
+        add_number(item, "size", f->size);
+        add_number(item, "downloads", f->downloads);
+        if (!v->version)
+            continue;
+        if (!list) {
+            json_object_set_new(item, "files", list = json_array());
+            json_object_set_new(item, "install", artifacts_install(req, asked, f->path, NULL, NULL));
+        }
+        file = json_pack("{s:s, s:s, s:I, s:o}", "path", f->path, "name", path_file_name(f->path), "size",
+                         (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
+        set_date(file, "published", f->created_ms);
+        json_array_append_new(list, file);
+    }
+}
+
+static void releases_show(struct http_request *req, const struct repo *asked, const struct view *v,
+                          const struct releases *all)
+{
+    for (unsigned i = 0; i < all->count; i++) {
+        const struct release *r = &all->list[i];
+        json_t *item = version_of(v, r->version);
+        if (!item)
+            continue;
+        released_set(v, r->version, r->released_ms);
+        set_text(item, "state", r->state == RELEASE_LISTED ? NULL : release_state_name(r->state));
+        set_text(item, "reason", r->state == RELEASE_LISTED ? NULL : r->reason);
+        if (v->version && !json_object_get(item, "install"))
+            json_object_set_new(item, "install", artifacts_install(req, asked, NULL, v->package, r->version));
+    }
+}
+
+/* A version that is blocked, or was, may have no file here. */
+static void decided_add(const struct cooldown_row_of *row, void *arg)
+{
+    json_t *item = version_of(arg, row->version);
+
+    if (item && !json_object_get(item, "published"))
+        set_date(item, "published", row->released_ms);
+}
+
+/* Adds what the policy decides now, also about versions that are not cached. */
+static void blocks_add(struct http_request *req, const struct repo *member, const struct view *v)
+{
+    struct worker *w = worker_of(req);
+    const char *version;
+    json_t *item;
+
+    cooldown_rows(w->reader, member->id, package_key(&req->arena, member->type, v->package), decided_add,
+                  (void *)(uintptr_t)v);
+    json_object_foreach (v->versions, version, item) {
+        int64_t released_ms = json_integer_value(json_object_get(v->released, version));
+        struct cooldown_verdict verdict;
+        if (*version)
+            cooldown_decide(w->registry, &req->arena, member, v->package, version, released_ms, &verdict);
+        else /* a block names such a file by its path, and no age applies */
+            cooldown_decide(w->registry, &req->arena, member, v->file_count ? v->files[0].path : v->package,
+                            "", LONG_AGO_MS, &verdict);
+        if (verdict.allowed)
+            continue;
+        json_t *blocked = json_pack("{s:s}", "reason", verdict.reason);
+        set_date(blocked, "until", verdict.until_ms);
+        json_object_set_new(item, "blocked", blocked);
+    }
+}
+
+static const char *text_of(const void *item, const char *key)
+{
+    const char *text = json_string_value(json_object_get(*(json_t *const *)item, key));
+
+    return text ? text : "";
+}
+
+static int newest_first(const void *a, const void *b, void *arg)
+{
+    const struct meta_format *rules = arg;
+    int order =
+        rules->version_compare ? rules->version_compare(text_of(b, "version"), text_of(a, "version")) : 0;
+
+    return order ? order : strcmp(text_of(b, "published"), text_of(a, "published"));
+}
+
+/* The highest versions first, or the newest if versions have no order. */
+static json_t *versions_sort(struct arena *a, const struct meta_format *rules, json_t *versions)
+{
+    const char *name;
+    json_t *item, *list = json_array(), **sorted;
+    size_t n = 0;
+
+    sorted = arena_alloc(a, (json_object_size(versions) + 1) * sizeof(json_t *));
+    json_object_foreach (versions, name, item)
+        sorted[n++] = item;
+    qsort_r(sorted, n, sizeof(json_t *), newest_first, (void *)(uintptr_t)rules);
+    for (size_t i = 0; i < n; i++)
+        json_array_append(list, sorted[i]);
+    return list;
+}
+
+static void tags_add(const struct view *v, json_t *tags)
+{
+    const char *tag;
+    json_t *version;
+
+    json_object_foreach (tags, tag, version) {
+        json_t *item = json_object_get(v->versions, json_string_value(version));
+        if (!json_object_get(item, "tags"))
+            json_object_set_new(item, "tags", json_array());
+        json_array_append_new(json_object_get(item, "tags"), json_string(tag));
+    }
+}
+
+/* --- one version also has the readme and the dependencies that are in its file --- */
+
+struct opening {
+    struct http_request *req; /* NULL: the client has gone */
+    struct work work;
+    const char *format; /* static */
+    json_t *body, *contents;
+    int fd;
+    char path[];
+};
+
+static void open_run(struct work *work)
+{
+    struct opening *o = container_of(work, struct opening, work);
+
+    o->contents = format_contents(o->format, o->path, o->fd);
+    close(o->fd);
+}
+
+static void open_done(struct work *work)
+{
+    struct opening *o = container_of(work, struct opening, work);
+
+    json_object_update_new(json_array_get(json_object_get(o->body, "versions"), 0), o->contents);
+    if (o->req)
+        reply_json(o->req, 200, o->body);
+    else
+        json_decref(o->body);
+    tether_free(o);
+}
+
+static void on_file(enum err e, const struct why *why, int fd, int64_t size, void *arg)
+{
+    struct opening *o = arg;
+
+    o->fd = fd;
+    if (!e && !o->req)
+        close(fd);
+    if (e || !o->req)
+        open_done(&o->work);
+    else
+        work_submit(&o->work, &worker_of(o->req)->loop, open_run, open_done);
+}
+
+/* Takes `body`. */
+static void reply_with_contents(struct http_request *req, const struct repo *member, const struct view *v,
+                                json_t *body)
+{
+    for (unsigned i = 0; v->version && i < v->file_count; i++) {
+        const char *path = v->files[i].path;
+        if (!format_has_contents(member->format, path) || v->files[i].size > (int64_t)OPENED_MOST)
+            continue;
+        struct opening *o = tether_new(sizeof *o + strlen(path) + 1);
+        memcpy(o->path, path, strlen(path) + 1);
+        o->format = format_find(member->format)->name;
+        o->body = body;
+        tether_tie(o, req, &o->req);
+        registry_fd(worker_of(req), member, o->path, OPENED_MOST, on_file, o);
+        return;
+    }
+    reply_json(req, 200, body);
+}
+
+static void on_about(struct http_request *req, const struct package_about *about, void *arg)
+{
+    struct view *v = arg;
+    struct registry *r = worker_of(req)->registry;
+    const struct repo *asked = repo_ref_get(r, &v->asked), *member = repo_ref_get(r, &v->member);
+
+    if (!asked || !member) {
+        artifacts_missing(req, v->package);
+        return;
+    }
+    v->versions = json_object();
+    v->released = json_in(&req->arena, json_object());
+    files_add(req, asked, v);
+    upstream_dates_add(req, member, v);
+    releases_show(req, asked, v, &about->releases);
+    tags_add(v, about->tags);
+    blocks_add(req, member, v);
+    if (json_object_size(v->versions)) {
+        const char *holder = may_see(principal_of(req), member->name) ? member->name : asked->name;
+        json_t *body =
+            json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository", holder,
+                      "versions", versions_sort(&req->arena, v->rules, v->versions));
+        json_object_set_new(body, "hasMore", json_boolean(v->has_more));
+        set_text(body, "summary", about->summary);
+        set_text(body, "readme", v->version ? NULL : about->readme);
+        reply_with_contents(req, member, v, body);
+    } else {
+        artifacts_missing(req, v->package);
+    }
+    json_decref(v->versions);
+}
+
+static void note_any(const struct cooldown_row_of *row, void *arg)
+{
+    (void)row;
+    *(bool *)arg = true;
+}
+
+/* The first member of a group that has files of the package, or has blocked it. Gives the view the member's
+ * spelling of the name and the version. */
+static const struct repo *member_find(struct http_request *req, const struct repo *repo, struct written asked,
+                                      struct view *v)
+{
+    struct worker *w = worker_of(req);
+    struct arena *a = &req->arena;
+
+    v->files = arena_alloc(a, (FILES_MOST + 1) * sizeof *v->files);
+    for (const struct repo **m = registry_members(w->registry, a, repo, REPO_GROUP); *m; m++) {
+        bool known = false;
+        v->package = asked.name;
+        v->version = asked.versions;
+        package_respell(w->reader, a, (*m)->id, (*m)->type, &v->package, &v->version);
+        v->file_count =
+            package_files(w->reader, a, (*m)->id, v->package, v->version, FILES_MOST + 1, v->files);
+        v->has_more = v->file_count > FILES_MOST;
+        v->file_count -= v->has_more;
+        if (!v->file_count && v->version) /* a proxy's index also has versions that are not cached */
+            known = repository_kind(*m) == REPO_PROXY &&
+                    package_files(w->reader, a, (*m)->id, v->package, NULL, 1, v->files);
+        if (!v->file_count && repository_kind(*m) == REPO_PROXY)
+            cooldown_rows(w->reader, (*m)->id, package_key(a, (*m)->type, v->package), note_any, &known);
+        if (v->file_count || known)
+            return *m;
+    }
+    return NULL;
+}
+
+void packages_get(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_READ), *member;
+    struct view *v = arena_alloc(&req->arena, sizeof *v);
+    const struct format *format;
+
+    if (!repo)
+        return;
+    const char *version = query_get(&req->arena, req->query, "version");
+    struct written typed = package_split(&req->arena, repo->type, req->rest);
+    if (version)
+        typed.versions = version;
+    else if (typed.versions) /* a range shows all versions */
+        typed.versions = version_single(&req->arena, format_rules(repo->type), typed.versions);
+    if (!(member = member_find(req, repo, (struct written){ req->rest, version }, v)) &&
+        !(member = member_find(req, repo, typed, v))) {
+        artifacts_missing(req, req->rest);
+        return;
+    }
+    v->rules = format_rules(member->type);
+    v->asked = repo_ref_of(repo);
+    v->member = repo_ref_of(member);
+    format = format_find(member->format);
+    package_about(req, member, v->package, format ? format->about : NULL, on_about, v);
+}

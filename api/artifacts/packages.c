@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Yanks versions and sets the status of hosted packages, if their format knows this. Needs the same
+ * permission as an upload: to write to the repository. */
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+
+enum { REASON = 1024 };
+
+/* The repository in the route, and its format. NULL: the error response has been sent. */
+static const struct format *format_asked(struct http_request *req, const struct repo **ret_repo)
+{
+    const struct repo *repo = artifacts_repo_named(req, req->params[1], REPO_WRITE);
+    const struct format *format = repo ? format_find(repo->format) : NULL;
+    struct why why;
+
+    *ret_repo = repo;
+    if (!repo)
+        return NULL;
+    if (format && strcmp(format->name, req->params[0]) == 0 && format->yank && format->set_status)
+        return format;
+    reply_refuse(req,
+                 fail(&why, ERR_BAD_REQUEST, "'%.100s' is of type '%.40s', which can't do this", repo->name,
+                      repo->type),
+                 &why);
+    return NULL;
+}
+
+/* Reads the optional "reason". False: it is invalid and the error response has been sent. */
+static bool reason_of(struct http_request *req, const json_t *body, const char **ret)
+{
+    bool bad = false;
+
+    *ret = api_string(body, "reason", &bad);
+    if (!bad && (!*ret || strlen(*ret) <= REASON))
+        return true;
+    reply_fail_text(req, ERR_BAD_REQUEST, "'reason' must be a string of at most %d bytes", REASON);
+    return false;
+}
+
+static void yank_body(struct http_request *req, json_t *body)
+{
+    const struct repo *repo;
+    const struct format *format = format_asked(req, &repo);
+    const char *reason;
+
+    if (format && reason_of(req, body, &reason))
+        format->yank(req, repo, req->params[2], req->params[3], true, reason, reply_changed);
+}
+
+void packages_yank_post(struct http_request *req)
+{
+    const struct repo *repo;
+
+    if (!format_asked(req, &repo))
+        return;
+    if (req->has_body)
+        api_body(req, yank_body);
+    else
+        yank_body(req, NULL);
+}
+
+void packages_unyank_post(struct http_request *req)
+{
+    const struct repo *repo;
+    const struct format *format = format_asked(req, &repo);
+
+    if (format)
+        format->yank(req, repo, req->params[2], req->params[3], false, NULL, reply_changed);
+}
+
+static void status_body(struct http_request *req, json_t *body)
+{
+    const struct repo *repo;
+    const struct format *format = format_asked(req, &repo);
+    const char *status, *reason;
+    bool bad = false;
+
+    if (!format || !reason_of(req, body, &reason))
+        return;
+    status = api_string(body, "status", &bad);
+    if (bad || !status)
+        reply_fail_text(req, ERR_BAD_REQUEST, "'status' is required and must be a string");
+    else
+        format->set_status(req, repo, req->params[2], status, reason, reply_changed);
+}
+
+void packages_status_put(struct http_request *req)
+{
+    const struct repo *repo;
+
+    if (format_asked(req, &repo))
+        api_body(req, status_body);
+}

@@ -1,0 +1,431 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Events: what was published, deleted or blocked, and changes of repositories and users. They come from the
+ * audit log, which every node has in the same order. So the id of an event is the same everywhere, and a
+ * client continues on any node where it stopped.
+ *
+ *   audit log → feed: the last events, rendered once for all listeners of a worker → listeners
+ *
+ * A listener has a place in the log and one write under way, not a queue: a slow one costs no more memory. If
+ * the feed no longer has its next event, the listener reads the log itself. */
+#include "api/internal.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/buf.h"
+#include "pantera/clock.h"
+#include "pantera/gen.h"
+#include "pantera/json.h"
+#include "pantera/limits.h"
+#include "pantera/meta_audit.h"
+#include "pantera/text.h"
+
+enum { FEED = 4096, ROWS = 500, LOOK_MS = 50, QUIET_MS = 15000, SLOW_MS = 15000 };
+#define WRITE_MOST KIB(64)
+#define IN_REPOSITORY PERM_COUNT /* no permission, but reading the repository */
+#define OWN PERM_UNSET           /* no permission, but being the actor */
+
+enum { DELETED = -1 };
+
+struct event {
+    int64_t seq;
+    enum permission need;
+    char *repo;      /* of IN_REPOSITORY: the name that the repository had then */
+    bool ends_name;  /* the repository was renamed or deleted by this event */
+    char *repo_now;  /* its name when somebody last asked; NULL: nobody has asked, or it is deleted */
+    int64_t repo_id; /* with repo_now; DELETED if it is deleted */
+    char *actor;     /* of OWN */
+    char *text;      /* NULL: a change that is no event */
+    size_t size;
+};
+
+struct listener { /* the request's memory */
+    struct listener *next, **at;
+    struct http_request *req;
+    int64_t seq; /* the last row of the log that it has passed */
+    uint64_t written_ms, user_stamp, policy_stamp;
+    bool busy;
+    struct buf out;
+};
+
+struct events {
+    struct worker *worker;
+    uv_timer_t timer;
+    struct listener *first;
+    struct event feed[FEED]; /* at seq % FEED: the rows after `last` - FEED, up to `last` */
+    int64_t begin, last;     /* rows from `begin` on are there */
+};
+
+static _Thread_local struct events *mine; /* of this worker */
+
+/* --- from a row to an event --- */
+
+static const struct {
+    const char *action, *type;
+    enum permission need;
+} kinds[] = {
+#define EVENT(action, type, need) { action, type, need },
+#include "api/operate/events.def"
+#undef EVENT
+};
+
+/* A commit publishes files, deletes them, or changes only the index of a package, as a yank does. */
+static const char *commit_type(const json_t *before, const json_t *after)
+{
+    const char *path;
+    json_t *file;
+
+    json_object_foreach ((json_t *)after, path, file)
+        if (!json_equal(file, json_object_get(before, path)))
+            return "artifact_published";
+    return json_object_size(before) > json_object_size(after) ? "artifact_deleted" : "artifact_changed";
+}
+
+/* The event without its framing: {type, timestamp, data}. NULL: the row is no event. */
+static json_t *event_json(const struct audit_row *row, enum permission *ret_need)
+{
+    size_t i = 0, n = sizeof kinds / sizeof *kinds;
+    char time[32];
+
+    while (i < n && strcmp(kinds[i].action, row->action) != 0)
+        i++;
+    if (i == n)
+        return NULL;
+    *ret_need = kinds[i].need;
+    bool commit = strcmp(row->action, "artifact.commit") == 0;
+    json_t *before = commit && row->before ? json_loads(row->before, 0, NULL) : NULL;
+    json_t *after = commit && row->after ? json_loads(row->after, 0, NULL) : NULL;
+    const char *type = commit ? commit_type(before, after) : kinds[i].type,
+               *path = strchr(row->resource, '/');
+    json_t *data = json_object();
+    if (*ret_need == OWN) {
+        json_object_update_new(data, json_loads(row->after, 0, NULL));
+    } else if (*ret_need != IN_REPOSITORY) {
+        json_object_set_new(data, "name", json_string(row->resource));
+    } else {
+        json_object_set_new(
+            data, "repository",
+            json_stringn(row->resource, path ? (size_t)(path - row->resource) : strlen(row->resource)));
+        if (path)
+            json_object_set_new(data, "path", json_string(path + 1));
+    }
+    json_t *files = strcmp(type, "artifact_deleted") == 0 ? before : after;
+    if (json_object_size(files))
+        json_object_set(data, "files", files);
+    json_decref(before);
+    json_decref(after);
+    return json_pack("{s:I, s:s, s:s, s:o}", "id", (json_int_t)row->seq, "type", type, "timestamp",
+                     clock_rfc3339(row->time_ms, time), "data", data);
+}
+
+/* HTML, §9.2.5: the fields `id`, `event` and `data`, and an empty line. */
+static struct event event_make(const struct audit_row *row)
+{
+    struct event e = { .seq = row->seq };
+    json_t *json = event_json(row, &e.need);
+    struct buf b;
+
+    if (!json)
+        return e;
+    const char *repo = json_string_value(json_object_get(json_object_get(json, "data"), "repository"));
+    buf_init(&b, WRITE_MOST);
+    (void)buf_printf(&b, "id: %lld\nevent: %s\ndata: ", (long long)row->seq,
+                     json_string_value(json_object_get(json, "type")));
+    (void)json_write(&b, json, 0);
+    (void)buf_puts(&b, "\n\n");
+    if (!buf_err(&b))
+        e.text = buf_detach(&b, &e.size);
+    buf_free(&b);
+    e.actor = e.need == OWN ? strdup(row->actor) : NULL;
+    e.repo = repo ? strdup(repo) : NULL;
+    e.ends_name = strcmp(row->action, "repo.move") == 0 || strcmp(row->action, "repo.delete") == 0;
+    json_decref(json);
+    return e;
+}
+
+static void event_free(struct event *e)
+{
+    free(e->text);
+    free(e->repo);
+    free(e->repo_now);
+    free(e->actor);
+    *e = (struct event){ 0 };
+}
+
+/* The present name of the event's repository; NULL: it is deleted. Reads the log only for the first
+ * listener, and again after a rename. */
+static const char *repository_now(struct worker *w, struct event *e)
+{
+    const struct repo *repo = e->repo_now ? registry_repo(w->registry, e->repo_now) : NULL;
+    struct arena a;
+
+    if (e->repo_id == DELETED || (repo && repo->id == e->repo_id))
+        return e->repo_now;
+    free(e->repo_now);
+    e->repo_id = DELETED;
+    arena_init(&a);
+    const char *name = audit_repository_now(w->reader, &a, e->repo, e->seq, &e->repo_id);
+    e->repo_now = name ? strdup(name) : NULL;
+    arena_release(&a);
+    return e->repo_now;
+}
+
+/* Roles grant rights on names, and a name can pass to another repository. So an event is for the readers of
+ * its own repository, whatever that is called today. Readers of the old name only hear that it has ended. */
+static bool may_hear_of_repository(struct http_request *req, struct event *e)
+{
+    const struct principal *p = req->principal;
+
+    if (may_repo_any(p, REPO_READ) || (e->ends_name && may_repo(p, e->repo, REPO_READ)))
+        return true;
+    const char *name = repository_now(worker_of(req), e);
+    return name && may_repo(p, name, REPO_READ);
+}
+
+static bool may_hear(struct http_request *req, struct event *e)
+{
+    if (!e->text)
+        return false;
+    if (e->need == OWN)
+        return e->actor && strcmp(e->actor, principal_of(req)->name) == 0;
+    if (e->need == IN_REPOSITORY)
+        return e->repo && may_hear_of_repository(req, e);
+    return may(req->principal, e->need);
+}
+
+/* --- the feed --- */
+
+/* Adds new rows of the log. True: there may be more. */
+static bool feed_read(struct worker *w, struct events *v)
+{
+    struct audit_row *rows;
+    struct arena a;
+    unsigned count;
+
+    arena_init(&a);
+    audit_after(w->reader, &a, v->last, ROWS, &rows, &count);
+    for (unsigned i = 0; i < count; i++) {
+        struct event *place = &v->feed[rows[i].seq % FEED];
+        event_free(place);
+        *place = event_make(&rows[i]);
+        v->last = rows[i].seq;
+    }
+    if (v->begin <= v->last - FEED)
+        v->begin = v->last - FEED + 1;
+    arena_release(&a);
+    return count == ROWS;
+}
+
+/* --- listeners --- */
+
+static void leave(void *arg)
+{
+    struct listener *l = arg;
+    *l->at = l->next;
+    if (l->next)
+        l->next->at = l->at;
+    buf_free(&l->out);
+    if (!mine->first)
+        uv_timer_stop(&mine->timer);
+}
+
+static void add(struct listener *l, struct event *e)
+{
+    if (may_hear(l->req, e))
+        (void)buf_add(&l->out, e->text, e->size);
+    l->seq = e->seq;
+}
+
+/* Events that the feed no longer has, for a listener that comes back after a while. */
+static void add_old(struct worker *w, struct listener *l)
+{
+    struct audit_row *rows;
+    struct arena a;
+    unsigned count;
+
+    arena_init(&a);
+    audit_after(w->reader, &a, l->seq, ROWS, &rows, &count);
+    for (unsigned i = 0; i < count && l->out.length < WRITE_MOST / 2; i++) {
+        struct event e = event_make(&rows[i]);
+        add(l, &e);
+        event_free(&e);
+    }
+    arena_release(&a);
+}
+
+static void pump(struct listener *l);
+
+static void on_sent(struct http_request *req, void *arg)
+{
+    struct listener *l = arg;
+
+    l->busy = false;
+    pump(l);
+}
+
+/* Sends what is new. After a long silence sends only the id, so that a client which may see few events does
+ * not begin far back. */
+static void pump(struct listener *l)
+{
+    struct worker *w = worker_of(l->req);
+    struct events *v = mine;
+    uint64_t now = clock_mono_ms();
+
+    if (l->busy)
+        return;
+    buf_clear(&l->out);
+    if (l->seq + 1 < v->begin)
+        add_old(w, l); /* a step at each look, so that other requests need not wait */
+    while (l->seq + 1 >= v->begin && l->seq < v->last && l->out.length < WRITE_MOST / 2)
+        add(l, &v->feed[(l->seq + 1) % FEED]);
+    if (!l->out.length && now - l->written_ms >= QUIET_MS)
+        (void)buf_printf(&l->out, ": still here\nid: %lld\n\n", (long long)l->seq);
+    if (!l->out.length)
+        return;
+    l->busy = true;
+    l->written_ms = now;
+    http_reply_write(l->req, l->out.data, l->out.length, on_sent, l);
+}
+
+/* A stream ends with the rights with which it began: the client signs in again and continues. */
+static bool is_over(const struct listener *l)
+{
+    const struct principal *p = l->req->principal;
+
+    return l->user_stamp != gen_get(GEN_USER, hash_text(p->name)) ||
+           l->policy_stamp != gen_get(GEN_POLICY, 0) || (p->expires_ms && p->expires_ms <= clock_wall_ms());
+}
+
+static void look(uv_timer_t *timer)
+{
+    struct events *v = mine;
+    uint64_t now = clock_mono_ms();
+    bool more = feed_read(v->worker, v);
+
+    for (struct listener *l = v->first, *next; l; l = next) {
+        next = l->next;
+        if (l->busy && now - l->written_ms > SLOW_MS)
+            http_reply_abort(l->req);
+        else if (!l->busy && is_over(l))
+            http_reply_end(l->req);
+        else
+            pump(l);
+    }
+    check(!uv_timer_start(timer, look, more ? 0 : LOOK_MS, LOOK_MS));
+}
+
+/* --- requests --- */
+
+/* Where the client stopped; -1: it names no place. */
+static int64_t place_of(const struct http_request *req)
+{
+    const char *text = http_header(req, "last-event-id");
+    char *end;
+    long long seq = text ? strtoll(text, &end, 10) : -1;
+
+    return text && *text && !*end && seq >= 0 ? seq : -1;
+}
+
+void events_stream(struct http_request *req, const char *greeting)
+{
+    int64_t seq = place_of(req);
+    struct worker *w = worker_of(req);
+    struct events *v = mine;
+    struct listener *l = arena_alloc(&req->arena, sizeof *l);
+    const struct principal *p = req->principal;
+
+    if (!v->first) { /* nobody has listened for a while, so the feed is old */
+        v->last = audit_last(w->reader);
+        v->begin = v->last + 1;
+        check(!uv_timer_start(&v->timer, look, LOOK_MS, LOOK_MS));
+    }
+    *l = (struct listener){ .next = v->first,
+                            .at = &v->first,
+                            .req = req,
+                            .seq = seq < 0 ? audit_last(w->reader) : seq,
+                            .written_ms = clock_mono_ms(),
+                            .user_stamp = gen_get(GEN_USER, hash_text(p->name)),
+                            .policy_stamp = gen_get(GEN_POLICY, 0) };
+    buf_init(&l->out, 2 * WRITE_MOST);
+    if (l->next)
+        l->next->at = &l->next;
+    v->first = l;
+    http_on_end(req, leave, l);
+    http_set_header(req, "Cache-Control", "no-store");
+    http_set_header(req, "X-Accel-Buffering", "no"); /* nginx would collect the events */
+    http_reply_begin(req, 200, "text/event-stream", -1);
+    if (req->method == HTTP_M_HEAD) {
+        http_reply_end(req);
+        return;
+    }
+    (void)buf_printf(&l->out, "retry: 1000\nid: %lld\n%s\n", (long long)l->seq, greeting);
+    l->busy = true;
+    http_reply_write(req, l->out.data, l->out.length, on_sent, l);
+}
+
+/* For clients that ask now and then: the events after Last-Event-ID, at most ROWS rows of the log further. */
+static void list(struct http_request *req, int64_t seq)
+{
+    struct worker *w = worker_of(req);
+    json_t *items = json_array();
+    struct audit_row *rows;
+    unsigned count = 0;
+
+    if (seq < 0)
+        seq = audit_last(w->reader);
+    else
+        audit_after(w->reader, &req->arena, seq, ROWS, &rows, &count);
+    for (unsigned i = 0; i < count; i++) {
+        struct event e = event_make(&rows[i]);
+        enum permission need;
+        if (may_hear(req, &e))
+            json_array_append_new(items, event_json(&rows[i], &need));
+        seq = rows[i].seq;
+        event_free(&e);
+    }
+    reply_json(req, 200, json_pack("{s:o, s:I}", "items", items, "last", (json_int_t)seq));
+}
+
+void events_get(struct http_request *req)
+{
+    const char *accept = http_header(req, "accept");
+
+    if (accept && strstr(accept, "text/event-stream"))
+        events_stream(req, "");
+    else
+        list(req, place_of(req));
+}
+
+/* --- the worker --- */
+
+void events_start(struct worker *w)
+{
+    mine = calloc(1, sizeof *mine);
+    check(mine && !uv_timer_init(&w->loop.uv, &mine->timer));
+    mine->worker = w;
+}
+
+void api_worker_drain(struct worker *w)
+{
+    for (struct listener *l = mine->first, *next; l; l = next) {
+        next = l->next;
+        if (l->busy)
+            http_reply_abort(l->req);
+        else
+            http_reply_end(l->req);
+    }
+}
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct events *v = container_of((uv_timer_t *)handle, struct events, timer);
+
+    for (unsigned i = 0; i < FEED; i++)
+        event_free(&v->feed[i]);
+    free(v);
+}
+
+void events_stop(void)
+{
+    uv_close((uv_handle_t *)&mine->timer, on_closed);
+}

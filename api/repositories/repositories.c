@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* /api/v1/repositories. The format checks the configuration of its
+ * repositories; the operation checks what depends on other rows, such as members and storage. */
+#include <string.h>
+
+#include "pantera/api.h"
+#include "pantera/document.h"
+#include "pantera/format.h"
+#include "pantera/limits.h"
+#include "pantera/meta_repository.h"
+#include "pantera/meta_secret.h"
+#include "pantera/text.h"
+#include "api/internal.h"
+#include "api/repositories/repositories.h"
+
+bool api_repository(struct http_request *req, const char *name, struct repository_row *ret)
+{
+    bool exists = name_valid(name) && !repository_get(worker_of(req)->reader, &req->arena, name, ret);
+    struct why why;
+
+    if (exists && may_repo(req->principal, name, REPO_READ))
+        return true;
+    reply_refuse(req, refusal_repo(req->principal, name, exists, REPO_READ, &why), &why);
+    return false;
+}
+
+/* Needs no lease check, because the leader has acknowledged the write. */
+static void done_empty(struct http_request *req, json_t *result)
+{
+    (void)result;
+    http_reply(req, 200, NULL, NULL, 0);
+}
+
+/* --- list --- */
+
+struct list {
+    const struct principal *principal;
+    int64_t first, size, total;
+    json_t *items;
+};
+
+static void list_each(const char *name, const char *type, void *arg)
+{
+    struct list *l = arg;
+
+    if (!may_repo(l->principal, name, REPO_READ))
+        return;
+    if (l->total >= l->first && (int64_t)json_array_size(l->items) < l->size)
+        json_array_append_new(l->items, json_pack("{s:s, s:s}", "name", name, "type", type));
+    l->total++;
+}
+
+void repositories_list(struct http_request *req)
+{
+    struct page page;
+    struct list l = { .principal = req->principal, .items = json_array() };
+
+    api_page(req, 20, &page);
+    /* page * size must not overflow: a page that far out is empty. */
+    l.first = page.page > INT64_MAX / page.size ? INT64_MAX : page.page * page.size;
+    l.size = page.size;
+    repository_each(worker_of(req)->reader, query_get(&req->arena, req->query, "type"), page.q, list_each,
+                    &l);
+    reply_json(req, 200, api_page_json(&page, l.items, l.total));
+}
+
+/* --- one --- */
+
+/* Removes members that the caller may not read. If the caller then sends the shortened group back,
+ * repo.put refuses the change. */
+static void members_show(const struct principal *p, json_t *repo)
+{
+    json_t *members = json_object_get(repo, "members");
+
+    for (size_t i = json_array_size(members); i-- > 0;) {
+        const char *name = json_string_value(json_array_get(members, i));
+        if (!name || !may_repo(p, name, REPO_READ))
+            json_array_remove(members, i);
+    }
+}
+
+/* Readers see only type, description and members. Storage, remotes and their user names need the
+ * permission to read configurations. */
+void repositories_get(struct http_request *req)
+{
+    static const char *const shown[] = { "type", "description", "members" };
+    struct repository_row row;
+    json_t *config, *repo, *brief;
+
+    if (!api_repository(req, req->params[0], &row))
+        return;
+    config = json_loads(row.config, 0, NULL);
+    repo = json_object_get(config, "repo");
+    members_show(req->principal, repo);
+    if (may(req->principal, PERM_REPO_GET)) {
+        secrets_mask(&req->arena, cluster_seal_key(worker_of(req)->cluster),
+                     repository_aad(&req->arena, row.id), config);
+        reply_json(req, 200, config ? config : json_object());
+        return;
+    }
+    brief = json_object();
+    for (size_t i = 0; i < sizeof shown / sizeof *shown; i++)
+        if (json_object_get(repo, shown[i]))
+            json_object_set(brief, shown[i], json_object_get(repo, shown[i]));
+    json_decref(config);
+    reply_json(req, 200, json_pack("{s:o}", "repo", brief));
+}
+
+static enum err config_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why)
+{
+    const json_t *repo = json_object_get(body, "repo");
+    const char *type = json_string_value(json_object_get(repo, "type")), *key;
+    const struct format *format;
+    json_t *value;
+    enum err e;
+
+    json_object_foreach ((json_t *)body, key, value)
+        if (strcmp(key, "repo") != 0)
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.100s' is not a key of a repository's "
+                        "configuration",
+                        key);
+    if (!json_is_object(repo))
+        return fail(why, ERR_BAD_REQUEST, "'repo' is required and must be an object");
+    if (!type)
+        return fail(why, ERR_BAD_REQUEST, "'type' is required and must be a string");
+    format = format_of_type(type, NULL);
+    if (!format)
+        return fail(why, ERR_BAD_REQUEST,
+                    "repository type '%.40s' is not supported: use one of %s, or one "
+                    "of them with -proxy or -group",
+                    type, format_types(a));
+    *ret_type = type;
+    e = repository_check(repo, format->fields, why);
+    return !e && format->check ? (format->check)(repo, why) : e;
+}
+
+struct put {
+    const char *expect;
+    int64_t id;
+    const json_t *repo; /* in the body, which lives as long as the request */
+};
+
+static void on_probed(struct http_request *req, const json_t *warnings)
+{
+    if (json_array_size(warnings))
+        reply_json(req, 200, json_pack("{s:O}", "warnings", warnings));
+    else
+        http_reply(req, 200, NULL, NULL, 0);
+}
+
+/* After saving, tries to reach the remotes, so that the administrator sees warnings now and not
+ * when the first build fails. */
+static void saved(struct http_request *req)
+{
+    const struct put *put = req->context;
+
+    remotes_probe(req, put->repo, on_probed);
+}
+
+/* Repeats cooldown.review until it has updated all blocks of this repository, because its cooldown
+ * may have changed. It works in steps to keep log entries small. */
+static void reviewed(struct http_request *req, json_t *result)
+{
+    struct put *put = req->context;
+    const json_t *id = json_object_get(result, "id");
+
+    if (json_is_integer(id))
+        put->id = json_integer_value(id);
+    if (json_is_true(json_object_get(result, "more")))
+        api_propose(req, "cooldown.review", json_pack("{s:I}", "repo_id", (json_int_t)put->id), reviewed);
+    else
+        saved(req);
+}
+
+static void put_body(struct http_request *req, json_t *body)
+{
+    struct put *put = req->context;
+    const struct principal *p = req->principal;
+    struct why why = { "" };
+    const char *type = NULL;
+    enum err e = config_check(&req->arena, body, &type, &why);
+    json_t *args;
+
+    if (e) {
+        reply_fail(req, e, &why);
+        return;
+    }
+    put->repo = json_object_get(body, "repo");
+    args = json_pack("{s:s, s:s, s:O?, s:O, s:s, s:s}", "name", req->params[0], "type", type, "storage",
+                     json_object_get(json_object_get(body, "repo"), "storage"), "config", body, "by", p->name,
+                     "expect", put->expect);
+    api_propose(req, "repo.put", args, reviewed);
+}
+
+/* The needed permission depends on whether the repository exists. `expect` tells the operation what
+ * was found here, so that the permission to update is never enough to create a repository. */
+void repositories_put(struct http_request *req)
+{
+    struct worker *w = worker_of(req);
+    const char *name = req->params[0];
+    struct put *put = arena_alloc(&req->arena, sizeof *put);
+    struct repository_row row;
+    struct why why;
+    bool exists, create = may(req->principal, PERM_REPO_CREATE),
+                 update = may(req->principal, PERM_REPO_UPDATE);
+
+    /* A hidden repository counts as missing, so that the response does not reveal it. */
+    exists = name_valid(name) && !repository_get(w->reader, &req->arena, name, &row) &&
+             may_see(req->principal, name);
+    if (!cluster_current(w->cluster)) {
+        reply_fail(req, ERR_NOT_CURRENT, NULL);
+    } else if (exists ? !update : !create) {
+        reply_fail(req, refusal(req->principal, exists ? PERM_REPO_UPDATE : PERM_REPO_CREATE, &why), &why);
+    } else if (!exists && repo_name_check(name, &why)) {
+        reply_fail(req, ERR_BAD_REQUEST, &why);
+    } else {
+        put->expect = create && update ? "any" : exists ? "update" : "create";
+        req->context = put;
+        api_body(req, put_body);
+    }
+}
+
+void repositories_delete(struct http_request *req)
+{
+    const struct principal *p = req->principal;
+    json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
+
+    api_propose(req, "repo.delete", args, done_empty);
+}
+
+static void move_body(struct http_request *req, json_t *body)
+{
+    const struct principal *p = req->principal;
+    bool bad = false;
+    const char *new_name = api_string(body, "new_name", &bad);
+    struct why why;
+
+    if (bad || !new_name) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'new_name' is required and must be a string");
+        return;
+    }
+    /* The operation answers for a repository that the caller may not read as for a missing one. */
+    if (may_repo(p, req->params[0], REPO_READ) && grants_cover_rename(p, req->params[0], new_name, &why)) {
+        reply_refuse(req, ERR_FORBIDDEN, &why);
+        return;
+    }
+    api_propose(req, "repo.move",
+                json_pack("{s:s, s:s, s:s}", "name", req->params[0], "new_name", new_name, "by", p->name),
+                done_empty);
+}
+
+void repositories_move(struct http_request *req)
+{
+    api_body(req, move_body);
+}
+
+/* --- members --- */
+
+const char *api_url_at(struct http_request *req, int port)
+{
+    const char *host = req->host, *colon = strrchr(host, ':');
+    /* If a ']' follows, the colon is part of an IPv6 address. */
+    size_t n = colon && !strchr(colon, ']') ? (size_t)(colon - host) : strlen(host);
+
+    return arena_printf(&req->arena, "%s://%.*s:%d", req->tls ? "https" : "http", (int)n, host, port);
+}
+
+const char *api_repository_url(struct http_request *req)
+{
+    const struct config *c = worker_of(req)->config;
+    size_t n = c->base_url ? strlen(c->base_url) : 0;
+
+    if (!n)
+        return api_url_at(req, c->port);
+    return arena_strndup(&req->arena, c->base_url, c->base_url[n - 1] == '/' ? n - 1 : n);
+}
+
+void repositories_members(struct http_request *req)
+{
+    struct repository_row row;
+    json_t *config, *list = json_array();
+    const json_t *members, *member;
+    size_t i;
+    bool group;
+
+    if (!api_repository(req, req->params[0], &row)) {
+        json_decref(list);
+        return;
+    }
+    group = strcmp(row.type + type_format_length(row.type), "-group") == 0;
+    config = json_loads(row.config, 0, NULL);
+    members_show(req->principal, json_object_get(config, "repo"));
+    members = json_object_get(json_object_get(config, "repo"), "members");
+    json_array_foreach (members, i, member)
+        if (group && json_is_string(member))
+            json_array_append_new(
+                list, json_sprintf("%s/%s", api_repository_url(req),
+                                   percent_encode(&req->arena, json_string_value(member), false)));
+    reply_json(req, 200, json_pack("{s:s, s:o}", "type", group ? row.type : "not-a-group", "members", list));
+    json_decref(config);
+}

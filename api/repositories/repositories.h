@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Helpers of the endpoints below /api/v1/repositories. */
+#ifndef API_REPOSITORIES_H
+#define API_REPOSITORIES_H
+
+#include "pantera/api.h"
+#include "pantera/meta_repository.h"
+
+/* Finds a repository that the caller may read. False: there is none; the error response has been sent. */
+bool api_repository(struct http_request *req, const char *name, struct repository_row *ret);
+
+/* The URL by which this request came, with another port. No slash at the end. */
+const char *api_url_at(struct http_request *req, int port);
+/* The URL of the repository port: meta.base_url, otherwise this request's host with that port. No
+ * slash at the end. */
+const char *api_repository_url(struct http_request *req);
+
+#endif

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shows which versions the retention rules of a repository would delete now, and which stay.
+ * The job `retention` deletes them (src/jobs/retention.c), by the same verdicts. */
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/retention_preview.h"
+#include "pantera/text.h"
+
+static void on_preview(struct http_request *req, enum err e, const struct why *why,
+                       const struct retention_page *page)
+{
+    if (e) {
+        reply_fail(req, e, why);
+        return;
+    }
+    const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
+    reply_json(req, 200,
+               json_pack("{s:O, s:O, s:s?, s:b}", "items", page->going, "kept", page->kept, "marker", marker,
+                         "hasMore", marker != NULL));
+}
+
+void retention_get(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const char *marker = query_get(&req->arena, req->query, "marker");
+    const char *kept = query_get(&req->arena, req->query, "kept");
+    size_t size;
+
+    if (!repo)
+        return;
+    marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
+    if (!marker)
+        reply_fail_text(req, ERR_BAD_REQUEST, "'marker' is not one of this API's");
+    else if (kept && strcmp(kept, "all") != 0 && strcmp(kept, "spared") != 0)
+        reply_fail_text(req, ERR_BAD_REQUEST, "'kept' must be 'spared' or 'all'");
+    else
+        retention_preview(req, repo->name, marker, kept && strcmp(kept, "all") == 0, on_preview);
+}

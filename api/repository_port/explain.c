@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* GET /api/v1/explain: why a URL is answered as it is, and what the caller can do about it.
+ *
+ *   the URL → this request, as if its client had sent it → the repository port's handler, rehearsed
+ *          → each layer notes its step (explain.h) → the reply is dropped, and its status explained
+ *
+ * The caller sees steps only of repositories on which he has a right; everything else is what the real reply
+ * would tell him too. Only files are not fetched from upstream, which is asked with HEAD. */
+#include <string.h>
+
+#include "api/internal.h"
+#include "api/repository_port/explain_policy.h"
+#include "pantera/document.h"
+#include "pantera/explain.h"
+#include "pantera/limits.h"
+#include "pantera/text.h"
+
+struct asked { /* the request as it came, and the explained one */
+    const char *target, *query, *url;
+    const struct http_header *headers;
+    unsigned header_count;
+    struct explanation explanation;
+    const char *repository, *package; /* NULL: the question was a URL */
+};
+
+/* --- what would help --- */
+
+static json_t *fix(const char *text, const char *method, const char *path, json_t *body)
+{
+    return json_pack("{s:s, s:s, s:s, s:o*}", "text", text, "method", method, "path", path, "body", body);
+}
+
+/* Returns the API request that repairs what a step has found, or NULL if no request can or the caller may not
+ * send it. */
+static json_t *fix_of(struct http_request *req, const struct explanation *e, const struct explain_step *s)
+{
+    const struct principal *p = principal_of(req);
+    struct arena *a = &req->arena;
+    const char *repo =
+        s->repo ? arena_printf(a, "/repositories/%s", percent_encode(a, s->repo, false)) : NULL;
+
+    if (!repo)
+        return NULL;
+    if (strcmp(s->name, "policy") == 0 && s->verdict == EXPLAIN_REFUSED && e->package && e->version &&
+        may(p, PERM_COOLDOWN_WRITE))
+        return fix("release this version", "POST", arena_printf(a, "%s/cooldown/unblock", repo),
+                   json_pack("{s:s, s:s}", "artifact", e->package, "version", e->version));
+    if (strcmp(s->name, "negative cache") == 0 && e->path && may(p, PERM_REPO_REMOVE) &&
+        may_repo(p, s->repo, REPO_DELETE))
+        return fix("ask upstream again for this file", "DELETE",
+                   arena_printf(a, "%s/cache?path=%s", repo, percent_encode(a, e->path, false)), NULL);
+    return NULL;
+}
+
+/* --- the answer --- */
+
+/* JSON has only valid UTF-8. A text may have been cut inside a character, and the URL is anything. */
+static const char *readable(struct arena *a, const char *text)
+{
+    char *copy = text ? arena_strdup(a, text) : NULL;
+
+    for (char *c = copy; c && *c;) {
+        size_t n = utf8_sequence(c, strlen(c));
+        if (!n)
+            *c = '?';
+        c += n ? n : 1;
+    }
+    return copy;
+}
+
+static json_t *step_json(const char *name, enum explain_verdict verdict, const char *repo, const char *text,
+                         json_t *fix)
+{
+    static const char *const words[] = {
+        [EXPLAIN_PASSED] = "passed", [EXPLAIN_SKIPPED] = "skipped", [EXPLAIN_REFUSED] = "refused"
+    };
+    return json_pack("{s:s, s:s, s:s*, s:s, s:o*}", "step", name, "verdict", words[verdict], "repository",
+                     repo, "text", text, "fix", fix);
+}
+
+static json_t *identity(struct http_request *req)
+{
+    const struct principal *p = principal_of(req);
+    static const char *const ways[] = { [TOKEN_NONE] = "a password",
+                                        [TOKEN_ACCESS] = "a session",
+                                        [TOKEN_REFRESH] = "a session",
+                                        [TOKEN_API] = "an API token" };
+
+    return step_json("identity", EXPLAIN_PASSED, NULL,
+                     arena_printf(&req->arena, "you are '%s', signed in with %s", p->name, ways[p->via]),
+                     NULL);
+}
+
+/* The registry notes steps only after the format has checked the permission. So without a step, a 401 or
+ * 403 is about the permission; later it is about a policy. */
+static json_t *steps_json(struct http_request *req, const struct explanation *e, int status, const char *text)
+{
+    const struct principal *p = principal_of(req);
+    json_t *steps = json_array();
+    bool refused = false;
+
+    json_array_append_new(steps, identity(req));
+    if (e->count)
+        json_array_append_new(steps,
+                              step_json("permission", EXPLAIN_PASSED, NULL, "your roles allow it", NULL));
+    for (size_t i = 0; i < e->count; i++) {
+        const struct explain_step *s = &e->steps[i];
+        refused = refused || s->verdict == EXPLAIN_REFUSED;
+        if (!s->repo || may_see(p, s->repo))
+            json_array_append_new(steps, step_json(s->name, s->verdict, s->repo,
+                                                   readable(&req->arena, s->text), fix_of(req, e, s)));
+    }
+    if (status >= 400 && !refused && (!e->count || status != 404))
+        json_array_append_new(steps, step_json(status != 401 && status != 403 ? "repository"
+                                               : e->count                     ? "policy"
+                                                                              : "permission",
+                                               EXPLAIN_REFUSED, NULL, text, NULL));
+    return steps;
+}
+
+static bool has_step(const json_t *steps, const json_t *step)
+{
+    for (size_t i = 0; i < json_array_size(steps); i++)
+        if (json_equal(json_array_get(steps, i), step))
+            return true;
+    return false;
+}
+
+/* An index that leaves versions out is answered with 200, so the rehearsal does not show the policy. */
+static void policy_steps_add(struct http_request *req, struct asked *asked, json_t *steps)
+{
+    const struct explanation *e = &asked->explanation;
+    const struct repo *repo = registry_repo(worker_of(req)->registry, asked->repository);
+    size_t first = e->count;
+
+    if (repo && may_repo(principal_of(req), repo->name, REPO_READ))
+        explain_policy(req, repo, asked->package);
+    for (size_t i = first; i < e->count; i++) {
+        const struct explain_step *s = &e->steps[i];
+        bool seen = may_see(principal_of(req), s->repo);
+        if (!seen && s->verdict != EXPLAIN_REFUSED) /* a download would give the reason too */
+            continue;
+        json_t *step = step_json(s->name, s->verdict, seen ? s->repo : NULL, readable(&req->arena, s->text),
+                                 seen ? fix_of(req, e, s) : NULL);
+        if (!has_step(steps, step)) /* one line for each hidden member would count them */
+            json_array_append(steps, step);
+        json_decref(step);
+    }
+}
+
+/* See http_instead_cb. */
+static void explained(struct http_request *req, int status, const void *body, size_t size, void *arg)
+{
+    struct asked *asked = arg;
+    const struct explanation *e = &asked->explanation;
+    const char *text = status < 400 ? NULL
+                       : e->error   ? e->error
+                                    : arena_strndup(&req->arena, body ? body : "", size < 500 ? size : 500);
+
+    json_t *steps = steps_json(req, e, status, readable(&req->arena, text));
+
+    if (asked->package && status != 401)
+        policy_steps_add(req, asked, steps);
+    req->explanation = NULL;
+    req->error_form = NULL;
+    req->target = asked->target;
+    req->query = asked->query;
+    req->headers = asked->headers;
+    req->header_count = asked->header_count;
+    text = readable(&req->arena, text);
+    reply_json(req, 200,
+               json_pack("{s:s, s:i, s:s*, s:s*, s:s*, s:o}", "url", readable(&req->arena, asked->url),
+                         "status", status, "error", text, "package", readable(&req->arena, e->package),
+                         "version", readable(&req->arena, e->version), "steps", steps));
+}
+
+/* The path and query of a URL; also of one without scheme and host. */
+static const char *path_of(struct arena *a, const char *url)
+{
+    const char *scheme = strstr(url, "://");
+
+    if (scheme && scheme < url + strcspn(url, "/?#"))
+        url = scheme + 3 + strcspn(scheme + 3, "/?#");
+    return arena_printf(a, "%s%.*s", *url == '/' ? "" : "/", (int)strcspn(url, "#"), url);
+}
+
+/* A package's name does not tell its suite. Chooses the first one that clients have fetched through a proxy,
+ * or else the default suite. */
+static const char *suite_choose(struct http_request *req, const struct repo *repo)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct arena *a = &req->arena;
+    const char *configured =
+        json_string_value(json_object_get(json_object_get(repo->config, "repo"), "suite"));
+
+    for (const struct repo **m = registry_members(r, a, repo, REPO_GROUP); *m; m++) {
+        struct registry_entry *suites;
+        unsigned count;
+        bool more;
+        if (repository_kind(*m) == REPO_PROXY &&
+            !registry_list(r, a, *m, "dists", NULL, 1, &suites, &count, &more) && count)
+            return suites->name;
+    }
+    return configured ? configured : repo->name;
+}
+
+/* The URL of the index of `package`. What the caller may not see looks like a repository that does not exist:
+ * its format must not show. */
+static const char *index_url(struct http_request *req, const char *repository, const char *package)
+{
+    const struct repo *repo =
+        may_see(principal_of(req), repository) ? registry_repo(worker_of(req)->registry, repository) : NULL;
+
+    if (!repo)
+        return format_index(&req->arena, "", repository, package);
+    struct written w = explain_package(req, repo, package);
+    const char *url = format_index(&req->arena, repo->format, repository, w.name);
+    if (!strstr(url, "{suite}"))
+        return url;
+    const char *suite = percent_encode(&req->arena, suite_choose(req, repo), true);
+    return text_replace(&req->arena, url, "{suite}", suite);
+}
+
+void explain_get(struct http_request *req)
+{
+    struct arena *a = &req->arena;
+    const char *url = query_get(a, req->query, "url"), *package = query_get(a, req->query, "package");
+    const char *repository = query_get(a, req->query, "repository");
+    struct asked *asked;
+    size_t n;
+
+    bool by_name = !url && repository && *repository && package && *package;
+    if (by_name)
+        url = index_url(req, repository, package);
+    if (!url || !*url || strlen(url) > LIMIT_PATH * 3) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'url' is required, or 'repository' and 'package'");
+        return;
+    }
+    asked = arena_alloc(&req->arena, sizeof *asked);
+    *asked = (struct asked){ .target = req->target,
+                             .query = req->query,
+                             .url = path_of(&req->arena, url),
+                             .headers = req->headers,
+                             .header_count = req->header_count,
+                             .repository = by_name ? repository : NULL,
+                             .package = by_name ? package : NULL };
+    n = strcspn(asked->url, "?");
+    req->target = arena_strndup(&req->arena, asked->url, n);
+    req->query = asked->url[n] ? asked->url + n + 1 : "";
+    req->header_count = 0; /* they are of this request, not of the explained one */
+    auth_hide_keys(req);
+    asked->url = req->target;
+    req->explanation = &asked->explanation;
+    http_rehearse(req, explained, asked);
+    api_repository_rehearse(req);
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Explains which versions of a package the policy holds back. Verdicts come from
+ * cooldown_decide, as those of downloads and package pages do. */
+#include "api/repository_port/explain_policy.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "pantera/clock.h"
+#include "pantera/document.h"
+#include "pantera/explain.h"
+#include "pantera/meta_block.h"
+#include "pantera/meta_cooldown.h"
+#include "pantera/meta_package.h"
+#include "pantera/meta_upstream.h"
+
+enum { STEPS_MOST = 50, LONG_AGO_MS = 1 };
+
+struct inquiry {
+    struct http_request *req;
+    const struct repo *member;
+    const char *name, *version;   /* version NULL: all */
+    const char *held[STEPS_MOST]; /* versions that have a row of the cooldown */
+    unsigned held_count;
+};
+
+struct written explain_package(struct http_request *req, const struct repo *repo, const char *text)
+{
+    struct arena *a = &req->arena;
+    struct written w = package_split(a, repo->type, text), stem = { 0 };
+    const struct meta_format *rules = format_rules(repo->type);
+    const char *no_version = NULL;
+
+    if (w.versions && package_rules(a, repo->type, w.name) != rules) /* the reference without a user */
+        stem = package_split(a, repo->type, arena_printf(a, "%s/%s@", w.name, w.versions));
+    w = stem.name ? stem : w;
+    w.versions = w.versions ? version_single(a, rules, w.versions) : NULL;
+    /* The path of an index can depend on the case in which the package was published. */
+    for (const struct repo **m = registry_members(worker_of(req)->registry, a, repo, REPO_GROUP); *m; m++) {
+        const char *stored = w.name;
+        package_respell(worker_of(req)->reader, a, (*m)->id, (*m)->type, &stored, &no_version);
+        if (strcasecmp(stored, w.name) == 0 && strcmp(stored, w.name) != 0)
+            return (struct written){ stored, w.versions };
+    }
+    return w;
+}
+
+static void on_row(const struct cooldown_row_of *row, void *arg)
+{
+    struct inquiry *q = arg;
+
+    if (!row->allowed && q->held_count < STEPS_MOST &&
+        (!q->version || version_is(format_rules(q->member->type), row->version, q->version)))
+        q->held[q->held_count++] = arena_strdup(&q->req->arena, row->version);
+}
+
+/* Adds a step if the version is held back. `released_ms` 0: a row of the cooldown has the date. */
+static bool refusal_add(const struct inquiry *q, const char *version, int64_t released_ms)
+{
+    struct cooldown_verdict verdict;
+    char until[32];
+
+    cooldown_decide(worker_of(q->req)->registry, &q->req->arena, q->member, q->name, version, released_ms,
+                    &verdict);
+    if (!verdict.allowed)
+        explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "%s %s is blocked%s%s: %s", q->name,
+                version, verdict.until_ms ? " until " : "",
+                verdict.until_ms ? clock_rfc3339(verdict.until_ms, until) : "", verdict.reason);
+    return !verdict.allowed;
+}
+
+/* Whether the cooldown would hold the version back if upstream had released it just now. */
+static bool age_matters(const struct inquiry *q, const char *version)
+{
+    struct cooldown_verdict verdict;
+
+    cooldown_decide(worker_of(q->req)->registry, &q->req->arena, q->member, q->name, version, clock_wall_ms(),
+                    &verdict);
+    return !verdict.allowed;
+}
+
+/* A question must not start the age of a version that this cluster has never seen, so only blocks count
+ * for such a version. */
+static void version_explain(struct inquiry *q)
+{
+    struct meta_reader *r = worker_of(q->req)->reader;
+    struct arena *a = &q->req->arena;
+    struct upstream_row origin = { 0 };
+    struct package_file_row file;
+
+    package_respell(r, a, q->member->id, q->member->type, &q->name, &q->version);
+    bool stored = package_files(r, a, q->member->id, q->name, q->version, 1, &file);
+    const char *version = q->held_count && !stored ? q->held[0] : q->version;
+    if (stored && upstream_row_get(r, a, q->member->id, file.path, &origin))
+        origin.released_ms = 0;
+    if (refusal_add(q, version, stored || q->held_count ? origin.released_ms : LONG_AGO_MS)) {
+        q->req->explanation->package = q->name;
+        q->req->explanation->version = version;
+    } else if (stored || q->held_count || repository_kind(q->member) != REPO_PROXY ||
+               !age_matters(q, version)) {
+        explain(q->req, "policy", q->member->name, EXPLAIN_PASSED, "%s %s is not blocked", q->name, version);
+    } else {
+        explain(q->req, "policy", q->member->name, EXPLAIN_SKIPPED,
+                "no block names %s %s, but the cooldown may hold it back: explain the URL of its file",
+                q->name, version);
+    }
+}
+
+static void on_block(const struct block *b, void *arg)
+{
+    const struct inquiry *q = arg;
+    struct arena *a = &q->req->arena;
+    struct written stem = package_stem(a, q->member->type, q->name);
+
+    if (b->until_ms <= clock_wall_ms() || !block_applies(b, q->member->id, q->member->type) ||
+        q->req->explanation->count >= STEPS_MOST || block_check(a, b, NULL))
+        return;
+    if (stem.name && strcmp(stem.name, b->key) == 0 &&
+        !range_contains(package_rules(a, b->kind, b->key), b->versions, stem.versions))
+        return;
+    explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED, "block %lld holds back %s%s of %s: %s",
+            (long long)b->id, strcmp(b->versions, "*") == 0 ? "all versions" : "the versions ",
+            strcmp(b->versions, "*") == 0 ? "" : b->versions, b->package, b->reason);
+}
+
+static void package_explain(struct inquiry *q, const char *key)
+{
+    struct meta_reader *r = worker_of(q->req)->reader;
+    struct arena *a = &q->req->arena;
+    const char *family = type_family(a, q->member->type), *stem = package_stem(a, q->member->type, key).name;
+
+    blocks_of(r, family, key, on_block, q);
+    if (stem)
+        blocks_of(r, family, stem, on_block, q);
+    for (unsigned i = 0; i < q->held_count; i++)
+        refusal_add(q, q->held[i], 0);
+}
+
+void explain_policy(struct http_request *req, const struct repo *repo, const char *text)
+{
+    struct worker *w = worker_of(req);
+    struct written asked = explain_package(req, repo, text);
+
+    for (const struct repo **m = registry_members(w->registry, &req->arena, repo, REPO_GROUP); *m; m++) {
+        struct inquiry q = { .req = req, .member = *m, .name = asked.name, .version = asked.versions };
+        const char *key = package_key(&req->arena, (*m)->type, asked.name);
+        if (!*key)
+            return;
+        cooldown_rows(w->reader, (*m)->id, key, on_row, &q);
+        if (q.version)
+            version_explain(&q);
+        else
+            package_explain(&q, key);
+    }
+}

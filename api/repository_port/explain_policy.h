@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of an explanation that say which versions of a package are held back. */
+#ifndef API_EXPLAIN_POLICY_H
+#define API_EXPLAIN_POLICY_H
+
+#include "api/internal.h"
+#include "pantera/meta_notation.h"
+
+/* Reads a package as a person wrote it, and spells its name as the index of `repo` does. */
+struct written explain_package(struct http_request *req, const struct repo *repo, const char *text);
+/* Adds steps to req->explanation: the verdict if `text` names one version, otherwise all blocks of the
+ * package and the versions that the cooldown holds back. */
+void explain_policy(struct http_request *req, const struct repo *repo, const char *text);
+
+#endif
