@@ -128,7 +128,7 @@ function(embed_text library name file)
     DEPENDS ${CMAKE_SOURCE_DIR}/${file} ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh VERBATIM)
   target_sources(${library} PRIVATE ${CMAKE_BINARY_DIR}/${name}.c)
 endfunction()
-embed_text(auth common_passwords src/auth/common_passwords.txt)
+embed_text(auth common_passwords src/auth/passwords/common_passwords.txt)
 embed_text(cli cli_help src/cli/help.txt)
 
 file(GLOB MAIN_SOURCES CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*.c)

@@ -189,7 +189,7 @@ void auth_key_make(struct http_request *req,
                                 void *arg),
                    void *arg);
 /* Makes tokens from the credential `p`, signs them on the pool, then calls `done` on the loop, but not if the
- * request has ended. The tokens never allow more than `p` (src/auth/derive.c):
+ * request has ended. The tokens never allow more than `p` (src/auth/tokens/derive.c):
  *   TOKEN_ACCESS alone   if `p` is a token, a copy of it: revoked with it, with at most its scope and expiry
  *   with TOKEN_REFRESH   a session; its access token ends with it (token_session)
  *   TOKEN_API            an API token

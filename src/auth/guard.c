@@ -15,8 +15,8 @@
 #include "pantera/limits.h"
 #include "pantera/meta_token.h"
 #include "pantera/text.h"
-#include "src/auth/login.h"
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
+#include "src/auth/passwords/login.h"
 
 #define INVALID_TOKEN "Invalid or expired token"
 

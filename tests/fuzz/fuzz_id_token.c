@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "pantera/text.h"
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Authority only shrinks: credentials made from others (src/auth/derive.c), changes of accounts
+"""Authority only shrinks: credentials made from others (src/auth/tokens/derive.c), changes of accounts
 (src/auth/account_change.c), and stored secrets whose address changes (storage/meta/secret.c)."""
 
 import base64

@@ -16,7 +16,7 @@
 #include <openssl/rsa.h>
 
 #include "pantera/text.h"
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 #include <cmocka.h>
 

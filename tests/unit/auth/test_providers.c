@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 #include <cmocka.h>
 

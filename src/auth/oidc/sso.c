@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "pantera/clock.h"
-#include "src/auth/login.h"
+#include "src/auth/passwords/login.h"
 
 /* --- the limit of attempts --- */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/auth/oidc_flow.h: communication with OpenID providers. Each sign-in is a `struct flow`.
+/* Communication with OpenID providers. Each sign-in is a `struct flow`.
  * flow_next (oidc.c) requests what is still missing; each response is stored in the flow, and
  * flow_next is called again:
  *
@@ -14,7 +14,7 @@
 
 #include "pantera/buf.h"
 #include "pantera/tether.h"
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 /* --- oidc_fetched.c: endpoints and keys that providers publish; each worker keeps them for an
  *     hour --- */

@@ -6,7 +6,7 @@
 
 #include "pantera/json.h"
 #include "pantera/text.h"
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 enum { EMAIL_BYTES_MOST = 320 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/auth/maintenance.c: the token with which scheduled jobs make backups and change the members of the
+/* The token with which scheduled jobs make backups and change the members of the
  * cluster. It comes from the node's environment and belongs to no user, so no change of an account, of the
  * signing keys or of the metadata ends it. Only routes with PERM_MAINTAIN know it. */
 #include <string.h>

@@ -11,7 +11,7 @@
 #include "pantera/limits.h"
 #include "pantera/meta_provider.h"
 #include "pantera/text.h"
-#include "src/auth/login.h"
+#include "src/auth/passwords/login.h"
 
 /* The claims, one per line. None of them can contain a line break. */
 enum claim { C_VERSION, C_REPO, C_USER, C_EPOCH, C_EXPIRES, C_METHODS, C_TYPE, C_TOKEN, C_PATH, CLAIMS };

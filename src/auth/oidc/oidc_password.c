@@ -10,7 +10,7 @@
 
 #include "pantera/text.h"
 #include "src/auth/internal.h"
-#include "src/auth/oidc_flow.h"
+#include "src/auth/oidc/oidc_flow.h"
 
 bool provider_takes_passwords(const struct provider *p)
 {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "pantera/log.h"
-#include "src/auth/oidc_flow.h"
+#include "src/auth/oidc/oidc_flow.h"
 
 static void finish(struct flow *f, const json_t *userinfo)
 {

@@ -5,7 +5,7 @@
 
 #include "pantera/json.h"
 #include "pantera/meta_secret.h"
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 enum { CONFIG_LIST = 500, CONFIG_TEXT = 2000 };
 

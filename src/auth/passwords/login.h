@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/auth/login.h: functions that guard.c, login.c and signed.c call in each other. */
+/* Functions that guard.c, login.c and signed.c call in each other. */
 #ifndef AUTH_LOGIN_H
 #define AUTH_LOGIN_H
 

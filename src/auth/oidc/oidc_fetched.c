@@ -6,7 +6,7 @@
 
 #include "pantera/clock.h"
 #include "src/auth/internal.h"
-#include "src/auth/oidc_flow.h"
+#include "src/auth/oidc/oidc_flow.h"
 
 enum { KEPT_MS = 3600000 };
 

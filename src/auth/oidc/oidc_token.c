@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "pantera/text.h"
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 enum { COORDINATE_BYTES_MOST = 66, RSA_BITS_LEAST = 2048, RSA_BITS_MOST = 8192 };
 

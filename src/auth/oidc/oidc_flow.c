@@ -5,7 +5,7 @@
 
 #include "pantera/json.h"
 #include "src/auth/internal.h"
-#include "src/auth/oidc_flow.h"
+#include "src/auth/oidc/oidc_flow.h"
 
 enum { ANSWER = 256 << 10 };
 

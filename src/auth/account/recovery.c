@@ -15,7 +15,7 @@
 #include "pantera/meta_user.h"
 #include "pantera/text.h"
 #include "pantera/worker.h"
-#include "src/auth/login.h"
+#include "src/auth/passwords/login.h"
 
 enum { LIFE_MS = 3600 * 1000, EMAIL_MOST = 254, MAILS_WAITING_MOST = 100 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/auth/oidc.h: OpenID Connect: a provider's keys and id_tokens (pure, oidc_token.c). */
+/* OpenID Connect: a provider's keys and id_tokens (pure, oidc_token.c). */
 #ifndef AUTH_OIDC_H
 #define AUTH_OIDC_H
 

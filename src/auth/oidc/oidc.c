@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* OpenID Connect's authorization code flow: makes the URL for the browser, exchanges the code that
  * comes back for an id_token, and verifies it. */
-#include "src/auth/oidc.h"
+#include "src/auth/oidc/oidc.h"
 
 #include <string.h>
 
@@ -10,7 +10,7 @@
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/auth/internal.h"
-#include "src/auth/oidc_flow.h"
+#include "src/auth/oidc/oidc_flow.h"
 
 /* --- the URL for the browser: OIDC Core §3.1.2.1, RFC 7636 §4.3 --- */
 

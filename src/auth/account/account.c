@@ -8,8 +8,8 @@
 #include "pantera/meta_mfa.h"
 #include "pantera/meta_token.h"
 #include "pantera/meta_user.h"
-#include "pantera/worker.h"
 #include "pantera/text.h"
+#include "pantera/worker.h"
 
 #define DAY_MS (24ll * 3600 * 1000)
 

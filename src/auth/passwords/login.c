@@ -3,7 +3,7 @@
  * by the throttle. Equal attempts that arrive during a check wait for its result, so a hundred
  * connections of one build cost one hash. An unknown user takes as long as a known one, so that
  * timing does not reveal names. */
-#include "src/auth/login.h"
+#include "src/auth/passwords/login.h"
 
 #include <stdio.h>
 #include <stdlib.h>
