@@ -49,7 +49,7 @@ foreach(lib libuv openssl raft sqlite3 libjwt jansson libcurl yaml-0.1 libargon2
   pkg_check_modules(${id} REQUIRED IMPORTED_TARGET ${lib})
 endforeach()
 find_package(Threads REQUIRED)
-# cluster/guard.c corrects two versions of libraft, and depends on their structures (docs/adr/0002).
+# cluster/guard/guard.c corrects two versions of libraft, and depends on their structures (docs/adr/0002).
 if(NOT raft_VERSION VERSION_EQUAL 0.15.0 AND NOT raft_VERSION VERSION_EQUAL 0.22.1)
   message(FATAL_ERROR "libraft ${raft_VERSION} can lose acknowledged writes. Install 0.15.0 or 0.22.1.")
 endif()

@@ -9,7 +9,7 @@
 #include <raft/uv.h>
 #include <stdatomic.h>
 
-#include "cluster/guard.h"
+#include "cluster/guard/guard.h"
 #include "pantera/buf.h"
 #include "pantera/cluster.h"
 #include "pantera/cluster_key.h"

@@ -8,7 +8,7 @@
 struct scenario {
     bool groups; /* also two data groups (groups.c) */
     /* Planted defects, to see that the simulation finds them. */
-    unsigned disabled_rules; /* of cluster/guard.h */
+    unsigned disabled_rules; /* of cluster/guard/guard.h */
     bool without_fence;      /* data groups take writes in any state */
 };
 extern struct scenario scenario;

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cluster/guard.h"
+#include "cluster/guard/guard.h"
 
 #define FX_RAFT_MAX 4
 

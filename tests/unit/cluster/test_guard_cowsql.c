@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* These tests check the rules for libraft 0.22 (cluster/guard_cowsql.c). They run server 1 of three on a disk
- * in memory, and play the other two. The test of a numbered rule also shows the defect without it. */
-#include "cluster/guard.h" /* ahead of cmocka.h, whose fail() is a macro */
+/* These tests check the rules for libraft 0.22 (cluster/guard/guard_cowsql.c). They run server 1 of three on
+ * a disk in memory, and play the other two. The test of a numbered rule also shows the defect without it. */
+#include "cluster/guard/guard.h" /* ahead of cmocka.h, whose fail() is a macro */
 #include "cluster/wire.h"
 
 #include <stdarg.h>

@@ -2,7 +2,7 @@
 /* The rules that only libraft's real disk (raft_uv, files in a temporary folder) can show: 1, about
  * lengths, 6, 11, and what a snapshot needs. With the rule the process would have ended; without it the
  * folder no longer holds what was written. */
-#include "cluster/guard.h" /* ahead of cmocka.h, whose fail() is a macro */
+#include "cluster/guard/guard.h" /* ahead of cmocka.h, whose fail() is a macro */
 
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rules 14 and 15 of cluster/guard.h: changes of the members that are lost, and new members. */
+/* Rules 14 and 15 of cluster/guard/guard.h: changes of the members that are lost, and new members. */
 #include "support/fx_raft.h" /* ahead of cmocka.h, whose fail() is a macro */
 
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Every rule of cluster/guard.h twice: with it the property holds, without it the bug of libraft 0.15.0
+/* Every rule of cluster/guard/guard.h twice: with it the property holds, without it the bug of libraft 0.15.0
  * is there to be seen. Rules that the simulated disk can't show are in test_guard_disk.c. */
 #include "support/fx_raft.h" /* ahead of cmocka.h, whose fail() is a macro */
 

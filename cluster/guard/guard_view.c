@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a leader believes of its followers' logs, and they of its own: rules 3, 4, 5, 10 and 15 of guard.h,
  * and early heartbeats. */
-#include "cluster/guard_view.h"
+#include "cluster/guard/guard_view.h"
 
 #include "cluster/wire.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster/guard.h: corrects the defects of Debian's libraft without changing the library.
+/* Corrects the defects of Debian's libraft without changing the library.
  * What:      an interposer of `struct raft_io`, libraft's interface to disk and network. libraft
  *            0.15.0 commits entries of old terms by counting copies, commits nothing under steady
  *            load, continues after a failed disk write, and sends needless snapshots. libraft 0.22.1
@@ -26,8 +26,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/histogram.h"
 #include "pantera/err.h"
+#include "pantera/histogram.h"
 
 /* Bits of guard.disabled_rules. Only tests disable rules, to show that the rule's test can fail. */
 enum guard_rule {

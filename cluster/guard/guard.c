@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster/guard.c: implements the rules of guard.h.
+/* Implements the rules of guard.h.
  *
  * Ticks, messages and finished writes reach libraft between enter() and leave(), so the guard knows
  * when libraft is running. Whatever must not run inside libraft (the barrier of a new term, an
  * early heartbeat, the caller's hooks) runs in leave(). Most rules read and write members of
  * `struct raft`, so guard_view.h has one implementation for each version of libraft. */
-#include "cluster/guard.h"
+#include "cluster/guard/guard.h"
 #include "pantera/clock.h"
 
 #include <link.h>
@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/guard_view.h"
+#include "cluster/guard/guard_view.h"
 #include "cluster/wire.h"
 
 static struct guard *guard_of(const struct raft_io *io)

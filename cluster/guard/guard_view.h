@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster/guard_view.h: the part of the guard that corrects what libraft believes of other logs. Only for
+/* The part of the guard that corrects what libraft believes of other logs. Only for
  * guard.c, which calls these functions around libraft's own. guard_view.c and guard_members.c implement
  * them for libraft 0.15, and guard_cowsql.c implements them for libraft 0.22. */
 #ifndef GUARD_VIEW_H
 #define GUARD_VIEW_H
 
-#include "cluster/guard.h"
+#include "cluster/guard/guard.h"
 
 #ifndef RAFT_VERSION_MINOR
 #define GUARD_FOR_0_15 1

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster/guard_cowsql.c: implements guard_view.h for libraft 0.22, the successor by the cowsql project that
+/* Implements guard_view.h for libraft 0.22, the successor by the cowsql project that
  * Debian 13 has. That version does not need rules 3, 4, 5 and 10, but it needs rules 17 to 22. */
-#include "cluster/guard_view.h"
+#include "cluster/guard/guard_view.h"
 
 #include "cluster/wire.h"
 

@@ -3,7 +3,7 @@
  * dissertation, 4.1). When a new leader replaces an entry with a configuration, libraft 0.15.0 gets this
  * wrong in two ways. It crashes if the configuration before it is only in the snapshot. And after a start it
  * takes the last configuration for a committed one, so it keeps members that the cluster never had. */
-#include "cluster/guard_view.h"
+#include "cluster/guard/guard_view.h"
 #include "pantera/buf.h"
 
 void view_copy_members(struct raft_configuration *to, const struct raft_configuration *from)
