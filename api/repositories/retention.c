@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shows which versions the retention rules of a repository would delete now, and which stay.
- * The job `retention` deletes them (src/jobs/retention.c), by the same verdicts. */
+ * The job `retention` deletes them (src/jobs/retention/retention.c), by the same verdicts. */
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"

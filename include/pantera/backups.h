@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pantera/backups.h: the catalog of the backups in a storage, for the API and for the jobs.
  * What:    lists the folder of the backups, page by page, and reads every manifest.
- * Not:     the layout of a backup, and reading its content (src/jobs/backup.h).
+ * Not:     the layout of a backup, and reading its content (src/jobs/backup/backup.h).
  * Threads: the loop that the store was opened on. Nothing blocks. */
 #ifndef PANTERA_BACKUPS_H
 #define PANTERA_BACKUPS_H

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pantera/format_retention.h: what a format tells retention about the files of a hosted repository.
  * What:     facts only: which names lead to a version, and which files belong to or need other files.
- * Not here: the decision, which src/jobs/verdict.c makes for all formats; the rules (meta_retention.h).
+ * Not here: the decision, which src/jobs/retention/verdict.c makes for all formats; the rules
+ * (meta_retention.h).
  * Names:    a name is a way in which clients reach a version without knowing its number: a tag, a suite, a
  *           platform. Of all versions with the same name, the newest stays. A name is written as the reason
  *           that users read: "the newest version for linux_amd64".

@@ -2,7 +2,7 @@
 /* pantera/meta_retention.h: the retention rules of a repository, and the rows that they judge.
  * What:  `retention` in a repository's configuration is a list of {match?, older_than?, unused_for?,
  *        keep_versions?}. A version goes if one rule fits it in every point.
- * Not:   what stays although a rule fits it (src/jobs/verdict.c).
+ * Not:   what stays although a rule fits it (src/jobs/retention/verdict.c).
  * Words: a version is what the files of a package with the same version have in common. A file without a
  *        version is one by itself. It is as old as its last change.
  * Cost:  retention_changed finds the packages in which a rule can fit since a time, by indexes. A run costs

@@ -4,7 +4,7 @@
 #define JOBS_CHECK_H
 
 #include "pantera/meta_blob.h"
-#include "src/jobs/backup.h"
+#include "src/jobs/backup/backup.h"
 
 struct bad_object {
     struct bad_object *next;

@@ -2,7 +2,7 @@
 /* Which versions the retention rules delete, and that a later run only looks at what can have changed. */
 #include "pantera/meta_retention.h"
 
-#include "src/jobs/verdict.h"
+#include "src/jobs/retention/verdict.h"
 #include "tests/unit/storage/fx_meta.h"
 
 #define DAYS(n) ((n)*DAY_MS)

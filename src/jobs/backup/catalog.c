@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "pantera/limits.h"
-#include "src/jobs/backup.h"
+#include "src/jobs/backup/backup.h"
 
 enum { MANIFEST_BYTES = MIB(1) };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/jobs/preview.c: lists the verdicts of retention for a request (pantera/retention_preview.h). A preview
+/* Lists the verdicts of retention for a request (pantera/retention_preview.h). A preview
  * has a thread and a loop as a job does, but no row. */
 #include "pantera/retention_preview.h"
 
@@ -9,7 +9,7 @@
 #include "pantera/json.h"
 #include "pantera/meta_time.h"
 #include "pantera/tether.h"
-#include "src/jobs/verdict.h"
+#include "src/jobs/retention/verdict.h"
 
 enum { PREVIEWS_MOST = 8 };                                        /* of the process, at a time */
 enum { PAGE_PACKAGES = 2000, PAGE_GOING = 500, PAGE_KEPT = 2000 }; /* a page ends after a whole package */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/jobs/verdict.c: decides which versions of a package go (verdict.h).
+/* Decides which versions of a package go (verdict.h).
  *
  *   files → versions → rank → rules → spare what has a name → spare what others need → the same for builds */
-#include "src/jobs/verdict.h"
+#include "src/jobs/retention/verdict.h"
 
 #include <stdlib.h>
 #include <string.h>

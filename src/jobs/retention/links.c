@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/jobs/links.c: finds out whether a version that stays needs one that the rules would delete
+/* Finds out whether a version that stays needs one that the rules would delete
  * (retention_kind.links).
  *
  * The answer comes from the files themselves, so it also covers what older releases have stored. They are
@@ -14,7 +14,7 @@
 #include "pantera/limits.h"
 #include "pantera/meta_repository.h"
 #include "pantera/text.h"
-#include "src/jobs/verdict.h"
+#include "src/jobs/retention/verdict.h"
 
 #define LINKING_FILE_MOST MIB(16) /* a larger file is not what its name says */
 enum { REMEMBERED_MOST = 200000 };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/jobs/verdict.h: decides which versions retention deletes, for all formats, for the job and for its
+/* Decides which versions retention deletes, for all formats, for the job and for its
  * preview. A version goes if a rule fits it (meta_retention.h), unless it is in use (format_retention.h):
  * a name leads to it, it accompanies a file that stays, or a version that stays needs it.
  * Threads: a job's, because the functions wait for the stores. */

@@ -12,7 +12,7 @@
 #include "pantera/meta_repository.h"
 #include "pantera/meta_retention.h"
 #include "pantera/meta_time.h"
-#include "src/jobs/verdict.h"
+#include "src/jobs/retention/verdict.h"
 
 enum { PACKAGES_AT_ONCE = 1000 };
 

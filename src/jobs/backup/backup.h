@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/jobs/backup.h: how backups lie in a storage. Names of backups begin with their time, and several
+/* How backups lie in a storage. Names of backups begin with their time, and several
  * clusters may share a storage:
  *
  *     backups/NAME.json       the manifest, written last: without it there is no such backup

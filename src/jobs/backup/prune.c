@@ -9,7 +9,7 @@
 
 #include "pantera/log.h"
 #include "pantera/text.h"
-#include "src/jobs/backup.h"
+#include "src/jobs/backup/backup.h"
 
 struct prune {
     struct job *job;

@@ -18,7 +18,7 @@
 #include "pantera/meta_secret.h"
 #include "pantera/registry.h"
 #include "pantera/text.h"
-#include "src/jobs/backup.h"
+#include "src/jobs/backup/backup.h"
 
 enum { SEEN_MS = 1500 }; /* so that a client that waits learns that the restart is near */
 

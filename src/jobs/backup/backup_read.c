@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "pantera/text.h"
-#include "src/jobs/backup.h"
+#include "src/jobs/backup/backup.h"
 
 struct loading {
     struct catalog catalog;

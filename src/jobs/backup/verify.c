@@ -15,7 +15,7 @@
 #include "pantera/meta_backup.h"
 #include "pantera/meta_blob.h"
 #include "pantera/registry.h"
-#include "src/jobs/backup.h"
+#include "src/jobs/backup/backup.h"
 
 struct verification {
     struct job *job;

@@ -7,7 +7,7 @@
  *
  * Objects never change, so the copy of the metadata and the objects fit together whenever they are
  * copied. An attempt that ended early leaves objects that the next one finds. */
-#include "src/jobs/backup.h"
+#include "src/jobs/backup/backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
