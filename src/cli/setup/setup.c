@@ -13,7 +13,7 @@
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
 #include "src/cli/cli.h"
-#include "src/cli/merge.h"
+#include "src/cli/setup/merge.h"
 
 enum { FILE_MOST = 4 << 20 };
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "src/cli/import.h"
+#include "src/cli/import/import.h"
 
 struct dir_source {
     struct import_source source;

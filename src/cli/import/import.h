@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/cli/import.h: the parts of `pantera import`: sources of artifacts, uploads, and output.
+/* The parts of `pantera import`: sources of artifacts, uploads, and output.
  * Everything runs on one thread and loop, except for hashing, which runs on the thread pool. */
 #ifndef SRC_CLI_IMPORT_H
 #define SRC_CLI_IMPORT_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera import DIR|URL REPOSITORY[/FOLDER]`: uploads all files below a folder or an HTML listing
  * to /.import. The user can interrupt it and run it again at any time. docs/guide/import.md. */
-#include "src/cli/import.h"
+#include "src/cli/import/import.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/cli/merge.h: adds settings to the text of a configuration file and keeps everything else. Pure. */
+/* Adds settings to the text of a configuration file and keeps everything else. Pure. */
 #ifndef SRC_CLI_MERGE_H
 #define SRC_CLI_MERGE_H
 

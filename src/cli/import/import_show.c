@@ -6,7 +6,7 @@
 
 #include "pantera/clock.h"
 #include "pantera/limits.h"
-#include "src/cli/import.h"
+#include "src/cli/import/import.h"
 
 static const char *const words[] = { "created", "present", "failed" };
 

@@ -8,7 +8,7 @@
 
 #include "pantera/limits.h"
 #include "pantera/text.h"
-#include "src/cli/import.h"
+#include "src/cli/import/import.h"
 
 enum { DEPTH = 64, TRIES = 8 };
 #define LISTING_BYTES MIB(16)

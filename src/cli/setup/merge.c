@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/cli/merge.c: merges settings into configuration files, line by line or as JSON. */
-#include "src/cli/merge.h"
+/* Merges settings into configuration files, line by line or as JSON. */
+#include "src/cli/setup/merge.h"
 
 #include <jansson.h>
 #include <stdlib.h>

@@ -21,7 +21,7 @@
 #include "pantera/clock.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
-#include "src/cli/import.h"
+#include "src/cli/import/import.h"
 
 enum { TRIES = 12, TRIES_LATER = 200, WAIT_MOST_S = 60 };
 #define ANSWER_BYTES KIB(64)
