@@ -8,8 +8,8 @@
 #include "pantera/http.h"
 #include "pantera/meta_format.h"
 #include "pantera/registry.h"
-#include "pantera/repo_field.h"
 #include "pantera/reply.h"
+#include "pantera/repo_field.h"
 
 struct account_route;
 struct format_clients;
@@ -49,14 +49,15 @@ struct format {
      * format must check its right on the repository (may_repo). `path` has no leading slash and
      * may end in one. */
     void (*handle)(struct http_request *req, const struct repo *repo, const char *path);
-    /* How people, clients and security tools name its packages (src/formats/clients.h), or NULL. */
+    /* How people, clients and security tools name its packages (src/formats/common/clients.h), or NULL. */
     const struct format_clients *clients;
     /* The keys that only repositories of this format have (repo_field.h). NULL: none. */
     const struct repo_field *fields;
     /* Checks what `fields` cannot express in a new configuration. NULL: nothing. */
     enum err (*check)(const json_t *repo_config, struct why *why);
-    /* The routes about accounts and tokens, from the format's routes.def (src/formats/account_routes.h).
-     * Their requests never reach `handle` or `handle_root`. NULL: the format has none. */
+    /* The routes about accounts and tokens, from the format's routes.def
+     * (src/formats/common/account_routes.h). Their requests never reach `handle` or `handle_root`. NULL: the
+     * format has none. */
     const struct account_route *account_routes;
     /* Counts a request against the format's rate limits, before `handle` or an account route gets it.
      * `path` is as for `handle`. False: the response has been sent. NULL: the format has no limits. */

@@ -79,7 +79,8 @@ struct rebuild_order {
 };
 /* As registry_rebuild. Copies the order. */
 void package_rebuild(struct worker *w, const struct repo *repo, const struct rebuild_order *order);
-/* For registry_set_rebuild: calls package_rebuild for the repository's format (src/formats/rebuild.c). */
+/* For registry_set_rebuild: calls package_rebuild for the repository's format
+ * (src/formats/common/rebuild.c). */
 registry_rebuild_fn format_rebuild;
 
 #endif

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "pantera/format.h"
-#include "src/formats/account_routes.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/account_routes.h"
+#include "src/formats/common/clients.h"
 
 #define FORMAT(name) extern const struct format name##_format;
 #include "pantera/strbuf.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "pantera/err.h"
-#include "src/formats/span.h"
+#include "pantera/span.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera setup`: writes the configuration files of a package client, with a new token that is only for this
- * repository. The server knows the files (src/formats/clients.def). All files are checked before the token is
- * made, so that a failure leaves nothing behind. */
+ * repository. The server knows the files (src/formats/common/clients.def). All files are checked before the
+ * token is made, so that a failure leaves nothing behind. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

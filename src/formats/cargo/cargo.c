@@ -11,10 +11,10 @@
 #include "pantera/reply.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
-#include "src/formats/account_routes.h"
-#include "src/formats/semver.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/account_routes.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/semver.h"
+#include "src/formats/common/verbs.h"
 
 #define CRATE_BYTES MIB(256)
 #define API "api/v1/crates"

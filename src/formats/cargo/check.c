@@ -6,7 +6,7 @@
 
 #include "pantera/budget.h"
 #include "src/formats/cargo/cargo.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/semver.h"
 
 #define WILDCARDS "*xX"
 

@@ -11,7 +11,7 @@
 #include "pantera/text.h"
 #include "pantera/toml.h"
 #include "src/formats/cargo/cargo.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/semver.h"
 
 /* --- names --- */
 

@@ -2,8 +2,8 @@
 /* How people, clients and security tools name the packages of conan, and what their files tell. */
 #include <string.h>
 
-#include "src/formats/clients.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/semver.h"
 
 /* --- conan: a package is a reference, NAME/VERSION/USER/CHANNEL, and its versions are revisions --- */
 

@@ -9,10 +9,10 @@
 
 #include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/account_routes.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
+#include "src/formats/common/account_routes.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
 {

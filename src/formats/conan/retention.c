@@ -6,7 +6,7 @@
  *     NAME/VERSION/USER/CHANNEL/REVISION/package/ID/REVISION/FILE */
 #include <string.h>
 
-#include "src/formats/retention.h"
+#include "src/formats/common/retention.h"
 
 enum { REVISION_SEGMENTS = 5, EXPORT_SEGMENTS = 6, BINARY_SEGMENTS = 8 };
 

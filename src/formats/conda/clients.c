@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How people, clients and security tools name the packages of conda, and what their files tell. */
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 const struct notation conda_notation = {
     .name_example = "numpy==1.26.4",

@@ -8,9 +8,9 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
-#include "src/formats/verbs.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
 {

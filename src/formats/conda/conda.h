@@ -5,8 +5,8 @@
 #define FORMATS_CONDA_H
 
 #include "pantera/limits.h"
+#include "pantera/span.h"
 #include "pantera/suite.h"
-#include "src/formats/span.h"
 
 /* names.c: rules of CEP 26. */
 bool conda_name(const char *s);

@@ -2,8 +2,8 @@
 /* src/formats/conda/retention.c: retention keeps the newest version of a package for each platform. */
 #include <string.h>
 
-#include "src/formats/release_names.h"
-#include "src/formats/retention.h"
+#include "src/formats/common/release_names.h"
+#include "src/formats/common/retention.h"
 
 /* The variant is "SUBDIR/BUILD.SUFFIX". */
 static const char *subdir_of(struct arena *a, const struct release *r)

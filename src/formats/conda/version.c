@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "src/formats/common/semver.h"
 #include "src/formats/conda/conda.h"
-#include "src/formats/semver.h"
 
 /* The next run of digits or letters in a component; a missing one is the number 0. */
 struct run {

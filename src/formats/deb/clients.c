@@ -2,7 +2,7 @@
 /* How people, clients and security tools name the packages of deb, and what their files tell. */
 #include <string.h>
 
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 const struct notation deb_notation = {
     .name_example = "curl=7.88.1-10",

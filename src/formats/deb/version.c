@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "src/formats/common/semver.h"
 #include "src/formats/deb/deb.h"
-#include "src/formats/semver.h"
 
 /* "~" comes before everything, even the end; then the end, letters, and other characters. */
 static int weight(const char *s, size_t n)

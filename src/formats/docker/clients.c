@@ -2,7 +2,7 @@
 /* How people, clients and security tools name the packages of docker, and what their files tell. */
 #include <string.h>
 
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 /* In IMAGE:TAG@DIGEST the digest decides, as it does for a pull. */
 static struct written docker_split(struct arena *a, const char *text)

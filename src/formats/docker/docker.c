@@ -7,13 +7,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/json.h"
 #include "pantera/format.h"
+#include "pantera/json.h"
 #include "pantera/text.h"
 #include "pantera/worker.h"
-#include "src/formats/account_routes.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
+#include "src/formats/common/account_routes.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/retention.h"
 
 /* --- answers --- */
 

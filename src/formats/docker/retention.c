@@ -2,8 +2,8 @@
 /* src/formats/docker/retention.c: the tags that are not ordinary versions. */
 #include <string.h>
 
+#include "src/formats/common/retention.h"
 #include "src/formats/docker/docker.h"
-#include "src/formats/retention.h"
 
 /* The digest in a tag like "sha256-HEX.sig", which cosign gives to signatures, attestations and SBOMs, or
  * "sha256-HEX", which is the specification's tag for a list of referrers. */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "pantera/text.h"
-#include "src/formats/retention.h"
+#include "src/formats/common/retention.h"
 
 static void role_of(struct arena *a, const char *path, struct retention_role *ret)
 {

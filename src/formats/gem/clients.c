@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How people, clients and security tools name the packages of gem, and what their files tell. */
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 const struct notation gem_notation = {
     .name_example = "rack@1.3.0",

@@ -11,10 +11,10 @@
 #include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
-#include "src/formats/account_routes.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
+#include "src/formats/common/account_routes.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 
 enum { FORM_MOST = 1 << 16, NAMES = 8 };
 #define API "api/v1/"

@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 #include "src/formats/go/module.h"
 
 /* A module's path can contain '~'. URLs of the GOPROXY protocol write 'A' as "!a". */

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "pantera/reply.h"
-#include "src/formats/listing.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/listing.h"
+#include "src/formats/common/semver.h"
+#include "src/formats/common/verbs.h"
 
 static bool is_version_file(const struct go_path *p)
 {

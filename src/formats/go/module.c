@@ -13,7 +13,7 @@
 #include <wctype.h>
 
 #include "pantera/text.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/semver.h"
 
 /* --- escapes --- */
 

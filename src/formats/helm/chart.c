@@ -11,7 +11,7 @@
 #include "pantera/limits.h"
 #include "pantera/text.h"
 #include "pantera/yaml.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/semver.h"
 
 /* --- versions: semver.org 2.0, as leniently as Helm reads them: "1" and "1.0" are 1.0.0,
  * "2023.09.18" is 2023.9.18 (Masterminds/semver, NewVersion) --- */

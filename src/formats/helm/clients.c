@@ -2,7 +2,7 @@
 /* How people, clients and security tools name the packages of helm, and what their files tell. */
 #include <string.h>
 
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 /* helm's commands write ALIAS/CHART, where the alias is the user's own name for a repository. */
 static struct written helm_split(struct arena *a, const char *text)

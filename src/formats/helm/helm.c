@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/reply.h"
 #include "pantera/document.h"
+#include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/listing.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/listing.h"
+#include "src/formats/common/semver.h"
+#include "src/formats/common/verbs.h"
 
 /* --- GET --- */
 

@@ -7,8 +7,8 @@
 #include "pantera/json.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/hexpm/hexpm.h"
-#include "src/formats/semver.h"
 
 enum { NAME_MOST = 100, RELEASE_MOST = 1 << 20 };
 

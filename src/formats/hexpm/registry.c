@@ -16,8 +16,8 @@
 #include "pantera/limits.h"
 #include "pantera/sign.h"
 #include "pantera/text.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/hexpm/hexpm.h"
-#include "src/formats/semver.h"
 
 #define DOCUMENT_MOST MIB(64)
 

@@ -6,7 +6,7 @@
 
 #include "pantera/json.h"
 #include "pantera/xml.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 /* Gradle writes GROUP:ARTIFACT:VERSION[:CLASSIFIER], and Maven GROUP:ARTIFACT[:TYPE[:CLASSIFIER]]:VERSION,
  * perhaps with a scope behind it. So the version is the first part that begins like one, or else the last. */

@@ -9,11 +9,11 @@
 
 #include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/listing.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/listing.h"
+#include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 #include "src/formats/maven/version.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
 
 /* --- configuration --- */
 

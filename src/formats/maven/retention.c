@@ -11,8 +11,8 @@
 #include "pantera/limits.h"
 #include "pantera/strbuf.h"
 #include "pantera/xml.h"
+#include "src/formats/common/retention.h"
 #include "src/formats/maven/path.h"
-#include "src/formats/retention.h"
 
 enum { EXPANSIONS_MOST = 16, VALUE_MOST = 512 }; /* properties can refer to each other in a circle */
 

@@ -2,7 +2,7 @@
 /* How people, clients and security tools name the packages of npm, and what their files tell. */
 #include <string.h>
 
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 /* npm's URLs write the slash after a scope as "%2f". A scope alone becomes "@scope/", which is refused as
  * the beginning of a name. */

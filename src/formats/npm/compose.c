@@ -15,7 +15,7 @@
 #include "pantera/text.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
-#include "src/formats/span.h"
+#include "pantera/span.h"
 
 struct text {                         /* the parsed text of a source */
     struct span doc;                  /* an object with "versions", or empty */

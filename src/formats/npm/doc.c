@@ -9,12 +9,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "pantera/json.h"
 #include "pantera/arena.h"
 #include "pantera/ids.h"
+#include "pantera/json.h"
 #include "pantera/text.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/npm/names.h"
-#include "src/formats/semver.h"
 
 /* --- times --- */
 

@@ -5,7 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "src/formats/semver.h"
+#include "src/formats/common/semver.h"
 
 /* --- names --- */
 

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/npm/npm.c: checks permissions and calls the file of this folder that handles a path.
  * The paths are those of npm's public registry API and a few more that its clients use. */
+#include "src/formats/common/clients.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/npm/npm.h"
-#include "src/formats/semver.h"
-#include "src/formats/clients.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/reply.h"
 #include "pantera/document.h"
 #include "pantera/format.h"
-#include "src/formats/retention.h"
+#include "pantera/reply.h"
+#include "src/formats/common/retention.h"
 
 void npm_missing(struct http_request *req, enum err e, const struct why *why)
 {

@@ -5,7 +5,7 @@
 
 #include "pantera/package.h"
 #include "pantera/reply.h"
-#include "src/formats/account_routes.h"
+#include "src/formats/common/account_routes.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
 

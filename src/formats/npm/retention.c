@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/npm/retention.c: retention keeps the versions that dist-tags point to. */
 #include "pantera/json.h"
+#include "src/formats/common/retention.h"
 #include "src/formats/npm/names.h"
-#include "src/formats/retention.h"
 
 static enum err tags_read(struct arena *a, const char *data, size_t size, json_t *names, struct why *why)
 {

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "pantera/xml.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 const struct notation nuget_notation = {
     .name_example = "Newtonsoft.Json@13.0.1",

@@ -9,8 +9,8 @@
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "pantera/xml.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/nuget/nuget.h"
-#include "src/formats/semver.h"
 
 enum { ID_LIMIT = 100, NUMBERS = 4 };
 

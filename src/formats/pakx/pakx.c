@@ -9,10 +9,10 @@
 #include "pantera/clock.h"
 #include "pantera/json.h"
 #include "pantera/text.h"
-#include "src/formats/account_routes.h"
-#include "src/formats/semver.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/account_routes.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/semver.h"
+#include "src/formats/common/verbs.h"
 
 #define API "api/v1/"
 #define BUNDLE_BYTES MIB(50)

@@ -8,8 +8,8 @@
 
 #include "pantera/json.h"
 #include "pantera/text.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/verbs.h"
 
 /* Composer shows the reason phrase, and the "warning" of a JSON body. */
 static void php_error(struct http_request *req, struct reply_error *e)

@@ -18,7 +18,7 @@
 #include "pantera/json.h"
 #include "pantera/text.h"
 #include "src/formats/php/php.h"
-#include "src/formats/span.h"
+#include "pantera/span.h"
 
 enum { NESTED_MOST = 32 }; /* files that one included file may name */
 

@@ -6,8 +6,8 @@
 
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/php/php.h"
-#include "src/formats/semver.h"
 
 /* The stabilities that can follow the numbers, longer words first. */
 static const struct {

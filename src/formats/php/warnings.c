@@ -7,7 +7,7 @@
 #include "pantera/budget.h"
 #include "pantera/json.h"
 #include "src/formats/php/php.h"
-#include "src/formats/span.h"
+#include "pantera/span.h"
 
 #define ADVISORIES "security-advisories"
 

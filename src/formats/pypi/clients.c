@@ -2,7 +2,7 @@
 /* How people, clients and security tools name the packages of pypi, and what their files tell. */
 #include <string.h>
 
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 #include "src/formats/pypi/names.h"
 
 /* PEP 440, and Poetry's two signs. */

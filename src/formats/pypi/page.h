@@ -10,7 +10,7 @@
 #include "pantera/arena.h"
 #include "pantera/buf.h"
 #include "pantera/limits.h"
-#include "src/formats/span.h"
+#include "pantera/span.h"
 
 #define PAGE_BYTES MIB(192) /* per index: more than 200,000 files */
 

@@ -13,11 +13,11 @@
 
 #include "pantera/document.h"
 #include "pantera/format.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
 
 /* --- errors --- */
 

@@ -5,9 +5,9 @@
 
 #include "pantera/json.h"
 #include "pantera/text.h"
+#include "src/formats/common/retention.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/pypi.h"
-#include "src/formats/retention.h"
 
 /* "manylinux x86_64" for "lib-1.0-cp312-cp312-manylinux_2_17_x86_64.whl". The version of the system is left
  * out, because it rises over the years while the platform stays the same. NULL: the file is portable. */

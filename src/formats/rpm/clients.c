@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How people, clients and security tools name the packages of rpm, and what their files tell. */
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 const struct notation rpm_notation = {
     .name_example = "curl@7.76.1-26.el9",

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/rpm/retention.c: retention keeps the newest version for each architecture, and the uploaded
  * metadata, such as groups and advisories. */
-#include "src/formats/release_names.h"
-#include "src/formats/retention.h"
+#include "src/formats/common/release_names.h"
+#include "src/formats/common/retention.h"
 
 static const char *place_of(struct arena *a, const struct release *r)
 {

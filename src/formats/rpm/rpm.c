@@ -9,9 +9,9 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
-#include "src/formats/verbs.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 
 enum { DEPTH_MOST = 8 };
 

@@ -3,8 +3,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "src/formats/common/semver.h"
 #include "src/formats/rpm/rpm.h"
-#include "src/formats/semver.h"
 
 static const char *separators_skip(const char *s, const char *end)
 {

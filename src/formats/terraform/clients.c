@@ -2,7 +2,7 @@
 /* How people, clients and security tools name the packages of terraform, and what their files tell. */
 #include <string.h>
 
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 /* Configurations name a provider [HOST/]NAMESPACE/TYPE and a module [HOST/]NAMESPACE/NAME/SYSTEM. */
 static struct written terraform_split(struct arena *a, const char *text)

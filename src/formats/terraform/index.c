@@ -16,7 +16,7 @@
 #include "pantera/sign.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/terraform/terraform.h"
 
 /* Variants begin with the version. */

@@ -11,10 +11,10 @@
 #include "pantera/sign.h"
 #include "pantera/strbuf.h"
 #include "pantera/text.h"
-#include "src/formats/semver.h"
-#include "src/formats/verbs.h"
-#include "src/formats/clients.h"
-#include "src/formats/retention.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/retention.h"
+#include "src/formats/common/semver.h"
+#include "src/formats/common/verbs.h"
 
 enum { URL_SECONDS = 3600 }; /* a client can load other providers before it comes to this one */
 

@@ -8,7 +8,7 @@
 #include "pantera/archive.h"
 #include "pantera/json.h"
 #include "pantera/text.h"
-#include "src/formats/semver.h"
+#include "src/formats/common/semver.h"
 #include "src/formats/terraform/terraform.h"
 
 enum { WORD_LIMIT = 64 };

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The pure parts of npm: names, versions, paths; the scanner of a publish; the document and what is read of
  * it. */
+#include "src/formats/common/semver.h"
 #include "src/formats/npm/audit.h"
 #include "src/formats/npm/compose.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
-#include "src/formats/semver.h"
 
 #include "pantera/text.h"
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "src/formats/span.h"
+#include "pantera/span.h"
 
 static bool reads(const char *text)
 {

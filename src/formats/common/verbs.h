@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/verbs.h: calls a format's handler for a request's method and path, after a permission check.
+/* Calls a format's handler for a request's method and path, after a permission check.
  * Not here: authentication (the guard). */
 #ifndef FORMATS_VERBS_H
 #define FORMATS_VERBS_H

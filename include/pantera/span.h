@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/span.h: reads JSON without building a tree, because the index of one package can have
+/* Reads JSON without building a tree, because the index of one package can have
  * a hundred megabytes, and its tree would need a gigabyte.
  * What:    span_read validates a whole text once; afterwards its objects can be walked.
  * Not:     the meaning of values (span_json makes a tree of a small value).

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/setup.c: fills in the configuration files of clients.def. Some clients run their configuration
+/* Fills in the configuration files of clients.def. Some clients run their configuration
  * as code, and anybody with the permission chooses a repository's name. So the name is only filled in
  * percent-encoded, or as {id} without special characters. */
 #include <ctype.h>
@@ -17,7 +17,7 @@ static const struct {
 #define OWN "own"
 #define PULL(...)
 #define SETUP(client, formats, path, how, text) { #client, formats, path, how, text },
-#include "src/formats/clients.def"
+#include "src/formats/common/clients.def"
 #undef SETUP
 #undef PULL
 };

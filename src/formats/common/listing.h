@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/listing.h: folder listings, for all formats with browsable repositories. */
+/* Folder listings, for all formats with browsable repositories. */
 #ifndef FORMATS_LISTING_H
 #define FORMATS_LISTING_H
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/span.c: a parser for RFC 8259 without a tree and without recursion. */
-#include "src/formats/span.h"
+/* A parser for RFC 8259 without a tree and without recursion. */
+#include "pantera/span.h"
 
 #include <string.h>
 

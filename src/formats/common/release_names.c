@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/release_names.c: tells retention for which suites and platforms a package has releases. */
-#include "src/formats/release_names.h"
+/* Tells retention for which suites and platforms a package has releases. */
+#include "src/formats/common/release_names.h"
 
 enum err release_names(struct arena *a, const char *data, size_t size, release_place *place, json_t *names,
                        struct why *why)

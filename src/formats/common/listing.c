@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/listing.c: lists a folder as HTML, as JSON or as text with one path per line. Pages:
+/* Lists a folder as HTML, as JSON or as text with one path per line. Pages:
  * ?limit= (1000 by default and at most) and ?after=, the last name of the previous page, with its
  * slash if it is a folder. A Link header (RFC 8288) leads to the next page. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/reply.h"
 #include "pantera/buf.h"
 #include "pantera/clock.h"
+#include "pantera/json.h"
 #include "pantera/limits.h"
+#include "pantera/reply.h"
 #include "pantera/text.h"
-#include "src/formats/listing.h"
+#include "src/formats/common/listing.h"
 
 enum { LISTING_LIMIT = 1000 };
 #define LISTING_BYTES MIB(8) /* enough for 1000 names of maximal length */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/account_routes.h: the routes of a format that concern accounts and tokens. A format lists them
+/* The routes of a format that concern accounts and tokens. A format lists them
  * in its routes.def, and account_routes.c checks each row's permission before the handler runs.
  *
  *     ROUTE(method, path, permission, right, handler)

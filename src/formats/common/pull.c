@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/pull.c: fills in the download commands of clients.def. Users paste them into shells, and
+/* Fills in the download commands of clients.def. Users paste them into shells, and
  * uploaders choose the paths, so every word with special characters is quoted. */
 #include <ctype.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 #include "pantera/format.h"
 #include "pantera/limits.h"
 #include "pantera/text.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 /* --- coordinates from paths --- */
 
@@ -101,7 +101,7 @@ static const struct {
 } rows[] = {
 #define PULL(format, lines) { #format, lines },
 #define SETUP(...)
-#include "src/formats/clients.def"
+#include "src/formats/common/clients.def"
 #undef PULL
 #undef SETUP
 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/verbs.c: chooses the handler, and knows which methods proxies and groups support. */
-#include "src/formats/verbs.h"
+/* Chooses the handler, and knows which methods proxies and groups support. */
+#include "src/formats/common/verbs.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/release_names.h: retention_kind.names for formats that store a list of releases. Pure. */
+/* retention_kind.names for formats that store a list of releases. Pure. */
 #ifndef FORMATS_RELEASE_NAMES_H
 #define FORMATS_RELEASE_NAMES_H
 

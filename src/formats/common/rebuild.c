@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/rebuild.c: finds out how a format rebuilds its indexes (pantera/rebuild.h). The program does
+/* Finds out how a format rebuilds its indexes (pantera/rebuild.h). The program does
  * not link if a format of formats.def does not say it. */
 #include "pantera/rebuild.h"
 

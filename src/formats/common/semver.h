@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/semver.h: the rules of semver.org that several ecosystems share.
+/* The rules of semver.org that several ecosystems share.
  * Not here: what an ecosystem accepts besides. */
 #ifndef FORMATS_SEMVER_H
 #define FORMATS_SEMVER_H

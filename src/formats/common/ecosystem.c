@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/ecosystem.c: translates the names that security tools give packages into ours: package URLs
+/* Translates the names that security tools give packages into ours: package URLs
  * (ECMA-427) and records of the Open Source Vulnerability format (OSV schema 1.6). */
 #include <string.h>
 #include <strings.h>
@@ -8,7 +8,7 @@
 #include "pantera/json.h"
 #include "pantera/meta_notation.h"
 #include "pantera/text.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 enum { VERSION_BYTES = 240 };
 enum { RANGE_BYTES = 1000 }; /* a longer list of versions continues in another subject */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/retention.h: the values of format.retention. Each is in the retention.c of its format. */
+/* The values of format.retention. Each is in the retention.c of its format. */
 #ifndef FORMATS_RETENTION_H
 #define FORMATS_RETENTION_H
 

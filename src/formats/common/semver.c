@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/semver.c: versions of semver.org 2.0.0: their form (§2, §9, §10) and their order (§11). */
-#include "src/formats/semver.h"
+/* Versions of semver.org 2.0.0: their form (§2, §9, §10) and their order (§11). */
+#include "src/formats/common/semver.h"
 
 #include <ctype.h>
 #include <stdlib.h>

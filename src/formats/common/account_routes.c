@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/account_routes.c: the entrance to every format. It finds a request's row in the format's
+/* The entrance to every format. It finds a request's row in the format's
  * routes.def and checks the row's permission, so that no handler has to. Other requests go to the format. */
-#include "src/formats/account_routes.h"
+#include "src/formats/common/account_routes.h"
 
 #include <string.h>
 
 #include "pantera/strbuf.h"
-#include "src/formats/verbs.h"
+#include "src/formats/common/verbs.h"
 
 static unsigned methods_of(const struct account_route *route)
 {

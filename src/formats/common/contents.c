@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/contents.c: reads the readme and the dependencies from a package's file. The file is the same
+/* Reads the readme and the dependencies from a package's file. The file is the same
  * in hosted repositories and in proxies, whereas their indexes differ. Nothing here validates: a page shows
  * what can be read. */
 #include <fnmatch.h>
@@ -15,7 +15,7 @@
 #include "pantera/text.h"
 #include "pantera/toml.h"
 #include "pantera/yaml.h"
-#include "src/formats/clients.h"
+#include "src/formats/common/clients.h"
 
 enum { DEPENDENCIES_MOST = 1000 };
 
