@@ -2,7 +2,7 @@
 /* The pure parts of npm: names, versions, paths; the scanner of a publish; the document and what is read of
  * it. */
 #include "src/formats/common/semver.h"
-#include "src/formats/npm/audit.h"
+#include "src/formats/npm/audit/audit.h"
 #include "src/formats/npm/compose.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"

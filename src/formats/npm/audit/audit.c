@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/npm/audit.c: npm audit asks for the advisories about the packages of a project. Only upstream
+/* npm audit asks for the advisories about the packages of a project. Only upstream
  * knows them, but it must not learn the names of private packages, which are in the same list.
  *
  *   pool   unpack and read the list, collect its names
@@ -14,7 +14,7 @@
 #include "pantera/ids.h"
 #include "pantera/json.h"
 #include "pantera/limits.h"
-#include "src/formats/npm/audit.h"
+#include "src/formats/npm/audit/audit.h"
 #include "pantera/tether.h"
 #include "src/formats/npm/npm.h"
 

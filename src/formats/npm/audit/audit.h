@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/npm/audit.h: edits the lists of packages that npm audit sends, so that upstream does
+/* Edits the lists of packages that npm audit sends, so that upstream does
  * not see private names. Pure. Two kinds: `bulk` is {name: [versions]}; the other is a tree of
  * {version, requires, dependencies}. */
 #ifndef NPM_AUDIT_H

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/npm/audit_list.c: reads the names in the lists of npm audit, and writes the lists for
+/* Reads the names in the lists of npm audit, and writes the lists for
  * upstream. */
 #include <string.h>
 
-#include "src/formats/npm/audit.h"
+#include "src/formats/npm/audit/audit.h"
 #include "src/formats/npm/names.h"
 
 /* --- names --- */
