@@ -7,8 +7,8 @@
 #include <time.h>
 
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 
 enum { LINE = 4096 };
 

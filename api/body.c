@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads JSON bodies up to the route's limit. A body must be an object in UTF-8 without duplicate keys. */
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/meta_cooldown.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/meta/policy/cooldown.h"
 
 struct body {
     void (*then)(struct http_request *req, json_t *body);

@@ -8,7 +8,7 @@
 
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 /* No inline scripts or styles, nothing from other servers. "trusted-types 'none'" also stops our own scripts
  * from turning text into HTML, so a package's readme can't run a script, whatever it contains. */

@@ -7,8 +7,8 @@
 #include "api/dialects/dialect.h"
 #include "api/internal.h"
 #include "api/settings.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 
 static struct http_router *router;
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "api/internal.h"
-#include "pantera/log.h"
-#include "pantera/meta_alias.h"
-#include "pantera/meta_secret.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/secret.h"
 
 struct first_start {
     struct worker *worker;

@@ -6,7 +6,7 @@
  * Each worker has its own list, oldest request first, and checks it every few milliseconds unless
  * it is empty. An entry is in its request's memory and leaves the list when the request ends. */
 #include "api/internal.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 enum { LOOK_MS = 5 };
 

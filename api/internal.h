@@ -3,8 +3,8 @@
 #ifndef API_INTERNAL_H
 #define API_INTERNAL_H
 
-#include "pantera/account.h"
 #include "pantera/api.h"
+#include "pantera/auth/account.h"
 #include "pantera/format.h"
 
 #define ROUTE(method, pattern, permission, handler, limit, summary) void handler(struct http_request *req);

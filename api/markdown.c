@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* POST /markdown: parses a readme for the console, which has no Markdown parser of its own (ADR 0011). */
-#include "pantera/markdown.h"
+#include "pantera/parse/markdown.h"
 
 #include <stdatomic.h>
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/tether.h"
+#include "pantera/http/tether.h"
 
 /* Each parser occupies a pool thread, which uploads and sign-ins need too. */
 enum { PARSERS_MOST = 2 };

@@ -52,7 +52,7 @@ static const char *const permissions[PERM_COUNT] = {
     [PERM_MAINTAIN] = "api_admin_permissions:admin",
     [PERM_READER] = "any right on a repository",
 #define PERM(name, domain, action, text) [PERM_##name] = domain ":" action,
-#include "pantera/permissions.def"
+#include "pantera/auth/permissions.def"
 #undef PERM
 };
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 
 /* Higher than any real page, and low enough that offsets cannot overflow. */
 #define LAST_PAGE ((int64_t)1 << 40)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* routes.def as a table. A row without a permission does not compile. */
 #include "api/internal.h"
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 
 #define ROUTE(method, pattern, permission, handler, limit, summary)                                          \
     _Static_assert((int)PERM_##permission != (int)PERM_UNSET, pattern " needs a permission");

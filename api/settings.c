@@ -7,10 +7,10 @@
 
 #include "api/internal.h"
 #include "api/settings.h"
-#include "pantera/clock.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_setting.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/setting.h"
 
 enum kind { FIXED, MS, DURATION, SECONDS, COUNT, BOOL, PATH, LEVEL };
 enum { MOST_PREFIXES = 32 };

@@ -3,8 +3,8 @@
  * the settings' generation before each request, and twice a second for workers without requests. */
 #include "api/internal.h"
 #include "api/settings.h"
-#include "pantera/gen.h"
-#include "pantera/log.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/log.h"
 #include "pantera/upstream.h"
 
 enum { TICK_MS = 500 };

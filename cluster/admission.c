@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 
 enum { WARN_EVERY_S = 60, NO_LEADER_S = 10, LOOK_EVERY_MS = 200, LEAVE_MS = 5000 };
 

@@ -8,11 +8,11 @@
 
 #include "cluster/internal.h"
 #include "cluster/wire.h"
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 struct outcome {
     struct proposal *proposal;

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/limits.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
 
 static void on_propose(struct task *task)
 {

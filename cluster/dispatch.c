@@ -4,8 +4,8 @@
 
 #include "cluster/internal.h"
 #include "cluster/wire.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 
 static bool raft_frame(struct cluster *c, int id, const void *data, size_t size)
 {

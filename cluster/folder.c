@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "cluster/internal.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 void folder_path(const struct cluster_options *o, const char *name, char ret[4096])
 {

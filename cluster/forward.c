@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
 
 struct remote { /* a peer's operation, which we run */
     struct proposal proposal;

@@ -28,8 +28,8 @@
 #include <unistd.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 
 #define ASIDE_FILE "replica.diverged.db"
 

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "cluster/internal.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 void identity_write(struct cluster *c, const char *name, const char *text)
 {

@@ -10,13 +10,13 @@
 #include <stdatomic.h>
 
 #include "cluster/guard/guard.h"
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/histogram.h"
+#include "pantera/base/loop.h"
 #include "pantera/cluster.h"
-#include "pantera/cluster_key.h"
-#include "pantera/histogram.h"
-#include "pantera/loop.h"
+#include "pantera/cluster/key.h"
+#include "pantera/http/tls.h"
 #include "pantera/meta.h"
-#include "pantera/tls.h"
 
 enum {
     MOST_MEMBERS = 16,

@@ -11,9 +11,9 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 enum { TELL_EVERY_MS = 1000, ROTATE_MS = 8000, ID_CHARS = 8, KEY_FRAME_BYTES = MOST_KEYS * 64 };
 /* Release 0.2.0, which knows schemas up to 32, accepts and keeps only four keys. */

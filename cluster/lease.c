@@ -24,7 +24,7 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 enum { NEARLY_THERE = 256 }; /* a member fewer entries behind: acknowledgements already wait for it */
 

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/endpoint.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/endpoint.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
 
 enum {
     REDIAL_MS = 150,

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/endpoint.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/endpoint.h"
+#include "pantera/base/log.h"
 
 enum { JOIN_EVERY_MS = 300, PROMOTE_EVERY_MS = 1000 };
 

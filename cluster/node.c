@@ -10,9 +10,9 @@
 
 #include "cluster/internal.h"
 #include "cluster/wire.h"
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
 
 enum {
     STEP_MS = 20, /* timers of leases, members, deadlines */

@@ -12,7 +12,7 @@
  * This never happens to more members than a majority can do without: every write waits for a majority, so it
  * would only take them away from clients. */
 #include "cluster/internal.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 enum {
     ALWAYS_FAST_US = 10000, /* differences of this size come from schedulers and between zones */

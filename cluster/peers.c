@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 void node_name(int id, char ret[32])
 {

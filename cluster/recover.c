@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "cluster/internal.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 enum { ANSWER_MS = 2000, CLOSED_MS = 500 };
 

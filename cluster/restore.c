@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "cluster/internal.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 #define MARKER "restore"
 

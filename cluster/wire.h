@@ -14,9 +14,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/buf.h"
-#include "pantera/err.h"
-#include "pantera/limits.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/err.h"
+#include "pantera/base/limits.h"
 
 #if defined(RAFT_VERSION_MINOR) && RAFT_VERSION_MINOR > 18 /* new names, same numbers */
 #define RAFT_IO_APPEND_ENTRIES RAFT_APPEND_ENTRIES

@@ -5,7 +5,7 @@ set -eu
 out=$1; shift
 {
   echo '/* Generated from migrations/ by cmake/embed-migrations.sh. */'
-  echo '#include "pantera/migrations.h"'
+  echo '#include "pantera/meta/migrations.h"'
   echo 'const struct migration migrations[] = {'
   last=0
   for file in $(printf '%s\n' "$@" | sort); do

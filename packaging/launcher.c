@@ -9,7 +9,7 @@
 #include <sys/auxv.h>
 #include <unistd.h>
 
-#include "pantera/portable.h"
+#include "pantera/base/portable.h"
 
 /* The folder above bin/. Without /proc, the kernel still tells by which path the launcher was started. */
 static char *archive_folder(void)

@@ -20,8 +20,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
-#include "pantera/log.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
 
 enum { FOR_OTHERS = 077 };
 

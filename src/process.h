@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 
 extern const char panterad_commit[]; /* of the source tree: cmake/commit.sh */
 

@@ -6,13 +6,13 @@
 
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_provider.h"
-#include "pantera/meta_role.h"
-#include "pantera/meta_user.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/provider.h"
+#include "pantera/meta/role.h"
+#include "pantera/meta/user.h"
 
 enum { ACCESS, REFRESH };
 enum { SCOPE_MOST = 2048 }; /* bytes; clients send the token with each request */

@@ -2,14 +2,14 @@
 /* Second factors of local users: enrolling, confirming, checking at sign-in, removing.
  * docs/guide/sso.md. This file checks the code. Before a token is created, an operation on the
  * leader makes sure that the code was not used before. */
-#include "pantera/meta_mfa.h"
+#include "pantera/meta/mfa.h"
 
 #include <string.h>
 
 #include "api/accounts/mfa.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/totp.h"
+#include "pantera/auth/totp.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 
 static const struct seal_key *key_of(struct http_request *req)
 {

@@ -5,7 +5,7 @@
 #define API_MFA_H
 
 #include "api/internal.h"
-#include "pantera/totp.h"
+#include "pantera/auth/totp.h"
 
 /* Checks the caller's password again, and `code` if the caller has a second factor, so that a stolen token is
  * not enough for a change of the account. Refuses API tokens. */

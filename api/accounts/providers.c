@@ -5,10 +5,10 @@
 
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
-#include "pantera/log.h"
-#include "pantera/meta_secret.h"
-#include "pantera/sso.h"
-#include "pantera/text.h"
+#include "pantera/auth/sso.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/secret.h"
 
 /* --- reading --- */
 

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/json.h"
-#include "pantera/meta_role.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/role.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 
 static const char *role_name(struct http_request *req)
 {

@@ -4,8 +4,8 @@
 #ifndef API_SIGN_IN_H
 #define API_SIGN_IN_H
 
+#include "pantera/auth/sso.h"
 #include "pantera/http.h"
-#include "pantera/sso.h"
 
 struct sso_attempt {
     struct provider provider;

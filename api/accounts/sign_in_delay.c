@@ -6,7 +6,7 @@
 
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 enum { STEP_MS = 1000 };
 

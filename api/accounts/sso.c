@@ -5,8 +5,8 @@
 
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 /* --- the browser that began a sign-in: RFC 9700 §4.7.1 ---
  * An attacker could make a victim's browser finish the attacker's sign-in, so that the victim works in

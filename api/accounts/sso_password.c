@@ -8,9 +8,9 @@
 
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_user.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/user.h"
 
 struct chain {
     struct sso_attempt attempt; /* with the current provider */

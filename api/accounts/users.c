@@ -9,12 +9,12 @@
 #include "api/accounts/users.h"
 #include "api/internal.h"
 #include "api/settings.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_role.h"
-#include "pantera/meta_user.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/role.h"
+#include "pantera/meta/user.h"
 
 /* --- reading --- */
 

@@ -9,11 +9,11 @@
 
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
-#include "pantera/clock.h"
-#include "pantera/document.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/text.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/registry/document.h"
 
 enum { TREE_LIMIT = 1000 };
 

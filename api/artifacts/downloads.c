@@ -6,8 +6,8 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/artifact.h"
 
 enum { TOKEN_SECONDS = 60 };
 

@@ -10,17 +10,17 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/document.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_notation.h"
-#include "pantera/meta_package.h"
-#include "pantera/meta_upstream.h"
-#include "pantera/package.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/artifacts/upstream.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/packages/package.h"
+#include "pantera/registry/document.h"
 
 enum { LIST_MOST = 1000, FILES_MOST = 1000, LONG_AGO_MS = 1 };
 #define OPENED_MOST MIB(16) /* larger files are not unpacked for a page */

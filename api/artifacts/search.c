@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* /api/v1/search: reads the query, and answers with pages. pantera/search.h has the query grammar,
- * pantera/meta_search.h the index and pantera/search_job.h the way in which a search runs. */
+/* /api/v1/search: reads the query, and answers with pages. pantera/meta/query.h has the query grammar,
+ * pantera/meta/search.h the index and pantera/registry/search_job.h the way in which a search runs. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -8,11 +8,11 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_notation.h"
-#include "pantera/search_job.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/notation.h"
+#include "pantera/registry/search_job.h"
 
 /* --- GET /search --- */
 

@@ -5,8 +5,8 @@
 #include <strings.h>
 
 #include "api/dialects/dialect.h"
-#include "pantera/endpoint.h"
-#include "pantera/strbuf.h"
+#include "pantera/base/endpoint.h"
+#include "pantera/base/strbuf.h"
 
 static const struct dialect *const dialects[] = {
 #define DIALECT(name) &dialect_##name,

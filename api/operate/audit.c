@@ -10,10 +10,10 @@
 #include <time.h>
 
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/meta_audit.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/audit.h"
 
 /* --- lists --- */
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/endpoint.h"
+#include "pantera/base/endpoint.h"
 
 static void answered(struct http_request *req, json_t *result)
 {

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The dashboard reads figures that every write keeps up to date (meta_dashboard.h). Requests are
+/* The dashboard reads figures that every write keeps up to date (meta/dashboard.h). Requests are
  * different: each worker counts them in memory (metrics.c), and each node adds them to the replicated
  * figures per minute, with one small operation per interval, or none if there were no requests. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/meta_dashboard.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/dashboard.h"
 
 enum { TOP = 5, UNSENT = 60 };
 

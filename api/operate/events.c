@@ -12,13 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/clock.h"
-#include "pantera/gen.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_audit.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/audit.h"
 
 enum { FEED = 4096, ROWS = 500, LOOK_MS = 50, QUIET_MS = 15000, SLOW_MS = 15000 };
 #define WRITE_MOST KIB(64)

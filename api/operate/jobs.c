@@ -6,17 +6,17 @@
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/backups.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/blob.h"
-#include "pantera/clock.h"
-#include "pantera/document.h"
-#include "pantera/meta_alias.h"
-#include "pantera/meta_backup.h"
-#include "pantera/meta_job.h"
-#include "pantera/meta_secret.h"
+#include "pantera/http/tether.h"
+#include "pantera/jobs/backups.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/job.h"
+#include "pantera/meta/secret.h"
 #include "pantera/registry.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/registry/document.h"
 
 static json_t *job_json(struct http_request *req, const struct job_row *row)
 {

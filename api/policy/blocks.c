@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Blocks: packages, versions, files and upstreams that this cluster serves to nobody (pantera/meta_block.h).
- * They apply to all repositories, so changing them takes the right to read all of them. */
+/* Blocks: packages, versions, files and upstreams that this cluster serves to nobody
+ * (pantera/meta/policy/block.h). They apply to all repositories, so changing them takes the right to read all
+ * of them. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_block.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_notation.h"
-#include "pantera/meta_package.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/cooldown.h"
 
 /* --- reading --- */
 

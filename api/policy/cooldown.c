@@ -6,12 +6,12 @@
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
 #include "api/settings.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_dashboard.h"
-#include "pantera/meta_setting.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/dashboard.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/setting.h"
 
 #define HOUR_MS (3600ll * 1000)
 

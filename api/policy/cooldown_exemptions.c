@@ -6,10 +6,10 @@
 
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
-#include "pantera/clock.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_notation.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/cooldown.h"
 
 /* The caller may see exemptions of readable repositories, and those that apply to all proxies. To
  * create one for all proxies, the caller must be allowed to read all repositories (repo_granted). */

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists and restores deleted files that a repository still keeps (pantera/meta_deleted.h). */
-#include "pantera/meta_deleted.h"
+/* Lists and restores deleted files that a repository still keeps (pantera/meta/artifacts/deleted.h). */
+#include "pantera/meta/artifacts/deleted.h"
 
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/package.h"
-#include "pantera/package_restore.h"
-#include "pantera/text.h"
+#include "pantera/packages/package.h"
+#include "pantera/packages/package_restore.h"
 
 enum { ROWS = 500 };
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Read-only mode of one repository, or of all. The leader enforces it for every format
- * (pantera/meta_read_only.h). */
-#include "pantera/meta_read_only.h"
+ * (pantera/meta/read_only.h). */
+#include "pantera/meta/read_only.h"
 
 #include <string.h>
 
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 void read_only_get(struct http_request *req)
 {

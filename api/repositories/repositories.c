@@ -4,12 +4,12 @@
 #include <string.h>
 
 #include "pantera/api.h"
-#include "pantera/document.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/limits.h"
-#include "pantera/meta_repository.h"
-#include "pantera/meta_secret.h"
-#include "pantera/text.h"
+#include "pantera/meta/repository.h"
+#include "pantera/meta/secret.h"
+#include "pantera/registry/document.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
 

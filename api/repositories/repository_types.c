@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/repo_field.h"
-#include "pantera/tether.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/repo_field.h"
 #include "pantera/upstream.h"
 
 static void type_add(const char *type, void *arg)

@@ -5,8 +5,8 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
-#include "pantera/retention_preview.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/jobs/retention_preview.h"
 
 static void on_preview(struct http_request *req, enum err e, const struct why *why,
                        const struct retention_page *page)

@@ -6,12 +6,12 @@
 #include "api/handlers.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/meta_repo_key.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/repo_key.h"
+#include "pantera/packages/suite.h"
 #include "pantera/sign.h"
-#include "pantera/suite.h"
-#include "pantera/tether.h"
 
 enum { PUBLIC_MOST = MIB(1) };
 

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Storage aliases, global ones and those of one repository. Responses show secrets
  * masked; a client that sends a masked value back keeps the stored secret. */
-#include "pantera/meta_alias.h"
+#include "pantera/meta/alias.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "api/handlers.h"
 #include "api/repositories/repositories.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/blob.h"
-#include "pantera/json.h"
-#include "pantera/meta_secret.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/secret.h"
 #include "pantera/registry.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
 
 static void done_empty(struct http_request *req, json_t *result)
 {

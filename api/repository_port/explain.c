@@ -10,10 +10,10 @@
 
 #include "api/internal.h"
 #include "api/repository_port/explain_policy.h"
-#include "pantera/document.h"
-#include "pantera/explain.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/document.h"
+#include "pantera/reply/explain.h"
 
 struct asked { /* the request as it came, and the explained one */
     const char *target, *query, *url;

@@ -6,13 +6,13 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/clock.h"
-#include "pantera/document.h"
-#include "pantera/explain.h"
-#include "pantera/meta_block.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_package.h"
-#include "pantera/meta_upstream.h"
+#include "pantera/base/clock.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/artifacts/upstream.h"
+#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/registry/document.h"
+#include "pantera/reply/explain.h"
 
 enum { STEPS_MOST = 50, LONG_AGO_MS = 1 };
 

@@ -17,13 +17,13 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/ids.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_import.h"
+#include "pantera/meta/artifacts/import.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 
 enum { IMPORTS = 64, TEXT_MOST = 255, QUEUE_RETRY_S = 5 };
 static atomic_uint running; /* imports in this process; beyond IMPORTS, clients are told to retry */

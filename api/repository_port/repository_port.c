@@ -8,11 +8,11 @@
 
 #include "api/internal.h"
 #include "api/settings.h"
-#include "pantera/component.h"
+#include "pantera/auth/component.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/meta_setting.h"
+#include "pantera/meta/setting.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 
 static bool is_prefix(struct http_request *req, const char *segment, size_t length)
 {
@@ -226,7 +226,7 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
     }
 }
 
-/* --- paths of components (pantera/component.h) --- */
+/* --- paths of components (pantera/auth/component.h) --- */
 
 /* Without a body, because the clients of subscribers do not show one. */
 static void component_error(struct http_request *req, struct reply_error *e)

@@ -6,7 +6,7 @@
  * early heartbeat, the caller's hooks) runs in leave(). Most rules read and write members of
  * `struct raft`, so guard_view.h has one implementation for each version of libraft. */
 #include "cluster/guard/guard.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 #include <link.h>
 #include <stdio.h>

@@ -26,8 +26,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/err.h"
-#include "pantera/histogram.h"
+#include "pantera/base/err.h"
+#include "pantera/base/histogram.h"
 
 /* Bits of guard.disabled_rules. Only tests disable rules, to show that the rule's test can fail. */
 enum guard_rule {

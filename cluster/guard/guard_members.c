@@ -4,7 +4,7 @@
  * wrong in two ways. It crashes if the configuration before it is only in the snapshot. And after a start it
  * takes the last configuration for a committed one, so it keeps members that the cluster never had. */
 #include "cluster/guard/guard_view.h"
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 void view_copy_members(struct raft_configuration *to, const struct raft_configuration *from)
 {

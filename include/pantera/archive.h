@@ -18,9 +18,9 @@
 
 #include <stdint.h>
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
-#include "pantera/err.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/err.h"
 
 /* A tar may be compressed once with gzip, bzip2, xz or zstd. Debian packages are ar archives. */
 enum archive_kind { ARCHIVE_TAR = 1, ARCHIVE_ZIP = 2, ARCHIVE_AR = 4 };

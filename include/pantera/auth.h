@@ -15,11 +15,11 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "pantera/base/err.h"
 #include "pantera/cluster.h"
-#include "pantera/err.h"
 #include "pantera/http.h"
 #include "pantera/meta.h"
-#include "pantera/meta_role.h"
+#include "pantera/meta/role.h"
 
 /* The permission that a route requires. permissions.def lists the others. */
 enum permission {
@@ -33,7 +33,7 @@ enum permission {
     PERM_MAINTAIN,  /* PERM_ADMIN, or the maintenance token */
     PERM_READER,    /* a user or anonymous with a right on any repository; handlers hide the others */
 #define PERM(name, domain, action, text) PERM_##name,
-#include "pantera/permissions.def"
+#include "pantera/auth/permissions.def"
 #undef PERM
     PERM_COUNT
 };
@@ -44,7 +44,7 @@ enum repo_action { REPO_READ = 1, REPO_WRITE = 2, REPO_DELETE = 4 };
 struct grants; /* the permissions of all roles of a user; immutable, shared */
 struct signed_request;
 
-/* Hexadecimal, in a token without a signature (meta_token.h). A prefix that ends in '_' can come before
+/* Hexadecimal, in a token without a signature (meta/token.h). A prefix that ends in '_' can come before
  * them. */
 enum { SECRET_DIGITS = 64 };
 enum token_type { TOKEN_NONE, TOKEN_ACCESS, TOKEN_REFRESH, TOKEN_API };

@@ -17,12 +17,12 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/err.h"
+#include "pantera/base/loop.h"
 #include "pantera/client.h"
-#include "pantera/digest.h"
-#include "pantera/err.h"
-#include "pantera/loop.h"
 
 struct blob_store;
 

@@ -10,10 +10,10 @@
 
 #include <stdint.h>
 
-#include "pantera/address.h"
-#include "pantera/arena.h"
-#include "pantera/err.h"
-#include "pantera/loop.h"
+#include "pantera/base/address.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/err.h"
+#include "pantera/base/loop.h"
 
 struct client;
 struct client_private;

@@ -14,11 +14,11 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "pantera/histogram.h"
-#include "pantera/digest.h"
-#include "pantera/disk.h"
-#include "pantera/err.h"
-#include "pantera/loop.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/disk.h"
+#include "pantera/base/err.h"
+#include "pantera/base/histogram.h"
+#include "pantera/base/loop.h"
 
 struct cluster;
 
@@ -61,7 +61,7 @@ void cluster_stop(struct cluster *c, unsigned grace_ms);
 enum err cluster_recover(const struct cluster_options *o, bool replace_keys, struct why *why);
 
 /* Replaces the metadata of the whole cluster by the file CLUSTER_RESTORED in this node's data folder, a
- * replica from meta_restore (meta_backup.h). `key`: the one that its secrets are sealed with. The
+ * replica from meta_restore (meta/backup.h). `key`: the one that its secrets are sealed with. The
  * process starts over, and the other members fetch a copy. Only on the leader. Any thread. */
 #define CLUSTER_RESTORED "restored.db"
 void cluster_replace(struct cluster *c, const struct seal_key *key);

@@ -12,8 +12,8 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "pantera/err.h"
-#include "pantera/log.h"
+#include "pantera/base/err.h"
+#include "pantera/base/log.h"
 
 struct config_peer {
     int id;

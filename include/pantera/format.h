@@ -6,10 +6,10 @@
 
 #include "pantera/auth.h"
 #include "pantera/http.h"
-#include "pantera/meta_format.h"
+#include "pantera/meta/format.h"
 #include "pantera/registry.h"
+#include "pantera/registry/repo_field.h"
 #include "pantera/reply.h"
-#include "pantera/repo_field.h"
 
 struct account_route;
 struct format_clients;
@@ -85,7 +85,7 @@ struct format {
     /* For retention, if versions are names of files that share parts (meta_format.versions): what the visible
      * part `path` with these bytes needs. Pure. */
     void (*needs)(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
-    /* What retention must not delete (format_retention.h). NULL: the rules alone decide. */
+    /* What retention must not delete (format/retention.h). NULL: the rules alone decide. */
     const struct retention_kind *retention;
     /* How deleted files get back into a document of the format's own (package_restore.h), or NULL. */
     const struct package_restore_kind *restore;

@@ -22,9 +22,9 @@
 #include <stdint.h>
 #include <stddef.h>
 
-#include "pantera/arena.h"
-#include "pantera/err.h"
-#include "pantera/loop.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/err.h"
+#include "pantera/base/loop.h"
 
 enum http_method {
     HTTP_M_GET = 1,

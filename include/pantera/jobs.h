@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* pantera/jobs.h: runs long jobs for the whole cluster: backups, restores, checks of the stores.
- * What:    the operation job.start (meta_job.h) creates a job, on any node. The leader runs it on a
+ * What:    the operation job.start (meta/job.h) creates a job, on any node. The leader runs it on a
  *          thread of its own. If the leader changes, the new one runs it again from its progress.
  * Not:     the endpoints (api/operate/jobs.c).
  * Threads: worker 0 calls jobs_start and jobs_stop. */

@@ -16,9 +16,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/arena.h"
-#include "pantera/digest.h"
-#include "pantera/err.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/err.h"
 
 struct meta;
 struct meta_reader;

@@ -10,9 +10,9 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "pantera/base/limits.h"
 #include "pantera/blob.h"
 #include "pantera/http.h"
-#include "pantera/limits.h"
 #include "pantera/worker.h"
 
 struct imported;
@@ -186,7 +186,7 @@ void registry_gc_stop(struct registry *r);
  * needs those that its copy of the metadata names. Calls may nest. Any thread. */
 void registry_gc_hold(bool hold);
 
-/* The random id of this start of the process, for the operation upload.reserve (meta_blob.h). */
+/* The random id of this start of the process, for the operation upload.reserve (meta/artifacts/blob.h). */
 void registry_incarnation(char ret[33]);
 
 /* Opens a store for a thread without a registry (src/jobs), and without the node's cache, so that

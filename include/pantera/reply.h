@@ -13,7 +13,7 @@
 
 #include <jansson.h>
 
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 #include "pantera/http.h"
 
 /* An error response before it is sent. reply_fail sets the first three members; the form sets the

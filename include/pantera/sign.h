@@ -11,8 +11,8 @@
 #ifndef PANTERA_SIGN_H
 #define PANTERA_SIGN_H
 
-#include "pantera/buf.h"
-#include "pantera/digest.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
 #include "pantera/worker.h"
 
 struct signer; /* the keys of one repository */

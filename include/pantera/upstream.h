@@ -18,10 +18,10 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
 #include "pantera/client.h"
-#include "pantera/digest.h"
 
 /* --- remotes --- */
 

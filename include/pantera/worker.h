@@ -4,11 +4,11 @@
 #ifndef PANTERA_WORKER_H
 #define PANTERA_WORKER_H
 
+#include "pantera/base/loop.h"
 #include "pantera/client.h"
 #include "pantera/cluster.h"
 #include "pantera/config.h"
 #include "pantera/http.h"
-#include "pantera/loop.h"
 #include "pantera/meta.h"
 
 struct auth;

@@ -17,9 +17,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/budget.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/archive/zip_name.h"
 
 enum { READ_BYTES = 65536, DEFAULT_MEMBERS = 100000, DEFAULT_RATIO = 200, DIRECTORY_GROWTH = 4 };

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 struct manifest {
     const char *name;

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "pantera/archive.h"
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 
 #define INNER_MOST MIB(64)
 

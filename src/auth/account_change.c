@@ -7,14 +7,14 @@
  *   another account     needs a permission, and every right that the account has or gets */
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/component.h"
-#include "pantera/json.h"
-#include "pantera/meta_project.h"
-#include "pantera/meta_provider.h"
-#include "pantera/meta_setting.h"
-#include "pantera/meta_token.h"
-#include "pantera/sso.h"
+#include "pantera/auth/account.h"
+#include "pantera/auth/component.h"
+#include "pantera/auth/sso.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/project.h"
+#include "pantera/meta/provider.h"
+#include "pantera/meta/setting.h"
+#include "pantera/meta/token.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

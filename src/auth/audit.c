@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_token.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/token.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 #include "src/auth/internal.h"

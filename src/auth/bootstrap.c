@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/meta_signing_key.h"
-#include "pantera/meta_token.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/signing_key.h"
+#include "pantera/meta/token.h"
 #include "src/auth/internal.h"
 
 enum { PASSWORD_BYTES = 18 };

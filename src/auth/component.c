@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Components (pantera/component.h): what their keys can read, and what their URLs mean. */
-#include "pantera/component.h"
+/* Components (pantera/auth/component.h): what their keys can read, and what their URLs mean. */
+#include "pantera/auth/component.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/meta_setting.h"
-#include "pantera/meta_token.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/setting.h"
+#include "pantera/meta/token.h"
 #include "src/auth/internal.h"
 
 /* Before the component's name in the name of its image. */

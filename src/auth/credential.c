@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/digest.h"
-#include "pantera/text.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 struct credential *credential_new(const char *user, const char *context, const char *token_id,

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 /* The value after a scheme (RFC 9110 §11.6.2), or NULL. */

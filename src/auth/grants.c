@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 _Static_assert(PERM_COUNT <= 64, "grants keep permissions in 64 bits");

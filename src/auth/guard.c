@@ -9,12 +9,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/ids.h"
-#include "pantera/limits.h"
-#include "pantera/meta_token.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/token.h"
 #include "src/auth/oidc/oidc.h"
 #include "src/auth/passwords/login.h"
 

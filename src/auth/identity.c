@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/gen.h"
-#include "pantera/meta_mfa.h"
-#include "pantera/meta_role.h"
-#include "pantera/meta_token.h"
-#include "pantera/text.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/mfa.h"
+#include "pantera/meta/role.h"
+#include "pantera/meta/token.h"
 #include "src/auth/internal.h"
 
 bool identity_stands(const struct identity *i)

@@ -8,7 +8,7 @@
 #include <openssl/evp.h>
 
 #include "pantera/auth.h"
-#include "pantera/meta_user.h"
+#include "pantera/meta/user.h"
 
 /* --- keys.c: the keys that sign tokens, parsed once --- */
 enum { KEYRING_KEYS = 64 };
@@ -75,7 +75,7 @@ void grants_add_reading(struct grants *g, const char *text);
 bool grants_empty(const struct grants *g);
 void grants_seal(struct grants *g); /* sorts the list for lookups; after it, the grants must not change */
 
-/* --- component.c: pantera/component.h --- */
+/* --- component.c: pantera/auth/component.h --- */
 /* Adds what the component's keys may read. False: there is no such component. */
 bool component_grant(struct meta_reader *r, const char *name, struct grants *g);
 void components_grant_public(struct meta_reader *r, struct grants *g);
@@ -148,7 +148,7 @@ struct credential {
     char kid[64];
     int64_t expires_ms;
     char *encoded;      /* the argon2id hash that the password matched, or NULL */
-    bool secret;        /* a token with a secret instead of a signature (meta_token.h) */
+    bool secret;        /* a token with a secret instead of a signature (meta/token.h) */
     bool has_connected; /* audit_first_use has nothing more to do */
     char text[];
 };

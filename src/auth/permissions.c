@@ -6,8 +6,8 @@
  * repetitions. Unknown words are refused at once, instead of silently granting nothing. */
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 struct word {
@@ -73,7 +73,7 @@ static const struct {
     const char *domain, *action;
 } permissions[PERM_COUNT] = {
 #define PERM(name, domain, action, text) [PERM_##name] = { domain, action },
-#include "pantera/permissions.def"
+#include "pantera/auth/permissions.def"
 #undef PERM
 };
 

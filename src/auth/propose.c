@@ -2,8 +2,8 @@
 /* Proposes an operation to the cluster for a request, and hands its result to the caller. */
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/tether.h"
+#include "pantera/auth/account.h"
+#include "pantera/http/tether.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

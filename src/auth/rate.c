@@ -3,7 +3,7 @@
  * (draft-ietf-httpapi-ratelimit-headers-06, section 3). Each node counts for itself. */
 #include <stdio.h>
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "src/auth/internal.h"
 
 static uv_once_t once = UV_ONCE_INIT;

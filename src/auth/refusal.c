@@ -4,7 +4,7 @@
  *   no credentials              401, whatever the request is: with credentials it may be allowed
  *   no right on the repository  404, the same as if the repository did not exist
  *   another right is missing    403, which names the right */
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 static enum err unknown(struct why *why)

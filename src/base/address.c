@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* IP addresses and networks. All have 128 bits, and IPv4 addresses are stored in their
  * IPv6-mapped form. So the same code compares both families. */
-#include "pantera/address.h"
+#include "pantera/base/address.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Bump allocation from a list of blocks, newest first. Single allocations cannot be freed. */
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/log.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/log.h"
 
 enum { FIRST_BLOCK = 4096 - 64, ALIGNMENT = 16 };
 

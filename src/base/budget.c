@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/base/budget.c: counts what the current thread spends on foreign bytes. Nothing is interrupted, because
  * a parser that is cut off would leak its memory: the work asks, and stops by itself. */
-#include "pantera/budget.h"
+#include "pantera/base/budget.h"
 
 #include <stdint.h>
 #include <time.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
 
 #define MEMORY_BASE MIB(64)
 #define MEMORY_MOST MIB(768)

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A growing byte buffer with a limit, and the cursor that reads its bytes back. Our own wire
  * formats are little-endian and use only these functions. */
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
 
 void buf_init(struct buf *b, size_t limit_bytes)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Clocks and date formats. All times are UTC. */
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Digests and sealing with libcrypto. A digester computes all digests that a format needs in one
  * pass. */
-#include "pantera/digest.h"
+#include "pantera/base/digest.h"
 
 /* Only the old interface of libcrypto shows the state of a digest. */
 #define OPENSSL_SUPPRESS_DEPRECATED
@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 enum { KINDS = 6, NONCE = 12, TAG = 16 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Watches volumes: pantera/disk.h. */
-#include "pantera/disk.h"
+/* Watches volumes: pantera/base/disk.h. */
+#include "pantera/base/disk.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 #define MIB(n) ((uint64_t)(n) << 20)
 #define BALLAST MIB(32)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses "host:port", and opens listening sockets for IPv4 and IPv6. */
-#include "pantera/endpoint.h"
+#include "pantera/base/endpoint.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "pantera/address.h"
-#include "pantera/fault.h"
+#include "pantera/base/address.h"
+#include "pantera/base/fault.h"
 
 enum { BACKLOG = 4096 };
 

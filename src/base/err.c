@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Names, API codes, HTTP statuses and texts of errors, and conversions from errno and libuv. */
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 struct row {
     const char *name, *code, *text;
@@ -18,7 +18,7 @@ struct row {
 
 static const struct row rows[] = {
 #define ERR(name, code, status, text) { #name, code, text, status },
-#include "pantera/err.def"
+#include "pantera/base/err.def"
 #undef ERR
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fault points: a short table that is read only if a test has set a fault. */
-#include "pantera/fault.h"
+#include "pantera/base/fault.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 
 bool faults_armed;
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The generation counters. They only grow. If two hashes share a counter, a cache sometimes
  * reads the replica without need, but never gives a wrong answer. */
-#include "pantera/gen.h"
+#include "pantera/base/gen.h"
 
 #include <stdatomic.h>
 
-#include "pantera/err.h"
-#include "pantera/text.h"
+#include "pantera/base/err.h"
+#include "pantera/base/text.h"
 
 enum { HELD = 1, ONE = 2 }; /* the lowest bit of a counter; the others count */
 

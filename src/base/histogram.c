@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Counts durations for the metrics. */
-#include "pantera/histogram.h"
+#include "pantera/base/histogram.h"
 
 #include <stdatomic.h>
 

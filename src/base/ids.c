@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Random bytes from getrandom(2), and ids and numbers made of them. */
-#include "pantera/ids.h"
+#include "pantera/base/ids.h"
 
 #include <stdio.h>
 #include <sys/random.h>
 
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 void random_bytes(void *ret, size_t size)
 {

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/base/json.c: replaces invalid text before the parser sees it. Nearly all documents are
  * valid and are parsed without a copy. */
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/buf.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/text.h"
 
 #define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD */
 

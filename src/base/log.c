@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds JSON lines on the caller's stack and gives them to log_raw (log_queue.c). */
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 #include <math.h>
 #include <stdarg.h>
@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 
 static _Atomic int least_level = LOG_INFO;
 static int node;

@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 enum {
     QUEUE_BYTES = 1 << 20,

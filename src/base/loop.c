@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A thread with a libuv loop and a task queue. Posting a task takes a lock, and wakes the loop
  * if the queue was empty. */
-#include "pantera/loop.h"
+#include "pantera/base/loop.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 static void on_wake(uv_async_t *wake)
 {

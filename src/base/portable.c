@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds files of the portable archive. */
-#include "pantera/portable.h"
+#include "pantera/base/portable.h"
 
 #include <stdio.h>
 #include <stdlib.h>

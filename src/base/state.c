@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks the moves of state machines. */
-#include "pantera/state.h"
+#include "pantera/base/state.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/base/strbuf.c: a text in an arena that doubles its room, so all outgrown copies together are smaller
  * than the last one. */
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
 
 #include <stdio.h>
 #include <string.h>

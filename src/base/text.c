@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encodings, and the rules for names and paths. Every path from a client is decoded here, and
  * only once, so that no two layers can read the same bytes differently. */
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/strbuf.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 
 void hex_encode(const void *data, size_t size, char *ret)
 {

@@ -5,8 +5,8 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "pantera/log.h"
-#include "pantera/loop.h"
+#include "pantera/base/log.h"
+#include "pantera/base/loop.h"
 
 enum { DEFAULT_THREADS = 4, MOST_THREADS = 64 };
 

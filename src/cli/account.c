@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera session` and `pantera mfa`: the user's own account. */
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
 int cli_session_list(struct cli *cli, int argc, char **argv)

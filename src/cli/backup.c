@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/cli/cli.h"
 
 /* The value of an option, or 0. -1: it is not a number from 0 to `most`. */

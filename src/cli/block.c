@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
 static void problems_say(struct cli *cli, const json_t *rows)

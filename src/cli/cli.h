@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/loop.h"
 #include "pantera/client.h"
-#include "pantera/loop.h"
 
 enum cli_exit {
     CLI_OK,

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
 struct table {

@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 
 #include "pantera/archive.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/cli/cli.h"
 
 /* Other writes wait while the leader stores a batch, so it is small. */

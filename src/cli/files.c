@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/cli/cli.h"
 
 /* `endpoint` ends where `value` belongs: "/tree?path=". */

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/limits.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/cli/cli.h"
 
 struct call {

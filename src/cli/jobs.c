@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
-#include "pantera/strbuf.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
 enum { LOOK_EVERY_MS = 500 };

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
 /* --- finding the API --- */

@@ -3,7 +3,7 @@
  * ("REPOSITORY") tells which list has them. */
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
 static const struct list {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/limits.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
 #include "src/cli/cli.h"
 
 enum { COLUMNS = 10 };

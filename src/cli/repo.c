@@ -2,7 +2,7 @@
 /* `pantera repo ...` and `pantera search`. */
 #include <string.h>
 
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
 static const char *path_of(struct cli *cli, const char *name)

@@ -14,8 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "src/cli/cli.h"
 
 #define DEFAULT_URL "http://localhost:8086"

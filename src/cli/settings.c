@@ -3,7 +3,7 @@
  * knows the keys and checks them, so these commands pass on any KEY=VALUE. */
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
 /* "a.b=1" as {"a": {"b": 1}}. A value that is not JSON is a text. NULL: there is no '='. */

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/portable.h"
+#include "pantera/base/portable.h"
 #include "private.h"
 
 static const char *const system_bundles[] = {

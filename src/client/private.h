@@ -6,7 +6,7 @@
 
 #include <curl/curl.h>
 
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 #include "pantera/client.h"
 
 enum {

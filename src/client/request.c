@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "private.h"
 
 /* --- response head --- */

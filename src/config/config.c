@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/address.h"
-#include "pantera/endpoint.h"
-#include "pantera/limits.h"
-#include "pantera/loop.h"
+#include "pantera/base/address.h"
+#include "pantera/base/endpoint.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/loop.h"
 #include "src/config/keys.h"
 
 extern char **environ;

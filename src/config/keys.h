@@ -4,7 +4,7 @@
 #ifndef CONFIG_KEYS_H
 #define CONFIG_KEYS_H
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 #include "pantera/config.h"
 
 enum kind {

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/address.h"
-#include "pantera/buf.h"
-#include "pantera/endpoint.h"
-#include "pantera/text.h"
+#include "pantera/base/address.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/endpoint.h"
+#include "pantera/base/text.h"
 
 enum { VALUE_MAX_BYTES = 8192, LIST_MOST = 64 };
 #define NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"

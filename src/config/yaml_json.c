@@ -4,9 +4,9 @@
 #include <string.h>
 #include <yaml.h>
 
-#include "pantera/budget.h"
-#include "pantera/buf.h"
-#include "pantera/yaml.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/buf.h"
+#include "pantera/config/yaml.h"
 
 enum { DEPTH = 64, COPIES = 100000, COPY_BYTES = 64, ANCHORS = 4096 };
 

@@ -8,8 +8,8 @@
 #include "src/formats/common/clients.h"
 
 #define FORMAT(name) extern const struct format name##_format;
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/formats/formats.def"
 #undef FORMAT
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "conn.h"
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 bool body_wanted(const struct exchange *ex)
 {

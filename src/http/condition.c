@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "conn.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 /* Reads one entity-tag of a list, with its quotes, and moves *at past it. False: there is none. */
 static bool next_etag(const char **at, const char **ret_tag, size_t *ret_size, bool *ret_weak)

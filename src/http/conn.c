@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "conn.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 /* --- closing --- */
 static void on_closed(uv_handle_t *handle)

@@ -15,9 +15,9 @@
 #include <llhttp.h>
 #include <uv.h>
 
+#include "pantera/base/limits.h"
 #include "pantera/http.h"
-#include "pantera/limits.h"
-#include "pantera/tls.h"
+#include "pantera/http/tls.h"
 
 enum {
     RECV_BYTES = 64 << 10, /* one read; also the most that waits unread in memory */

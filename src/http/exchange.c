@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "conn.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 /* "prefix-counter": unique in a process and, by the random prefix, across processes. */
 static void make_id(struct http_server *s, char ret[33])

@@ -10,7 +10,7 @@
 #include <strings.h>
 
 #include "conn.h"
-#include "pantera/address.h"
+#include "pantera/base/address.h"
 
 enum { HOPS = 16, ADDRESS_TEXT = 64 };
 

@@ -6,7 +6,7 @@
 #include <strings.h>
 
 #include "conn.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 /* --- headers --- */
 static bool made_here(const char *name)

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "conn.h"
-#include "pantera/log.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 
 enum { MAX_PARAMS = 4 };
 

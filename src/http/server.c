@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 #include "conn.h"
-#include "pantera/clock.h"
-#include "pantera/endpoint.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/endpoint.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
 
 /* Finished exchanges kept for the next ones. With AddressSanitizer none, to detect later uses. */
 #if defined(__SANITIZE_ADDRESS__)

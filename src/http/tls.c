@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 #include "src/http/tls_context.h"
 
 struct tls {

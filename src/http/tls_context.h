@@ -7,7 +7,7 @@
 #include <pthread.h>
 #include <sys/stat.h>
 
-#include "pantera/tls.h"
+#include "pantera/http/tls.h"
 
 enum { TLS_CERT, TLS_KEY, TLS_CA, TLS_FILES };
 

@@ -8,8 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 #include "src/http/tls_context.h"
 
 #define DAY_MS 86400000LL

@@ -13,12 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/mend.h"
-#include "pantera/meta_alias.h"
-#include "pantera/meta_backup.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/backup.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
+#include "pantera/registry/mend.h"
 #include "src/jobs/check.h"
 
 enum { SHOWN = 20, ADOPTED_AT_A_TIME = 500 };

@@ -3,7 +3,7 @@
 #ifndef JOBS_CHECK_H
 #define JOBS_CHECK_H
 
-#include "pantera/meta_blob.h"
+#include "pantera/meta/artifacts/blob.h"
 #include "src/jobs/backup/backup.h"
 
 struct bad_object {

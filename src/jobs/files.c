@@ -8,8 +8,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "pantera/limits.h"
-#include "pantera/stage.h"
+#include "pantera/base/limits.h"
+#include "pantera/registry/stage.h"
 #include "src/jobs/job.h"
 
 struct wait {

@@ -6,9 +6,9 @@
 
 #include <jansson.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
 #include "pantera/blob.h"
-#include "pantera/buf.h"
 #include "pantera/worker.h"
 
 struct job {

@@ -9,14 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/meta_backup.h"
-#include "pantera/meta_job.h"
-#include "pantera/meta_retention.h"
-#include "pantera/meta_secret.h"
-#include "pantera/strbuf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/job.h"
+#include "pantera/meta/secret.h"
 #include "src/jobs/job.h"
 
 enum { LOOK_EVERY_MS = 250, REPORT_EVERY_MS = 1000, SCHEDULE_EVERY_MS = 60000, LOST_NAMED = 20 };

@@ -8,8 +8,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "pantera/meta_backup.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/backup.h"
 
 enum { RECORDS_AT_A_TIME = 1024 };
 

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/meta_backup.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/backup.h"
 #include "src/jobs/object_list.h"
 
 /* A verification goes on beyond its share of the folders until it has read this much, so that small

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rebuilds the files that consist of a lost object, if the server derived them from other files
- * (pantera/mend.h). A worker does the work, because only workers have the formats:
+ * (pantera/registry/mend.h). A worker does the work, because only workers have the formats:
  *
  *   errand → begin (worker) → registry_rebuild → rebuilt (worker) → back */
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/mend.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_format.h"
-#include "pantera/meta_index_queue.h"
-#include "pantera/meta_repository.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/index_queue.h"
+#include "pantera/meta/format.h"
+#include "pantera/meta/repository.h"
+#include "pantera/registry/mend.h"
 #include "src/jobs/check.h"
 
 enum {
@@ -62,7 +62,8 @@ static void errand_begin(struct task *task)
         on_rebuilt(OK, &(struct why){ "" }, e);
 }
 
-/* Waits while the indexes of the whole repository are written (pantera/suite.h), as long as that advances. */
+/* Waits while the indexes of the whole repository are written (pantera/packages/suite.h), as long as that
+ * advances. */
 static enum err suites_wait(struct job *j, int64_t repo_id, struct why *why)
 {
     struct index_queue_row first, before = { 0 };

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Moves the files of a repository to another storage, while clients read and write (pantera/meta_relocate.h).
+/* Moves the files of a repository to another storage, while clients read and write
+ * (pantera/meta/artifacts/relocate.h).
  *
  *   new files go to the new storage → copy some objects → their files use the copies → … → none is left
  *
@@ -8,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/meta_relocate.h"
-#include "pantera/meta_repository.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/relocate.h"
+#include "pantera/meta/repository.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 #include "src/jobs/job.h"
 
 enum { SOURCES = 32 };

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/meta_format.h"
-#include "pantera/meta_alias.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/format.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 #include "src/jobs/check.h"
 
 enum { USERS = 64 };

@@ -3,10 +3,10 @@
  * package. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/log.h"
-#include "pantera/package.h"
-#include "pantera/tether.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/log.h"
+#include "pantera/http/tether.h"
+#include "pantera/packages/package.h"
 
 struct asking {
     struct http_request *req; /* NULL: the client is gone */

@@ -3,7 +3,7 @@
  * files, so that no index ever names a missing file. */
 #include <string.h>
 
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 enum { DELETED_AT_ONCE = COMMIT_ITEMS / 2 };
 

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/package.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/package.h"
 
 static const struct package_index *index_of(const struct document_kind *kind)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/rebuild.c: computes one lost file again (pantera/rebuild.h).
+/* src/packages/rebuild.c: computes one lost file again (pantera/packages/rebuild.h).
  *
  *   PLAN → LIST → CHOOSE → REPLAY → FINISH → NOTE → STORE   LIST             waits for turns of the loop
  *     ↓                                                     CHOOSE, FINISH   wait for a pool thread
@@ -13,10 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/arena.h"
-#include "pantera/json.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "src/packages/rebuilding.h"
 #include "src/packages/suite/suite_build.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/packages/rebuilding.h: one rebuild (pantera/rebuild.h). rebuild.c plans it and stores the result,
- * replay.c replays the uploads, and suite_reset.c handles the indexes of a whole repository. */
+/* src/packages/rebuilding.h: one rebuild (pantera/packages/rebuild.h). rebuild.c plans it and stores the
+ * result, replay.c replays the uploads, and suite_reset.c handles the indexes of a whole repository. */
 #ifndef PACKAGES_REBUILDING_H
 #define PACKAGES_REBUILDING_H
 
-#include "pantera/rebuild.h"
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/packages/rebuild.h"
 
 struct rebuilding {
     struct rebuild rebuild; /* what the format sees */

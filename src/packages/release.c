@@ -7,9 +7,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/package.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/package.h"
 
 static const char *const states[RELEASE_STATES] = { "listed", "yanked", "deprecated" };
 

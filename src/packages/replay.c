@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/budget.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/text.h"
 #include "src/packages/publish/publication.h"
 #include "src/packages/rebuilding.h"
 

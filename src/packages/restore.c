@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/packages/restore.c: restores deleted files of a package, with the releases that they belong to. A
- * deletion keeps the package's document as it was (meta_deleted.h). The releases come from there, so they are
- * what they were: with their dates, yanked or not.
+ * deletion keeps the package's document as it was (meta/artifacts/deleted.h). The releases come from there,
+ * so they are what they were: with their dates, yanked or not.
  *
  *   deleted files → the document before their deletion → one commit: document, files → answer */
-#include "pantera/package_restore.h"
+#include "pantera/packages/package_restore.h"
 
 #include <string.h>
 
-#include "pantera/meta_deleted.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/deleted.h"
 #include "src/packages/publish/publication.h"
 
 enum { FILES = 200 }; /* of one request */

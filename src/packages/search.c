@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/package.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/http/tether.h"
+#include "pantera/packages/package.h"
+#include "pantera/registry/search_job.h"
 #include "pantera/reply.h"
-#include "pantera/search_job.h"
-#include "pantera/tether.h"
 
 enum { WORDS_MOST = 8 };
 enum { COUNTED_LEAST = 100 }; /* `match` sees so many packages even if the page is full, for an exact total */

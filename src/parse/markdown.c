@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds the tree of markdown.h from md4c's events. md4c does all the parsing, also of HTML: a block of HTML
  * is parsed once more as paragraphs, so that md4c reports each tag and each entity in it. */
-#include "pantera/markdown.h"
+#include "pantera/parse/markdown.h"
 
 #include <ctype.h>
 #include <md4c-html.h>
@@ -9,8 +9,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/buf.h"
-#include "pantera/json.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/json.h"
 
 /* The text that md4c reads. md4c 0.4 wants three characters in each cell of the row below a table's head, and
  * GitHub only one. So such rows get more dashes, which text_add removes where the row is no table's. */

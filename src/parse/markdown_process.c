@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "pantera/markdown.h"
-#include "pantera/portable.h"
+#include "pantera/base/portable.h"
+#include "pantera/parse/markdown.h"
 
 enum { WALL_SECONDS_MOST = 10 }; /* for a machine so busy that the child gets no processor time */
 

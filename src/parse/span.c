@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A parser for RFC 8259 without a tree and without recursion. */
-#include "pantera/span.h"
+#include "pantera/parse/span.h"
 
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 
 struct reader {
     const char *at, *end;

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/parse/toml.c: converts TOML to JSON (toml.io, version 1.0.0; also the escapes \e and \xHH and line
  * breaks in inline tables of version 1.1). */
-#include "pantera/toml.h"
+#include "pantera/parse/toml.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/arena.h"
-#include "pantera/budget.h"
-#include "pantera/text.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/text.h"
 
 enum { DEPTH = 64 };
 

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/parse/xml.c: XML with expat, with limits for hostile input. */
-#include "pantera/xml.h"
+#include "pantera/parse/xml.h"
 
 #include <expat.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 
 enum { XML_DEPTH = 32, XML_PATH = 1024 };
 

@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_deleted.h"
-#include "pantera/meta_retention.h"
-#include "pantera/repo_field.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/registry/repo_field.h"
 #include "pantera/upstream.h"
 #include "src/registry/internal.h"
 

@@ -16,12 +16,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/meta_token.h"
-#include "pantera/meta_backup.h"
-#include "pantera/meta_blob.h"
-#include "pantera/meta_time.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/time.h"
+#include "pantera/meta/token.h"
 #include "src/registry/internal.h"
 
 enum { GC_BATCH = 100, GC_PARALLEL = 8, SWEEP_LIMIT = 500, HOUSEKEEPING_MS = 1000, STUCK_MOST = 500 };

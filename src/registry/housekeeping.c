@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/registry/housekeeping.c: deletes old rows: imports after 30 days, the audit log after two
  * years, abandoned uploads after a day, deleted files when their time is over. The leader does so in
- * small steps, from the timer of gc.c. The settled time (meta_time.h) decides what is old, because a
+ * small steps, from the timer of gc.c. The settled time (meta/time.h) decides what is old, because a
  * clock that jumps must not delete anything. */
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/meta_audit.h"
-#include "pantera/meta_backup.h"
-#include "pantera/meta_deleted.h"
-#include "pantera/meta_import.h"
-#include "pantera/meta_session.h"
-#include "pantera/meta_time.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/import.h"
+#include "pantera/meta/artifacts/session.h"
+#include "pantera/meta/audit.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/time.h"
 #include "src/registry/internal.h"
 
 #define AUDIT_KEEP_MS (2ll * 365 * 24 * 3600 * 1000)

@@ -5,10 +5,10 @@
 #define REGISTRY_INTERNAL_H
 
 #include "pantera/auth.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_format.h"
-#include "pantera/document.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/format.h"
 #include "pantera/registry.h"
+#include "pantera/registry/document.h"
 #include "pantera/upstream.h"
 
 #define KEY_SIZE 48 /* "blobs/ab/abcd…" */

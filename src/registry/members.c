@@ -2,7 +2,7 @@
 /* src/registry/members.c: the members of a group, recursively, in the order in which they answer. */
 #include <string.h>
 
-#include "pantera/explain.h"
+#include "pantera/reply/explain.h"
 #include "src/registry/members.h"
 
 enum { DEPTH_MOST = 8, MEMBERS_MOST = 256 };

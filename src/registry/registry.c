@@ -4,13 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/gen.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_alias.h"
-#include "pantera/meta_repository.h"
-#include "pantera/meta_secret.h"
-#include "pantera/text.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/repository.h"
+#include "pantera/meta/secret.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flight.h"

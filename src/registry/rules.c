@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/document.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_repository.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/repository.h"
+#include "pantera/registry/document.h"
 #include "src/registry/internal.h"
 
 #define DOCUMENT_TTL_MS (10ll * 60 * 1000)

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs the searches of each worker one at a time on the thread pool. */
-#include "pantera/search_job.h"
+#include "pantera/registry/search_job.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/auth.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
+#include "pantera/http/tether.h"
 #include "pantera/reply.h"
-#include "pantera/tether.h"
 #include "pantera/worker.h"
 
 enum { WORKERS = 256, LANE_WAITING = 128 };

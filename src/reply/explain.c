@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Collects the steps of an explained request. */
-#include "pantera/explain.h"
+#include "pantera/reply/explain.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/explain.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
+#include "pantera/reply/explain.h"
 #include "pantera/worker.h"
 
 /* RFC 9112 §4: a reason phrase is one line. All bytes except printable ASCII become '?'. */

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/meta_repo_key.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/repo_key.h"
 #include "src/sign/signer.h"
 
 /* Clients refuse keys that were made in the future, and their clocks may be behind ours. */

@@ -6,7 +6,7 @@
 
 #include <openssl/evp.h>
 
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 enum { FINGERPRINT = 20, RSA_BITS = 3072, RSA_BITS_LEAST = 2048 };
 

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/sign/openpgp.h"
 
 enum { KEY_BYTES_MOST = 65536, FLAG_SIGN = 2, NUMBERS = 4, PUBLIC_NUMBERS = 2 };

@@ -6,8 +6,8 @@
 #include <strings.h>
 
 #include "internal.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 
 enum { RETRY_MOST_MS = 10 * 60 * 1000, TOKEN_LIFE_MS = 60000, TOKEN_LIFE_MOST_MS = 24 * 3600 * 1000 };
 #define TCHAR "!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -8,7 +8,7 @@
 #include <zlib.h>
 
 #include "internal.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 enum { PIECE = 32 << 10, GZIP_OR_ZLIB = 15 + 32, RAW = -15 };
 /* Text packs 5 to 30 to 1. A large answer that packs much better was made to fill disks. */

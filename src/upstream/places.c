@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "internal.h"
-#include "pantera/log.h"
-#include "pantera/loop.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/loop.h"
+#include "pantera/base/text.h"
 
 enum { BUCKETS = 256 };
 

@@ -4,7 +4,7 @@
 #define UPSTREAM_PRIVATE_H
 
 #include "internal.h"
-#include "pantera/loop.h"
+#include "pantera/base/loop.h"
 
 /* What to do after the current answer. */
 enum step {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "internal.h"
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 enum { PROBE_MS = 2000 };
 

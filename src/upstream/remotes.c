@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "internal.h"
-#include "pantera/meta_secret.h"
+#include "pantera/meta/secret.h"
 
 enum { TEXT_MOST = 4096, PRIORITY_MOST = 1000000 };
 
@@ -120,7 +120,7 @@ enum err upstream_check(const json_t *repo, struct why *why)
         const char *url;
         if ((e = remote_check(remote, why)))
             return e;
-        /* The URL tells which remote a masked secret belongs to (meta_secret.h). */
+        /* The URL tells which remote a masked secret belongs to (meta/secret.h). */
         url = json_string_value(json_object_get(remote, "url"));
         for (size_t k = 0; k < i; k++)
             if (strcmp(url, json_string_value(json_object_get(json_array_get(remotes, k), "url"))) == 0)

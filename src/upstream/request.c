@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "private.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 enum { HOPS = 6, DRAIN_MOST = 64 << 10, HEADERS_MOST = 24, SWEEP_MS = 100 };
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "private.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 enum { SIGN_INS = 3, HINT_LIFE_MS = 3600 * 1000 };
 

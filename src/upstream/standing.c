@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "internal.h"
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 enum { BUCKETS = 256, STANDINGS = 512, LABEL_MOST = 300 };
 

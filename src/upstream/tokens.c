@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "internal.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 
 enum { TOKENS = 1024 };
 

@@ -4,8 +4,8 @@
 
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/xml.h"
+#include "pantera/base/limits.h"
+#include "pantera/parse/xml.h"
 
 struct reading {
     struct arena *arena;

@@ -3,8 +3,8 @@
 #ifndef BLOB_ANSWER_H
 #define BLOB_ANSWER_H
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
 
 /* Calls `each` at the end of every element, with its path below the root ("Contents/Key"; "" for the root).
  * Returns the name of the root, or NULL if the answer is not a whole XML document. */

@@ -15,11 +15,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/disk.h"
-#include "pantera/err.h"
-#include "pantera/fault.h"
-#include "pantera/ids.h"
-#include "pantera/text.h"
+#include "pantera/base/disk.h"
+#include "pantera/base/err.h"
+#include "pantera/base/fault.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
 
 enum { NAME_BYTES = 104, SUFFIX_BYTES = 10, PATH_BYTES = 1200, FIRST_BUCKETS = 256 };
 

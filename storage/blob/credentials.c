@@ -14,9 +14,9 @@
 #include <time.h>
 
 #include "answer.h"
-#include "pantera/buf.h"
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "store.h"
 
 enum {

@@ -8,8 +8,8 @@
 
 #include <jansson.h>
 
+#include "pantera/base/loop.h"
 #include "pantera/client.h"
-#include "pantera/loop.h"
 #include "sigv4.h"
 
 struct credentials;

@@ -9,11 +9,11 @@
 #include <string.h>
 #include <uv.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/histogram.h"
+#include "pantera/base/log.h"
 #include "pantera/blob.h"
-#include "pantera/clock.h"
-#include "pantera/histogram.h"
-#include "pantera/log.h"
 
 enum { REMIND_MS = 60000 };
 

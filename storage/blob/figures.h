@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 
 enum blob_op { BLOB_READ, BLOB_WRITE, BLOB_DELETE, BLOB_OPS };
 

@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/disk.h"
-#include "pantera/fault.h"
+#include "pantera/base/disk.h"
+#include "pantera/base/fault.h"
 
 enum { PATH_BYTES = 1024 };
 

@@ -19,10 +19,10 @@
 #include <unistd.h>
 
 #include "fs.h"
-#include "pantera/clock.h"
-#include "pantera/disk.h"
-#include "pantera/fault.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/disk.h"
+#include "pantera/base/fault.h"
+#include "pantera/base/log.h"
 
 enum {
     BUFFER_FIRST = 64 << 10,

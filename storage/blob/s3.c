@@ -8,8 +8,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 
 /* --- configuration --- */
 

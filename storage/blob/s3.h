@@ -7,7 +7,7 @@
 
 #include "cache.h"
 #include "credentials.h"
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 #include "store.h"
 
 enum {

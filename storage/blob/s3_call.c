@@ -15,9 +15,9 @@
 #include <string.h>
 
 #include "answer.h"
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
 #include "s3.h"
 
 enum { BACKOFF_FIRST_MS = 200, BACKOFF_MOST_MS = 4000, STALL_LEAST_MS = 500, HEADERS_MOST = 12 };

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "answer.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "s3.h"
 
 struct inquiry {

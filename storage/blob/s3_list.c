@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "answer.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "s3.h"
 
 enum { LIST_BYTES = 4 << 20 }; /* 1000 objects, with keys of at most 1024 bytes */

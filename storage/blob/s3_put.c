@@ -16,7 +16,7 @@
 #include <sys/mman.h>
 
 #include "answer.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "s3.h"
 
 enum { BUFFERS = 3, HASH_BYTES = 256 << 10, XML_BYTES = 4 << 20 };

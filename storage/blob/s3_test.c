@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "answer.h"
-#include "pantera/ids.h"
-#include "pantera/text.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
 #include "s3.h"
 
 #define SAMPLE "pantera"

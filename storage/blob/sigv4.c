@@ -6,10 +6,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "pantera/buf.h"
-#include "pantera/digest.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 
 enum { MOST_HEADERS = 16, CANONICAL_BYTES = 64 << 10 };
 

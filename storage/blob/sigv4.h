@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 struct sigv4_keys {
     const char *access, *secret;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/ids.h"
+#include "pantera/base/ids.h"
 
 static const struct blob_ops *const kinds[] = { &blob_fs_ops, &blob_s3_ops };
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 #include "storage/meta/table.h"
 
 /* True if the changeset has as many columns as the table, and the same key. */

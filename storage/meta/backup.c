@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/backup.c: reads copies of the replica for backups. */
-#include "pantera/meta_backup.h"
+#include "pantera/meta/backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/meta_alias.h"
-#include "pantera/meta_format.h"
-#include "pantera/meta_secret.h"
-#include "pantera/meta_setting.h"
-#include "pantera/text.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/format.h"
+#include "pantera/meta/secret.h"
+#include "pantera/meta/setting.h"
 
 #include "storage/meta/internal.h"
 

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/gen.h"
-#include "pantera/meta_role.h"
-#include "pantera/text.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/role.h"
 #include "storage/meta/internal.h"
 
 enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS, USERS_OF_ROLE, NO_CACHE };

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 #include "storage/meta/internal.h"
 
 enum {

@@ -8,9 +8,9 @@
 #define SQLITE_ENABLE_PREUPDATE_HOOK 1
 #include <sqlite3.h>
 
-#include "pantera/gen.h"
-#include "pantera/arena.h"
-#include "pantera/buf.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/gen.h"
 #include "pantera/meta.h"
 #include "storage/meta/sql.h"
 

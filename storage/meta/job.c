@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* storage/meta/job.c: the rows of long jobs. A job that an attempt no longer owns can't be changed by
  * it, so a node that has lost the leadership does no harm. */
-#include "pantera/meta_job.h"
+#include "pantera/meta/job.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/meta_backup.h"
-#include "pantera/meta_secret.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"

@@ -10,9 +10,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/gen.h"
-#include "pantera/log.h"
-#include "pantera/migrations.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/migrations.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"

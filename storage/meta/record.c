@@ -17,8 +17,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/text.h"
 #include "storage/meta/table.h"
 
 enum { OMITTED = 0, BUCKETS_FIRST = 64 };

@@ -4,15 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/meta_alias.h"
-#include "pantera/meta_job.h"
-#include "pantera/meta_mfa.h"
-#include "pantera/meta_provider.h"
-#include "pantera/meta_repo_key.h"
-#include "pantera/meta_repository.h"
-#include "pantera/meta_secret.h"
-#include "pantera/meta_signing_key.h"
-#include "pantera/meta_token.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/job.h"
+#include "pantera/meta/mfa.h"
+#include "pantera/meta/provider.h"
+#include "pantera/meta/repo_key.h"
+#include "pantera/meta/repository.h"
+#include "pantera/meta/secret.h"
+#include "pantera/meta/signing_key.h"
+#include "pantera/meta/token.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 

@@ -2,7 +2,7 @@
 /* storage/meta/secret.c: seals, unseals and masks secrets inside JSON configurations. If a client
  * sends a masked value back, the old secret is kept, but only for the address for which it was stored.
  * Every configuration with secrets passes secrets_seal on the leader, so no route can skip that rule. */
-#include "pantera/meta_secret.h"
+#include "pantera/meta/secret.h"
 
 #include <string.h>
 #include <strings.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Settings: a JSON value by name. Values are validated before they are proposed; only checks that
  * depend on other rows are here. */
-#include "pantera/meta_setting.h"
+#include "pantera/meta/setting.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/gen.h"
-#include "pantera/text.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/text.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 #include "storage/meta/internal.h"
 
 struct sql {

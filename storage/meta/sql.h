@@ -15,8 +15,8 @@
 
 #include <sqlite3.h>
 
-#include "pantera/arena.h"
-#include "pantera/digest.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/digest.h"
 #include "pantera/meta.h"
 
 struct sql;
@@ -51,7 +51,7 @@ enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps 
 enum err schema_require(struct txn *t, const char *name, struct why *why); /* OK, or schema_too_old */
 
 int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per batch */
-int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta_time.h */
+int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta/time.h */
 const struct seal_key *txn_seal_key(const struct txn *t);
 struct arena *txn_arena(struct txn *t); /* released after the operation */
 /* Between these two calls, all reads of `r` see the same snapshot. */

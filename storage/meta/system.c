@@ -5,10 +5,10 @@
  * that one later. */
 #include <stdlib.h>
 
-#include "pantera/meta_alias.h"
-#include "pantera/meta_role.h"
-#include "pantera/meta_secret.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/role.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"

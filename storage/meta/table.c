@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 enum { STATEMENT_MOST = 16384 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage/meta/time.c: stores the settled time (pantera/meta_time.h) in two rows of `counter`. */
-#include "pantera/meta_time.h"
+/* storage/meta/time.c: stores the settled time (pantera/meta/time.h) in two rows of `counter`. */
+#include "pantera/meta/time.h"
 
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"

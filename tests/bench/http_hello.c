@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "pantera/http.h"
-#include "pantera/tls.h"
+#include "pantera/http/tls.h"
 
 static const char head[] = "HTTP/1.1 200 OK\r\nContent-Type: application/octet-stream\r\n"
                            "ETag: \"0123456789abcdef\"\r\n";

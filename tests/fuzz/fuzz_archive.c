@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "pantera/archive.h"
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

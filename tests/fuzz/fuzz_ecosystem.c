@@ -2,8 +2,8 @@
 /* Fuzz target: package URLs of reporters, and OSV records of public feeds. */
 #include <stdint.h>
 
+#include "pantera/base/json.h"
 #include "pantera/format.h"
-#include "pantera/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

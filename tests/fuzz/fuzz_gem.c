@@ -3,8 +3,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/suite.h"
+#include "pantera/base/limits.h"
+#include "pantera/packages/suite.h"
 #include "src/formats/gem/gem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

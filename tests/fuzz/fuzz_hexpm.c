@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Fuzz target: what strangers send in a Hex package, in a request to retire it, and in upstream's list. */
-#include "pantera/gzip.h"
+#include "pantera/packages/gzip.h"
 #include "src/formats/hexpm/hexpm.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

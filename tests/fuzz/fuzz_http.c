@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 #include "src/http/conn.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/auth/oidc/oidc.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

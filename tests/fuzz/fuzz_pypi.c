@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "src/formats/pypi/form.h"
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/formats/pypi/page.h"
 #include "src/packages/publish/multipart.h"
 

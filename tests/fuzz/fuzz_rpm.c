@@ -3,8 +3,8 @@
  * one package would make the repository unreadable. */
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/xml.h"
+#include "pantera/base/limits.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/rpm/rpm.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/err.h"
-#include "pantera/span.h"
+#include "pantera/base/err.h"
+#include "pantera/parse/span.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "pantera/toml.h"
+#include "pantera/parse/toml.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

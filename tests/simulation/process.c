@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/meta_setting.h"
+#include "pantera/meta/setting.h"
 #include "tests/simulation/sim.h"
 
 enum { RESTART_LEAST = 50 * MS, RESTART_MOST = 1500 * MS, STOP_GRACE_MS = 5000 };

@@ -8,9 +8,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "pantera/disk.h"
-#include "pantera/log.h"
-#include "pantera/tls.h"
+#include "pantera/base/disk.h"
+#include "pantera/base/log.h"
+#include "pantera/http/tls.h"
 #include "tests/simulation/sim.h"
 
 /* --- the C library --- */

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 #include <cmocka.h>
 

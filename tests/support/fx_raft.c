@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "cluster/wire.h"
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 
 static struct fx_raft *current;
 

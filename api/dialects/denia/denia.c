@@ -6,9 +6,9 @@
 #include <string.h>
 #include <sys/statvfs.h>
 
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/limits.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
 
 static const struct api_route routes[] = {
 #define ROUTE(method, pattern, permission, handler, limit, summary)                                          \

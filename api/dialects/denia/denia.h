@@ -6,8 +6,8 @@
 
 #include "api/dialects/dialect.h"
 #include "api/internal.h"
-#include "pantera/meta_project.h"
-#include "pantera/meta_repository.h"
+#include "pantera/meta/project.h"
+#include "pantera/meta/repository.h"
 
 #define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);
 #include "api/dialects/denia/routes.def"

@@ -3,11 +3,11 @@
 #include <string.h>
 
 #include "api/dialects/denia/denia.h"
-#include "pantera/clock.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_setting.h"
-#include "pantera/search_job.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/setting.h"
+#include "pantera/registry/search_job.h"
 
 /* --- the tags of all images. Reads on the thread pool --- */
 

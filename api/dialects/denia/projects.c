@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "api/dialects/denia/denia.h"
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 
 /* --- shared --- */
 

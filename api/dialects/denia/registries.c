@@ -6,11 +6,11 @@
 #include <strings.h>
 
 #include "api/dialects/denia/denia.h"
-#include "pantera/address.h"
-#include "pantera/endpoint.h"
-#include "pantera/json.h"
-#include "pantera/meta_secret.h"
-#include "pantera/text.h"
+#include "pantera/base/address.h"
+#include "pantera/base/endpoint.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/secret.h"
 #include "pantera/upstream.h"
 
 /* With a `user`, the token is the password of that user. */

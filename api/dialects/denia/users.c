@@ -4,9 +4,9 @@
 
 #include "api/accounts/users.h"
 #include "api/dialects/denia/denia.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_user.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/user.h"
 
 /* --- signing in --- */
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Subscription keys. The id of a key is the key itself: subscribers use it as a password, with any user name.
- * It is an API token of the component (pantera/component.h). */
+ * It is an API token of the component (pantera/auth/component.h). */
 #include <string.h>
 
 #include "api/dialects/packyard/packyard.h"
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/ids.h"
-#include "pantera/meta_token.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/token.h"
 
 enum { LABEL_MOST = 255 };
 

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 
 static const struct api_route routes[] = {
 #define ROUTE(method, pattern, permission, handler, limit, summary)                                          \

@@ -4,7 +4,7 @@
 #define API_PACKYARD_H
 
 #include "api/dialects/dialect.h"
-#include "pantera/component.h"
+#include "pantera/auth/component.h"
 
 #define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);
 #include "api/dialects/packyard/routes.def"

@@ -4,11 +4,11 @@
 
 #include "api/accounts/mfa.h"
 #include "api/dialects/panguard/panguard.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_mfa.h"
-#include "pantera/meta_user.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/mfa.h"
+#include "pantera/meta/user.h"
 
 enum { FULL_NAME_MOST = 400 }; /* bytes of 100 characters */
 

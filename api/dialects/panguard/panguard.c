@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 
 static const struct api_route routes[] = {
 #define ROUTE(method, pattern, permission, handler, limit, summary)                                          \

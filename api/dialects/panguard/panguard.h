@@ -5,8 +5,8 @@
 
 #include "api/dialects/dialect.h"
 #include "api/internal.h"
-#include "pantera/meta_audit.h"
-#include "pantera/meta_threat.h"
+#include "pantera/meta/audit.h"
+#include "pantera/meta/policy/threat.h"
 
 #define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);
 #include "api/dialects/panguard/routes.def"

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "api/dialects/panguard/panguard.h"
-#include "pantera/buf.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 
 enum { BATCH_MOST = 100 };
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Creates an API token for a name and a password, and reads the user's tokens and profile. */
-#include "pantera/account.h"
+#include "pantera/auth/account.h"
 
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/meta_mfa.h"
-#include "pantera/meta_token.h"
-#include "pantera/meta_user.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/mfa.h"
+#include "pantera/meta/token.h"
+#include "pantera/meta/user.h"
 #include "pantera/worker.h"
 
 #define DAY_MS (24ll * 3600 * 1000)

@@ -1,17 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Signing in on a device without a browser (RFC 8628; pantera/account.h).
+/* Signing in on a device without a browser (RFC 8628; pantera/auth/account.h).
  *
  *   device: begin ─→ code ─→ ask … ask … ask ─→ token
  *   person:            └───→ answer ──────┘                  both can use any node */
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/ids.h"
-#include "pantera/json.h"
-#include "pantera/meta_device.h"
-#include "pantera/text.h"
+#include "pantera/auth/account.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/device.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

@@ -4,12 +4,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_setting.h"
-#include "pantera/meta_user.h"
-#include "pantera/tether.h"
+#include "pantera/auth/account.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/setting.h"
+#include "pantera/meta/user.h"
 #include "pantera/worker.h"
 
 /* --- hashing for a request --- */

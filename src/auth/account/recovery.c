@@ -8,12 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/meta_user.h"
-#include "pantera/text.h"
+#include "pantera/auth/account.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/user.h"
 #include "pantera/worker.h"
 #include "src/auth/passwords/login.h"
 

@@ -3,9 +3,9 @@
  * the code was not used before. */
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/meta_mfa.h"
-#include "pantera/totp.h"
+#include "pantera/auth/account.h"
+#include "pantera/auth/totp.h"
+#include "pantera/meta/mfa.h"
 #include "pantera/worker.h"
 
 struct asking {

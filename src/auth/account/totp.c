@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One-time passwords and backup codes: pure functions. The operation mfa.use makes sure that a code
  * works only once. */
-#include "pantera/totp.h"
+#include "pantera/auth/totp.h"
 
 #include <ctype.h>
 #include <openssl/evp.h>
@@ -9,10 +9,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/meta_mfa.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/mfa.h"
 
 enum { BACKUP_BYTES = 10, BACKUP_CHARS = 16 };
 

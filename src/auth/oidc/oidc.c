@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 #include "src/auth/oidc/oidc_flow.h"
 

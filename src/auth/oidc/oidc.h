@@ -5,7 +5,7 @@
 
 #include <openssl/evp.h>
 
-#include "pantera/sso.h"
+#include "pantera/auth/sso.h"
 
 enum { JWKS_KEYS = 32, OIDC_SKEW_S = 60, OIDC_ID_TOKEN = 32 << 10 };
 

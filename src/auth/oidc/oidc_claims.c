@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/auth/oidc/oidc.h"
 
 enum { EMAIL_BYTES_MOST = 320 };

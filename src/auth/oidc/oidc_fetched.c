@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "src/auth/internal.h"
 #include "src/auth/oidc/oidc_flow.h"
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/auth/internal.h"
 #include "src/auth/oidc/oidc_flow.h"
 

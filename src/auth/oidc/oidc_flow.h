@@ -12,8 +12,8 @@
 #ifndef AUTH_OIDC_FLOW_H
 #define AUTH_OIDC_FLOW_H
 
-#include "pantera/buf.h"
-#include "pantera/tether.h"
+#include "pantera/base/buf.h"
+#include "pantera/http/tether.h"
 #include "src/auth/oidc/oidc.h"
 
 /* --- oidc_fetched.c: endpoints and keys that providers publish; each worker keeps them for an

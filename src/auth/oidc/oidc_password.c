@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 #include "src/auth/oidc/oidc_flow.h"
 

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/auth/oidc/oidc.h"
 
 enum { COORDINATE_BYTES_MOST = 66, RSA_BITS_LEAST = 2048, RSA_BITS_MOST = 8192 };

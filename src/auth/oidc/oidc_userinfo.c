@@ -6,7 +6,7 @@
  * short outage would name a new user after `sub` for good, or take a user's roles away. */
 #include <string.h>
 
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 #include "src/auth/oidc/oidc_flow.h"
 
 static void finish(struct flow *f, const json_t *userinfo)

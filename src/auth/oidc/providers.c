@@ -3,8 +3,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/json.h"
-#include "pantera/meta_secret.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/secret.h"
 #include "src/auth/oidc/oidc.h"
 
 enum { CONFIG_LIST = 500, CONFIG_TEXT = 2000 };

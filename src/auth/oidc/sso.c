@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Signing in with a provider: the limit of attempts, and the principal of the user. */
-#include "pantera/sso.h"
+#include "pantera/auth/sso.h"
 
 #include <stdio.h>
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "src/auth/passwords/login.h"
 
 /* --- the limit of attempts --- */

@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/limits.h"
-#include "pantera/meta_provider.h"
-#include "pantera/tether.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/provider.h"
 
 enum { LOGINS = 256, WAITERS = 1024 };
 

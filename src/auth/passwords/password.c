@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/limits.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
 #include "src/auth/internal.h"
 
 enum { MEMORY_KIB = 19 * 1024, PASSES = 2, LANES = 1, SALT = 16, HASH = 32, HASHERS = 2, QUEUE = 128 };

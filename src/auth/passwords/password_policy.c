@@ -5,7 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/auth/internal.h"
 
 extern const char common_passwords[]; /* lines, lower case, sorted: common_passwords.txt */

@@ -15,9 +15,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/ids.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/ids.h"
 #include "src/auth/internal.h"
 
 enum { SETS = 4096, WAYS = 4, MINUTE_MS = 60000, PER_PAIR = 10, PER_ADDRESS = 50, PER_USER = 100 };

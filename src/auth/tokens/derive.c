@@ -11,9 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/meta_token.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/meta/token.h"
 #include "src/auth/internal.h"
 
 #define SESSION_END '.' /* in the id of an access token, after the id of its session */

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/digest.h"
-#include "pantera/ids.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
 #include "src/auth/internal.h"
 
 struct issue {
@@ -67,7 +67,7 @@ static void issue_done(struct work *work)
     tether_free(i);
 }
 
-/* The id of a token without a signature is the hash of its text (meta_token.h). */
+/* The id of a token without a signature is the hash of its text (meta/token.h). */
 static void secret_make(struct arena *a, struct token_order *order)
 {
     char digits[SECRET_DIGITS + 1];

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/meta_signing_key.h"
-#include "pantera/tether.h"
+#include "pantera/base/ids.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/signing_key.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

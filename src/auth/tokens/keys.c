@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/gen.h"
-#include "pantera/log.h"
-#include "pantera/meta_signing_key.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/signing_key.h"
 #include "src/auth/internal.h"
 
 static void private_forget(struct keyring *k)

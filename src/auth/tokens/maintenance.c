@@ -4,9 +4,9 @@
  * signing keys or of the metadata ends it. Only routes with PERM_MAINTAIN know it. */
 #include <string.h>
 
-#include "pantera/digest.h"
-#include "pantera/meta_provider.h"
-#include "pantera/text.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/provider.h"
 #include "src/auth/internal.h"
 
 #define MAINTENANCE ":maintenance" /* for the audit log; no user's name begins with a colon */

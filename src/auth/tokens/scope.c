@@ -4,7 +4,7 @@
  * specification: names may contain colons, types and actions may not. Pure. */
 #include <string.h>
 
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
 #include "src/auth/internal.h"
 
 static bool lists(const char *words, size_t size, const char *word)

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/limits.h"
-#include "pantera/meta_provider.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/provider.h"
 #include "src/auth/passwords/login.h"
 
 /* The claims, one per line. None of them can contain a line break. */

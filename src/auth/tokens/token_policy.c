@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How long tokens live: the setting "auth_settings", otherwise the configuration, otherwise the
  * defaults here. */
-#include "pantera/account.h"
-#include "pantera/meta_setting.h"
+#include "pantera/auth/account.h"
+#include "pantera/meta/setting.h"
 #include "pantera/worker.h"
 
 static void policy_int(const json_t *o, const char *key, int64_t *value)

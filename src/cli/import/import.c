@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 
 enum { JOBS = 8, TICK_MS = 100 };
 

@@ -4,8 +4,8 @@
 #ifndef SRC_CLI_IMPORT_H
 #define SRC_CLI_IMPORT_H
 
-#include "pantera/buf.h"
-#include "pantera/digest.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
 #include "src/cli/cli.h"
 
 struct import_item {

@@ -18,9 +18,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/cli/import/import.h"
 
 enum { TRIES = 12, TRIES_LATER = 200, WAIT_MOST_S = 60 };

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
 #include "src/cli/import/import.h"
 
 static const char *const words[] = { "created", "present", "failed" };

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/cli/import/import.h"
 
 enum { DEPTH = 64, TRIES = 8 };

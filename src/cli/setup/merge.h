@@ -3,7 +3,7 @@
 #ifndef SRC_CLI_MERGE_H
 #define SRC_CLI_MERGE_H
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 /* Each "key = value" of `more` replaces the same key in the same [section] of `text`, or is added at the end
  * of the section. For ini and simple toml files, and files without sections. */

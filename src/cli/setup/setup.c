@@ -9,9 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/cli/cli.h"
 #include "src/cli/setup/merge.h"
 

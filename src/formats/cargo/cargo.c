@@ -7,10 +7,10 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"

@@ -4,7 +4,7 @@
 #define FORMATS_CARGO_H
 
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 /* --- crate.c: names, uploads and lines of the index. Pure --- */
 enum { CRATE_NAME_LIMIT = 64 };

@@ -4,7 +4,7 @@
  * never found. */
 #include <string.h>
 
-#include "pantera/budget.h"
+#include "pantera/base/budget.h"
 #include "src/formats/cargo/cargo.h"
 #include "src/formats/common/semver.h"
 

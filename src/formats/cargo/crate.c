@@ -5,11 +5,11 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
-#include "pantera/toml.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/parse/toml.h"
 #include "src/formats/cargo/cargo.h"
 #include "src/formats/common/semver.h"
 

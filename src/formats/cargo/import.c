@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/toml.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/parse/toml.h"
 #include "src/formats/cargo/cargo.h"
 
 static const char *text_of(const json_t *table, const char *key)

@@ -3,10 +3,10 @@
  * index must say the same. The dependencies that a request names besides could hide what a crate needs. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/cargo/cargo.h"
 
 /* Old manifests have '_' in their keys. */

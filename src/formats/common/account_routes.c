@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
 #include "src/formats/common/verbs.h"
 
 static unsigned methods_of(const struct account_route *route)

@@ -6,10 +6,10 @@
 
 #include <jansson.h>
 
-#include "pantera/buf.h"
-#include "pantera/limits.h"
-#include "pantera/meta_notation.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/notation.h"
 
 struct coordinates {
     const char *group, *name, *version; /* or NULL */

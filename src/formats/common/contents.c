@@ -8,13 +8,13 @@
 #include <unistd.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/config/yaml.h"
 #include "pantera/format.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
-#include "pantera/toml.h"
-#include "pantera/yaml.h"
+#include "pantera/parse/toml.h"
 #include "src/formats/common/clients.h"
 
 enum { DEPENDENCIES_MOST = 1000 };

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/common/listing.h"
 
 enum { LISTING_LIMIT = 1000 };

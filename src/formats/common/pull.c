@@ -4,10 +4,10 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
 #include "src/formats/common/clients.h"
 
 /* --- coordinates from paths --- */

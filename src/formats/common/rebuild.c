@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds out how a format rebuilds its indexes (pantera/rebuild.h). The program does
+/* Finds out how a format rebuilds its indexes (pantera/packages/rebuild.h). The program does
  * not link if a format of formats.def does not say it. */
-#include "pantera/rebuild.h"
+#include "pantera/packages/rebuild.h"
 
 #include <string.h>
 

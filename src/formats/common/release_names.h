@@ -3,8 +3,8 @@
 #ifndef FORMATS_RELEASE_NAMES_H
 #define FORMATS_RELEASE_NAMES_H
 
-#include "pantera/format_retention.h"
-#include "pantera/package.h"
+#include "pantera/format/retention.h"
+#include "pantera/packages/package.h"
 
 /* The suite or platform that a release is made for. NULL: the release has no such place. */
 typedef const char *release_place(struct arena *a, const struct release *r);

@@ -3,7 +3,7 @@
 #ifndef FORMATS_RETENTION_H
 #define FORMATS_RETENTION_H
 
-#include "pantera/format_retention.h"
+#include "pantera/format/retention.h"
 
 #define FORMAT(name) extern const struct retention_kind name##_retention;
 #include "src/formats/formats.def"

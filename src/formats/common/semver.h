@@ -4,7 +4,7 @@
 #ifndef FORMATS_SEMVER_H
 #define FORMATS_SEMVER_H
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 bool semver_valid(const char *version);
 bool semver_is_prerelease(const char *version); /* of a valid version */

@@ -5,9 +5,9 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
 
 static const struct {
     const char *client, *formats, *path, *how, *text;

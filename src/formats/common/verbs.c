@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "pantera/auth.h"
-#include "pantera/document.h"
-#include "pantera/package.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/packages/package.h"
+#include "pantera/registry/document.h"
 #include "pantera/reply.h"
-#include "pantera/strbuf.h"
 
 /* Cached files of a proxy can be deleted, but nothing can be uploaded to a proxy. */
 static bool offered(const struct repo *repo, enum repo_action action, unsigned method)

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/retention.h"

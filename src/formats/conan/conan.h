@@ -4,7 +4,7 @@
 #define FORMATS_CONAN_H
 
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 /* A URL below v2/conans/. A recipe or a binary package has revisions, and a revision has files. Both are
  * packages for the engine: `package` is their folder, and a revision is a release. */

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/conan/conan.h"
 
 typedef void give_cb(enum err e, const struct why *why, const char *data, size_t size, void *arg);

@@ -7,11 +7,11 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
 #include "src/formats/conan/conan.h"
 
 #define WILDCARDS "*?[]"

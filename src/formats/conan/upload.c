@@ -12,10 +12,10 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/conan/conan.h"
 
 #define MANIFEST_LIMIT MIB(64)

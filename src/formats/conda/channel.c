@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
 

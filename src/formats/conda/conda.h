@@ -4,9 +4,9 @@
 #ifndef FORMATS_CONDA_H
 #define FORMATS_CONDA_H
 
-#include "pantera/limits.h"
-#include "pantera/span.h"
-#include "pantera/suite.h"
+#include "pantera/base/limits.h"
+#include "pantera/packages/suite.h"
+#include "pantera/parse/span.h"
 
 /* names.c: rules of CEP 26. */
 bool conda_name(const char *s);

@@ -12,9 +12,9 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
 

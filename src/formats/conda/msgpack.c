@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 /* --- writing --- */
 

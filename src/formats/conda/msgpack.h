@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 /* --- writing --- */
 

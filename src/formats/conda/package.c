@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/conda/conda.h"
 
 #define INDEX_MOST MIB(1)

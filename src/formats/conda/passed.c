@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/conda/conda.h"
 
 /* How much of a packed index is unpacked to look for base_url. Indexers write "info" first. */

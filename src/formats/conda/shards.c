@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/limits.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
 

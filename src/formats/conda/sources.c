@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/conda/sources.c: the indexes of a channel as sources of documents (pantera/document.h).
+/* src/formats/conda/sources.c: the indexes of a channel as sources of documents
+ * (pantera/registry/document.h).
  *
  * A name that a hosted member has in one subdir hides upstream's package in every subdir, because clients
  * choose among all of them. So the source of a hosted member is its list of subdirs. The first part is the
  * index that was asked for, and the other parts name the packages of each subdir. */
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/conda/conda.h"
 
 #define INDEXES ".index/"

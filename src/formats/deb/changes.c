@@ -6,9 +6,9 @@
  * the two last files is stored, because apt has no use for them. */
 #include <string.h>
 
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
 #include "pantera/reply.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
 enum { FILES_MOST = 2000 };

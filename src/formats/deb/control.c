@@ -6,8 +6,8 @@
 #include <strings.h>
 
 #include "pantera/archive.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
 static bool is_control_tar(const char *path, void *arg)

@@ -8,9 +8,9 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"

@@ -3,8 +3,8 @@
 #ifndef FORMATS_DEB_H
 #define FORMATS_DEB_H
 
-#include "pantera/limits.h"
-#include "pantera/suite.h"
+#include "pantera/base/limits.h"
+#include "pantera/packages/suite.h"
 
 #define DEB_CONTROL_MOST KIB(256)
 #define DEB_SOURCES "source/Sources"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
 enum { CHILDREN_MOST = 256, DEPTH_MOST = 8, FOLDERS_MOST = 1024, NEIGHBOURS_MOST = 32 };

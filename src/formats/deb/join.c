@@ -3,8 +3,8 @@
  * tables of downloads (struct suite_joint). stanza.c reads their entries. */
 #include <string.h>
 
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/formats/deb/deb.h"
 
 /* --- paths --- */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "pantera/archive.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
 #define LIST_MOST MIB(16)

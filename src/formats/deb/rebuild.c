@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/deb/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h).
+/* src/formats/deb/rebuild.c: what a rebuild of lost indexes needs to know (pantera/packages/rebuild.h).
  *
  * A package does not say in which suite and component it was published. So each release has an empty hidden
  * file beside it whose name does (deb_entry): FILE.SUITE%COMPONENT.place */
-#include "pantera/rebuild.h"
+#include "pantera/packages/rebuild.h"
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/deb/deb.h"
 
 #define MARK_SUFFIX ".place"

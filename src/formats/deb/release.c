@@ -10,9 +10,9 @@
 #include <strings.h>
 #include <time.h>
 
-#include "pantera/clock.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/formats/deb/deb.h"
 
 enum { RELEASE_MOST = 1 << 20 };

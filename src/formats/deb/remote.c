@@ -6,9 +6,9 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
 enum { FOLDERS_MOST = 16 };

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/deb/deb.h"
 
 enum { ARCHIVES_MOST = 1000 }; /* two changes each, in one commit */

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/deb/deb.h"
 
 #define BLANKS " \t\r\n"

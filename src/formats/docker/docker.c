@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
 #include "pantera/worker.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"

@@ -13,13 +13,13 @@
 
 #include <jansson.h>
 
-#include "pantera/reply.h"
 #include "pantera/auth.h"
-#include "pantera/buf.h"
-#include "pantera/digest.h"
-#include "pantera/document.h"
-#include "pantera/limits.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
 #include "pantera/registry.h"
+#include "pantera/registry/document.h"
+#include "pantera/reply.h"
 
 #define MANIFEST_LIMIT MIB(4)   /* spec: registries should accept at least 4 MB */
 #define CONFIG_LIMIT MIB(1)     /* an image configuration is read for its date */

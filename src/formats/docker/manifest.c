@@ -5,9 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/docker/docker.h"
 
 static bool is_index(const char *type)

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/stage.h"
+#include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

@@ -2,7 +2,7 @@
 /* src/formats/docker/names.c: names, tags, digests and paths, by the grammar of the spec. Pure. */
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/docker/docker.h"
 
 /* --- digests --- */

@@ -3,8 +3,8 @@
  * text counts, also in unknown media types. So a layer goes only if no manifest of the image mentions it. */
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/format.h"
-#include "pantera/json.h"
 #include "src/formats/docker/docker.h"
 
 static void digests_add(struct arena *a, const char *image, const char *text, const char *algorithm,

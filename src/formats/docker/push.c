@@ -4,9 +4,9 @@
  * missing. */
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/package.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/package.h"
 #include "src/formats/docker/docker.h"
 
 enum { TAGS_LIMIT = 64 };

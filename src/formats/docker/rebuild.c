@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/docker/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
-#include "pantera/rebuild.h"
+/* src/formats/docker/rebuild.c: what a rebuild of lost indexes needs to know (pantera/packages/rebuild.h). */
+#include "pantera/packages/rebuild.h"
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/docker/docker.h"
 
 /* The list of tags is computed from the rows, so only lists of referrers are stored. */

@@ -3,7 +3,7 @@
  * stored and served as an image index. Pure: runs on pool threads. */
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/formats/docker/docker.h"
 
 static json_t *list_load(const char *data, size_t size, json_t **ret_manifests)

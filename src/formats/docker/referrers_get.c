@@ -3,7 +3,7 @@
  * artifact type: the union of all members' lists. push.c maintains the list of a hosted repository. */
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

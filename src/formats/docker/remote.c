@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
-#include "pantera/stage.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

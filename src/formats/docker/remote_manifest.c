@@ -12,10 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/stage.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

@@ -6,10 +6,10 @@
  *   next path → LOAD → PARSE (pool) → COMMIT what is missing, which joins the queue → next path */
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/format.h"
-#include "pantera/json.h"
-#include "pantera/restore.h"
-#include "pantera/tether.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/restore.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

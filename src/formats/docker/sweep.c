@@ -10,11 +10,11 @@
  * They also stay if a manifest cannot be read. */
 #include <string.h>
 
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
 #include "pantera/format.h"
-#include "pantera/json.h"
-#include "pantera/log.h"
-#include "pantera/stage.h"
-#include "pantera/tether.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

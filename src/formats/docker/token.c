@@ -6,8 +6,8 @@
  * no later than that one. */
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

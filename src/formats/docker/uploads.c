@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/session.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/session.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 

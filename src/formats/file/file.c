@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/document.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/document.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/retention.h"

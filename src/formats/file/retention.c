@@ -2,7 +2,7 @@
 /* src/formats/file/retention.c: a signature or checksum stays as long as the file beside it does. */
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/retention.h"
 
 static void role_of(struct arena *a, const char *path, struct retention_role *ret)

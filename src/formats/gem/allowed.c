@@ -9,12 +9,12 @@
  * dates of the gems that changed last come from their indexes, which are parts of the source. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/strbuf.h"
-#include "pantera/suite.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/suite.h"
 #include "src/formats/gem/gem.h"
 
 enum { RECENT_LINES = 100, PARTS_VALID_MS = 60 * 1000 };

@@ -7,10 +7,10 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/gzip.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/gzip.h"
 #include "src/formats/gem/gem.h"
 
 enum { VERSIONS_MOST = DOCUMENT_PARTS - 1 }; /* of one gem in one list; the last ones count */

@@ -6,11 +6,11 @@
 
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/gzip.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/auth/account.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/gzip.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/retention.h"

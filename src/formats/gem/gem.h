@@ -3,9 +3,9 @@
 #ifndef FORMATS_GEM_H
 #define FORMATS_GEM_H
 
+#include "pantera/base/limits.h"
 #include "pantera/format.h"
-#include "pantera/limits.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 #define GEM_LIST_MOST MIB(64) /* bytes of a list of all gems */
 #define GEM_INFO_MOST MIB(32) /* of the index of one gem */

@@ -4,8 +4,8 @@
  * objects can be joined like text. */
 #include <string.h>
 
-#include "pantera/gzip.h"
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
+#include "pantera/packages/gzip.h"
 #include "src/formats/gem/gem.h"
 
 enum { SPECIFICATION_VERSION = 4, SPECIFICATION_FIELDS = 19 };

@@ -9,13 +9,13 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
-#include "pantera/yaml.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/config/yaml.h"
 #include "src/formats/gem/gem.h"
 
 /* --- uploads --- */

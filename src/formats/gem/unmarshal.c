@@ -9,8 +9,8 @@
  * Hashes and values that no index needs become null. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
 #include "src/formats/gem/gem.h"
 
 enum { DEPTH_MOST = 32 };

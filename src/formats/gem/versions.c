@@ -10,12 +10,12 @@
  * because they change less often than those of upstreams. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/gzip.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/suite.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/gzip.h"
+#include "pantera/packages/suite.h"
 #include "src/formats/gem/gem.h"
 
 /* --- writing --- */

@@ -3,9 +3,9 @@
 #ifndef FORMATS_GO_H
 #define FORMATS_GO_H
 
+#include "pantera/base/limits.h"
 #include "pantera/format.h"
-#include "pantera/limits.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 #include "src/formats/go/module.h"
 
 /* --- upload.c --- */

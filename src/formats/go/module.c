@@ -12,7 +12,7 @@
 #include <wchar.h>
 #include <wctype.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/semver.h"
 
 /* --- escapes --- */

@@ -4,7 +4,7 @@
 #ifndef FORMATS_GO_MODULE_H
 #define FORMATS_GO_MODULE_H
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 enum go_kind { GO_OTHER, GO_LIST, GO_LATEST, GO_ZIP, GO_MOD, GO_INFO, GO_SUMDB };
 

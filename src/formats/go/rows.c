@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/stage.h"
+#include "pantera/registry/stage.h"
 #include "src/formats/go/go.h"
 
 struct rows {

@@ -4,9 +4,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/reply.h"
-#include "pantera/clock.h"
 #include "src/formats/go/go.h"
 #include "src/formats/go/zip.h"
 

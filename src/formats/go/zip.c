@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/text.h"
 #include "src/formats/go/module.h"
 
 enum { NAMES_MOST = 400000 };

@@ -3,9 +3,9 @@
 #ifndef FORMATS_GO_ZIP_H
 #define FORMATS_GO_ZIP_H
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
-#include "pantera/limits.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
 
 #define GO_ZIP_BYTES MIB(500) /* limit for packed and for unpacked size */
 #define GO_MOD_BYTES MIB(16)

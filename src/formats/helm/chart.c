@@ -7,10 +7,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
-#include "pantera/yaml.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/config/yaml.h"
 #include "src/formats/common/semver.h"
 
 /* --- versions: semver.org 2.0, as leniently as Helm reads them: "1" and "1.0" are 1.0.0,

@@ -9,8 +9,8 @@
 
 #include <jansson.h>
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
 
 /* Reads the fields of Chart.yaml that an index can have. BAD_REQUEST: not a Chart.yaml, or its name
  * or version is missing or invalid. */

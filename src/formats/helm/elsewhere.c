@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/document.h"
 #include "pantera/reply.h"
-#include "pantera/document.h"
-#include "pantera/text.h"
 #include "src/formats/helm/helm.h"
 
 /* --- names --- */

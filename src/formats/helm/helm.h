@@ -3,9 +3,9 @@
 #ifndef FORMATS_HELM_H
 #define FORMATS_HELM_H
 
+#include "pantera/base/limits.h"
 #include "pantera/format.h"
-#include "pantera/limits.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 #include "src/formats/helm/chart.h"
 
 #define HELM_INDEX ".helm/index.json" /* the document; hidden */

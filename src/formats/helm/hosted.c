@@ -3,10 +3,10 @@
  * for its index. */
 #include <string.h>
 
-#include "pantera/json.h"
 #include "pantera/archive.h"
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/helm/helm.h"
 
 #define PROV_BYTES MIB(1)

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/yaml.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/config/yaml.h"
 #include "src/formats/helm/chart.h"
 
 enum err helm_index_read(const char *data, size_t size, json_t **ret, struct why *why)

@@ -4,8 +4,8 @@
  * which has the layer's digest. Pure; any thread. */
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/helm/helm.h"
 
 #define MANIFEST "application/vnd.oci.image.manifest.v1+json"

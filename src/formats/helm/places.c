@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/helm/chart.h"
 
 struct line {

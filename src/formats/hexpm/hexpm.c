@@ -6,10 +6,10 @@
 
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/suite.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/suite.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/semver.h"

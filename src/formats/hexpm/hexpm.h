@@ -4,7 +4,7 @@
 #define FORMATS_HEXPM_H
 
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 /* --- package.c: uploads --- */
 bool hexpm_name_valid(const char *name);

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/hexpm/hexpm.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/hexpm/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
-#include "pantera/rebuild.h"
+/* src/formats/hexpm/rebuild.c: what a rebuild of lost indexes needs to know (pantera/packages/rebuild.h). */
+#include "pantera/packages/rebuild.h"
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/hexpm/hexpm.h"
 
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)

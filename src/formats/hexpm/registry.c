@@ -9,13 +9,13 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/gzip.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/gzip.h"
 #include "pantera/sign.h"
-#include "pantera/text.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/hexpm/hexpm.h"
 

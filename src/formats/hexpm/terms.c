@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
 #include "src/formats/hexpm/hexpm.h"
 
 enum { DEPTH_MOST = 32, TEXT_MOST = 1 << 20 };

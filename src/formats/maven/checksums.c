@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/maven/checksums.c: .md5, .sha1, .sha256 and .sha512 of every file, which were computed when the
  * file was stored and are in its row, and of maven-metadata.xml. */
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/maven/maven.h"
 
 static void checksum_reply(struct http_request *req, const struct digest_values *d, enum digest_kind kind)

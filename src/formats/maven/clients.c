@@ -4,8 +4,8 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/xml.h"
+#include "pantera/base/json.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/common/clients.h"
 
 /* Gradle writes GROUP:ARTIFACT:VERSION[:CLASSIFIER], and Maven GROUP:ARTIFACT[:TYPE[:CLASSIFIER]]:VERSION,

@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/young.h"
 

@@ -5,8 +5,8 @@
  * compute it. */
 #include <string.h>
 
-#include "pantera/stage.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/stage.h"
 #include "src/formats/maven/maven.h"
 
 /* Reads a file's digest from upstream's .sha1. Without one the file is not verified. */

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
 #include "src/formats/common/retention.h"

@@ -3,9 +3,9 @@
 #ifndef FORMATS_MAVEN_H
 #define FORMATS_MAVEN_H
 
+#include "pantera/base/limits.h"
 #include "pantera/format.h"
-#include "pantera/limits.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 #include "src/formats/maven/path.h"
 
 /* --- upload.c --- */

@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "src/formats/maven/version.h"
-#include "pantera/xml.h"
+#include "pantera/parse/xml.h"
 
 void maven_metadata_init(struct maven_metadata *m, struct arena *a)
 {

@@ -4,8 +4,8 @@
 #ifndef FORMATS_MAVEN_METADATA_H
 #define FORMATS_MAVEN_METADATA_H
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
 
 struct maven_snapshot { /* the newest file with a classifier and extension */
     const char *classifier, *extension, *value, *updated; /* classifier can be "" */

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/maven/version.h"
 
 static const struct {

@@ -7,8 +7,8 @@
 #ifndef FORMATS_MAVEN_PATH_H
 #define FORMATS_MAVEN_PATH_H
 
-#include "pantera/arena.h"
-#include "pantera/digest.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/digest.h"
 
 enum maven_kind {
     MAVEN_OTHER, /* a file that is not named ARTIFACT-VERSION… */

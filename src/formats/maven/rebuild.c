@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/maven/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h).
+/* src/formats/maven/rebuild.c: what a rebuild of lost indexes needs to know (pantera/packages/rebuild.h).
  *
  * maven-metadata.xml is computed from the rows, except for the list of a group's plugins. The jar of each
  * plugin has the same facts in its descriptor. */
-#include "pantera/rebuild.h"
+#include "pantera/packages/rebuild.h"
 
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/text.h"
-#include "pantera/xml.h"
+#include "pantera/base/text.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
 

@@ -6,11 +6,11 @@
  * property of its parent) is "*", which keeps every version that it could mean. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/strbuf.h"
-#include "pantera/xml.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/common/retention.h"
 #include "src/formats/maven/path.h"
 

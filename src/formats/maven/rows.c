@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/stage.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/stage.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
 #include "src/formats/maven/version.h"

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
 #include "src/formats/maven/version.h"

@@ -9,7 +9,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 
 enum item_kind { ITEM_NUMBER, ITEM_WORD, ITEM_LIST };
 

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 /* A parsed version, in the arena. */
 struct maven_version;

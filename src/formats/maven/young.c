@@ -15,8 +15,8 @@
 
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
 

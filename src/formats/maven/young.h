@@ -4,7 +4,7 @@
 #ifndef FORMATS_MAVEN_YOUNG_H
 #define FORMATS_MAVEN_YOUNG_H
 
-#include "pantera/document.h"
+#include "pantera/registry/document.h"
 #include "src/formats/maven/metadata.h"
 
 /* Removes versions that `s->policy` blocks. Lowers *until_ms to the end of the first block. */

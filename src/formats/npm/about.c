@@ -2,8 +2,8 @@
 /* src/formats/npm/about.c: what a package's document says to people. Pure. */
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "src/formats/npm/npm.h"
 
 static const char *text_of(struct arena *a, const json_t *object, const char *name)

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/json.h"
+#include "pantera/auth/account.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "pantera/reply.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
 #include "src/formats/npm/npm.h"
 
 /* --- signing in: PUT /-/user/org.couchdb.user:<name> {"name", "password"} --- */

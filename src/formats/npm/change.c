@@ -3,10 +3,10 @@
  * tarballs, so that no node shows one without the other. */
 #include <string.h>
 
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "pantera/reply.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
 #include "src/formats/npm/npm.h"
 
 enum { REMOVE_AT_ONCE = COMMIT_ITEMS / 2 - 8 }; /* a version has a tarball and maybe attestations */

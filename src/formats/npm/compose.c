@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
-#include "pantera/span.h"
+#include "pantera/parse/span.h"
 
 struct text {                         /* the parsed text of a source */
     struct span doc;                  /* an object with "versions", or empty */

@@ -5,7 +5,7 @@
 #ifndef NPM_COMPOSE_H
 #define NPM_COMPOSE_H
 
-#include "pantera/document.h"
+#include "pantera/registry/document.h"
 
 #define NPM_FULL "full"   /* variants */
 #define NPM_SHORT "short" /* application/vnd.npm.install-v1+json */

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <time.h>
 
-#include "pantera/arena.h"
-#include "pantera/ids.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/npm/names.h"
 

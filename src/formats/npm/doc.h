@@ -10,8 +10,8 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "pantera/buf.h"
-#include "pantera/digest.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
 
 #define NPM_DOCUMENT_LIMIT ((size_t)64 << 20)
 enum { NPM_VERSIONS = 20000 }; /* of one package */

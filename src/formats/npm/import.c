@@ -4,8 +4,8 @@
  * that tarballs lack are copied (moved.c); the file itself is not stored. */
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/formats/npm/npm.h"
 
 #define OMITTED_BYTES KIB(16)

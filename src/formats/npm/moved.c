@@ -6,7 +6,7 @@
  * Pure: for a pool thread. */
 #include <string.h>
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
 

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 enum { NPM_NAME_MAX = 214, NPM_VERSION_MAX = 128, NPM_TAG_MAX = 255 };
 

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/document.h"
 #include "pantera/format.h"
+#include "pantera/registry/document.h"
 #include "pantera/reply.h"
 #include "src/formats/common/retention.h"
 

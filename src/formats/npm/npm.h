@@ -3,7 +3,7 @@
 #ifndef NPM_NPM_H
 #define NPM_NPM_H
 
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 #include "pantera/reply.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/npm/doc.h"

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "pantera/auth.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/formats/npm/npm.h"
 
 #define KINDS (DIGEST_SHA1 | DIGEST_SHA512)

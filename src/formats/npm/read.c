@@ -3,8 +3,8 @@
  * tags, a tarball or attestations. document.h handles hosted repositories, proxies and groups. */
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/formats/npm/compose.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/npm.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/npm/restore.c: copies restored versions from the document before their deletion, with their
  * dates, deprecations and attestations. A version gets a tag back only if no other version has it now. */
-#include "pantera/package_restore.h"
+#include "pantera/packages/package_restore.h"
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "src/formats/npm/npm.h"
 
 static json_t *member(const json_t *doc, const char *object, const char *key)

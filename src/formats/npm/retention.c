@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/npm/retention.c: retention keeps the versions that dist-tags point to. */
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/formats/common/retention.h"
 #include "src/formats/npm/names.h"
 

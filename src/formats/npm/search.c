@@ -3,10 +3,10 @@
  * also of those in a group. A proxy forwards the request to its upstream. */
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/package.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/package.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/npm.h"
 

@@ -5,10 +5,10 @@
  * requested. */
 #include <string.h>
 
-#include "pantera/account.h"
-#include "pantera/json.h"
+#include "pantera/auth/account.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "pantera/reply.h"
-#include "pantera/limits.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/npm.h"
 

@@ -3,7 +3,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/xml.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/common/clients.h"
 
 const struct notation nuget_notation = {

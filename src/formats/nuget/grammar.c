@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/nuget/nuget.h"
 
 #define DIGITS "0123456789"

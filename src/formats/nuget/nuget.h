@@ -4,7 +4,7 @@
 #define FORMATS_NUGET_H
 
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 /* --- nupkg.c: ids, versions and packages. Pure --- */
 bool nuget_id_valid(const char *id);

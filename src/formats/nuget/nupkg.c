@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
-#include "pantera/xml.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/nuget/nuget.h"
 

@@ -3,9 +3,9 @@
  * Pure. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/nuget/nuget.h"
 
 /* --- the query --- */

@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/nuget/nuget.h"
 
 enum { UPSTREAM_MOST = 1000, UPSTREAM_SPARE = 20 }; /* results; spare ones replace those that are left out */

@@ -3,8 +3,8 @@
  * resources of an upstream. */
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/nuget/nuget.h"
 
 const char *nuget_text(const json_t *object, const char *name)

@@ -4,9 +4,9 @@
  * become one page, because a client accepts at most 16. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "src/formats/nuget/nuget.h"
 
 #define FOLDER ".vulnerabilities" /* no id begins with a dot */

@@ -2,8 +2,8 @@
 /* src/formats/pakx/account.c: what users do with their own account, as pakx names it. */
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "src/formats/pakx/pakx.h"
 
 #define GRACE_DAYS 30

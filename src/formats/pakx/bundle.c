@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/pakx/pakx.h"
 
 enum { WORD_LIMIT = 64 };

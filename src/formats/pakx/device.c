@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/pakx/device.c: `pakx login` on a device without a browser (RFC 8628; pantera/account.h).
+/* src/formats/pakx/device.c: `pakx login` on a device without a browser (RFC 8628; pantera/auth/account.h).
  * The client shows a URL and a code. A person opens the URL, signs in, and allows the device. */
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/pakx/pakx.h"
 
 static const struct rate device_rate = { "pakx device", 60, 60, RATE_STANDARD };

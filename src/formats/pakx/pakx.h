@@ -7,9 +7,9 @@
 #ifndef FORMATS_PAKX_H
 #define FORMATS_PAKX_H
 
-#include "pantera/account.h"
+#include "pantera/auth/account.h"
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 #define PAKX_TOKEN "pakx_v1_"
 

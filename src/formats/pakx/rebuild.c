@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/pakx/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
-#include "pantera/rebuild.h"
+/* src/formats/pakx/rebuild.c: what a rebuild of lost indexes needs to know (pantera/packages/rebuild.h). */
+#include "pantera/packages/rebuild.h"
 
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/formats/pakx/pakx.h"
 
 static const char *registered_package(struct rebuild *r)

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/strbuf.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
 #include "src/formats/php/php.h"
 
 #define FORM_LIMIT MIB(1)

@@ -3,10 +3,10 @@
  * is a version's composer.json; the archive's URL, checksum and dates are added when a client asks. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/php/php.h"
 
 static void dist_render(const struct document_request *q, const struct release *r, json_t *version)

@@ -9,7 +9,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/php/php.h"
 
 #define BLANKS " \t\r\n"

@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
 

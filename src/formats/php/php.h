@@ -4,7 +4,7 @@
 #define FORMATS_PHP_H
 
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 /* --- version.c. Pure --- */
 const char *php_version_normal(struct arena *a, const char *version); /* NULL: not a version */

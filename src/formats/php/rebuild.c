@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/php/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
-#include "pantera/rebuild.h"
+/* src/formats/php/rebuild.c: what a rebuild of lost indexes needs to know (pantera/packages/rebuild.h). */
+#include "pantera/packages/rebuild.h"
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/formats/php/php.h"
 
 /* Most archives do not contain their version, but the row has it. */

@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/budget.h"
+#include "pantera/base/budget.h"
 #include "src/formats/php/php.h"
 
 const char *php_text(const json_t *object, const char *name)

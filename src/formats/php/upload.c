@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/php/php.h"
 
 /* --- kinds of archives. Composer unpacks by `type`, so the bytes decide it, not the name --- */

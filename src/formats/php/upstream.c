@@ -13,12 +13,12 @@
  * also a part of a package's own file, because it can name a mirror for all archives. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/php/php.h"
-#include "pantera/span.h"
+#include "pantera/parse/span.h"
 
 enum { NESTED_MOST = 32 }; /* files that one included file may name */
 

@@ -4,8 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/php/php.h"
 

@@ -4,10 +4,10 @@
  * Not here: the API for advisories (audit.c). */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
 #include "src/formats/php/php.h"
-#include "pantera/span.h"
+#include "pantera/parse/span.h"
 
 #define ADVISORIES "security-advisories"
 

@@ -2,8 +2,8 @@
 /* src/formats/pypi/about.c: what a project's document says to people. Pure. */
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"

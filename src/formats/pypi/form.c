@@ -6,8 +6,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 
 /* The fields that are kept. Other fields only count towards FORM_BYTES. */
 static const struct {

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 #include "src/formats/pypi/names.h"
 
 #define FORM_BYTES MIB(8) /* all fields together, including ignored ones */

@@ -3,10 +3,10 @@
  * through document.h. A proxy's url is an index URL as pip uses it: ".../simple/". */
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/document.h"
-#include "pantera/stage.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/document.h"
+#include "pantera/registry/stage.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"

@@ -3,8 +3,8 @@
  * version's metadata and files, for tools that read PyPI's own JSON API. Pure. */
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 enum { PYPI_NAME = 200, PYPI_VERSION = 128 }; /* maximal lengths */
 

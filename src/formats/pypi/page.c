@@ -6,9 +6,9 @@
 
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/project.h"
 

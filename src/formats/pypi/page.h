@@ -7,10 +7,10 @@
 
 #include <jansson.h>
 
-#include "pantera/arena.h"
-#include "pantera/buf.h"
-#include "pantera/limits.h"
-#include "pantera/span.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
+#include "pantera/parse/span.h"
 
 #define PAGE_BYTES MIB(192) /* per index: more than 200,000 files */
 

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/budget.h"
-#include "pantera/document.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/document.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 

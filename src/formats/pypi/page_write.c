@@ -3,7 +3,7 @@
  * HTML (PEP 503, 592, 629, 658, 714, 792). */
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/formats/pypi/page.h"
 
 void page_escape(struct buf *b, const char *text)

@@ -3,7 +3,7 @@
  * ("Normalization"), writes the normal form, and compares versions. */
 #include <string.h>
 
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
 #include "src/formats/pypi/names.h"
 
 static bool digit(char c)

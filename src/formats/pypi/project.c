@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/clock.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/pypi/pypi.h"
 
 const char *project_status(const json_t *project, const char **ret_reason)

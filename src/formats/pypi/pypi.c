@@ -11,8 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/document.h"
 #include "pantera/format.h"
+#include "pantera/registry/document.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"

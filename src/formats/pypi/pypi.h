@@ -3,9 +3,9 @@
 #ifndef PYPI_PYPI_H
 #define PYPI_PYPI_H
 
-#include "pantera/package.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/package.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
 
 /* Replies 301 to `to`, which is relative to the requested path (with its trailing slash, if
  * any). */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/pypi/restore.c: copies restored files from the project's document before their deletion, with
  * their dates, metadata and provenance. A yanked file stays yanked. */
-#include "pantera/package_restore.h"
+#include "pantera/packages/package_restore.h"
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
 

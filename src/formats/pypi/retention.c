@@ -3,8 +3,8 @@
  * has wheels of its own. */
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/retention.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/pypi.h"

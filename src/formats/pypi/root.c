@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/document.h"
+#include "pantera/base/buf.h"
+#include "pantera/registry/document.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/pypi.h"

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
 #include "pantera/archive.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
 

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
-#include "pantera/xml.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/rpm/rpm.h"
 
 #define BLANKS " \t\r\n"

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 
 enum { LEAD = 96, INTRO = 16, ROW = 16, TAGS_MOST = 65535 };
 #define STORE_MOST MIB(64)

@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 
 struct rpm_header {
     const unsigned char *index, *store; /* `index` has 16 bytes for each tag */

@@ -4,10 +4,10 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/config/yaml.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
-#include "pantera/yaml.h"
 #include "src/formats/rpm/rpm.h"
 
 #define HEADERS_MOST MIB(130)

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
-#include "pantera/xml.h"
+#include "pantera/base/text.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/rpm/rpm.h"
 
 static const char *joint_name(struct arena *a, const char *path)

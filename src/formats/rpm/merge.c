@@ -3,8 +3,8 @@
  * modules.yaml. */
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/xml.h"
+#include "pantera/base/limits.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/rpm/rpm.h"
 
 /* Returns the start tag of the root element, behind the declaration, comments and a document type. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/rpm/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
-#include "pantera/rebuild.h"
+/* src/formats/rpm/rebuild.c: what a rebuild of lost indexes needs to know (pantera/packages/rebuild.h). */
+#include "pantera/packages/rebuild.h"
 
 #include "src/formats/rpm/rpm.h"
 

@@ -5,10 +5,10 @@
  * name, even if upstream is changing. */
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/parse/xml.h"
 #include "pantera/reply.h"
-#include "pantera/text.h"
-#include "pantera/xml.h"
 #include "src/formats/rpm/rpm.h"
 
 #define LIST_MOST MIB(2) /* bytes of the list of an index's shards; larger files are sent while they arrive */

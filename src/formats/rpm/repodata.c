@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/formats/rpm/rpm.h"
 
 #define XML "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"

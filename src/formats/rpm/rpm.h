@@ -5,7 +5,7 @@
 #ifndef FORMATS_RPM_H
 #define FORMATS_RPM_H
 
-#include "pantera/suite.h"
+#include "pantera/packages/suite.h"
 #include "src/formats/rpm/header.h"
 
 #define RPM_ROOT "repodata/repomd.xml"

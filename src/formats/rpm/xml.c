@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/text.h"
-#include "pantera/xml.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/parse/xml.h"
 #include "src/formats/rpm/rpm.h"
 
 enum { FILES_MOST = 1000000, DEPENDENCIES_MOST = 1000000, CHANGES_MOST = 10 };

@@ -10,12 +10,12 @@
  * Such a URL can expire, so the last document is read again when the archive is fetched. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/sign.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/terraform/terraform.h"
 

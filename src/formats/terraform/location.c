@@ -7,8 +7,8 @@
  * The folder and the options `archive` and `checksum` are meant for the client, which does not send them. */
 #include <string.h>
 
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/formats/terraform/terraform.h"
 
 /* The archives that clients unpack: how an address names the type, and the suffix of the cached file. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/terraform/rebuild.c: what a rebuild of lost indexes needs to know (pantera/rebuild.h). */
-#include "pantera/rebuild.h"
+/* src/formats/terraform/rebuild.c: what a rebuild of lost indexes needs to know
+ * (pantera/packages/rebuild.h). */
+#include "pantera/packages/rebuild.h"
 
 #include "src/formats/terraform/terraform.h"
 

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/sign.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/retention.h"
 #include "src/formats/common/semver.h"

@@ -6,7 +6,7 @@
 #define FORMATS_TERRAFORM_H
 
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 /* --- upload.c: names, and checks of archives. Pure --- */
 bool terraform_is_module(const char *path);

@@ -14,11 +14,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/meta_backup.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/backup.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 
 enum { LOST_IN_MANIFEST = 100 };
 enum { VERIFY_PERCENT = 5 }; /* the share of the older copies that a backup reads by default */

@@ -11,7 +11,7 @@
 #ifndef JOBS_BACKUP_H
 #define JOBS_BACKUP_H
 
-#include "pantera/backups.h"
+#include "pantera/jobs/backups.h"
 #include "src/jobs/object_list.h"
 
 enum { BACKUP_FORMAT = 1 };

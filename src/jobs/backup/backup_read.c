@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/jobs/backup/backup.h"
 
 struct loading {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the catalog of the backups in a storage (pantera/backups.h), and decides which are complete.
+/* Reads the catalog of the backups in a storage (pantera/jobs/backups.h), and decides which are complete.
  *
  *   list a page ─(more)→ list a page … → read the manifests, several at a time → on_done */
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/jobs/backup/backup.h"
 
 enum { MANIFEST_BYTES = MIB(1) };

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "src/jobs/backup/backup.h"
 
 struct prune {

@@ -11,13 +11,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/cluster_key.h"
-#include "pantera/meta_alias.h"
-#include "pantera/meta_backup.h"
-#include "pantera/meta_secret.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/cluster/key.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/secret.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 #include "src/jobs/backup/backup.h"
 
 enum { SEEN_MS = 1500 }; /* so that a client that waits learns that the restart is near */

@@ -9,11 +9,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
-#include "pantera/meta_alias.h"
-#include "pantera/meta_backup.h"
-#include "pantera/meta_blob.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/backup.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/backup.h"
 

@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_repository.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/repository.h"
 #include "src/jobs/retention/verdict.h"
 
 #define LINKING_FILE_MOST MIB(16) /* a larger file is not what its name says */

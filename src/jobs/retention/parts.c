@@ -12,13 +12,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/format_retention.h"
-#include "pantera/log.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_retention.h"
+#include "pantera/format/retention.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 #include "src/jobs/job.h"
 
 enum { DELETED_AT_ONCE = 4000, CONTENT_MOST = 4 << 20 };

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists the verdicts of retention for a request (pantera/retention_preview.h). A preview
+/* Lists the verdicts of retention for a request (pantera/jobs/retention_preview.h). A preview
  * has a thread and a loop as a job does, but no row. */
-#include "pantera/retention_preview.h"
+#include "pantera/jobs/retention_preview.h"
 
 #include <pthread.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_time.h"
-#include "pantera/tether.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/time.h"
 #include "src/jobs/retention/verdict.h"
 
 enum { PREVIEWS_MOST = 8 };                                        /* of the process, at a time */

@@ -6,12 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/log.h"
 #include "pantera/format.h"
-#include "pantera/log.h"
-#include "pantera/meta_read_only.h"
-#include "pantera/meta_repository.h"
-#include "pantera/meta_retention.h"
-#include "pantera/meta_time.h"
+#include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/read_only.h"
+#include "pantera/meta/repository.h"
+#include "pantera/meta/time.h"
 #include "src/jobs/retention/verdict.h"
 
 enum { PACKAGES_AT_ONCE = 1000 };

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/json.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
 #include "pantera/registry.h"
 
 /* --- the judge --- */

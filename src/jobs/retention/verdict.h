@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which versions retention deletes, for all formats, for the job and for its
- * preview. A version goes if a rule fits it (meta_retention.h), unless it is in use (format_retention.h):
- * a name leads to it, it accompanies a file that stays, or a version that stays needs it.
+ * preview. A version goes if a rule fits it (meta/artifacts/retention.h), unless it is in use
+ * (format/retention.h): a name leads to it, it accompanies a file that stays, or a version that stays needs
+ * it.
  * Threads: a job's, because the functions wait for the stores. */
 #ifndef JOBS_VERDICT_H
 #define JOBS_VERDICT_H
@@ -9,9 +10,9 @@
 #include <stdatomic.h>
 
 #include "pantera/format.h"
-#include "pantera/format_retention.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_retention.h"
+#include "pantera/format/retention.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "src/jobs/job.h"
 
 struct verdict { /* about a version, or about one build of a version */

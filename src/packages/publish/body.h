@@ -5,7 +5,7 @@
 #define PACKAGES_BODY_H
 
 #include "src/packages/publish/multipart.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 #include "src/packages/publish/json_file.h"
 
 struct body {

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 enum { PIECE = 49152 }; /* decoded at a time, from 64 KiB of base64 */
 

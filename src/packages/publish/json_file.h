@@ -11,7 +11,7 @@
 
 #include <stdint.h>
 
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 enum { JSON_FILE_KEY = 512, JSON_FILE_LEVELS = 3 };
 

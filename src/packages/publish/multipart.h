@@ -4,7 +4,7 @@
 #ifndef PACKAGES_MULTIPART_H
 #define PACKAGES_MULTIPART_H
 
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 enum {
     MULTIPART_BOUNDARY = 70, /* RFC 2046 §5.1.1 */

@@ -8,13 +8,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/package_restore.h"
-#include "pantera/state.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/state.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/packages/package_restore.h"
 #include "src/packages/publish/publication.h"
 
 /* --- what `inspect` calls --- */

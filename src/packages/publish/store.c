@@ -6,11 +6,11 @@
  * one of them does not hold, because another upload came first, COMPARE decides again. */
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/restore.h"
-#include "pantera/suite.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/suite.h"
+#include "pantera/registry/restore.h"
 #include "src/packages/publish/publication.h"
 
 enum { TRIES = 8 };   /* a client can send a file and its four checksums at once */

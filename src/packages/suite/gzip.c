@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Gzip members (RFC 1952) in memory, with zlib. */
-#include "pantera/budget.h"
-#include "pantera/gzip.h"
+#include "pantera/base/budget.h"
+#include "pantera/packages/gzip.h"
 
 #include <string.h>
 #include <zlib.h>

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/gzip.h"
-#include "pantera/ids.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/gzip.h"
 
 enum { NAME_BYTES = 8, READ_AHEAD = 32 };
 #define SHARD_MOST KIB(256) /* bytes of entries: a larger shard is divided */

@@ -11,8 +11,8 @@
 #ifndef PACKAGES_SHARDS_H
 #define PACKAGES_SHARDS_H
 
-#include "pantera/buf.h"
-#include "pantera/digest.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
 
 struct shard {
     const char *file;  /* its name, random: a shard never changes */

@@ -13,12 +13,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/mend.h"
-#include "pantera/meta_time.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/time.h"
+#include "pantera/registry/mend.h"
 #include "src/packages/suite/suite_build.h"
 
 enum { CLAIM_MS = 10000, PARALLEL = 8, MENDS_MOST = 8 };

@@ -4,8 +4,8 @@
 #ifndef PACKAGES_SUITE_BUILD_H
 #define PACKAGES_SUITE_BUILD_H
 
-#include "pantera/meta_index_queue.h"
-#include "pantera/suite.h"
+#include "pantera/meta/artifacts/index_queue.h"
+#include "pantera/packages/suite.h"
 #include "src/packages/suite/shards.h"
 
 enum { SUITE_PACKAGES = 256 }; /* in one set */
@@ -42,7 +42,7 @@ struct suite_make {
     json_t *config;
     struct signer *signer; /* or NULL */
     int64_t now_ms;
-    int64_t settled_ms; /* meta_time.h */
+    int64_t settled_ms; /* meta/time.h */
     struct index_queue_row *rows;
     unsigned row_count;
     /* the files; for the driver between two steps */

@@ -6,11 +6,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
 #include "src/packages/suite/suite_build.h"
 
 #define LIST_MOST MIB(64)

@@ -9,16 +9,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/gzip.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_format.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/format.h"
+#include "pantera/packages/gzip.h"
 #include "pantera/reply.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
 #include "src/packages/suite/suite_build.h"
 #include "src/packages/suite/suite_member.h"
 

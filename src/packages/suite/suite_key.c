@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers with the public keys that sign a repository. */
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
+#include "pantera/http/tether.h"
+#include "pantera/packages/suite.h"
 #include "pantera/reply.h"
-#include "pantera/suite.h"
-#include "pantera/tether.h"
 
 #define KEY_MOST MIB(1)
 

@@ -8,8 +8,8 @@
  * about the package, so that a change appends only what is new. */
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/limits.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
 #include "src/packages/suite/suite_build.h"
 
 #define TEXT_MOST MIB(64)

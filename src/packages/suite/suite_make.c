@@ -11,10 +11,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_time.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/time.h"
 #include "src/packages/suite/suite_build.h"
 
 enum { RETIRED_MOST = 2000, DELETED_MOST = 1000, OLD_MS = 2 * TIME_SETTLE_MS };

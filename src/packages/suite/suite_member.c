@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 bool suite_digest_read(const char *hex, size_t length, struct digest_values *ret)
 {

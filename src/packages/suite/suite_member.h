@@ -4,8 +4,8 @@
 #ifndef PACKAGES_SUITE_MEMBER_H
 #define PACKAGES_SUITE_MEMBER_H
 
-#include "pantera/limits.h"
-#include "pantera/suite.h"
+#include "pantera/base/limits.h"
+#include "pantera/packages/suite.h"
 
 #define SUITE_TEXT_MOST MIB(1024) /* one index as text */
 

@@ -3,9 +3,9 @@
  * list of its shards, and the shards are the document's parts. So a cached document needs none of them. */
 #include <string.h>
 
-#include "pantera/gzip.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/packages/gzip.h"
 #include "src/packages/suite/suite_build.h"
 
 #define SHARD_MOST MIB(128)

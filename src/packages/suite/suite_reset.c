@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/log.h"
-#include "pantera/meta_time.h"
-#include "pantera/text.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/time.h"
 #include "src/packages/rebuilding.h"
 #include "src/packages/suite/suite_build.h"
 

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/text.h"
 #include "src/packages/suite/suite_member.h"
 
 enum column { PACKAGE, VERSION, DIGEST, URL, SIZE, RELEASED_MS, COLUMNS };

@@ -3,10 +3,10 @@
  * names: public keys, and configurations for clients. */
 #include <fnmatch.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/suite.h"
 #include "pantera/reply.h"
-#include "pantera/suite.h"
-#include "pantera/text.h"
 
 static bool is_vendor_file(const char *name)
 {

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/gen.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
 #include "src/packages/suite/suite_build.h"
 
 enum { TICK_MS = 5, PAUSE_MOST_MS = 500, PATIENCE_MS = 60000, KEEPER_MS = 3000 };

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/sign.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
 #include "src/registry/index/compose.h"
 
 enum { BUCKETS = 1024, ENTRIES = 8192 };

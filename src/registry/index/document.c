@@ -12,14 +12,14 @@
  * lacks the name. */
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/clock.h"
-#include "pantera/explain.h"
-#include "pantera/json.h"
-#include "pantera/log.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/reply/explain.h"
 #include "pantera/sign.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/members.h"
 

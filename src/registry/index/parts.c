@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#include "pantera/budget.h"
-#include "pantera/limits.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/limits.h"
 
 enum { AT_ONCE = 6 };
 #define UPSTREAM_MOST MIB(512) /* of all parts together, because they are in memory at the same time */

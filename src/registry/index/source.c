@@ -7,11 +7,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/digest.h"
-#include "pantera/meta_upstream.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/parts.h"
 #include "src/registry/proxy/dates.h"
 #include "src/registry/write/staging.h"

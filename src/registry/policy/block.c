@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Applies blocks (meta_block.h) where no format names a version: to artifacts that
+/* Applies blocks (meta/policy/block.h) where no format names a version: to artifacts that
  * are sent, by their row, and to upstreams. policy.c applies them to the versions in indexes. */
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/gen.h"
-#include "pantera/meta_block.h"
-#include "pantera/meta_notation.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/block.h"
 #include "src/registry/policy/policy_view.h"
 
 /* --- digests and upstreams --- */

@@ -9,11 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/gen.h"
-#include "pantera/log.h"
-#include "pantera/meta_upstream.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/proxy/flying.h"
 

@@ -3,7 +3,7 @@
 #ifndef REGISTRY_IDENTITY_H
 #define REGISTRY_IDENTITY_H
 
-#include "pantera/document.h"
+#include "pantera/registry/document.h"
 #include "src/registry/internal.h"
 
 /* Looks the file up with want->locate. If the file is cached, its row then has the index's date. With

@@ -16,8 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/tether.h"
+#include "pantera/base/clock.h"
+#include "pantera/http/tether.h"
 #include "src/registry/members.h"
 #include "src/registry/policy/policy_view.h"
 

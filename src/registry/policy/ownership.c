@@ -9,9 +9,9 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/meta_cooldown.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/meta/policy/cooldown.h"
 #include "src/registry/members.h"
 
 enum { DEPTH_MOST = 8 };

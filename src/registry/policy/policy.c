@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Decides whether to serve a version. Nobody gets blocked ones, wherever they come from (meta_block.h). Those
- * from upstream can also be too new. Rows have the decisions of people. The age is judged by the current
- * configuration, not by old rows, so a new configuration holds at once. Judging is pure; policy_record stores
- * that a version is too new. */
+/* Decides whether to serve a version. Nobody gets blocked ones, wherever they come from
+ * (meta/policy/block.h). Those from upstream can also be too new. Rows have the decisions of people. The age
+ * is judged by the current configuration, not by old rows, so a new configuration holds at once. Judging is
+ * pure; policy_record stores that a version is too new. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/meta_notation.h"
+#include "pantera/base/clock.h"
+#include "pantera/meta/notation.h"
 #include "src/registry/policy/policy_view.h"
 
 unsigned policy_rows_from(const struct policy_view *v, const char *version)

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/gen.h"
-#include "pantera/meta_block.h"
-#include "pantera/meta_notation.h"
-#include "pantera/meta_setting.h"
-#include "pantera/meta_upstream.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/meta/artifacts/upstream.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/block.h"
+#include "pantera/meta/setting.h"
 #include "src/registry/policy/policy_view.h"
 
 enum { VIEWS = 1024, UNSEEN_MOST = 1000, QUIET_MS = 5000 };

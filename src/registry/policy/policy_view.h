@@ -4,8 +4,8 @@
 #ifndef REGISTRY_POLICY_VIEW_H
 #define REGISTRY_POLICY_VIEW_H
 
-#include "pantera/document.h"
-#include "pantera/meta_cooldown.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/registry/document.h"
 #include "src/registry/internal.h"
 
 struct policy_row {
@@ -18,7 +18,7 @@ struct policy_exemption {
     struct exempted what;
     int64_t until_ms; /* 0: until somebody removes it */
 };
-struct policy_block { /* a block of the package for the whole cluster (meta_block.h) */
+struct policy_block { /* a block of the package for the whole cluster (meta/policy/block.h) */
     const char *key, *versions, *reason;
     int64_t created_ms, until_ms;
 };

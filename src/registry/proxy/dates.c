@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/meta_upstream.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/dates.h"
 
 enum { AT_ONCE = 6 };         /* parallel requests for one source */

@@ -16,12 +16,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_upstream.h"
-#include "pantera/state.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/state.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 

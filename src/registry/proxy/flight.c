@@ -15,14 +15,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/arena.h"
-#include "pantera/clock.h"
-#include "pantera/gen.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/meta_upstream.h"
-#include "pantera/state.h"
-#include "pantera/text.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/base/state.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/flying.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A flight fetches one path from upstream, once for all requests.
  * What:      a process has at most one flight for a (repository, path). Later requests follow it.
- *            A claim (meta_upstream.h) makes other nodes wait until the fetch has ended.
+ *            A claim (meta/artifacts/upstream.h) makes other nodes wait until the fetch has ended.
  * Not here:  what happens to the bytes afterwards (serve.c, document.c).
  * Threads:   the worker that begins a flight runs it on its loop. Followers may be on any loop;
  *            flight_look copies the state for them under a lock.
@@ -12,7 +12,7 @@
 #ifndef REGISTRY_FLIGHT_H
 #define REGISTRY_FLIGHT_H
 
-#include "pantera/document.h"
+#include "pantera/registry/document.h"
 #include "src/registry/internal.h"
 
 /* Where each remote of a proxy has a document. */

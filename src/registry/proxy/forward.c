@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_repository.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/repository.h"
 #include "src/registry/members.h"
 
 #define PIECE KIB(128) /* the most that the HTTP client gives at once */

@@ -5,10 +5,10 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "pantera/clock.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/meta_upstream.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/flying.h"
 
 /* How often the last check of an unchanged document is stored. */

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/arena.h"
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/gen.h"
-#include "pantera/text.h"
+#include "pantera/base/arena.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/text.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/proxy/flying.h"
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/gen.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
 #include "src/registry/proxy/flight.h"
 
 enum { PLACES = 16384 };

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/registry/proxy/flying.h"
 
 #define RESUME_FROM KIB(16) /* a smaller document is fetched whole */

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/explain.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/reply/explain.h"
 #include "src/registry/members.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/policy/policy_view.h"

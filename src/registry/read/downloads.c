@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts downloads, for retention (meta_retention.h) and for the pages of packages.
+/* Counts downloads, for retention (meta/artifacts/retention.h) and for the pages of packages.
  * Retention depends on a file's first download of a day, so a worker reports each of those. Further downloads
  * only increase a tally, and tallies fill what room is left in the report of every few seconds: so reads
  * cause a bounded number of writes. What a stopped process has not reported is lost. */
 #include <stdlib.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/meta_retention.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "src/registry/internal.h"
 
 enum { REPORT_MS = 2000, TALLIES_MOST = 20000 };

@@ -6,12 +6,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/buf.h"
-#include "pantera/clock.h"
-#include "pantera/gen.h"
-#include "pantera/limits.h"
-#include "pantera/meta_upstream.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/internal.h"
 
 /* Prepares the head of a 200 response, without the headers that http_reply_prepared adds. */

@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/explain.h"
-#include "pantera/ids.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/tether.h"
-#include "pantera/text.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/reply/explain.h"
 #include "src/registry/internal.h"
 
 struct get {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/registry/members.h"
 
 static enum err list_one(struct registry *r, struct arena *a, int64_t repo_id, const char *folder,

@@ -8,8 +8,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "pantera/limits.h"
-#include "pantera/mend.h"
+#include "pantera/base/limits.h"
+#include "pantera/registry/mend.h"
 #include "src/registry/write/staging.h"
 
 enum err registry_stat(struct registry *r, struct arena *a, const struct repo *repo, const char *path,

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/mend.h"
+#include "pantera/base/log.h"
+#include "pantera/registry/mend.h"
 #include "src/registry/internal.h"
 
 static atomic_ullong lost;

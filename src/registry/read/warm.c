@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/gen.h"
+#include "pantera/base/gen.h"
 #include "src/registry/internal.h"
 
 enum { WARM_BUCKETS = 4096, WARM_ENTRIES = 4096, WARM_DESCRIPTORS = 1024, WARM_SWEEP_MS = 1000 };

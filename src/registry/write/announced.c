@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/registry/internal.h"
 
 static enum err expect_hex(const struct http_request *req, const char *header, unsigned kind, void *ret,

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/mend.h"
-#include "pantera/restore.h"
-#include "pantera/session.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/mend.h"
+#include "pantera/registry/restore.h"
+#include "pantera/registry/session.h"
 #include "src/registry/write/staging.h"
 
 struct commit {

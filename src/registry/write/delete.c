@@ -3,7 +3,7 @@
  * any more. */
 #include <stdlib.h>
 
-#include "pantera/tether.h"
+#include "pantera/http/tether.h"
 #include "src/registry/internal.h"
 
 struct remove {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "src/registry/write/staging.h"
 
 static enum err record_make(struct imported *m, const char *owner, json_t *session, struct why *why)

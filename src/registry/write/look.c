@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/registry/write/staging.h"
 
 struct look {

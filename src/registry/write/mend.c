@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists the rows from which a lost file is computed again, and stores the result. */
-#include "pantera/mend.h"
+#include "pantera/registry/mend.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/registry/write/staging.h"
 
 enum { ROWS_IN_A_TURN = 256 };

@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/tether.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/http/tether.h"
 #include "src/registry/write/staging.h"
 
 struct put {                  /* for COMMIT; outlives the request */

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Puts deleted files back (pantera/restore.h). */
-#include "pantera/restore.h"
+/* Puts deleted files back (pantera/registry/restore.h). */
+#include "pantera/registry/restore.h"
 
 #include <stdlib.h>
 
-#include "pantera/meta_deleted.h"
+#include "pantera/meta/artifacts/deleted.h"
 #include "src/registry/write/staging.h"
 
 enum { FILES = 200 }; /* of one request */

@@ -4,15 +4,15 @@
  *
  *   one piece        its object is the blob, nothing is copied
  *   several pieces   are copied one after the other into a new object, which gets its digests */
-#include "pantera/session.h"
+#include "pantera/registry/session.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/limits.h"
-#include "pantera/meta_session.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/session.h"
 #include "src/registry/write/staging.h"
 
 enum err session_find(struct registry *r, struct arena *a, const struct repo *repo, const char *id,

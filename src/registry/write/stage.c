@@ -15,10 +15,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/mend.h"
-#include "pantera/meta_blob.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/blob.h"
+#include "pantera/registry/mend.h"
 #include "src/registry/internal.h"
 #include "src/registry/write/staging.h"
 

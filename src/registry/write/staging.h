@@ -3,8 +3,8 @@
 #ifndef REGISTRY_STAGING_H
 #define REGISTRY_STAGING_H
 
-#include "pantera/stage.h"
-#include "pantera/tether.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/stage.h"
 #include "src/registry/internal.h"
 
 enum stage_state { STAGE_KEY, STAGE_RECV, STAGE_SEAL, STAGE_CHECK, STAGE_READY, STAGE_BROKEN };

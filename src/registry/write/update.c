@@ -13,11 +13,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/budget.h"
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/mend.h"
-#include "pantera/text.h"
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/mend.h"
 #include "src/registry/write/staging.h"
 
 /* Our replica may be some milliseconds behind the leader. */

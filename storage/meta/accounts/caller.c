@@ -3,8 +3,8 @@
  * has checked it before, but with rows that may have changed since. */
 #include <string.h>
 
-#include "pantera/meta_role.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/role.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

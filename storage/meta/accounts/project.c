@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Projects, which are roles with a name of a certain form
- * (pantera/meta_project.h). */
-#include "pantera/meta_project.h"
+ * (pantera/meta/project.h). */
+#include "pantera/meta/project.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -2,14 +2,14 @@
 /* Authentication providers, unfinished sign-ins, and the identities that are linked to users. A
  * user is found by issuer and subject, never by a name from the provider, because a name can pass
  * to another person. */
-#include "pantera/meta_provider.h"
+#include "pantera/meta/provider.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/log.h"
-#include "pantera/meta_secret.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Roles: rows as plain structs, and the operations that change them. The API validates permissions
  * before it proposes them; here they are text. */
-#include "pantera/meta_role.h"
+#include "pantera/meta/role.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"

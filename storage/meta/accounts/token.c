@@ -1,23 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tokens: rows of issued refresh and API tokens, and of revoked access tokens. auth signs the
  * tokens; they are not stored. */
-#include "pantera/meta_token.h"
+#include "pantera/meta/token.h"
 
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/meta_setting.h"
+#include "pantera/base/ids.h"
+#include "pantera/meta/setting.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-/* Limits per user, and per component (pantera/component.h). */
+/* Limits per user, and per component (pantera/auth/component.h). */
 enum { API_TOKENS = 1000, SESSIONS = 1000, COMPONENT_KEYS = 100000 };
 /* How long a revoked permanent token is kept, to find out why a job fails. */
 #define KEEP_REVOKED_MS (30ll * 24 * 3600 * 1000)
-/* Longer than the settled time doubts a wrong clock (meta_time.h). */
+/* Longer than the settled time doubts a wrong clock (meta/time.h). */
 #define KEEP_EXPIRED_MS (14ll * 24 * 3600 * 1000)
 
 static void token_of_row(struct sql *q, struct arena *a, struct token *ret)

@@ -2,12 +2,12 @@
 /* Users: rows as plain structs, and the operations that change them. Permissions are checked
  * elsewhere, except for a rule that only the leader can check: an administrator must remain
  * (admin.h). */
-#include "pantera/meta_user.h"
+#include "pantera/meta/user.h"
 
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/artifacts/objects.h"

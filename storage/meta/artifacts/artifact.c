@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads artifacts by path, and lists folders. artifact_put.c changes
  * them. */
-#include "pantera/meta_artifact.h"
+#include "pantera/meta/artifacts/artifact.h"
 
 #include <string.h>
 

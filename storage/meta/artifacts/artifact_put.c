@@ -3,11 +3,11 @@
  * transaction changes the rows and the blobs' reference counts. */
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_blob.h"
-#include "pantera/meta_search.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/search.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

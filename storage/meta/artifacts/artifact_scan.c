@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads that look at all files of a repository. Slow for large ones, so call
  * them page by page, or on the thread pool (search_job.h). */
-#include "pantera/meta_artifact.h"
+#include "pantera/meta/artifacts/artifact.h"
 #include "storage/meta/artifacts/objects.h"
 
 void artifact_sum(struct meta_reader *r, int64_t repo_id, struct artifact_sum *ret)

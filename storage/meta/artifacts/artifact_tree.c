@@ -3,8 +3,8 @@
  * a path. */
 #include <string.h>
 
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_search.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/search.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

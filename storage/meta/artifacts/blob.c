@@ -3,8 +3,8 @@
  * this folder need to know about objects. */
 #include <string.h>
 
-#include "pantera/meta_blob.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/blob.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

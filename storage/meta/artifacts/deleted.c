@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps deleted files for a while (pantera/meta_deleted.h). */
-#include "pantera/meta_deleted.h"
+/* Keeps deleted files for a while (pantera/meta/artifacts/deleted.h). */
+#include "pantera/meta/artifacts/deleted.h"
 
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/meta_format.h"
+#include "pantera/base/clock.h"
+#include "pantera/meta/format.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

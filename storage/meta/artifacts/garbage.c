@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Objects without a reference, until their grace period ends. */
-#include "pantera/meta_blob.h"
+#include "pantera/meta/artifacts/blob.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

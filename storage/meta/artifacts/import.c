@@ -2,11 +2,11 @@
 /* Imports with an idempotency key. import.put stores the artifact and the
  * row of its key in one operation, so a known key means that the artifact exists. For formats with
  * an index, artifact.commit writes artifact, index and this row together. */
-#include "pantera/meta_import.h"
+#include "pantera/meta/artifacts/import.h"
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Packages that the indexes of their repository do not show yet as they
  * are. */
-#include "pantera/meta_index_queue.h"
+#include "pantera/meta/artifacts/index_queue.h"
 
 #include "storage/meta/artifacts/objects.h"
 

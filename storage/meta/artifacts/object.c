@@ -2,7 +2,7 @@
 /* What the rows say about the objects of a store, to compare it with them. */
 #include <string.h>
 
-#include "pantera/meta_blob.h"
+#include "pantera/meta/artifacts/blob.h"
 #include "storage/meta/sql.h"
 
 #define IN_FOLDER " WHERE key >= ?1 AND key < ?2"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Helpers that the files of this folder share, mostly about objects and
- * their keys. Other folders use meta_blob.h. */
+ * their keys. Other folders use meta/artifacts/blob.h. */
 #ifndef STORAGE_META_OBJECTS_H
 #define STORAGE_META_OBJECTS_H
 

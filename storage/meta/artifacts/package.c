@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads packages by the names of their artifacts. The index artifact_by_name leaves
  * hidden artifacts out and has the newest one of each package first. */
-#include "pantera/meta_package.h"
+#include "pantera/meta/artifacts/package.h"
 
 #include <string.h>
 
-#include "pantera/meta_notation.h"
+#include "pantera/meta/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/sql.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Moves the files of a repository to another store (pantera/meta_relocate.h). */
-#include "pantera/meta_relocate.h"
+/* Moves the files of a repository to another store (pantera/meta/artifacts/relocate.h). */
+#include "pantera/meta/artifacts/relocate.h"
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

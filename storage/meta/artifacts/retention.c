@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules of pantera/meta_retention.h, the packages that a run must look at, and
+/* The rules of pantera/meta/artifacts/retention.h, the packages that a run must look at, and
  * when files were downloaded. retention_files.c reads the files of a package. */
-#include "pantera/meta_retention.h"
+#include "pantera/meta/artifacts/retention.h"
 
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_format.h"
-#include "pantera/meta_repository.h"
-#include "pantera/strbuf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/meta/format.h"
+#include "pantera/meta/repository.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

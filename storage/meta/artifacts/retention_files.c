@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The files that retention judges, with their dates
- * (pantera/meta_retention.h). */
-#include "pantera/meta_retention.h"
+ * (pantera/meta/artifacts/retention.h). */
+#include "pantera/meta/artifacts/retention.h"
 #include "storage/meta/sql.h"
 
 /* The folder above a version tells packages of the same name apart: "a/tool/1.0/tool-1.0.bin" and

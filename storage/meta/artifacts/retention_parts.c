@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The parts of packages whose versions share files
- * (pantera/meta_retention.h). */
+ * (pantera/meta/artifacts/retention.h). */
 #include <string.h>
 
-#include "pantera/meta_retention.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

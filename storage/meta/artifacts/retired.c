@@ -2,11 +2,11 @@
 /* Remembers the package names of hosted repositories after their last file
  * is deleted. Otherwise anybody could publish such a name upstream and take the package over
  * (dependency confusion). Formats identify a package by a folder or by its own name (package_owns
- * in pantera/document.h), so the table keeps both for every deleted file. */
+ * in pantera/registry/document.h), so the table keeps both for every deleted file. */
 #include <string.h>
 
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_cooldown.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/policy/cooldown.h"
 #include "storage/meta/artifacts/objects.h"
 
 /* --- operations --- */

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Uploads in several requests. A chunk's key moves from `upload` to
  * `upload_chunk`, and then to `blob` or `garbage`; it is always in exactly one of these tables. */
-#include "pantera/meta_session.h"
+#include "pantera/meta/artifacts/session.h"
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What upstreams said about the files that proxies hold, and which node is
  * fetching which file. The registry decides what is stale and when to claim a fetch. */
-#include "pantera/meta_upstream.h"
+#include "pantera/meta/artifacts/upstream.h"
 
 #include <string.h>
 
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_format.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/format.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -3,8 +3,8 @@
  * cooldown for the audit log. Never shows a secret, like audit_state.c. */
 #include <string.h>
 
-#include "pantera/meta_cooldown.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/policy/cooldown.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/digest.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"

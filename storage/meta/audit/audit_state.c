@@ -4,9 +4,9 @@
  * are not read at all, and configurations go through audit_redact. */
 #include <string.h>
 
-#include "pantera/digest.h"
-#include "pantera/meta_secret.h"
-#include "pantera/text.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"

@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the cluster serves to nobody. The registry asks for it with every decision
  * about a version (src/registry/policy/policy.c). */
-#include "pantera/meta_block.h"
+#include "pantera/meta/policy/block.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/gen.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_notation.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/cooldown.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

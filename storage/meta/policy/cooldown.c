@@ -2,15 +2,15 @@
 /* Blocked versions, and those that an administrator allowed.
  * cooldown_rule.c interprets the configuration; the registry decides whether to serve a version
  * (cooldown_decide). */
-#include "pantera/meta_cooldown.h"
+#include "pantera/meta/policy/cooldown.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/meta_block.h"
-#include "pantera/meta_notation.h"
+#include "pantera/base/limits.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/block.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -88,8 +88,8 @@ void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
     "OR b.version LIKE ?3 ESCAPE '\\' OR r.name LIKE ?3 ESCAPE '\\')"
 #define BLOCKS " FROM cooldown_block b CROSS JOIN repository r ON r.id = b.repo_id"
 #define REPOS " FROM repository r CROSS JOIN cooldown_block b ON b.repo_id = r.id"
-/* Blocks of packages, files and upstreams (meta_block.h) stand in the same list, as of the repository "*".
- * SQLite merges the two by their indexes. By repository, a block stands where its format would. */
+/* Blocks of packages, files and upstreams (meta/policy/block.h) stand in the same list, as of the repository
+ * "*". SQLite merges the two by their indexes. By repository, a block stands where its format would. */
 #define PAGE(from, order)                                                                                    \
     "SELECT b.package AS package, b.version AS version, r.name, r.type, b.reason, b.blocked_ms AS since, "   \
     "b.until_ms AS until, r.name AS place, b.key AS key, b.version AS nth" from ORDERED                      \

@@ -3,9 +3,9 @@
  * versions without a release date were first seen. cooldown.c has the blocks. */
 #include <string.h>
 
-#include "pantera/limits.h"
-#include "pantera/meta_cooldown.h"
-#include "pantera/meta_notation.h"
+#include "pantera/base/limits.h"
+#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/cooldown.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

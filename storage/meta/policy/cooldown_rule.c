@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/meta_cooldown.h"
+#include "pantera/base/clock.h"
+#include "pantera/meta/policy/cooldown.h"
 
 #define MINUTE_MS 60000ll
 #define AGE "minimum_allowed_age"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Translates a range from the notation of a format's client into a plain range
- * (pantera/meta_notation.h). Every condition becomes a set of intervals, and conditions that must all hold
+ * (pantera/meta/notation.h). Every condition becomes a set of intervals, and conditions that must all hold
  * intersect their sets. An empty result shows that no version can match.
  *
  *   range       = alternative { ("||" | "|" | "or") alternative }
@@ -13,9 +13,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/meta_notation.h"
-#include "pantera/strbuf.h"
-#include "pantera/text.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/notation.h"
 
 #define DIGITS "0123456789"
 #define SIGNS "<>=!~^"

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Threat indicators, their reports, and the rule that turns them into blocks
- * (pantera/meta_threat.h). Every operation ends with `settle`, which alone applies the rule. */
-#include "pantera/meta_threat.h"
+ * (pantera/meta/policy/threat.h). Every operation ends with `settle`, which alone applies the rule. */
+#include "pantera/meta/policy/threat.h"
 
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Storage aliases. The API checks the configuration first (blob_store_check);
  * the checks here depend on other rows. */
-#include "pantera/meta_alias.h"
+#include "pantera/meta/alias.h"
 
 #include <string.h>
 
-#include "pantera/buf.h"
-#include "pantera/limits.h"
-#include "pantera/meta_secret.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -2,8 +2,8 @@
 /* Checks the name of a new repository, and suggests a valid one. */
 #include <stdio.h>
 
-#include "pantera/meta_repository.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/repository.h"
 
 static bool in_repo_name(char c)
 {

@@ -2,15 +2,15 @@
 /* Turns a parsed query into one FTS5 expression over trigrams (full-text
  * index of migration 0003), and judges single rows in the same way. search_run.c runs a query,
  * search_build.c rebuilds the index. */
-#include "pantera/meta_search.h"
+#include "pantera/meta/search.h"
 
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/buf.h"
-#include "pantera/limits.h"
-#include "pantera/meta_format.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/format.h"
 #include "storage/meta/search/search_match.h"
 #include "storage/meta/sql.h"
 

@@ -14,13 +14,13 @@
  *   DROP   switches queries to the new index and empties the old one
  *
  * Every step is its own transaction, so the build continues after a crash. */
-#include "pantera/meta_search.h"
+#include "pantera/meta/search.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the query language of pantera/search.h by recursive
+/* Parses the query language of pantera/meta/query.h by recursive
  * descent. Knows neither index nor SQL; storage/meta/search/search.c interprets the tree. */
-#include "pantera/search.h"
+#include "pantera/meta/query.h"
 
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 enum token_kind { T_END, T_OPEN, T_CLOSE, T_AND, T_OR, T_NOT, T_TERM };
 

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 #include "storage/meta/search/search_match.h"
 #include "storage/meta/sql.h"
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* tests/fuzz/harness/documents.c: stand-ins for pantera/document.h. They call the functions of a format in
- * the order of the registry: find, parts, undated, and then compose or locate.
+/* tests/fuzz/harness/documents.c: stand-ins for pantera/registry/document.h. They call the functions of a
+ * format in the order of the registry: find, parts, undated, and then compose or locate.
  *
  * A group has a hosted member, two proxies of the same upstream, and a policy. */
 #include <string.h>
 
-#include "pantera/budget.h"
+#include "pantera/base/budget.h"
 #include "src/registry/index/source.h"
 #include "tests/fuzz/harness/node.h"
 

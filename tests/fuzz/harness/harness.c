@@ -7,11 +7,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/config.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
 #include "src/auth/internal.h"
 #include "tests/fuzz/harness/node.h"
 

@@ -7,7 +7,7 @@
 #define FUZZ_NODE_H
 
 #include "pantera/format.h"
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 #include "tests/fuzz/harness/harness.h"
 #include "tests/fuzz/harness/pack.h"
 

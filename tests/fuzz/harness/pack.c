@@ -8,11 +8,11 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/buf.h"
-#include "pantera/digest.h"
-#include "pantera/gzip.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/gzip.h"
 
 enum { DEPTH_MOST = 8, STEPS_MOST = 4 };
 #define PACKED_MOST MIB(1)

@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 struct packed {
     struct packed *next;

@@ -17,10 +17,10 @@
 #include <unistd.h>
 
 #include "api/internal.h"
-#include "pantera/buf.h"
-#include "pantera/clock.h"
+#include "pantera/base/buf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/registry.h"
-#include "pantera/text.h"
 #include "pantera/upstream.h"
 #include "src/auth/internal.h"
 #include "support/fx_cluster.h"

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "pantera/archive.h"
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 
 #include <cmocka.h>
 

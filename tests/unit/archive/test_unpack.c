@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 
 #include <cmocka.h>
 

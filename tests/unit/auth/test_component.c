@@ -2,8 +2,8 @@
 /* What the paths of components mean. */
 #include "unit/storage/fx_meta.h"
 
-#include "pantera/component.h"
-#include "pantera/meta_setting.h"
+#include "pantera/auth/component.h"
+#include "pantera/meta/setting.h"
 
 static struct fx_meta fx;
 

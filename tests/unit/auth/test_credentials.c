@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/digest.h"
-#include "pantera/limits.h"
-#include "pantera/text.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 #include <cmocka.h>

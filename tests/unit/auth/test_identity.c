@@ -2,8 +2,8 @@
 /* What a worker keeps about users, on a real replica: valid while its generations stand, bounded. */
 #include "unit/storage/fx_meta.h"
 
-#include "pantera/gen.h"
-#include "pantera/text.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
 static struct fx_meta fx;

@@ -15,7 +15,7 @@
 #include <openssl/hmac.h>
 #include <openssl/rsa.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/auth/oidc/oidc.h"
 
 #include <cmocka.h>

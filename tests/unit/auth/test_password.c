@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/auth/internal.h"
 
 #include <cmocka.h>

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/clock.h"
-#include "pantera/totp.h"
+#include "pantera/auth/totp.h"
+#include "pantera/base/clock.h"
 
 #include <cmocka.h>
 

@@ -5,7 +5,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "pantera/address.h"
+#include "pantera/base/address.h"
 
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Memory of one request: zeroed, aligned, freed at once; hooks newest first; bounded between requests. */
-#include "pantera/arena.h"
+#include "pantera/base/arena.h"
 
 #include <stdio.h>
 #include <stdio.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A budget counts what arenas and JSON values hold, and the processor time of its thread. */
-#include "pantera/budget.h"
+#include "pantera/base/budget.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The buffer keeps its cap and its NUL; the cursor never reads behind what it was given. */
-#include "pantera/buf.h"
+#include "pantera/base/buf.h"
 
 #include <stdlib.h>
 #include <string.h>

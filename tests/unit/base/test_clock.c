@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Dates as HTTP writes and reads them (RFC 9110 §5.6.7), durations, and clocks that go forward. */
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 #include <string.h>
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Digests against known vectors (FIPS 180-4, RFC 1321, RFC 4231); what is sealed opens with its key, in
  * its place, unchanged, and in no other case. */
-#include "pantera/digest.h"
+#include "pantera/base/digest.h"
 
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/text.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/text.h"
 
 #include <stdarg.h>
 #include <stddef.h>

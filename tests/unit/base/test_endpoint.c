@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A host and a port are taken apart in one way, and a listener on "::" serves every machine. */
-#include "pantera/endpoint.h"
+#include "pantera/base/endpoint.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "pantera/fault.h"
+#include "pantera/base/fault.h"
 
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The list of errors is closed, distinct and plausible; conversions end in it; reasons are text. */
-#include "pantera/err.h"
+#include "pantera/base/err.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -21,7 +21,7 @@
 
 static const enum err all[] = {
 #define ERR(name, code, status, text) ERR_##name,
-#include "pantera/err.def"
+#include "pantera/base/err.def"
 #undef ERR
 };
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A fault happens at the call that was named, as often as was said, and nowhere else. */
-#include "pantera/fault.h"
+#include "pantera/base/fault.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Generations: a bump is seen in its bucket and in no other; none is lost between threads. */
-#include "pantera/gen.h"
+#include "pantera/base/gen.h"
 
 #include <pthread.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 #include <stdarg.h>
 #include <stddef.h>

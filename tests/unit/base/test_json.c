@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 
 #include <cmocka.h>
 

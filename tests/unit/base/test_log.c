@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Whatever the bytes of a message: what comes out is one JSON object a line, whole. Standard output is a
  * pipe here, read back and parsed. */
-#include "pantera/log.h"
+#include "pantera/base/log.h"
 
 #include <fcntl.h>
 #include <jansson.h>
@@ -14,7 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "pantera/ids.h"
+#include "pantera/base/ids.h"
 
 #include <stdarg.h>
 #include <stddef.h>

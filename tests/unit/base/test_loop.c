@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Mailboxes lose nothing and keep each sender's order; the pool runs everything once and comes home.
  * Worth running in the build with ThreadSanitizer too. */
-#include "pantera/loop.h"
+#include "pantera/base/loop.h"
 
 #include <pthread.h>
 #include <stdatomic.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A move that the table lacks ends the process. */
-#include "pantera/state.h" /* ahead of cmocka.h, whose fail() is a macro */
+#include "pantera/base/state.h" /* ahead of cmocka.h, whose fail() is a macro */
 
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Texts that are built from many pieces are right, and need memory in proportion to their length. */
-#include "pantera/strbuf.h"
+#include "pantera/base/strbuf.h"
 
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 #include <stdarg.h>
 #include <stddef.h>

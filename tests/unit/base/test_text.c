@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Encodings, names, and the one judgement of paths: every way to be refused, every way to pass. */
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/ids.h"
-#include "pantera/limits.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/limits.h"
 
 #include <stdarg.h>
 #include <stddef.h>

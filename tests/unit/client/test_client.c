@@ -9,9 +9,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 #include "pantera/client.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
 
 /* after ours: cmocka has a macro fail() */
 #include <stdarg.h>

@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
-#include "pantera/log.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
 #include "pantera/meta.h"
-#include "pantera/meta_setting.h"
+#include "pantera/meta/setting.h"
 #include "support/fx_cluster.h"
 
 #include <stdarg.h>

@@ -8,7 +8,7 @@
 #include <setjmp.h>
 
 #include "cluster/internal.h"
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "storage/meta/internal.h"
 
 #include <cmocka.h>

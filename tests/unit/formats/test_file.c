@@ -2,9 +2,9 @@
 /* The file format through the repository port: statuses, listings, methods, and what its check refuses. */
 #include "tests/unit/registry/fx_registry.h"
 
-#include "pantera/document.h"
+#include "pantera/base/log.h"
 #include "pantera/format.h"
-#include "pantera/log.h"
+#include "pantera/registry/document.h"
 
 static struct fx_registry fx;
 

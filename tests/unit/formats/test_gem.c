@@ -6,9 +6,9 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "pantera/gzip.h"
-#include "pantera/limits.h"
-#include "pantera/suite.h"
+#include "pantera/base/limits.h"
+#include "pantera/packages/gzip.h"
+#include "pantera/packages/suite.h"
 #include "src/formats/gem/gem.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */

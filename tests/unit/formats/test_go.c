@@ -4,7 +4,7 @@
 
 #include "src/formats/go/module.h"
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "support/fx_arena.h" /* after our headers: its fail() is a macro */
 
 static void upper_case_is_escaped(void **state)

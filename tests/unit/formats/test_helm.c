@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/yaml.h"
+#include "pantera/config/yaml.h"
 #include "src/formats/helm/chart.h"
 
 #include "support/fx_arena.h" /* after our headers: its fail() is a macro */

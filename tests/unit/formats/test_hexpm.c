@@ -2,8 +2,8 @@
 /* Erlang's terms as Hex packages and its API have them; lists of releases that have security advisories. */
 #include <string.h>
 
-#include "pantera/gzip.h"
-#include "pantera/json.h"
+#include "pantera/base/json.h"
+#include "pantera/packages/gzip.h"
 #include "src/formats/hexpm/hexpm.h"
 
 #include "tests/support/fx_arena.h"

@@ -6,7 +6,7 @@
 #include "src/formats/maven/metadata.h"
 #include "src/formats/maven/path.h"
 #include "src/formats/maven/version.h"
-#include "pantera/xml.h"
+#include "pantera/parse/xml.h"
 
 #include "support/fx_arena.h" /* after our headers: its fail() is a macro */
 

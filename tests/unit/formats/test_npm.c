@@ -7,7 +7,7 @@
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

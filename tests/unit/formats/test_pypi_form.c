@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "src/formats/pypi/form.h"
-#include "pantera/json.h"
+#include "pantera/base/json.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail

@@ -6,8 +6,8 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "pantera/text.h"
-#include "pantera/digest.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/text.h"
 #include "src/formats/pypi/names.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "pantera/span.h"
+#include "pantera/parse/span.h"
 
 static bool reads(const char *text)
 {

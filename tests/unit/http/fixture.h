@@ -22,12 +22,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "pantera/clock.h"
-#include "pantera/digest.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/digest.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/http.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
-#include "pantera/tls.h"
+#include "pantera/http/tls.h"
 
 #include <cmocka.h> /* last: its macro `fail` is not our function */
 

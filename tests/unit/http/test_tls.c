@@ -2,7 +2,7 @@
 /* TLS over real sockets: the same server behind it, with certificates made here; mutual contexts. */
 #include "fixture.h"
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 
 #include <openssl/err.h>
 #include <openssl/evp.h>

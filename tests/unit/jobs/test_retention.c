@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which versions the retention rules delete, and that a later run only looks at what can have changed. */
-#include "pantera/meta_retention.h"
+#include "pantera/meta/artifacts/retention.h"
 
 #include "src/jobs/retention/verdict.h"
 #include "tests/unit/storage/fx_meta.h"

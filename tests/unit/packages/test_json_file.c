@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/packages/publish/json_file.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/packages/publish/multipart.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */

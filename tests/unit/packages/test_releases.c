@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/package.h"
+#include "pantera/packages/package.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/gzip.h"
-#include "pantera/limits.h"
-#include "pantera/loop.h"
-#include "pantera/text.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/loop.h"
+#include "pantera/base/text.h"
+#include "pantera/packages/gzip.h"
 
 #include "tests/support/fx_arena.h"
 

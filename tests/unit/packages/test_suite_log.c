@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/packages/suite/suite_build.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/toml.h"
+#include "pantera/parse/toml.h"
 
 #include <cmocka.h>
 

@@ -17,8 +17,8 @@
 #include <unistd.h>
 
 #include "pantera/api.h"
-#include "pantera/clock.h"
-#include "pantera/fault.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/fault.h"
 #include "pantera/registry.h"
 #include "pantera/upstream.h"
 #include "pantera/worker.h"

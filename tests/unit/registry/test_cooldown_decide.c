@@ -3,7 +3,7 @@
 #include "fx_registry.h"
 
 #include "pantera/format.h"
-#include "pantera/meta_cooldown.h"
+#include "pantera/meta/policy/cooldown.h"
 #include "src/registry/policy/policy_view.h"
 
 #define DAY_MS (24ll * 3600 * 1000)

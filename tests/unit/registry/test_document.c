@@ -3,8 +3,8 @@
  * one line a version: "VERSION RELEASED_MS URL SHA256". The same listener is the upstream, below /up/. */
 #include "fx_registry.h"
 
-#include "pantera/document.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/registry/document.h"
 #include "pantera/upstream.h"
 #include "src/registry/index/source.h"
 

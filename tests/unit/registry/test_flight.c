@@ -3,7 +3,7 @@
  * when it is told to, before, after or while a follower takes its first bytes. */
 #include "fx_registry.h"
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/registry/proxy/flight.h"
 
 enum { SIZE = 128 << 10, ROUNDS = 24 };

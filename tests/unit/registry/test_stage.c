@@ -2,9 +2,9 @@
 /* Bytes first, names after: stages, commits of several names, documents that are changed by many. */
 #include "fx_registry.h"
 
-#include "pantera/limits.h"
+#include "pantera/base/limits.h"
 #include "src/registry/write/staging.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 
 static struct fx_registry fx;
 static uv_sem_t done;

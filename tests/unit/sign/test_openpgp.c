@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/text.h"
+#include "pantera/base/text.h"
 #include "src/sign/signer.h"
 
 #include <openssl/pem.h>

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/digest.h"
+#include "pantera/base/digest.h"
 #include "pantera/meta.h"
 #include "storage/meta/sql.h"
 
@@ -92,7 +92,7 @@ static inline enum err fx_run(struct fx_meta *fx, const char *op, json_t *args, 
     return e;
 }
 
-/* The time by which old rows are deleted (pantera/meta_time.h) becomes the fixture's. Once a test: from then
+/* The time by which old rows are deleted (pantera/meta/time.h) becomes the fixture's. Once a test: from then
  * on it follows slowly. */
 static inline void fx_settle_time(struct fx_meta *fx)
 {

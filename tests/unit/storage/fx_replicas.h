@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/buf.h"
-#include "pantera/migrations.h"
+#include "pantera/base/buf.h"
+#include "pantera/meta/migrations.h"
 
 #include <stdarg.h>
 #include <stddef.h>

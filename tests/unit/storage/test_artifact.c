@@ -2,8 +2,8 @@
 /* Artifacts: what a path names, conditions, files against folders, children of folders. */
 #include "fx_meta.h"
 
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_package.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/package.h"
 
 static int setup(void **state)
 {

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/fault.h"
+#include "pantera/base/fault.h"
 #include "storage/blob/cache.h"
 
 /* after ours: cmocka has a macro fail() */

@@ -11,8 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pantera/base/fault.h"
 #include "pantera/blob.h"
-#include "pantera/fault.h"
 
 /* after ours: cmocka has a macro fail() */
 #include <stdarg.h>

@@ -2,8 +2,8 @@
 /* Cooldown: what the configuration means, blocks in line with it, decisions that stand, lists by index. */
 #include "fx_meta.h"
 
-#include "pantera/clock.h"
-#include "pantera/meta_cooldown.h"
+#include "pantera/base/clock.h"
+#include "pantera/meta/policy/cooldown.h"
 
 #define DAY_MS (24ll * 3600 * 1000)
 #define FAR ((int64_t)1 << 50)

@@ -3,7 +3,7 @@
  * a blob's references are the artifact rows that name it. Checked after every step of long random runs. */
 #include "fx_meta.h"
 
-#include "pantera/meta_blob.h"
+#include "pantera/meta/artifacts/blob.h"
 
 enum { KEYS = 4096, PATHS = 6, CONTENTS = 5 };
 

@@ -3,8 +3,8 @@
  * and no query scans. */
 #include "fx_meta.h"
 
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_import.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/import.h"
 #include "storage/meta/internal.h"
 
 static struct fx_meta fx;

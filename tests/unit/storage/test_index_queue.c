@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The queue of packages that the indexes do not show yet: who waits for a change is told when the
  * indexes contain it, also if the package changes again meanwhile. */
-#include "pantera/meta_index_queue.h"
+#include "pantera/meta/artifacts/index_queue.h"
 
 #include "fx_meta.h"
 

@@ -2,8 +2,8 @@
 /* test_job: one job of a kind at a time; only its current attempt can report; secrets are sealed. */
 #include "tests/unit/storage/fx_meta.h"
 
-#include "pantera/meta_job.h"
-#include "pantera/meta_secret.h"
+#include "pantera/meta/job.h"
+#include "pantera/meta/secret.h"
 
 static struct fx_meta fx;
 

@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#include "pantera/clock.h"
-#include "pantera/ids.h"
-#include "pantera/log.h"
-#include "pantera/meta_setting.h"
-#include "pantera/meta_user.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/setting.h"
+#include "pantera/meta/user.h"
 #include "storage/meta/internal.h"
 #include "unit/storage/fx_replicas.h" /* last: cmocka.h has a macro fail() */
 

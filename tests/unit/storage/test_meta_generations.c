@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A committed change bumps the generations of exactly the users, artifacts and tables that it touched, on the
  * leader and on every follower: caches stand on nothing else. */
-#include "pantera/gen.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "storage/meta/internal.h"
 #include "unit/storage/fx_replicas.h" /* last: cmocka.h has a macro fail() */
 

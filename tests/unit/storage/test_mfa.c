@@ -2,9 +2,9 @@
 /* Operations on second factors and identities: a step and a code pass once, nobody takes a name over. */
 #include "fx_meta.h"
 
-#include "pantera/meta_mfa.h"
-#include "pantera/meta_provider.h"
-#include "pantera/meta_user.h"
+#include "pantera/meta/mfa.h"
+#include "pantera/meta/provider.h"
+#include "pantera/meta/user.h"
 
 static struct fx_meta fx;
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/migrations.h"
-#include "pantera/text.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/migrations.h"
 
 #include <stdarg.h>
 #include <stddef.h>

@@ -2,10 +2,10 @@
 /* Repositories and storage aliases: references between them, moves, sweeps, secrets at rest. */
 #include "fx_meta.h"
 
-#include "pantera/meta_alias.h"
-#include "pantera/meta_blob.h"
-#include "pantera/meta_repository.h"
-#include "pantera/meta_secret.h"
+#include "pantera/meta/alias.h"
+#include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/repository.h"
+#include "pantera/meta/secret.h"
 
 static int setup(void **state)
 {

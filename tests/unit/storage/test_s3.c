@@ -15,11 +15,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pantera/base/clock.h"
+#include "pantera/base/fault.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/blob.h"
-#include "pantera/clock.h"
-#include "pantera/fault.h"
-#include "pantera/log.h"
-#include "pantera/text.h"
 
 /* after ours: cmocka has a macro fail() */
 #include <stdarg.h>

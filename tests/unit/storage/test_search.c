@@ -3,8 +3,8 @@
  * that building it anew loses nothing while artifacts come and go. */
 #include "fx_meta.h"
 
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_search.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/search.h"
 #include "storage/meta/internal.h"
 
 static struct fx_meta fx;

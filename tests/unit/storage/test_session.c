@@ -2,9 +2,9 @@
 /* test_session: a chunk's key is in one table at any time: reserved, a session's, a blob's, garbage. */
 #include "tests/unit/storage/fx_meta.h"
 
-#include "pantera/meta_artifact.h"
-#include "pantera/meta_blob.h"
-#include "pantera/meta_session.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/blob.h"
+#include "pantera/meta/artifacts/session.h"
 
 #define SHA "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 

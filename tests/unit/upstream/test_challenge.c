@@ -2,7 +2,7 @@
 /* What servers write into WWW-Authenticate and Retry-After, and what token services answer. */
 #include <string.h>
 
-#include "pantera/clock.h"
+#include "pantera/base/clock.h"
 #include "src/upstream/internal.h"
 
 #include <stdarg.h>

@@ -10,8 +10,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "pantera/log.h"
-#include "pantera/text.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "src/upstream/internal.h"
 
 #include <stdarg.h>

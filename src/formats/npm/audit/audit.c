@@ -10,12 +10,12 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/document.h"
-#include "pantera/ids.h"
-#include "pantera/json.h"
-#include "pantera/limits.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/registry/document.h"
 #include "src/formats/npm/audit/audit.h"
-#include "pantera/tether.h"
+#include "pantera/http/tether.h"
 #include "src/formats/npm/npm.h"
 
 #define PACKED_MOST MIB(8)

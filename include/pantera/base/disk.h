@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Watches the free space of the volumes that this node writes to.
+ * States:  DISK_LOW: less than the volume's reserve is free. Uploads are refused with 507, and
+ *          caches stop growing. Sign-ins, reads and deletions may use the reserve and still work.
+ *          DISK_FULL: the reserve is used up too. Only operations that free space may write.
+ *          A state ends by itself when there is space again. The log reports each change.
+ * Ballast: a file in the data folder that only occupies space. It is deleted when the volume is
+ *          nearly full, so that the node can still work.
+ * Threads: any. A separate thread measures the volumes, because a network mount may block. */
+#ifndef PANTERA_DISK_H
+#define PANTERA_DISK_H
+
+#include <stdint.h>
+
+#include "pantera/base/buf.h"
+#include "pantera/base/err.h"
+
+enum { DISK_RESERVE = 64 << 20 }; /* bytes; on a small volume a part of its size */
+enum disk_state { DISK_OK, DISK_LOW, DISK_FULL };
+
+struct disk;
+
+/* Watches the volume of `folder`; if the folder does not exist yet, that of its parent. Measures
+ * once before it returns. `name` is the label in the metrics: "home", "cache", "store default".
+ * Calls with the same name and folder share the result. */
+struct disk *disk_watch(const char *name, const char *folder);
+/* The same for the data folder, with the ballast. Call it before any file in the folder is
+ * opened. */
+struct disk *disk_watch_home(const char *folder);
+void disk_unwatch(struct disk *d);
+
+enum disk_state disk_state(const struct disk *d);
+/* NO_SPACE, with a sentence for the client, unless the volume has room for `size` more bytes (-1:
+ * unknown) besides its reserve. */
+enum err disk_room(const struct disk *d, int64_t size, struct why *why);
+/* Reports `size` written bytes, so that disk_room knows of them before the next measurement. */
+void disk_wrote(struct disk *d, uint64_t size);
+
+/* `names` false: leaves out stores whose names contain a repository. */
+void disk_metrics(struct buf *b, bool names);
+
+#endif

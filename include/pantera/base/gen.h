@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Generations: counters that tell a cache whether its entries are still current.
+ * What:   after each change the cluster thread increments the counters of the changed rows, when
+ *         the replica has the change and before this node confirms it. To fill a cache entry, read
+ *         the counters first, then the replica, and keep both. The entry may be used while the
+ *         counters are the same and the lease is valid (cluster_current). If a counter differs,
+ *         read the replica again.
+ *         Readers see a change some time before its commit returns. So the counters are held during the
+ *         commit: each look then gives a new value, and no cache can contradict the replica.
+ * Thread: any. */
+#ifndef PANTERA_GEN_H
+#define PANTERA_GEN_H
+
+#include <stdint.h>
+
+enum gen_kind {
+    /* kind          hash for gen_get               what has changed */
+    GEN_USER,     /* of the user's name             the user, its roles, tokens, second factor */
+    GEN_POLICY,   /* 0                              implied roles, settings, keys, providers, exemptions */
+    GEN_REPO,     /* 0                              repositories and storage aliases */
+    GEN_ARTIFACT, /* gen_artifact_hash(repo, path)  the artifact at a path */
+    GEN_BLOB,     /* 0                              a blob's missing object was replaced */
+    GEN_UPSTREAM, /* as GEN_ARTIFACT                what a proxy knows about the path */
+    GEN_CLAIM,    /* as GEN_ARTIFACT                which node fetches the path from upstream */
+    GEN_PURGE,    /* the repository's id            the proxy forgot what is missing upstream */
+    GEN_COOLDOWN, /* gen_artifact_hash(repo, key)   blocks and decisions of a package; "": of any package */
+    GEN_QUEUE,    /* the repository's id            packages that its indexes do not show yet */
+    GEN_BLOCK,    /* gen_block_hash(kind, key)      blocks of a key; key "": of a whole kind */
+    GEN_KINDS
+};
+#define GEN_BUCKETS 4096
+
+uint64_t gen_get(enum gen_kind kind, uint64_t hash);
+void gen_bump(enum gen_kind kind, uint64_t hash);
+void gen_bump_all(void); /* after the whole replica was replaced */
+
+struct gen_held { /* begins zeroed */
+    unsigned count;
+    uint16_t counters[GEN_KINDS * GEN_BUCKETS];
+};
+void gen_hold(struct gen_held *h, enum gen_kind kind, uint64_t hash); /* before the commit */
+void gen_hold_all(struct gen_held *h);
+void gen_release(struct gen_held *h);                                 /* after it: bumps all that are held */
+
+uint64_t gen_artifact_hash(int64_t repo_id, const char *path);
+uint64_t gen_block_hash(const char *kind, const char *key);
+
+#endif

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The catalog of the backups in a storage, for the API and for the jobs.
+ * What:    lists the folder of the backups, page by page, and reads every manifest.
+ * Not:     the layout of a backup, and reading its content (src/jobs/backup/backup.h).
+ * Threads: the loop that the store was opened on. Nothing blocks. */
+#ifndef PANTERA_BACKUPS_H
+#define PANTERA_BACKUPS_H
+
+#include <jansson.h>
+
+#include "pantera/blob.h"
+
+enum { BACKUP_NAME = 40, BACKUP_CLUSTER = 8 };
+
+struct backup_entry {
+    char name[BACKUP_NAME];
+    char cluster[BACKUP_CLUSTER + 1]; /* the end of the name: the first digits of the cluster's id */
+    json_t *manifest;                 /* NULL: it is not JSON, or has vanished since the listing */
+    bool vanished;
+    bool foreign_format; /* a newer version wrote the backup */
+    bool metadata_only;
+    bool marked;   /* a job has found damage */
+    bool complete; /* nothing is known that would prevent a full restore */
+    /* The sizes of its files in the storage; -1: missing. */
+    int64_t manifest_bytes, db_bytes, objects_bytes;
+};
+
+struct catalog {
+    struct backup_entry *entries; /* oldest first */
+    size_t count;
+};
+
+/* Fills *ret and calls on_done once, later. Borrows `store` and `ret` until then. Release the catalog also
+ * after an error. */
+void catalog_read(struct loop *loop, struct blob_store *store, struct catalog *ret,
+                  void (*on_done)(struct catalog *c, enum err e, const struct why *why));
+void catalog_release(struct catalog *c);
+
+#endif

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rows of storage aliases: names for the configuration of a blob store.
+ * Names: an alias is global (`repo` is "") or belongs to a repository (`repo` is its id in
+ *        decimal). The name of its store, as in blob.store, is "alias" or "id/alias". If a deleted
+ *        alias still has objects in its store, the row stays, but only alias_of_store finds it.
+ * Ops:   alias.put {repo_id (0: global), name, config} → {created}
+ *        alias.delete {repo_id, name}: CONFLICT while repositories name it. */
+#ifndef PANTERA_META_ALIAS_H
+#define PANTERA_META_ALIAS_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+struct alias_row {
+    const char *repo, *name;
+    const char *config; /* JSON, secrets sealed with alias_aad */
+    int64_t created_ms, updated_ms;
+};
+
+const char *alias_store(struct arena *a, int64_t repo_id, const char *name);
+const char *alias_aad(struct arena *a, const char *store);
+
+/* NOT_FOUND. repo_id 0: global. */
+enum err alias_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                   struct alias_row *ret);
+enum err alias_of_store(struct meta_reader *r, struct arena *a, const char *store, struct alias_row *ret);
+/* In order of names; the array is the arena's. */
+void alias_list(struct meta_reader *r, struct arena *a, int64_t repo_id, struct alias_row **ret,
+                unsigned *ret_count);
+/* The stores of all aliases, also of deleted ones that still have objects. */
+void alias_stores(struct meta_reader *r, struct arena *a, const char ***ret, unsigned *ret_count);
+
+#endif

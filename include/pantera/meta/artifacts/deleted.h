@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Deleted files that can be restored for a while.
+ * What:  with `keep_deleted` in the configuration of a hosted repository, every deletion keeps the file's row
+ *        here for that time, and with it the object. It does not count for the quota.
+ * Use:   restore.h puts files back. Their rows stay here until their time is over.
+ * Ops:   deleted.sweep {limit} → {more}: forgets files whose time is over. artifact.commit has the item
+ *        "restore" {path}, and "put" accepts the key of a file that is kept here.
+ *        deleted.lose {store, key} → {more}: forgets the files of an object that is lost for good. */
+#ifndef PANTERA_META_DELETED_H
+#define PANTERA_META_DELETED_H
+
+#include "pantera/base/arena.h"
+#include "pantera/base/digest.h"
+#include "pantera/meta.h"
+
+struct deleted_row {
+    int64_t id, size, created_ms, deleted_ms, until_ms;
+    const char *path, *content_type, *owner, *version; /* or NULL */
+    const char *store, *key;
+    struct digest_values digests;
+    bool hidden;
+};
+
+/* Checks `keep_deleted`. BAD_REQUEST. */
+enum err deleted_check(const json_t *period, struct why *why);
+/* The files at and below `path` ("": all) that no longer exist, each as it was deleted last, in the order of
+ * their paths after `after` (""). */
+unsigned deleted_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                      const char *after, unsigned limit, struct deleted_row *ret);
+/* The file `path` as it was deleted, or a document as it was before a deletion, last before the row `id`.
+ * NOT_FOUND. */
+enum err deleted_before(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path, int64_t id,
+                        struct deleted_row *ret);
+bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms);
+
+#endif

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The packages of a repository, as the names and versions of its artifacts tell them.
+ * Every format names its artifacts, so this works for all of them; generic files are called by their file
+ * names. Hidden artifacts (stage.h) do not count. While a cluster is being upgraded, there are no packages
+ * until the schema has the index.
+ * Threads: the reader's. Strings are the arena's. */
+#ifndef PANTERA_META_PACKAGE_H
+#define PANTERA_META_PACKAGE_H
+
+#include "pantera/base/arena.h"
+#include "pantera/base/digest.h"
+#include "pantera/meta.h"
+
+struct package_row {
+    const char *name, *latest; /* the highest release of its newest files; "": none */
+    int64_t updated_ms;        /* when its newest file was stored */
+};
+/* Lists at most `limit` packages whose names begin with `prefix`, in byte order. `after`: the last name of
+ * the previous page; NULL: from the start. Needs one seek for each package, and reads at most
+ * its 1000 newest rows of the index. Where versions have no order, the latest is the one stored last. */
+unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
+                      const char *after, unsigned limit, struct package_row *ret);
+
+struct package_file_row {
+    const char *path, *version, *owner; /* owner or NULL */
+    int64_t size, created_ms, downloads;
+    struct digest_values digests;
+};
+/* Lists at most `limit` files of a package, newest first. `version` NULL: of all versions. */
+unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                       const char *version, unsigned limit, struct package_file_row *ret);
+
+/* One version of a package in one repository. */
+struct package_stored {
+    int64_t repo_id;
+    const char *repo, *type;
+    const char *name, *version; /* as the artifact has them */
+};
+/* Finds a package under every spelling of its name, in all repositories that fit `type`. For a stem
+ * (meta/notation.h) it finds the packages with that stem, and in a format without a notation also the file
+ * with that path. It stops after 10,000 versions. Strings are valid until `each` returns. */
+void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
+                  void (*each)(const struct package_stored *stored, void *arg), void *arg);
+/* The spelling in which a repository stores a name, and a version if *version is not NULL. What the
+ * repository does not have stays as it is. */
+void package_respell(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                     const char **name, const char **version);
+
+#endif

@@ -1,0 +1,108 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The retention rules of a repository, and the rows that they judge.
+ * What:  `retention` in a repository's configuration is a list of {match?, older_than?, unused_for?,
+ *        keep_versions?}. A version goes if one rule fits it in every point.
+ * Not:   what stays although a rule fits it (src/jobs/retention/verdict.c).
+ * Words: a version is what the files of a package with the same version have in common. A file without a
+ *        version is one by itself. It is as old as its last change.
+ * Cost:  retention_changed finds the packages in which a rule can fit since a time, by indexes. A run costs
+ *        what has changed or has come of age, not what the repository holds.
+ * Ops:   download.note {day, files: [[repo_id, path, count?], ...]}: these files were downloaded so often
+ *        retention.done {repo_id, rules, done_ms}: the rules are applied up to then
+ * Time:  `now_ms` is the settled time (meta/time.h), because a clock that jumps must not delete anything. */
+#ifndef PANTERA_META_RETENTION_H
+#define PANTERA_META_RETENTION_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+enum { RETENTION_RULES = 32, DOWNLOAD_NOTES = 500 }; /* DOWNLOAD_NOTES: files of one operation */
+#define DAY_MS (24ll * 3600 * 1000)
+
+struct retention_rule {
+    const char *match;                   /* pattern for the path of the version's first file; NULL: any */
+    const char *older_than, *unused_for; /* as configured, or NULL */
+    int64_t older_ms, unused_ms;
+    int64_t keep_versions; /* 0: no matter how many versions are newer */
+};
+
+struct retention {
+    int64_t repo_id;
+    const char *repo, *type, *text; /* text: differs if the rules do */
+    int64_t noted_ms;               /* downloads are known since then; 0: none was noted */
+    const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
+    struct retention_rule rules[RETENTION_RULES];
+    unsigned count;
+};
+
+struct retention_file {
+    const char *path, *version; /* version "": none */
+    const char *folder;         /* tells packages of the same name apart; without a version it is `path` */
+    int64_t size, created_ms, changed_ms;
+    int64_t downloaded_ms; /* the day; 0: not known */
+};
+
+/* What the rules ask about a version, a build or a part. */
+struct retention_facts {
+    const char *path; /* the first of its files */
+    int64_t newer;    /* how many versions of the package, or builds of the version, are newer */
+    int64_t changed_ms, downloaded_ms;
+};
+
+/* Checks `retention` in a repository's configuration. BAD_REQUEST. */
+enum err retention_check(const json_t *rules, struct why *why);
+/* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none, or the
+ * tables do not exist yet. */
+const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo);
+/* The run at `now_ms` needs only the packages that have changed since this time; 0: all. */
+int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t now_ms);
+/* The first `limit` packages after the name `after` (""): all of them, page by page. */
+unsigned retention_packages(struct meta_reader *r, struct arena *a, const struct retention *t,
+                            const char *after, unsigned limit, const char **ret);
+/* The packages in which a rule can fit now that did not fit at `since_ms`, and those with marks. */
+const char **retention_changed(struct meta_reader *r, struct arena *a, const struct retention *t,
+                               int64_t since_ms, int64_t now_ms, unsigned *ret_count);
+/* The files of a package's versions, by folder and version, and then in the order of publication. */
+struct retention_file *retention_files(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                       const char *package, unsigned *ret_count);
+/* The files below a folder, in the order of publication. */
+struct retention_file *retention_below(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                       const char *folder, unsigned *ret_count);
+/* When a file of the version that has `file` was changed last. */
+int64_t retention_last_change(struct meta_reader *r, const struct retention *t, const char *package,
+                              const struct retention_file *file);
+/* A place in the list of a repository's files by their last change. Zeroed: before the first file. */
+struct retention_cursor {
+    int64_t changed_ms;
+    const char *path;
+};
+/* Moves the cursor to the next file whose path ends in `suffix`. False: there is no such file. */
+bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *suffix,
+                    struct retention_cursor *at);
+/* The first rule that fits in every point, or NULL. */
+const struct retention_rule *retention_rule_for(const struct retention *t, const struct retention_facts *f,
+                                                int64_t now_ms);
+/* Why no rule fits: "among the newest 5". */
+const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
+                                int64_t now_ms);
+
+/* Before retention deletes a version that consists of parts, it gives the version's bytes a hidden second
+ * path, RETENTION_MARKS PACKAGE/_released/SHA256, with the package's name. The mark stays until the parts are
+ * gone too. */
+#define RETENTION_MARKS ".retention/"
+/* A file that can belong to several versions, such as a layer of an image, or a version's name. */
+struct retention_part {
+    const char *path, *store, *key;
+    int64_t size, changed_ms, blob; /* blob: equal for equal bytes */
+    bool hidden, version;
+    bool rested; /* neither changed nor downloaded for a day, so no push or pull is under way */
+    bool ripe;   /* it has rested and a rule fits it: it goes if no version needs it */
+};
+/* The parts and versions of a package, by path. */
+unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
+                         const char *package, int64_t now_ms, struct retention_part **ret);
+/* "older than 90d, not among the newest 5" */
+const char *retention_reason(struct arena *a, const struct retention_rule *rule);
+bool retention_wanted(struct meta_reader *r); /* a repository has rules */
+
+#endif

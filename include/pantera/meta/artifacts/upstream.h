@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rows about a proxy's cached files (remote, ETag, dates), and claims:
+ * which node is fetching a path from upstream.
+ * Ops:     artifact.cache {as artifact.put, upstream: {remote, url?, etag?, last_modified?,
+ *            released_ms}, token?}: stores the artifact and its upstream row, and releases the
+ *            claim `token`.
+ *          upstream.seen {repo_id, path, upstream: {…}, token?, name?, version?}: updates only the row,
+ *            because the file has not changed upstream. `name` and `version` correct those of the artifact.
+ *          upstream.purge {repo_id, path, tree, limit?} → {deleted, more}: deletes the artifact and
+ *            the row of `path`, with `tree` also everything below it ("": everything), and makes
+ *            nodes forget which paths are missing upstream. Repeat it while there is more.
+ *          fetch.claim {repo_id, path, node, incarnation, token, ttl_ms} → {granted}: also prolongs
+ *            a claim.
+ *          fetch.release {repo_id, path, token}
+ * Threads: the reader's. */
+#ifndef PANTERA_META_UPSTREAM_H
+#define PANTERA_META_UPSTREAM_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+struct upstream_row {
+    const char *remote, *url, *etag, *last_modified; /* all but the first may be NULL */
+    int64_t released_ms, checked_ms;
+};
+/* NOT_FOUND. */
+enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
+                          struct upstream_row *ret);
+/* False while a cluster is being upgraded from a version without these tables. */
+bool upstream_rows_ready(struct meta_reader *r);
+
+#endif

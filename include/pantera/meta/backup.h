@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Copies of the replica that leave the cluster, and come back as another one.
+ * Not:     where backups are kept, and their objects (src/jobs).
+ * Threads: any that may block. */
+#ifndef PANTERA_META_BACKUP_H
+#define PANTERA_META_BACKUP_H
+
+#include "pantera/meta.h"
+#include "pantera/meta/job.h"
+
+/* An object that the metadata names. */
+struct object_row {
+    const char *key, *store;
+    int64_t size;
+    unsigned char sha256[32];
+};
+/* Opens a copy of a replica, a file that nobody changes, without its WAL. The file may be unlinked
+ * afterwards. Close the reader with meta_reader_close. */
+struct meta_reader *meta_frozen_open(const char *path);
+/* Calls `each` for the objects that the metadata names, in the order of their keys. Ends with the first
+ * error that `each` returns. `only_indexes`: only the documents that the server maintains beside the files
+ * of clients; every change of a package replaces some of them. */
+enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
+                      enum err (*each)(const struct object_row *row, void *arg, struct why *why), void *arg,
+                      struct why *why);
+/* "REPOSITORY/PATH" of a file with that object, for messages; with " (deleted)" if only `keep_deleted` holds
+ * it. NULL: there is no such file. */
+const char *object_user(struct meta_reader *r, struct arena *a, const char *key);
+
+/* True from a restore until an operator allows deletions, by setting HOLD_SETTING to false. Meanwhile the
+ * cluster runs no retention, deletes no object, and keeps deleted files and the audit log beyond their
+ * time. */
+#define HOLD_SETTING "deletions_held"
+bool deletions_held(struct meta_reader *r);
+
+/* Turns a copy of a cluster's replica, a file that nobody uses, into the first replica of another
+ * cluster. Forgets what belongs to the first cluster's nodes: its log, members, uploads and jobs. Holds
+ * deletions. */
+struct restore_order {
+    /* All storages of artifacts get this configuration, with clear secrets. Objects that are not copied
+     * (chunks of uploads, garbage) are forgotten. NULL: the storages stay as they are, with all their
+     * objects. */
+    const json_t *storage;
+    const struct seal_key *key; /* the first cluster's, which the new one takes over */
+    /* Drops what was sealed with the first cluster's key: `key` is another one. */
+    bool without_secrets;
+    const struct job_row *job; /* the only job that the new cluster knows: the one that restores it */
+};
+/* May be repeated. NOT_IMPLEMENTED: the backup's schema is too new or too old. */
+enum err meta_restore(const char *path, const struct restore_order *order, struct why *why);
+/* CONFLICT: the cluster is in use, because it has artifacts, or other repositories than at its start. */
+enum err meta_unused(struct meta_reader *r, struct why *why);
+
+#endif

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the metadata needs to know about the formats of packages. src/formats
+ * supplies it, so that no other folder knows a format.
+ * Types:   a repository has the type FORMAT, FORMAT-proxy or FORMAT-group.
+ * Threads: any. */
+#ifndef PANTERA_META_FORMAT_H
+#define PANTERA_META_FORMAT_H
+
+#include "pantera/base/arena.h"
+#include "pantera/base/err.h"
+
+/* The folder for documents whose path depends on a client's search. A proxy keeps only the latest documents
+ * in it, so searches cannot fill the store. */
+#define CACHED_SEARCHES ".index/.search/"
+
+struct notation;
+
+struct meta_format {
+    /* Formats with the same family use the same paths, so a group can have members of all of them.
+     * NULL: the format is alone. */
+    const char *family;
+    /* The normal form of a package's name, by which names are compared. NULL: the name itself. */
+    const char *(*package_key)(struct arena *a, const char *package);
+    /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
+     * from upstream. NULL: versions have no order. */
+    int (*version_compare)(const char *a, const char *b);
+    /* The grammar of versions. NULL: the notation's characters are the only rule. */
+    bool (*version_valid)(const char *version);
+    /* How people write names and ranges of versions (meta/notation.h). NULL: they are taken literally. */
+    const struct notation *notation;
+    /* Retention deletes only versions whose path contains this, because the others belong to them or are
+     * parts of several: "/_tags/". NULL: all. */
+    const char *versions;
+    /* No document lists the files of a repository, so a deleted file is restored by its row alone. */
+    bool is_its_files;
+    /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
+    bool bare_tokens;
+};
+
+/* `find` gives the rules for a repository's type; NULL: there is no such type. Call it once, before the
+ * cluster starts. Without it every type exists and has no rules (tools, unit tests). */
+void meta_set_formats(const struct meta_format *(*find)(const char *type));
+
+size_t type_format_length(const char *type); /* of "x" in "x", "x-proxy" and "x-group" */
+bool type_is_proxy(const char *type);
+bool type_exists(const char *type);
+bool types_fit(const char *type, const char *other); /* a group can have members of both */
+const char *type_versions(const char *type);         /* or "" */
+bool type_is_its_files(const char *type);
+bool type_has_bare_tokens(const char *type);
+const char *package_key(struct arena *a, const char *type, const char *package);
+/* What repositories with the same packages have in common: the family, or the format. */
+const char *type_family(struct arena *a, const char *type);
+
+/* Plain ranges of versions: "*" is all versions. Otherwise alternatives between "||", and in each of them
+ * conditions between blanks that must all hold: ">=1.2 <1.4.7 || 2.0.1". The operators are <, <=, >, >=
+ * and =, which may be missing. meta/notation.h translates what people write into this form. */
+bool range_contains(const struct meta_format *rules, const char *range, const char *version);
+
+#endif

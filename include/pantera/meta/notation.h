@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads packages and versions as people write them for a format's own client.
+ * What:      "pad@^1.2.0" becomes the name "pad" and the plain range ">=1.2.0 <2.0.0-0". Only plain ranges
+ *            (meta/format.h) are stored and matched, so nodes of every release agree on their meaning.
+ * Not here:  the notation of each format, which is a table in its folder.
+ * Threads:   any.
+ * Ownership: results belong to the arena or to the arguments.
+ * Errors:    BAD_REQUEST, with an example of what the format accepts. */
+#ifndef PANTERA_META_NOTATION_H
+#define PANTERA_META_NOTATION_H
+
+#include "pantera/meta/format.h"
+
+/* What the sign before a version means. */
+enum sign_meaning {
+    SIGN_EQUAL,
+    SIGN_NOT,
+    SIGN_LESS,
+    SIGN_AT_MOST,
+    SIGN_MORE,
+    SIGN_AT_LEAST,
+    SIGN_PREFIX,      /* 1.2 stands for 1.2.* */
+    SIGN_CARET,       /* the first number that is not 0 stays */
+    SIGN_TILDE,       /* the first two numbers stay */
+    SIGN_PESSIMISTIC, /* all numbers but the last stay */
+};
+struct sign {
+    const char *text;
+    enum sign_meaning meaning;
+};
+
+/* A package as somebody wrote it. */
+struct written {
+    const char *name;
+    const char *versions; /* NULL: the text names no versions */
+};
+
+struct notation {
+    const char *name_example, *range_example;
+    /* Divides a text into name and versions. NULL: notation_split does. */
+    struct written (*split)(struct arena *a, const char *text);
+
+    const char *characters; /* that a version can have beside letters and digits */
+    bool digit_first;       /* a version begins with a digit */
+    bool optional_v;        /* "v1.2" is "1.2" */
+    bool leading_v;         /* the format writes "v1.2" */
+    bool three_numbers;     /* "1.2" is short for "1.2.0" */
+    bool short_is_prefix;   /* "1.2" stands for "1.2.*" after every sign */
+    char epoch_mark;        /* a single version without an epoch stands for this version in every epoch */
+    char detail_mark;       /* a version without the part from this character on stands for all such parts */
+
+    struct sign signs[4];   /* beside, or instead of, = == != < <= > >= */
+    const char *lowest;     /* the suffix of the lowest pre-release of a version */
+    bool less_is_lowest;    /* "<2.0" leaves out the pre-releases of 2.0 */
+    bool least_is_lowest;   /* ">=2.0" includes them */
+    bool intervals;         /* "[1.0,2.0)" */
+    const char *enclosures; /* two characters that can stand around a range: "()" */
+
+    /* For a format whose names contain a version, such as conan's "zlib/1.3/_/_". `stem` gives the name
+     * without the version, or NULL if the name has no version. Ranges beside a stem follow `stem_rules`. */
+    struct written (*stem)(struct arena *a, const char *name);
+    const struct meta_format *stem_rules;
+    /* For a format that stores packages inside a version of another package, such as conan's binaries: that
+     * package and its version, which blocks name. The name in the result is NULL for other packages. */
+    struct written (*parent)(struct arena *a, const char *name);
+};
+
+/* Divides "NAME@VERSIONS", "NAME:VERSION", "NAME VERSIONS" and "NAME>=VERSION". */
+struct written notation_split(struct arena *a, const char *text);
+/* Divides `text` as the format of `type` does, and removes blanks around the parts. It checks nothing. */
+struct written package_split(struct arena *a, const char *type, const char *text);
+/* Reads a package and, from its text or from `versions` (or NULL), a plain range; "*" if neither has one. */
+enum err package_read(struct arena *a, const char *type, const char *text, const char *versions,
+                      struct written *ret, struct why *why);
+/* The stem of a name and the version in it. The name in the result is NULL if there is no stem. */
+struct written package_stem(struct arena *a, const char *type, const char *name);
+/* The package and the version that `name` is a part of. The name in the result is NULL if there is none. */
+struct written package_parent(struct arena *a, const char *type, const char *name);
+/* The rules for the versions that stand beside `name`. Never NULL. */
+const struct meta_format *package_rules(struct arena *a, const char *type, const char *name);
+
+/* Translates a range into a plain one. It refuses a range that no version can satisfy. */
+enum err range_read(struct arena *a, const struct meta_format *rules, const char *text, const char **ret,
+                    struct why *why);
+/* The format's spelling of a single version; NULL: `text` is not a version. */
+const char *version_read(struct arena *a, const struct meta_format *rules, const char *text);
+/* The same, but it also takes a range of one version, as in "== 1.0". */
+const char *version_single(struct arena *a, const struct meta_format *rules, const char *text);
+/* True if `version` is the version `wanted`, in any spelling. */
+bool version_is(const struct meta_format *rules, const char *version, const char *wanted);
+/* Checks a plain range. BAD_REQUEST: a part of it is not a version, or no version can satisfy it. */
+enum err range_check(struct arena *a, const struct meta_format *rules, const char *range, struct why *why);
+/* Orders versions by their claim to be the latest: a release comes after every pre-release. */
+int version_latest_compare(const struct meta_format *rules, const char *a, const char *b);
+
+#endif

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rows of sign-in providers, of unfinished sign-ins, and of linked
+ * identities.
+ * Not:     OpenID Connect (sso.h), the rules for configurations (sso.h: provider_config_check).
+ * Threads: the reader's. Strings are the arena's.
+ * Ops:     provider.create {type, priority, enabled, config} → {id}
+ *          provider.config {id, config}: a masked secret keeps its old value, but not if the issuer
+ *            changes.
+ *          provider.enable {id, enabled}
+ *          provider.delete {id}
+ *          sso.begin {state, provider (id), callback, nonce, verifier, expires_ms}
+ *          sso.take {state} → {provider (type), id, callback, nonce, verifier}: also deletes the
+ *            state. NOT_FOUND: unknown, used or expired.
+ *          sso.sign_in {provider (type), issuer, subject, name?, email?, roles?, groups?} → {name,
+ *            created, skipped: [unknown roles]}. Without `roles` or `groups` the user's stay as
+ *            they are. Without `name` it creates no user. CONFLICT: another user has the name.
+ *          sso.link {name, provider, issuer, subject}
+ *          sso.unlink {name, provider} */
+#ifndef PANTERA_META_PROVIDER_H
+#define PANTERA_META_PROVIDER_H
+
+#include "pantera/meta.h"
+
+#define PROVIDER_LOCAL "local"
+enum { PROVIDERS = 16, SSO_STATES = 10000, SSO_STATE_MS = 600000 };
+
+struct provider_row {
+    int64_t id, priority;
+    const char *type, *config; /* config: JSON, secrets sealed */
+    bool enabled;
+};
+
+/* `local` first, then by priority. */
+void provider_list(struct meta_reader *r, struct arena *a, struct provider_row **ret, unsigned *ret_count);
+enum err provider_get(struct meta_reader *r, struct arena *a, const char *type, struct provider_row *ret,
+                      struct why *why);
+enum err provider_get_id(struct meta_reader *r, struct arena *a, int64_t id, struct provider_row *ret,
+                         struct why *why);
+/* The user's groups as the providers gave them at the last sign-in: an array, a new reference. */
+json_t *provider_groups_of_user(struct meta_reader *r, const char *user);
+/* The type of an enabled provider to which the user is linked: `preferred` if that is one. NULL: none. */
+const char *provider_admitting(struct meta_reader *r, struct arena *a, const char *user,
+                               const char *preferred);
+const char *provider_aad(struct arena *a, int64_t id); /* for seal and unseal of its secrets */
+/* The issuer in a provider's configuration, without a slash at the end, or NULL. */
+const char *provider_issuer(struct arena *a, const char *type, const json_t *config);
+
+#endif

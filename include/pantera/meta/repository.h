@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rows of repositories.
+ * Ops: repo.put {name, type, storage, config, by, expect: "create"|"update"|"any", project?} → {id,
+ *        created, more}: more: the caller must propose cooldown.review to update the remaining blocks.
+ *        project: meta/project.h
+ *      repo.delete {name, by, if_empty?: bool}: CONFLICT; repo.move {name, new_name, by}; repo.sweep {limit}
+ *        → {swept, more}.
+ * The user `by` needs the right to read the repository, and also every direct and indirect member
+ * of a group (meta_set_hidden). Without `by` the server itself acts, and nothing is checked.
+ * Ids: never used again. */
+#ifndef PANTERA_META_REPOSITORY_H
+#define PANTERA_META_REPOSITORY_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+struct repository_row {
+    int64_t id;
+    const char *name, *type;
+    const char *storage; /* alias; NULL for groups */
+    const char *store;   /* the alias's store: "alias" or "id/alias"; NULL: no such alias */
+    const char *config;  /* JSON {"repo": {...}}, secrets sealed with repository_aad */
+    int64_t created_ms, updated_ms;
+};
+
+const char *repository_aad(struct arena *a, int64_t id);
+/* Checks the name of a new repository, which must be usable in URLs, image names and
+ * configuration files. BAD_REQUEST says which names are allowed. Older repositories may have
+ * other names (name_valid). */
+enum err repo_name_check(const char *name, struct why *why);
+/* NOT_FOUND. */
+enum err repository_get(struct meta_reader *r, struct arena *a, const char *name, struct repository_row *ret);
+/* Lists repositories whose type and name contain these substrings, by name. NULL: any; ASCII
+ * case is ignored. Strings are valid until `each` returns. */
+void repository_each(struct meta_reader *r, const char *type, const char *q,
+                     void (*each)(const char *name, const char *type, void *arg), void *arg);
+
+#endif

@@ -1,0 +1,359 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Serves downloads from local, proxy and group repositories for all formats.
+ * What:      a format answers each GET with one of two functions: registry_file for files, whose
+ *            bytes never change, or registry_document for indexes, which do. Both do the fetching,
+ *            caching, revalidation, negative caching, joining of equal fetches, order of group
+ *            members, ownership of names and cooldown. The format tells where files are, how to
+ *            merge several indexes, and what an index says about a file.
+ * Not here:  uploads (stage.h, registry_put); the URL layout of a format.
+ * Threads:   registry_* run on the worker's loop; `compose`, `undated` and `locate` on a pool
+ *            thread, where they may only use their arguments.
+ *
+ *   local   document → `source` gives the index ────────────────────────┐
+ *   proxy   document → upstream's index, cached, revalidated after TTL ─┼→ compose → answer
+ *   group   document → the indexes of all members, hosted ones first ───┘
+ *
+ *   local   file → the artifact
+ *   proxy   file → from the cache, or fetched: the client gets the bytes while they are stored
+ *   group   file → the first member that has it. If a hosted member owns the package, no upstream
+ *                  is asked. */
+#ifndef PANTERA_DOCUMENT_H
+#define PANTERA_DOCUMENT_H
+
+#include "pantera/base/buf.h"
+#include "pantera/registry.h"
+
+/* Tells whether a hosted repository has a package. If so, groups do not ask upstream for the
+ * package, where anyone could publish the same name. Runs on the loop and only reads rows
+ * (registry_stat, registry_list). Where this function is optional, NULL means: the repository
+ * has a folder or an artifact at the path `package`. */
+typedef bool package_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package);
+
+/* False if `repo` is a group that does not ask upstream about the package, because the name is ours. On the
+ * loop. */
+bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                            package_owns *owns);
+
+/* For lists of packages that a client sends to upstream through `repo` (npm audit): sets ret[i]
+ * if names[i] is private and must not leave this server. Private are names that the group `repo`
+ * does not ask upstream about. Also private are names that another hosted repository of the
+ * format has, or that another group with the same proxy denies, unless a proxy of `repo` has
+ * cached upstream's package of that name. Returns how many names it has decided, at least one.
+ * Call it again for the rest in the next turn of the loop. */
+unsigned registry_private_names(struct registry *r, const struct repo *repo, const char *const *names,
+                                unsigned count, bool *ret);
+
+/* For formats that ignore the case of names but keep it in paths: how `repo` spells the package. NULL: it has
+ * no such package. On the loop; the text is the arena's. */
+const char *registry_spelling(struct registry *r, struct arena *a, const struct repo *repo,
+                              const char *package);
+
+/* The rules by which a group decides which packages it asks upstream about, as one line of text.
+ * Needed for a document that lists many packages (a catalog): put the rules into its `variant`,
+ * and let `compose` call name_rules_allow for each package. On the loop; the text is the
+ * arena's. */
+const char *registry_name_rules(struct registry *r, struct arena *a, const struct repo *repo);
+/* True if the catalog may list upstream's `package`. `hosted`: a hosted member has the package
+ * now. `rules` end at a line break. Pure. */
+bool name_rules_allow(const char *rules, const char *package, bool hosted);
+
+/* --- cooldown policy: checked for indexes and for files --- */
+
+/* All blocks and decisions about one package of one repository. Immutable; any thread. */
+struct policy_view;
+struct policy_verdict_of {
+    bool allowed;
+    const char *reason; /* TOO_YOUNG, FROZEN, ...; valid as long as the view */
+    int64_t until_ms;   /* when a block ends by itself; 0: unknown */
+};
+/* `released_ms` 0: upstream gives no date, so the setting "unknown" decides. Pure. */
+struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms);
+/* For indexes without dates: refuses only versions that are already known to be blocked. The
+ * others are checked when a client downloads them. Pure. */
+struct policy_verdict_of policy_known(const struct policy_view *v, const char *version);
+
+/* --- policy for container images, which have a tag and a digest --- */
+
+struct policy_named {
+    const char *package;
+    const char *alias;   /* the tag, which can move, if the client asked for it; or NULL */
+    const char *version; /* the digest, which never changes */
+    int64_t released_ms; /* 0: upstream gives no date; -1: not asked yet */
+};
+/* True if a policy applies to the package (NULL: to any package) in this repository or in one of its
+ * members. On the loop. */
+bool registry_judges(struct worker *w, const struct repo *repo, const char *package, package_owns *owns);
+/* Checks the policy of a repository and records a block by age. FORBIDDEN: blocked, with the reason in
+ * `why`. AGAIN: the decision needs released_ms, which is -1. On the loop. */
+enum err registry_judge(struct worker *w, const struct repo *member, const struct policy_named *n,
+                        struct why *why, int64_t *ret_until_ms);
+/* Records that `parts` belong to an allowed version (the images of an image index), so that
+ * every node allows them too once `done` has got OK. The same for `version` if somebody has
+ * allowed its alias. Calls `done` once, possibly inside the call, but not if the request ends
+ * first. */
+void registry_parts(struct http_request *req, const struct repo *proxy, const struct policy_named *n,
+                    const char *const *parts, unsigned count,
+                    void (*done)(struct http_request *req, enum err e, const struct why *why, void *arg),
+                    void *arg);
+
+/* --- configuration --- */
+
+enum repo_kind { REPO_LOCAL, REPO_PROXY, REPO_GROUP };
+enum repo_kind repository_kind(const struct repo *repo); /* only REPO_LOCAL accepts uploads */
+
+/* The repositories of that kind that answer for `repo`: itself, or the members of a group and of its inner
+ * groups, in the order in which they are asked. REPO_GROUP: both kinds. The list ends with NULL and is the
+ * arena's; the repositories are valid until control returns to the loop. */
+const struct repo **registry_members(struct registry *r, struct arena *a, const struct repo *repo,
+                                     enum repo_kind kind);
+
+/* The repository's URL as the client wrote it, without a slash at the end: a prefix and the type may come
+ * before the name. The request's memory. */
+const char *registry_base(struct http_request *req, const struct repo *repo);
+/* The URL of `path` for a client that will not send credentials. For `seconds` it allows the
+ * `methods` (enum http_method, combined with |) on this path with the caller's permissions. Its
+ * signature ends with the caller's token, and at once if he is disabled or revoked. Every node
+ * accepts it. Do not put it into an answer that is cached for other users, such as a composed
+ * document. */
+const char *registry_signed_url(struct http_request *req, const struct repo *repo, unsigned methods,
+                                const char *path, int64_t seconds);
+
+/* --- documents --- */
+
+/* The release date of a version, if the index has no dates. */
+struct document_date {
+    const char *version;
+    const char *path;    /* a file of the version; its Last-Modified is the date */
+    int64_t released_ms; /* 0: the remote gives no date; -1: it cannot be asked now */
+};
+enum { DOCUMENT_DATES = 64 }; /* for each source */
+
+/* The index of one group member. Sources are in the order of the members. */
+struct document_source {
+    const char *repo; /* the member's name */
+    bool proxied;     /* bytes from upstream; false: from document_kind.source */
+    const char *data; /* never NULL */
+    size_t size;
+    const char *content_type, *url;    /* of upstream's answer; `url`: after redirects */
+    int64_t modified_ms;               /* Last-Modified of upstream's answer; 0: it had none */
+    const struct policy_view *policy;  /* NULL: nothing can be blocked */
+    const struct document_date *dates; /* the dates that `undated` asked for */
+    unsigned date_count;
+    const struct document_source *parts; /* the documents that `parts` named, in that order */
+    unsigned part_count;
+    const struct document_kind *kind; /* of these bytes, which document_kind.instead may have chosen */
+};
+struct document_request {
+    const struct document_kind *kind;
+    const char *repo; /* the repository in the request's URL */
+    const char *base; /* its URL as the client sees it, without a slash at the end */
+    const char *path, *package;
+    const char *variant;         /* document.variant */
+    const struct signer *signer; /* the keys of `repo` (sign.h), if the kind is signed; or NULL */
+    struct arena *arena;         /* for compose's own use */
+};
+/* A composed document can consist of several files that belong together, such as a signed text and the
+ * indexes whose digests it contains. The document is their joined bytes; document.file chooses the one to
+ * send. */
+struct document_file {
+    const char *name, *content_type; /* static or the arena's */
+    size_t from, size;
+};
+/* Filled by compose; zeroed before. */
+struct document_answer {
+    const char *content_type;  /* static or the arena's */
+    const char *headers[4][2]; /* further headers: name, value */
+    int64_t valid_until_ms;    /* when the next block ends, which changes the result; 0: never */
+    const struct document_file *files;
+    unsigned file_count;
+};
+
+struct document;
+struct document_kind { /* static const; one for each kind of index */
+    const char *name;
+    size_t limit; /* bytes of one source; TOO_BIG beyond */
+    /* Clients that have its beginning ask for the rest, and check the whole: the ETag is the MD5 of the
+     * content, Repr-Digest (RFC 9530) its SHA-256, and ranges are served. */
+    bool resumed;
+    /* A header of upstream's answer with the digest of its bytes, "sha256:HEX"; or NULL. Static. */
+    const char *digest_header;
+    /* If upstream answers without a body (204), this header's value is the document; or NULL. Static. */
+    const char *body_header;
+    /* For clients that ignore ETag: the answer has a Last-Modified that stands for its content. */
+    bool dated;
+    /* Upstream may send HTML. Otherwise a web page is a failure of upstream, and the cached copy stays. */
+    bool may_be_html;
+    /* `compose` signs the document, with the key of the repository in the request's URL. */
+    bool is_signed;
+    /* The document lists many packages, and `compose` judges each of them: policy_judge and policy_known then
+     * take "PACKAGE VERSION" as version. */
+    bool catalog;
+    /* The path of the artifact that is the index of a local repository. NULL: document.path. */
+    const char *(*hosted)(struct arena *a, const char *path, const char *package);
+    /* Gives the index of a local repository that has no such artifact: calls `give` once, now or
+     * later, with bytes that are borrowed until `give` returns. NOT_FOUND: there is none. */
+    void (*source)(struct worker *w, const struct repo *repo, const char *path, const char *package,
+                   void (*give)(enum err e, const struct why *why, const char *data, size_t size, void *arg),
+                   void *arg);
+    /* Merges the sources (at least one) without blocked versions into `ret`. NOT_FOUND: nothing is left.
+     * ERR_UPSTREAM: a source cannot be parsed. Never leave it out silently: for a group with
+     * `partial_indexes` the registry finds that source, warns, and calls again without it. */
+    enum err (*compose)(const struct document_request *q, const struct document_source *sources,
+                        unsigned count, struct buf *ret, struct document_answer *answer, struct why *why);
+    /* For indexes without release dates: writes the versions whose dates compose needs to `ret`,
+     * at most `room`, each with one of its files. The registry gets the dates from the remote
+     * with HEAD, stores them for the whole cluster, and calls `undated` again until it returns
+     * 0. Called on a pool thread, only for proxied sources with a policy. NULL: the index has
+     * dates. */
+    unsigned (*undated)(const struct document_source *s, const struct document *d, struct arena *a,
+                        struct document_date *ret, unsigned room);
+    /* For indexes that are split: writes the documents that `s` refers to (pages) to `ret`, at most `room`,
+     * those of an upstream with absolute URLs. Their `path` must change with their content, so that an old
+     * page is never combined with a new index. Parts can have parts. On a pool thread. */
+    unsigned (*parts)(const struct document_source *s, const struct document *d, struct arena *a,
+                      struct document *ret, unsigned room);
+    /* For indexes that upstreams offer in different forms: writes the document to read if upstream lacks or
+     * refuses `d`. Its kind can name a further one. False: there is no other form. Not for parts. On the
+     * loop. */
+    bool (*instead)(const struct document *d, struct arena *a, struct document *ret);
+};
+
+/* For upstreams that say in one document where the others are, such as NuGet's service index. */
+struct document_link {           /* static const */
+    const struct document *root; /* the JSON object that says it; static const */
+    /* The URL of `d`, absolute or relative to the root; NULL: upstream has no such document. On the loop, so
+     * the root must be small. */
+    const char *(*find)(const struct document_source *root, const struct document *d, struct arena *a);
+};
+
+/* For `compose`: the document of the first member, unchanged. */
+enum err document_pass(const struct document_request *q, const struct document_source *sources,
+                       unsigned count, struct buf *ret, struct document_answer *answer, struct why *why);
+
+/* Ends a `compose` whose result is JSON. Takes the value. */
+enum err document_json(json_t *json, struct buf *ret, struct document_answer *answer);
+
+enum { DOCUMENT_PAGES = 100, DOCUMENT_PARTS = 1000 };
+struct document {
+    const struct document_kind *kind;
+    const char *path;    /* where it lives in a repository; also its cache key */
+    const char *package; /* the one that it describes; NULL: many (a catalog) */
+    /* relative to the remote's URL, encoded, perhaps with a query; NULL: `path`, encoded */
+    const char *url_path;
+    const struct document_link *link; /* finds the URL at each upstream, instead of url_path; or NULL */
+    const char *accept;               /* Accept header for upstream; NULL: anything */
+    const char *variant;              /* what else the result depends on ("json", "html"), or NULL */
+    /* The file to send, if the document has several. Clients may still ask for a file of an earlier result;
+     * they get it while this node remembers it. */
+    const char *file;
+    package_owns *owns; /* NULL: the default, see package_owns */
+    bool composed;      /* `locate` reads the result of compose; false: upstream's bytes */
+    bool optional;      /* a part that the repository lacks is empty; false: it fails the whole source */
+    bool per_remote;    /* as file_facts.next: it must come from the remote that gave the index before it */
+    bool forever;       /* its bytes never change, so a cached copy is never revalidated */
+    /* upstream splits it into pages (Link, RFC 8288); a proxy's source is all pages together, at most
+     * DOCUMENT_PAGES */
+    bool paged;
+    const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
+};
+
+/* Answers `req` with the document (ETag, conditions, HEAD, "Cache-Control: no-cache"), or calls
+ * `failed`: NOT_FOUND, UPSTREAM, UPSTREAM_TIMEOUT, FORBIDDEN, NOT_CURRENT, ... The caller has
+ * checked the permission for `repo`. */
+void registry_document(struct http_request *req, const struct repo *repo, const struct document *d,
+                       registry_fail_cb *failed);
+/* Gives the document to `done` instead of the client, for formats that need a value from an
+ * index (dist-tags, latest). The bytes are borrowed until `done` returns. Calls `done` once,
+ * possibly inside the call, but not if the request ends first. */
+typedef void document_cb(struct http_request *req, enum err e, const struct why *why, const char *data,
+                         size_t size, void *arg);
+void registry_document_read(struct http_request *req, const struct repo *repo, const struct document *d,
+                            document_cb *done, void *arg);
+
+/* --- files --- */
+
+/* Resolves a link in a document at `base` (RFC 3986 section 5.2) and removes its fragment.
+ * Returns `url` unchanged if `base` is not absolute. Memory: `a`. Pure; any thread. */
+const char *url_resolve(struct arena *a, const char *base, const char *url);
+
+/* What an index says about a file. */
+struct file_facts {
+    const char *url;              /* absolute, or relative to the index; NULL: file_want.url_path */
+    struct digest_values digests; /* checked before the file is cached; kinds 0: none known */
+    int64_t size;                 /* checked like the digests; 0: unknown */
+    int64_t released_ms;          /* 0: unknown; upstream's Last-Modified counts instead */
+    /* The identity of the file, in the format's canonical spelling. Read only with
+     * file_want.named_by_index. */
+    const char *package, *version;
+    /* Further documents to read, if this one only points to them; or NULL. `locate` is called with each in
+     * turn, until one call adds to the facts and does not return NOT_FOUND. file_want.index tells the calls
+     * apart. A chain has at most LOCATE_DEPTH documents. Their url_path is absolute, or relative to the
+     * remote. Memory: the arena of `locate`. */
+    const struct document *next;
+    unsigned next_count; /* 0 means 1 */
+    const char *remote;  /* set by the registry: the URL of the remote that gave the index */
+};
+enum { LOCATE_DEPTH = 4, LOCATE_INDEXES = 256 };
+
+struct file_want {
+    const char *path;              /* where it lives in a repository */
+    const char *package, *version; /* for the policy; NULL: no version's file (keys, ...) */
+    bool hidden;                   /* people cannot search or list it */
+    bool in_folder;                /* `package` is a folder; search shows the file's own name */
+    const char *url_path;          /* at the remote, encoded; NULL: `path`, encoded */
+    const char *accept;            /* Accept header for upstream */
+    const char *content_type;      /* of the answer; NULL: as stored */
+    unsigned digest_kinds;         /* to compute when the file is stored */
+    struct digest_values expected; /* from the file's name (OCI digests) */
+    /* The index with the file's URL or release date. It is read if the file is not cached, or if
+     * the policy needs the date and it is not known. NULL: there is none; the date is upstream's
+     * Last-Modified. */
+    const struct document *index;
+    enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
+                       struct file_facts *ret, struct why *why); /* NOT_FOUND: it has no such file */
+    bool index_optional; /* a missing index is not an error; the facts are then unknown */
+    /* Instead of `index`, if the path does not tell which index names the file: writes the candidates of one
+     * proxy to `ret`, at most `room`, the most likely first. The first that names the file counts. Runs on
+     * the loop and only reads rows (registry_stat, registry_list). Needs `named_by_index`. */
+    unsigned (*indexes)(struct registry *r, struct arena *a, const struct repo *proxy,
+                        const struct file_want *want, struct document *ret, unsigned room);
+    /* Only the index knows the package and version of a proxy's file. What `locate` finds is then the file's
+     * identity for blocks, the cooldown, a group's ownership of names, and the stored row.
+     *  - A cached file is looked up too, and again when a document that led to it has changed or its TTL has
+     *    passed. Its row is corrected. If its digest or size differs from the index, it is fetched again. So
+     *    let `locate` read a large index through document.composed, as a table that is quick to search.
+     *  - A file that no index names is unknown: the cooldown's setting for unknown dates decides. `package`
+     *    and `version` above (or NULL) are only a guess, which can refuse such a file but cannot let it pass.
+     *  - If an index cannot be read and no other names the file, the download fails, unless the file is
+     *    cached. */
+    bool named_by_index;
+    package_owns *owns; /* NULL: the default, see package_owns */
+    /* If set, it is called instead of answering, when the bytes are stored in `repo` (the
+     * requested repository or a member of it) and the policy allows them. `here_most`: largest
+     * size for which it is called; 0: any. */
+    void (*here)(struct http_request *req, const struct repo *repo);
+    int64_t here_most;
+};
+/* Answers `req` with the file, as registry_get does, or calls `failed`. FORBIDDEN: the version
+ * is blocked. `why` then has the reason, the remaining time and whom to ask for a release. The
+ * answer gets a Retry-After header if the end of the block is known. */
+void registry_file(struct http_request *req, const struct repo *repo, const struct file_want *want,
+                   registry_fail_cb *failed);
+
+/* Sends a request with the client's method to a proxy's first remote, and streams the answer to
+ * the client without storing it (npm audit, sumdb). `body`: malloc'ed text, which this function
+ * frees; NULL: none. Do not pass the client's body on unchanged, because it may contain private
+ * names of packages (registry_private_names). */
+void registry_forward(struct http_request *req, const struct repo *repo, const char *url_path, char *body,
+                      registry_fail_cb *failed);
+
+/* Deletes a proxy's cached copy of `path` (with `tree` also everything below it; "" is
+ * everything), and makes every node forget which paths are missing upstream. Continues if the
+ * client goes away. */
+void registry_purge(struct http_request *req, const struct repo *repo, const char *path, bool tree,
+                    registry_done_cb *done);
+
+/* Figures of this process, as Prometheus text. Any thread. */
+void registry_metrics(struct buf *b, bool names);
+
+#endif

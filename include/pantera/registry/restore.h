@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Puts deleted files back, while the repository keeps them (meta/artifacts/deleted.h).
+ * What:    if no document of the format lists the files, their rows come back in one commit. Otherwise the
+ *          format imports each file again, which also writes its indexes. No bytes are copied.
+ * Threads: the worker's loop. */
+#ifndef PANTERA_RESTORE_H
+#define PANTERA_RESTORE_H
+
+#include "pantera/registry/stage.h"
+
+struct restore_way {  /* of a format; must outlive the request */
+    unsigned digests; /* that `import` needs */
+    enum err (*importable)(const struct repo *repo, const char *path, struct why *why); /* NULL: all are */
+    void (*import)(struct imported *m); /* NULL: the rows are enough */
+    /* Runs after the rows are back, as format.restored; or NULL. */
+    void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
+                     unsigned count, registry_done_cb *done);
+};
+struct restored {
+    unsigned files;
+    bool more; /* there is more to restore: repeat the call */
+};
+typedef void registry_restored_cb(struct http_request *req, enum err e, const struct why *why,
+                                  const struct restored *ret);
+/* Restores the file `path` and everything below it. NOT_FOUND: nothing is kept there. Uses req->context. If
+ * the client disconnects, the file at hand is still restored. */
+void registry_restore(struct http_request *req, const struct repo *repo, const char *path,
+                      const struct restore_way *way, registry_restored_cb *done);
+
+/* When the file was deleted last. 0: the repository keeps no deleted file with this path. */
+int64_t registry_deleted_ms(struct worker *w, struct arena *a, const struct repo *repo, const char *path);
+/* In a commit (stage.h): gives a deleted file its row back, if the path does not exist. */
+void commit_restore(struct commit *c, const char *path);
+/* As stage_look, for the bytes of a deleted file. */
+struct deleted_row;
+void registry_look_deleted(struct worker *w, const struct deleted_row *row, stage_look_fn *look,
+                           stage_looked_cb *done, void *arg);
+
+#endif

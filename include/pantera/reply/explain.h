@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Why a request is answered as it is, step by step.
+ * What:     GET /api/v1/explain rehearses a request (http_rehearse): the functions that decide real
+ *           requests run and note here what they find. So an explanation cannot differ from the real
+ *           answer. Ordinary requests have no explanation, and explain() does nothing for them.
+ * Not here: who may see a step, and what would fix it (api/repository_port/explain.c).
+ * Threads:  the worker's loop. */
+#ifndef PANTERA_EXPLAIN_H
+#define PANTERA_EXPLAIN_H
+
+#include "pantera/base/err.h"
+#include "pantera/http.h"
+
+enum explain_verdict {
+    EXPLAIN_PASSED,  /* the request goes on, or this step has answered it */
+    EXPLAIN_SKIPPED, /* this step has nothing: the next one is asked */
+    EXPLAIN_REFUSED, /* this step does not let the request pass */
+};
+
+struct explain_step {
+    const char *name; /* "cache", "policy", ...; static */
+    const char *repo; /* that it is about; NULL: none */
+    enum explain_verdict verdict;
+    const char *text; /* a sentence for people */
+};
+
+struct explanation { /* the request's memory */
+    struct explain_step *steps;
+    size_t count;
+    const char *path, *package, *version; /* of the requested file; NULL: not known */
+    const char *error;                    /* the text of the error reply, or NULL */
+};
+
+/* Adds a step. `repo` may be NULL. */
+void explain(struct http_request *req, const char *name, const char *repo, enum explain_verdict verdict,
+             const char *fmt, ...) PRINTF_LIKE(5, 6);
+
+#endif
