@@ -133,6 +133,7 @@ struct scanned {
     int ms, offset_minutes;
     char mark; /* between date and time; 0: there is no time */
     bool has_offset;
+    bool lacks_colon; /* in the offset: servers for Conan write "+0000", as ISO 8601 allows */
 };
 
 /* Reads a number of `count` digits up to `most`, and then the character `next` unless that is 0. */
@@ -170,7 +171,11 @@ static bool time_scan(const char *at, struct scanned *ret)
     if (*at != '+' && *at != '-')
         return !*at || ((*at | 0x20) == 'z' && !at[1]);
     int sign = *at++ == '-' ? -1 : 1;
-    if (!number_scan(&at, 2, 23, ':', &hours) || !number_scan(&at, 2, 59, 0, &minutes))
+    if (!number_scan(&at, 2, 23, 0, &hours))
+        return false;
+    ret->lacks_colon = *at != ':';
+    at += !ret->lacks_colon;
+    if (!number_scan(&at, 2, 59, 0, &minutes))
         return false;
     ret->offset_minutes = sign * (hours * 60 + minutes);
     return !*at;
@@ -179,7 +184,7 @@ static bool time_scan(const char *at, struct scanned *ret)
 bool clock_parse_rfc3339(const char *text, int64_t *ret_wall_ms)
 {
     struct scanned s;
-    if (!time_scan(text, &s) || s.mark == ' ' || (s.mark && !s.has_offset))
+    if (!time_scan(text, &s) || s.mark == ' ' || (s.mark && !s.has_offset) || s.lacks_colon)
         return false;
     int day = s.tm.tm_mday;
     if (s.tm.tm_sec == 60)

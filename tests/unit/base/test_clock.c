@@ -122,6 +122,7 @@ static void rfc3339_is_read(void **state)
                                        "2026-03-22T10:60:00Z",
                                        "2026-03-22Z",
                                        "2026-03-22T10:00:00+1",
+                                       "2026-03-22T10:00:00+0100",
                                        "2026-03-22T10:00:00Zx",
                                        "22 March 2026" };
     int64_t ms;
@@ -134,6 +135,14 @@ static void rfc3339_is_read(void **state)
             print_message("%s\n", bad[i]);
         assert_false(clock_parse_rfc3339(bad[i], &ms));
     }
+}
+
+static void an_index_may_omit_the_colon_of_an_offset(void **state)
+{
+    assert_int_equal(rfc3339_ms("2026-01-02T03:04:05.123+0000"), 1767323045123);
+    assert_int_equal(rfc3339_ms("2026-01-02T02:34:05-0030"), 1767323045000);
+    assert_int_equal(rfc3339_ms("2026-01-02T04:04:05+01"), 0);
+    assert_int_equal(rfc3339_ms("2026-01-02T04:04:05+01:"), 0);
 }
 
 static void dates_survive_a_round_trip(void **state)
@@ -216,6 +225,7 @@ int main(void)
         cmocka_unit_test(other_dates_are_read),
         cmocka_unit_test(what_is_no_date_is_refused),
         cmocka_unit_test(rfc3339_is_read),
+        cmocka_unit_test(an_index_may_omit_the_colon_of_an_offset),
         cmocka_unit_test(dates_survive_a_round_trip),
         cmocka_unit_test(durations_are_read),
         cmocka_unit_test(clocks_go_forward),
