@@ -26,9 +26,9 @@ struct contents_source {  /* all names are patterns of fnmatch(3) */
 
 struct ecosystem {
     const char *purl;           /* the type in a package URL */
-    const char *osv;            /* the first word of OSV's name for it; "": OSV has none */
+    const char *osv;            /* the first word of OSV's name for it; NULL or "": OSV has none */
     const char *separator;      /* between namespace and name; NULL: the namespace only names a vendor */
-    const char *version_prefix; /* which OSV leaves out */
+    const char *version_prefix; /* which OSV leaves out, or NULL */
 };
 
 struct format_clients {

@@ -21,7 +21,7 @@ static const char *format_of_ecosystem(const char *purl, const char *osv)
         bool is_first_of_family =
             !format_at(i)->rules.family || strcmp(format_at(i)->rules.family, format_at(i)->name) == 0;
         if (e->purl && is_first_of_family &&
-            ((purl && strcmp(e->purl, purl) == 0) || (osv && *osv && strcasecmp(e->osv, osv) == 0)))
+            ((purl && strcmp(e->purl, purl) == 0) || (osv && *osv && e->osv && strcasecmp(e->osv, osv) == 0)))
             return format_at(i)->name;
     }
     return NULL;
@@ -155,8 +155,9 @@ static const char *osv_version(const struct affected *f, const char *version)
 
     if (!is_one_version(version))
         return NULL;
-    return strncmp(version, prefix, strlen(prefix)) == 0 ? version
-                                                         : arena_printf(f->arena, "%s%s", prefix, version);
+    if (!prefix || strncmp(version, prefix, strlen(prefix)) == 0)
+        return version;
+    return arena_printf(f->arena, "%s%s", prefix, version);
 }
 
 /* ConanCenter names recipes, whose versions have rules of their own. */
