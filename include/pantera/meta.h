@@ -2,12 +2,12 @@
 /* pantera/meta.h: this node's replica of the metadata, an SQLite file in WAL mode.
  * What:    writing (transactions, changesets, migrations), and reading through one read-only
  *          connection for each worker with prepared statements.
- * Not:     replication (cluster.h); the meaning of the tables (meta_*.h and storage/meta).
+ * Not:     replication (cluster.h); the meaning of the tables (pantera/meta/ and storage/meta).
  * Threads: `struct meta` belongs to the cluster thread, each `struct meta_reader` to one worker.
  * Errors:  functions return only errors that a request can cause. If the disk fails, or a changeset
  *          does not fit the replica, the process ends.
  *
- * Only storage/ includes sqlite3.h. The functions of meta_*.h take a reader and return plain
+ * Only storage/ includes sqlite3.h. The functions of pantera/meta/ take a reader and return plain
  * structs. */
 #ifndef PANTERA_META_H
 #define PANTERA_META_H

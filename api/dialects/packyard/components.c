@@ -87,7 +87,7 @@ void packyard_components_put(struct http_request *req)
 }
 
 /* Its keys stay in the list, and open nothing. */
-/* A key belongs to the name of its component. So the keys are revoked before the component is api_done_204;
+/* A key belongs to the name of its component. So the keys are revoked before the component is deleted;
  * otherwise they would open the next component with that name. */
 struct deletion {
     struct token *keys;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/conda/conda.c: channels for conda, mamba and pixi.
- * Not here: uploads (src/packages/publish/publish.c), writing of indexes (src/packages/suite_*.c). */
+ * Not here: uploads (src/packages/publish/publish.c), writing of indexes (src/packages/suite). */
 #include "src/formats/conda/conda.h"
 
 #include <string.h>

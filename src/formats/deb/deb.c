@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/deb/deb.c: repositories for apt.
  * Not here: uploads (src/packages/publish/publish.c), writing and serving of indexes
- * (src/packages/suite_*.c). */
+ * (src/packages/suite). */
 #include "src/formats/deb/deb.h"
 
 #include <ctype.h>

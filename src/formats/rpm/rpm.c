@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/rpm/rpm.c: repositories for dnf, yum and zypper.
  * Not here: uploads (src/packages/publish/publish.c), writing and serving of indexes
- * (src/packages/suite_*.c). */
+ * (src/packages/suite). */
 #include "src/formats/rpm/rpm.h"
 
 #include <string.h>
