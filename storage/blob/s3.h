@@ -82,7 +82,7 @@ struct s3_call {
     const char *body_hash;  /* hex; NULL: there is no body */
     bool conditional;       /* send If-None-Match: * if the server supports it */
     bool creates;           /* send the store's encryption_headers */
-    const char *result;     /* a 200 is a success only with this root element; NULL: with any body */
+    const char *result;     /* a 200 needs a root element whose name begins so; NULL: any body */
     bool optional;          /* a refusal is no failure of the store: log no warning */
     size_t answer_limit;    /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
     unsigned patience;      /* multiplies the store's time limits; 0: 1 */

@@ -231,6 +231,13 @@ static void judge_unanswered(struct s3_call *c)
         call_again(c, ERR_STORE_DOWN, text);
 }
 
+/* Servers end the root's name differently: "...Result" at AWS, "...Response" in moto. */
+static bool lacks_result(struct s3_call *c)
+{
+    const char *root = c->result ? answer_read(&c->arena, &c->answer, NULL, NULL) : NULL;
+    return c->result && (!root || strncmp(root, c->result, strlen(c->result)) != 0);
+}
+
 /* `request` has ended, and its memory is ours again. */
 static void on_answered(struct client_request *r)
 {
@@ -248,8 +255,7 @@ static void on_answered(struct client_request *r)
         call_fail(c, ERR_CANCELED, "canceled");
     else if (r->err != OK)
         judge_unanswered(c);
-    else if (c->status / 100 != 2 ||
-             (c->result && !code_is(answer_read(&c->arena, &c->answer, NULL, NULL), c->result)))
+    else if (c->status / 100 != 2 || lacks_result(c))
         judge_refusal(c);
     else if (c->on_data && c->received != c->length)
         call_again(c, ERR_STORE_DOWN, "the answer ended early");

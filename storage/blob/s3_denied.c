@@ -85,6 +85,6 @@ void s3_denied_inquire(struct s3_call *denied, void (*done)(struct s3_call *deni
     s3_sample_prepare(&x->call, denied->store, "GET", "", on_listed);
     x->call.query =
         arena_printf(&x->arena, "list-type=2&max-keys=1&prefix=%s", percent_encode(&x->arena, key, false));
-    x->call.result = "ListBucketResult";
+    x->call.result = "List";
     s3_call_start(&x->call);
 }

@@ -74,7 +74,7 @@ static void page_ask(struct s3_list *x, const char *token)
     x->token = token;
     s3_call_prepare(&x->call, s3_of(x->list->store), "GET", "", on_page);
     x->call.answer_limit = LIST_BYTES;
-    x->call.result = "ListBucketResult";
+    x->call.result = "List";
     x->call.query = arena_printf(a, "%s%s%sdelimiter=%%2F&list-type=2&max-keys=1000&prefix=%s%s%s",
                                  *token ? "continuation-token=" : "", percent_encode(a, token, false),
                                  *token ? "&" : "", percent_encode(a, x->folder, false),

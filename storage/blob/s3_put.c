@@ -409,7 +409,7 @@ static void store_complete(struct s3_put *u)
     u->control.body = u->xml.data;
     u->control.body_size = u->xml.length;
     u->control.body_hash = u->xml_hash;
-    u->control.result = "CompleteMultipartUploadResult";
+    u->control.result = "CompleteMultipartUpload";
     /* The server may join the parts only now, so a large object needs more time. */
     u->control.patience = 3 + (unsigned)(u->total >> 28);
     snprintf(u->query, sizeof u->query, "uploadId=%s", u->upload_id);

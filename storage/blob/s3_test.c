@@ -101,7 +101,7 @@ static void test_continue(struct s3_test *t)
     s3_sample_prepare(&t->call, t->store, steps[t->step].method, of_bucket ? "" : t->key, on_step_done);
     t->call.query = step_query(t);
     t->call.creates = t->step == PUT || t->step == BEGIN_PARTS;
-    t->call.result = t->step == LIST ? "ListBucketResult" : NULL;
+    t->call.result = t->step == LIST ? "List" : NULL;
     s3_call_start(&t->call);
 }
 

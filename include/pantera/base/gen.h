@@ -40,7 +40,7 @@ struct gen_held { /* begins zeroed */
 };
 void gen_hold(struct gen_held *h, enum gen_kind kind, uint64_t hash); /* before the commit */
 void gen_hold_all(struct gen_held *h);
-void gen_release(struct gen_held *h);                                 /* after it: bumps all that are held */
+void gen_release(struct gen_held *h); /* after it: bumps all that are held */
 
 uint64_t gen_artifact_hash(int64_t repo_id, const char *path);
 uint64_t gen_block_hash(const char *kind, const char *key);
