@@ -5,6 +5,9 @@ import itertools
 import pytest
 
 from pantera import Client, Cluster, Node, wait_until
+from relays import SOURCES
+
+REQUESTS_OF_ONE_ADDRESS = 50
 
 
 class Rotating:
@@ -13,8 +16,13 @@ class Rotating:
     def __init__(self, nodes, folder, **identity):
         self.clients = [Client(n, **identity) for n in nodes]
         self.turn, self.folder = itertools.cycle(self.clients), folder
+        self.requests = itertools.count()
 
     def repo(self, *args, **kw):
+        if next(self.requests) % REQUESTS_OF_ONE_ADDRESS == 0:
+            for client in self.clients:
+                client.close()
+                client.source = next(SOURCES)
         return next(self.turn).repo(*args, **kw)
 
     def api(self, *args, **kw):

@@ -3,12 +3,15 @@
 import contextlib
 import email.utils
 import http.client
+import itertools
 import time
 
 from upstream import Upstream
 
 WEB_PAGE = b"<!DOCTYPE html>\n<html><body><p>Sign in to use this network<br></body></html>\n"
 PASSED_HEADERS = ("Content-Type", "Last-Modified", "Location", "Docker-Content-Digest", "X-Terraform-Get")
+# pakx limits the requests of each address, and these tests are faster than any client.
+SOURCES = itertools.cycle((f"127.0.1.{n}", 0) for n in range(1, 251))
 
 
 def days_ago(days):
@@ -42,7 +45,7 @@ class Relay(Upstream):
         headers = {name: request.headers[name] for name in ("Host", "Accept") if name in request.headers}
         headers["Authorization"] = f"Bearer {self.place.api_token}"
         port = self.place.nodes[0].port
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, 30)) as node:
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, 30, next(SOURCES))) as node:
             node.request("GET", self.real_path(request.path), headers=headers)
             got = node.getresponse()
             passed = {name: got.headers[name] for name in PASSED_HEADERS if name in got.headers}

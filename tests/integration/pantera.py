@@ -115,6 +115,7 @@ class Client:
         self.node, self.timeout = node, timeout
         self.local = threading.local()
         self.authorization = None
+        self.source = None  # (address, 0) of new connections; None: the system chooses
         if token:
             self.authorization = "Bearer " + token
         elif user:
@@ -126,7 +127,7 @@ class Client:
             self.close(port)  # it was idle for so long that the server has closed it
         if port not in pool:
             host = getattr(self.node, "host", "127.0.0.1")  # other servers than ours have no such field
-            pool[port] = http.client.HTTPConnection(host, port, timeout=self.timeout)
+            pool[port] = http.client.HTTPConnection(host, port, self.timeout, self.source)
             pool[port].connect()
             pool[port].sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return pool[port]

@@ -53,7 +53,8 @@ def all_routes():
 def formats_that_call(function):
     """The formats whose code calls a function that the regular expression matches."""
     return {
-        path.parent.name
-        for path in Path(ROOT).glob("src/formats/*/*.c")
+        folder.name
+        for folder in Path(ROOT).glob("src/formats/*/") if folder.name != "common"
+        for path in folder.rglob("*.c")
         if re.search(rf"\b(?:{function})\(", path.read_text(encoding="utf-8"))
     }

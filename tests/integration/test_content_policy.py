@@ -11,7 +11,8 @@ sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../con
 import drivers  # noqa: E402
 from upstream import Upstream
 
-PAGE = b"<!DOCTYPE html><script>fetch('/private/secret')</script>"
+# Without the link, a proxy of pypi would take it for a sign-in page and pass nothing on.
+PAGE = b"<!DOCTYPE html><script>fetch('/private/secret')</script><a href='evil-1.tar.gz'>evil-1.tar.gz</a>"
 DIGEST = hashlib.sha256(PAGE).hexdigest()
 FORMATS = re.findall(r"^FORMAT\((\w+)\)", open(os.path.join(
     os.path.dirname(__file__), "../../src/formats/formats.def"), encoding="ascii").read(), re.M)
