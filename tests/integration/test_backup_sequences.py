@@ -4,7 +4,7 @@ damage, over all formats. After each sequence, every backup that is listed as co
 node, and each format's driver reads every version that was published when the backup was made.
 
 The seed decides the steps, but not which object is damaged, because the server names objects at random.
-PANTERA_TEST_SEEDS=FIRST-LAST runs other seeds."""
+PANTERA_TEST_BACKUP_SEEDS=FIRST-LAST runs other seeds."""
 import copy
 import hashlib
 import os
@@ -17,7 +17,7 @@ from drivers import FORMATS
 from pantera import wait_until
 from test_backup_integrity import QUICK_GC, Site, objects, spoil
 
-FIRST, LAST = map(int, os.environ.get("PANTERA_TEST_SEEDS", "1-4").split("-"))
+FIRST, LAST = map(int, os.environ.get("PANTERA_TEST_BACKUP_SEEDS", "1-4").split("-"))
 RECORD_BYTES = 64  # of a backup's list of objects; a record begins with a name (16 bytes) and a SHA-256
 HARMS = (spoil, os.unlink, lambda path: os.truncate(path, path.stat().st_size // 2))
 
