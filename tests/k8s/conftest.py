@@ -65,6 +65,9 @@ class Registry:
         self.values, self.release, self.name, self.chart = values, release, f"{release}-pantera", chart
         self.helm("upgrade", "--install", "--wait", "--timeout", "5m")
         self.address = kubectl("get", "service", self.name, "-o", "jsonpath={.spec.clusterIP}")
+        # kube-proxy routes a service some time after its pods are ready.
+        run("curl", "-sSf", "--retry", "60", "--retry-delay", "1", "--retry-all-errors", "--max-time", "5",
+            f"http://{self.address}:8080/.ready")
 
     def helm(self, command, *words):
         return run("helm", command, self.release, self.chart, "-f", self.values, *words)
