@@ -13,9 +13,9 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/parse/span.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
-#include "pantera/parse/span.h"
 
 struct text {                         /* the parsed text of a source */
     struct span doc;                  /* an object with "versions", or empty */

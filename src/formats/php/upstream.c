@@ -17,8 +17,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "src/formats/php/php.h"
 #include "pantera/parse/span.h"
+#include "src/formats/php/php.h"
 
 enum { NESTED_MOST = 32 }; /* files that one included file may name */
 

@@ -6,8 +6,8 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
-#include "src/formats/php/php.h"
 #include "pantera/parse/span.h"
+#include "src/formats/php/php.h"
 
 #define ADVISORIES "security-advisories"
 
