@@ -30,7 +30,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         source.data = text.data;
         source.size = text.length;
         check(!php_parse(&source, &q, &again, &why));
-        check(again.count == stable);
+        /* A version that Composer could not load is left out, and a header of the answer says so. */
+        bool left_out = answer.headers[sizeof answer.headers / sizeof *answer.headers - 1][0];
+        check(left_out ? again.count < stable : again.count == stable);
     }
     buf_free(&text);
     arena_release(&a);
