@@ -38,3 +38,9 @@ def pytest_runtest_teardown(item):
     """The nodes of a test end in its teardown, so their time is known only afterwards."""
     yield
     item.user_properties.append(("processor", round(processor_seconds() - item.stash[STARTED], 2)))
+
+
+def pytest_make_parametrize_id(val, argname):
+    """Binary values stay out of the names of tests. Archives contain the time at which they were made, and
+    parallel workers refuse to run unless each of them finds the same names."""
+    return argname if isinstance(val, bytes) and not val.isascii() else None
