@@ -24,7 +24,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.admin.existingSecret | default (printf "%s-admin" (include "pantera.name" .)) }}
 {{- end -}}
 
-{{- /* The secret with the jobs' token. Empty: there is none. A release that brings all other secrets may be rendered
+{{- /* The secret with the jobs' token. Empty: jobs have no token. A release that brings all other secrets may be rendered
 by a tool that cannot look the old token up, and that would make a new one each time. */ -}}
 {{- define "pantera.jobSecret" -}}
 {{- if (.Values.jobs).existingSecret }}{{ .Values.jobs.existingSecret }}

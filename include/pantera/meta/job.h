@@ -34,7 +34,7 @@ void job_list(struct meta_reader *r, struct arena *a, struct job_row **ret, unsi
 enum err job_get(struct meta_reader *r, struct arena *a, int64_t id, struct job_row *ret);
 /* How the jobs of a series ended; canceled ones do not count. A series is a kind, or "metadata_backup". */
 struct job_outcome {
-    int64_t ended_ms, succeeded_ms; /* of the last one, and of the last successful one; 0: there is none */
+    int64_t ended_ms, succeeded_ms; /* when a job last ended, and last succeeded; 0: never */
     bool failed;                    /* the last one */
 };
 void job_outcome(struct meta_reader *r, const char *series, struct job_outcome *ret);

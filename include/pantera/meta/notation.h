@@ -74,7 +74,7 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
                       struct written *ret, struct why *why);
 /* The stem of a name and the version in it. The name in the result is NULL if there is no stem. */
 struct written package_stem(struct arena *a, const char *type, const char *name);
-/* The package and the version that `name` is a part of. The name in the result is NULL if there is none. */
+/* The package and the version that `name` is a part of. The result has no name if `name` stands alone. */
 struct written package_parent(struct arena *a, const char *type, const char *name);
 /* The rules for the versions that stand beside `name`. Never NULL. */
 const struct meta_format *package_rules(struct arena *a, const char *type, const char *name);

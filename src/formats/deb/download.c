@@ -61,7 +61,7 @@ struct search {
 };
 
 struct root {
-    const char *path; /* of InRelease or Release; NULL: there is none */
+    const char *path; /* of InRelease or Release; NULL: the suite has neither */
     int64_t modified_ms;
 };
 
