@@ -44,10 +44,13 @@ class Site:
         wait_until("the cluster's time", self.is_settled)
         self.run()  # now the daily run is not due
 
-    def is_settled(self):
+    def select(self, query, *values):
         replica = f"file:{os.path.join(self.node.data, 'replica.db')}?mode=ro"
         with contextlib.closing(sqlite3.connect(replica, uri=True)) as db:
-            return db.execute("SELECT 1 FROM counter WHERE name = 'settled_ms'").fetchone()
+            return db.execute(query, values).fetchall()
+
+    def is_settled(self):
+        return self.select("SELECT 1 FROM counter WHERE name = 'settled_ms'")
 
     def create(self, kind, **keys):
         self.count += 1
@@ -340,8 +343,15 @@ def oci_get(site, path):
 
 
 def oci_has(site, *paths):
-    """With HEAD, because a download keeps a part for another day."""
+    """Asking for a part keeps it for another day. Before a later run, use oci_stores instead."""
     return [site.client.repo("HEAD", f"/v2/{site.repo}/app/{path}").status == 200 for path in paths]
+
+
+def oci_stores(site, *paths):
+    """Like oci_has for paths with a digest, but retention does not take it for a use."""
+    rows = site.select("SELECT a.path FROM artifact a JOIN repository r ON r.id = a.repo_id WHERE r.name = ?",
+                       site.repo)
+    return [(f"app/_{path}".replace(":", "/"),) in rows for path in paths]
 
 
 def referrers(site, image):
@@ -379,8 +389,8 @@ def test_a_rule_for_tags_frees_their_manifests_and_layers(site):
     site.run()
     assert tags(site.client, f"{site.repo}/app") == ["all", "release"]
     manifests = [f"manifests/{image['digest']}" for image in (gone, signature, child, promoted, pinned)]
-    assert oci_has(site, *manifests) == [False, False, True, True, True]
-    assert oci_has(site, *(f"blobs/{sha(b)}" for b in (b"0", b"signature", b"1", b"2", b"shared"))) == [
+    assert oci_stores(site, *manifests) == [False, False, True, True, True]
+    assert oci_stores(site, *(f"blobs/{sha(b)}" for b in (b"0", b"signature", b"1", b"2", b"shared"))) == [
         False, False, True, True, True]
     site.delete("app/_tags/all")  # a later run remembers that the child's own tag fitted the rule
     site.delete("app/_manifests/" + sha(index).replace(":", "/"))
