@@ -13,7 +13,7 @@ import tarfile
 import threading
 import time
 
-from load import DIR, QUICK, beside, say, wrk
+from load import DIR, beside, say, wanted, with_cost, wrk
 from npm_clients import Verdaccio
 from pantera import Node, free_port, wait_until
 
@@ -83,8 +83,9 @@ def pushes(port, image, headers):
     """Images of one new layer of 64 KiB, eight clients: images a second."""
     with open(os.path.join(os.path.dirname(__file__), "push.lua"), encoding="ascii") as f:
         script = f"image, run = '{image}', '{os.urandom(4).hex()}'\n{f.read()}"
-    rate = wrk(port, 8, script=script, threads=8, headers=[f"{k}: {v}" for k, v in headers.items()])["per_s"]
-    return {"per_s": rate / 5, "p50_ms": 8000 * 5 / rate, "p99_ms": 0.0}
+    r = wrk(port, 8, script=script, threads=8, headers=[f"{k}: {v}" for k, v in headers.items()])
+    return {"per_s": r["per_s"] / 5, "requests": r["requests"] / 5, "p50_ms": 8000 * 5 / r["per_s"],
+            "p99_ms": 0.0}
 
 
 REGISTRY = """
@@ -113,19 +114,25 @@ def oci(node, auth):
         ours = [f"{k}: {v}" for k, v in auth.items()]
         out = {}
         for name, data in blobs.items():
+            if not wanted(f"oci_blob_{name}"):
+                continue
             say(f"OCI blob {name}, 32 connections")
             path = "blobs/sha256:" + hashlib.sha256(data).hexdigest()
             out[f"oci_blob_{name}"] = beside(
                 "registry", lambda q=path: wrk(node.port, 32, f"/v2/images/app/{q}", headers=ours),
                 lambda q=path: wrk(port, 32, f"/v2/app/{q}"))
-        say("OCI manifest by tag, 32 connections")
-        accept = [f"Accept: {MANIFEST}"]
-        out["oci_manifest"] = beside(
-            "registry", lambda: wrk(node.port, 32, "/v2/images/app/manifests/latest", headers=ours + accept),
-            lambda: wrk(port, 32, "/v2/app/manifests/latest", headers=accept))
-        say("OCI push, 8 clients")
-        out["oci_push"] = beside("registry", lambda: pushes(node.port, "images", auth),
-                                 lambda: pushes(port, "x", {}))
+        if wanted("oci_manifest"):
+            say("OCI manifest by tag, 32 connections")
+            accept = [f"Accept: {MANIFEST}"]
+            out["oci_manifest"] = beside(
+                "registry",
+                lambda: wrk(node.port, 32, "/v2/images/app/manifests/latest", headers=ours + accept),
+                lambda: wrk(port, 32, "/v2/app/manifests/latest", headers=accept))
+        if wanted("oci_push"):
+            say("OCI push, 8 clients")
+            out["oci_push"] = beside(
+                "registry", lambda: with_cost([node.process.pid], lambda: pushes(node.port, "images", auth)),
+                lambda: pushes(port, "x", {}))
         return out
     finally:
         registry.terminate()
@@ -175,6 +182,8 @@ def npm(node, auth):
                 ("npm_packument", "bench-package", []),
                 ("npm_abbreviated", "bench-package", ["Accept: application/vnd.npm.install-v1+json"]),
                 ("npm_tarball", "bench-package/-/bench-package-1.7.0.tgz", [])):
+            if not wanted(label):
+                continue
             say(f"{label}, 16 connections")
             out[label] = beside(
                 "verdaccio", lambda q=path, a=accept: wrk(node.port, 16, f"/npmjs/{q}", headers=ours + a),
@@ -184,79 +193,12 @@ def npm(node, auth):
         verdaccio.close()
 
 
-# --- proxies ---
-
-NGINX = """
-worker_processes 1;
-daemon off;
-{user}
-pid {dir}/upstream.pid;
-error_log {dir}/upstream.err;
-events {{ worker_connections 1024; }}
-http {{
-  access_log {dir}/upstream.log;
-  sendfile on;
-  client_body_temp_path {dir}/t1; proxy_temp_path {dir}/t2; fastcgi_temp_path {dir}/t3;
-  uwsgi_temp_path {dir}/t4; scgi_temp_path {dir}/t5;
-  server {{ listen 127.0.0.1:{port}; root {dir}/upstream; }}
-}}
-"""
-FILES, BYTES = 400 if QUICK else 2000, 65536
-
-
-def read_all(port, prefix, headers):
-    def work(n):
-        s = Session(port, headers)
-        for i in range(n, FILES, 8):
-            _, data = s.ask("GET", f"{prefix}/{i}")
-            if len(data) != BYTES:
-                raise SystemExit("scripts/bench: a file came short")
-    seconds = in_threads(8, work)
-    return {"per_s": FILES / seconds, "p50_ms": 8000 * seconds / FILES, "p99_ms": 0.0}
-
-
-def proxy(node, auth):
-    os.makedirs(os.path.join(DIR, "upstream"))
-    for i in range(FILES):
-        with open(os.path.join(DIR, f"upstream/{i}"), "wb") as f:
-            f.write(os.urandom(BYTES))
-    port, conf = free_port(), os.path.join(DIR, "upstream.conf")
-    with open(conf, "w", encoding="ascii") as f:
-        f.write(NGINX.format(dir=DIR, port=port, user="" if os.getuid() else "user root;"))
-    nginx = subprocess.Popen(["nginx", "-c", conf, "-p", DIR], stderr=subprocess.DEVNULL)
-
-    def asked():
-        with open(os.path.join(DIR, "upstream.log"), encoding="ascii") as f:
-            return sum(1 for _ in f)
-    try:
-        wait_until("nginx", lambda: Session(port).ask("GET", "/0"))
-        say(f"file proxy, {FILES} files, 8 clients")
-        runs = []
-        for n in range(1 if QUICK else 3):
-            put_repo(node, f"mirror{n}", type="file-proxy", remotes=[{"url": f"http://127.0.0.1:{port}"}])
-            direct = read_all(port, "", {})
-            before = asked()
-            cold = read_all(node.port, f"/mirror{n}", auth)
-            between = asked()
-            warm = read_all(node.port, f"/mirror{n}", auth)
-            runs.append((cold["per_s"] / direct["per_s"], warm["per_s"] / direct["per_s"], between - before,
-                         asked() - between))
-        runs.sort()
-        cold, warm, upstream_cold, upstream_warm = runs[len(runs) // 2]
-        return {"proxy": {"files": FILES, "bytes": BYTES, "cold_ratio": round(cold, 3),
-                          "warm_ratio": round(warm, 3), "upstream_cold": upstream_cold,
-                          "upstream_warm": upstream_warm}}
-    finally:
-        nginx.terminate()
-        nginx.wait()
-
-
 def formats():
     node = Node(os.path.join(DIR, "formats"), config={"log": {"access": False}}).start()
     try:
         token = node.admin().must("POST", "/auth/token/generate",
                                   {"label": "bench", "expiry_days": 1})["token"]
         auth = {"Authorization": f"Bearer {token}"}
-        return {**oci(node, auth), **npm(node, auth), **proxy(node, auth)}
+        return {**(oci(node, auth) if wanted("oci_") else {}), **(npm(node, auth) if wanted("npm_") else {})}
     finally:
         node.stop()

@@ -4,14 +4,22 @@ import os
 import re
 import subprocess
 import sys
+import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(ROOT, "tests/integration"))
 
+
+def option(name, default=None):
+    """The value of the last --NAME=VALUE on the command line."""
+    values = [a.partition("=")[2] for a in sys.argv[1:] if a.startswith(f"--{name}=")]
+    return values[-1] if values else default
+
+
 QUICK = "--quick" in sys.argv
-SECONDS = 2 if QUICK else 5
-RUNS = 1 if QUICK else 3
-DIR = os.path.join(ROOT, f"build/bench/run-{os.getpid()}")
+SECONDS = int(option("seconds", 2 if QUICK else 5))
+RUNS = int(option("runs", 1 if QUICK else 3))
+DIR = option("folder") or os.path.join(ROOT, f"build/bench/run-{os.getpid()}")
 
 LUA = """
 local n, id = 0, 0
@@ -35,6 +43,12 @@ def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
+def wanted(name):
+    """False if --only leaves out this benchmark, or all whose names begin with `name`."""
+    only = option("only")
+    return not only or any(o == name or (name.endswith("_") and o.startswith(name)) for o in only.split(","))
+
+
 def wrk(port, connections, path="/", script=None, headers=(), threads=1, scheme="http", seconds=SECONDS):
     """Requests a second, p50 and p99 in ms; anything but 2xx is an error."""
     command = ["wrk", f"-t{threads}", f"-c{connections}", f"-d{seconds}s", "--latency", "--timeout", "10s"]
@@ -56,7 +70,33 @@ def wrk(port, connections, path="/", script=None, headers=(), threads=1, scheme=
         return float(value) * {"us": 0.001, "ms": 1, "s": 1000}[unit]
 
     return {"per_s": float(re.search(r"Requests/sec:\s+([\d.]+)", out).group(1)),
+            "requests": int(re.search(r"(\d+) requests in", out).group(1)),
             "p50_ms": ms("50%"), "p99_ms": ms("99%"), "max_ms": ms(r"Latency +\S+ +\S+")}
+
+
+def used(pids):
+    """Processor time of these processes, and the bytes that they have caused to be written to disks."""
+    cpu_ms = written = 0
+    for pid in pids:
+        with open(f"/proc/{pid}/stat", encoding="ascii") as f:
+            user, system = f.read().rpartition(")")[2].split()[11:13]
+            cpu_ms += (int(user) + int(system)) * 1000 / os.sysconf("SC_CLK_TCK")
+        with open(f"/proc/{pid}/io", encoding="ascii") as f:
+            written += int(re.search(r"^write_bytes: (\d+)", f.read(), re.M).group(1))
+    return {"cpu_ms": cpu_ms, "written_kb": written / 1000}
+
+
+def with_cost(pids, run):
+    """The result of run(), and what each of its requests has cost these processes."""
+    before = used(pids)
+    result = run()
+    time.sleep(0.3)  # work that the servers do after their last answer counts too
+    return {**result, **{k: (v - before[k]) / result["requests"] for k, v in used(pids).items()}}
+
+
+def bearer(client):
+    token = client.must("POST", "/auth/token/generate", {"label": "bench", "expiry_days": 1})["token"]
+    return f"Authorization: Bearer {token}"
 
 
 def median(runs):

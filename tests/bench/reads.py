@@ -4,7 +4,7 @@ import os
 import socket
 import subprocess
 
-from load import DIR, ROOT, beside, say, wrk
+from load import DIR, ROOT, beside, say, wanted, wrk
 from pantera import Node, free_port, wait_until
 
 NGINX = """
@@ -53,10 +53,14 @@ def reads():
         wait_until("nginx", lambda: socket.create_connection(("127.0.0.1", port), 1).close() or True)
         out = {}
         for name in files:
+            if not wanted(f"get_{name}"):
+                continue
             say(f"GET {name}, 32 connections, one worker each")
             out[f"get_{name}"] = beside(
                 "nginx", lambda n=name: wrk(node.port, 32, f"/bench/{n}", headers=auth),
                 lambda n=name: wrk(port, 32, f"/{n}"))
+        if not wanted("get_1k_tls"):
+            return out
         node.stop()
         node.config["ssl"] = {"enabled": True, "cert": f"{DIR}/certs/node-1.pem",
                               "key": f"{DIR}/certs/node-1.key"}

@@ -5,7 +5,7 @@ import json
 import os
 import subprocess
 
-from load import DIR, LUA, beside, say, wrk
+from load import DIR, LUA, beside, say, wanted, wrk
 from disks import slow_disk
 from pantera import Cluster, free_port, wait_until
 
@@ -88,8 +88,8 @@ class Etcd:
             m.wait()
 
 
-def direct_cluster(name, count=3):
-    cluster = Cluster(os.path.join(DIR, name), config={"log": {"access": False}}, count=count)
+def direct_cluster(name, count=3, storage="fs"):
+    cluster = Cluster(os.path.join(DIR, name), storage, {"log": {"access": False}}, count)
     for node in cluster.nodes:  # no relays here: the nodes reach each other directly
         node.config["cluster"]["peers"] = [{"id": n.id, "address": f"127.0.0.1:{n.peer_port}"}
                                            for n in cluster.nodes]
@@ -131,13 +131,13 @@ def writes():
         out = {}
         for clients in (1, 16, 256):
             for spread in (False, True):
-                if spread and clients == 1:
+                name = f"put_{clients}" + ("_spread" if spread else "")
+                if (spread and clients == 1) or not wanted(name):
                     continue
                 leader = cluster.leader()
                 ours = [leader.api_port] + [n.api_port for n in cluster.others(leader)]
                 theirs = etcd.all()
                 threads = 3 if spread else 1
-                name = f"put_{clients}" + ("_spread" if spread else "")
                 say(f"metadata writes, {clients} clients, " + ("spread over three" if spread else "leader"))
                 out[name] = beside(
                     "etcd", lambda: wrk(ours[0], clients, threads=threads, script=role_script(
