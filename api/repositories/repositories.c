@@ -71,7 +71,10 @@ void repositories_list(struct http_request *req)
 static void members_show(const struct principal *p, json_t *repo)
 {
     json_t *members = json_object_get(repo, "members");
+    const char *target = json_string_value(json_object_get(repo, "upload_to"));
 
+    if (target && !may_see(p, target))
+        json_object_del(repo, "upload_to");
     for (size_t i = json_array_size(members); i-- > 0;) {
         const char *name = json_string_value(json_array_get(members, i));
         if (!name || !may_repo(p, name, REPO_READ))
@@ -79,11 +82,11 @@ static void members_show(const struct principal *p, json_t *repo)
     }
 }
 
-/* Readers see only type, description and members. Storage, remotes and their user names need the
+/* Readers see only type, description, members and upload_to. Storage, remotes and their user names need the
  * permission to read configurations. */
 void repositories_get(struct http_request *req)
 {
-    static const char *const shown[] = { "type", "description", "members" };
+    static const char *const shown[] = { "type", "description", "members", "upload_to" };
     struct repository_row row;
     json_t *config, *repo, *brief;
 

@@ -31,6 +31,7 @@ static const struct repo_field common[] = {
       .help = "The registries to fetch from; the highest priority is asked first" },
     { "members", FIELD_MEMBERS, IN_GROUP, .required = true,
       .help = "Repositories of the same format; groups too" },
+    { "upload_to", FIELD_TEXT, IN_GROUP, .help = "The hosted member that takes the uploads to the group" },
     { "storage", FIELD_STORAGE, IN_LOCAL | IN_PROXY, .required = true, .standard = "default",
       .help = "The storage that keeps the files" },
     { .name = "storage", .type = FIELD_STORAGE, .kinds = IN_GROUP },

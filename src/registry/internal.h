@@ -24,8 +24,9 @@ struct repo_rules {
     /* groups */
     const char **members;
     unsigned member_count;
-    bool as_listed; /* order of members as configured; otherwise hosted ones first */
-    bool partial;   /* serve a group's index even if a member fails */
+    const char *upload_to; /* the member that takes uploads, or NULL */
+    bool as_listed;        /* order of members as configured; otherwise hosted ones first */
+    bool partial;          /* serve a group's index even if a member fails */
     /* allow_upstream and deny_upstream: patterns of package names, as package_key spells them. */
     const char **open, **denied;
     unsigned open_count, denied_count;

@@ -2,6 +2,7 @@
 /* src/registry/members.c: the members of a group, recursively, in the order in which they answer. */
 #include <string.h>
 
+#include "pantera/meta/read_only.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/members.h"
 
@@ -117,4 +118,19 @@ const struct repo **registry_members(struct registry *r, struct arena *a, const 
             list[n++] = member;
     }
     return list;
+}
+
+const struct repo *registry_upload_target(struct registry *r, const struct repo *repo)
+{
+    const char *name = repo_entry_of(repo)->rules.upload_to;
+    const struct repo *member = name ? registry_repo(r, name) : NULL;
+
+    /* A leader of an older release stores the key without checking it. */
+    return member && repository_kind(member) == REPO_LOCAL && types_fit(repo->type, member->type) ? member
+                                                                                                  : repo;
+}
+
+enum err registry_group_writable(struct registry *r, const struct repo *group, struct why *why)
+{
+    return read_only_check(r->worker->reader, group->id, why);
 }

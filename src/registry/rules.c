@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/policy/cooldown.h"
@@ -93,6 +94,9 @@ void rules_load(struct registry *r, struct repo_entry *e)
         proxy_load(r, e, repo);
     } else if (rules->kind == REPO_GROUP) {
         rules->members = strings(&e->arena, json_object_get(repo, "members"), &rules->member_count);
+        for (unsigned i = 0; i < rules->member_count; i++)
+            if (strcmp(rules->members[i], json_get_text(repo, "upload_to")) == 0)
+                rules->upload_to = rules->members[i];
         rules->open = patterns(e, json_object_get(repo, "allow_upstream"), &rules->open_count);
         rules->denied = patterns(e, json_object_get(repo, "deny_upstream"), &rules->denied_count);
         rules->partial = json_is_true(json_object_get(repo, "partial_indexes"));

@@ -107,6 +107,12 @@ enum repo_kind repository_kind(const struct repo *repo); /* only REPO_LOCAL acce
 const struct repo **registry_members(struct registry *r, struct arena *a, const struct repo *repo,
                                      enum repo_kind kind);
 
+/* The repository that takes the uploads and deletions that clients send to `repo`: the hosted member that a
+ * group names in `upload_to`, otherwise `repo` itself. Valid until control returns to the loop. */
+const struct repo *registry_upload_target(struct registry *r, const struct repo *repo);
+/* FORBIDDEN: `group` is read-only, so it must not pass a change on to that member. */
+enum err registry_group_writable(struct registry *r, const struct repo *group, struct why *why);
+
 /* The repository's URL as the client wrote it, without a slash at the end: a prefix and the type may come
  * before the name. The request's memory. */
 const char *registry_base(struct http_request *req, const struct repo *repo);

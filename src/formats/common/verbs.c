@@ -9,25 +9,54 @@
 #include "pantera/packages/package.h"
 #include "pantera/registry/document.h"
 #include "pantera/reply.h"
+#include "pantera/worker.h"
+
+const struct repo *format_target(struct http_request *req, const struct repo *repo, enum repo_action action)
+{
+    return action == REPO_READ ? repo : registry_upload_target(worker_of(req)->registry, repo);
+}
+
+enum err format_permit(struct http_request *req, const struct repo *repo, enum repo_action action,
+                       struct why *why)
+{
+    const struct principal *caller = req->principal;
+    const struct repo *target = format_target(req, repo, action);
+
+    if (may_repo(caller, target->name, action))
+        return target == repo ? OK : registry_group_writable(worker_of(req)->registry, repo, why);
+    if (target == repo || caller->anonymous || may_see(caller, target->name))
+        return refusal_repo(caller, target->name, true, action, why);
+    /* refusal_repo would name the hidden member and call it missing. */
+    return fail(why, ERR_FORBIDDEN,
+                "no permission to change the group '%.100s': %s '%s' on the member that takes its uploads",
+                repo->name, caller->scope ? "this token does not allow" : "your roles don't grant",
+                action == REPO_WRITE ? "write" : "delete");
+}
+
+const char *format_upload_advice(const struct repo *repo)
+{
+    return repository_kind(repo) == REPO_GROUP ? ", or name one in the group's key 'upload_to'" : "";
+}
 
 /* Cached files of a proxy can be deleted, but nothing can be uploaded to a proxy. */
-static bool offered(const struct repo *repo, enum repo_action action, unsigned method)
+static bool offered(struct http_request *req, const struct repo *repo, enum repo_action action,
+                    unsigned method)
 {
-    enum repo_kind kind = repository_kind(repo);
+    enum repo_kind kind = repository_kind(format_target(req, repo, action));
 
     return kind == REPO_LOCAL || action == REPO_READ ||
            (kind == REPO_PROXY && method == HTTP_M_DELETE && action == REPO_DELETE);
 }
 
-static const char *allowed(struct arena *a, const struct repo *repo, const struct format_verb *verbs)
+static const char *allowed(struct http_request *req, const struct repo *repo, const struct format_verb *verbs)
 {
     static const unsigned methods[] = { HTTP_M_GET,  HTTP_M_HEAD,  HTTP_M_PUT,
                                         HTTP_M_POST, HTTP_M_PATCH, HTTP_M_DELETE };
-    struct strbuf list = strbuf_in(a);
+    struct strbuf list = strbuf_in(&req->arena);
 
     for (size_t i = 0; i < sizeof methods / sizeof *methods; i++)
         for (const struct format_verb *v = verbs; v->methods; v++)
-            if (v->methods & methods[i] && offered(repo, v->action, methods[i]))
+            if (v->methods & methods[i] && offered(req, repo, v->action, methods[i]))
                 strbuf_printf(&list, "%s, ", http_method_name(methods[i]));
     strbuf_puts(&list, "OPTIONS");
     return list.text;
@@ -39,9 +68,10 @@ static void refuse(struct http_request *req, const struct repo *repo, const stru
     const char *kind = repository_kind(repo) == REPO_PROXY ? "proxy" : "group";
     struct why why = { "" };
 
-    http_set_header(req, "Allow", allowed(&req->arena, repo, verbs));
+    http_set_header(req, "Allow", allowed(req, repo, verbs));
     if (known)
-        fail(&why, ERR_METHOD, "'%.100s' is a %s: upload to a hosted repository", repo->name, kind);
+        fail(&why, ERR_METHOD, "'%.100s' is a %s: upload to a hosted repository%s", repo->name, kind,
+             format_upload_advice(repo));
     failed(req, ERR_METHOD, &why);
 }
 
@@ -50,15 +80,16 @@ void format_dispatch(struct http_request *req, const struct repo *repo, const ch
 {
     const struct format_verb *v = verbs;
     struct why why;
+    enum err e;
 
     while (v->methods && !(v->methods & req->method))
         v++;
-    if (!v->methods || !offered(repo, v->action, req->method)) {
+    if (!v->methods || !offered(req, repo, v->action, req->method)) {
         refuse(req, repo, verbs, v->methods != 0, failed);
-    } else if (!may_repo(req->principal, repo->name, v->action)) {
-        failed(req, refusal_repo(req->principal, repo->name, true, v->action, &why), &why);
+    } else if ((e = format_permit(req, repo, v->action, &why))) {
+        failed(req, e, &why);
     } else {
-        v->handle(req, repo, path);
+        v->handle(req, format_target(req, repo, v->action), path);
     }
 }
 
@@ -119,16 +150,17 @@ void format_route(struct http_request *req, const struct repo *repo, const char 
     const char **values = arena_alloc(&req->arena, FORMAT_PATH_VALUES * sizeof *values);
     const struct format_route *r = routes;
     struct why why;
+    enum err e;
 
-    while (r->methods && !(r->methods & req->method && offered(repo, r->action, req->method) &&
+    while (r->methods && !(r->methods & req->method && offered(req, repo, r->action, req->method) &&
                            format_path_fits(&req->arena, r->path, path, values)))
         r++;
     if (!r->methods)
         refuse_route(req, repo, path, routes);
-    else if (!may_repo(req->principal, repo->name, r->action))
-        reply_fail(req, refusal_repo(req->principal, repo->name, true, r->action, &why), &why);
+    else if ((e = format_permit(req, repo, r->action, &why)))
+        reply_fail(req, e, &why);
     else
-        r->handle(req, repo, values);
+        r->handle(req, format_target(req, repo, r->action), values);
 }
 
 void format_delete_file(struct http_request *req, const struct repo *repo, const char *const *params)

@@ -6,15 +6,25 @@
 
 #include "pantera/format.h"
 
+/* The repository that `action` applies to if a client sends it to the address of `repo`. A group with
+ * `upload_to` passes every change on to that member, also yanks and deletions; it never changes another. */
+const struct repo *format_target(struct http_request *req, const struct repo *repo, enum repo_action action);
+/* Checks the caller's right on that repository. The errors of refusal_repo; FORBIDDEN also for a group that
+ * is read-only. */
+enum err format_permit(struct http_request *req, const struct repo *repo, enum repo_action action,
+                       struct why *why);
+/* The end of the message that refuses an upload to a proxy or a group. */
+const char *format_upload_advice(const struct repo *repo);
+
 struct format_verb {
     unsigned methods; /* 0 ends the list */
     enum repo_action action;
     void (*handle)(struct http_request *req, const struct repo *repo, const char *path);
 };
 
-/* Proxies and groups are read-only, except that cached files of a proxy can be deleted. `failed`
- * replies to refused requests: METHOD (with Allow) or the error of refusal_repo. OPTIONS never gets
- * here: it is answered earlier. */
+/* The handler gets the repository of format_target. Proxies and other groups are read-only, except that
+ * cached files of a proxy can be deleted. `failed` replies to refused requests: METHOD (with Allow) or the
+ * error of format_permit. OPTIONS never gets here: it is answered earlier. */
 void format_dispatch(struct http_request *req, const struct repo *repo, const char *path,
                      const struct format_verb *verbs, registry_fail_cb *failed);
 

@@ -14,6 +14,7 @@
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 
 /* --- answers --- */
 
@@ -124,9 +125,10 @@ struct principal oci_user(const struct http_request *req)
     return user;
 }
 
-/* If only the token's scope is too narrow, the reply says which scope to request. */
-static void refuse(struct http_request *req, const struct repo *repo, const char *image,
-                   enum oci_action action)
+/* If only the token's scope is too narrow, the reply says which scope to request. `target`: the repository
+ * whose permissions count for this request to `repo`. */
+static void refuse(struct http_request *req, const struct repo *repo, const struct repo *target,
+                   const char *image, enum oci_action action)
 {
     static const char *const words[] = {
         [OCI_PULL] = "pull", [OCI_PUSH] = "push", [OCI_OVERWRITE] = "overwrite", [OCI_DELETE] = "delete"
@@ -135,15 +137,15 @@ static void refuse(struct http_request *req, const struct repo *repo, const char
     struct why why;
 
     unlimited.scope = NULL;
-    bool roles_allow = may_image(&unlimited, repo->name, image, image_action(action));
-    if (may_image(&user, repo->name, image, image_action(action)))
+    bool roles_allow = may_image(&unlimited, target->name, image, image_action(action));
+    if (may_image(&user, target->name, image, image_action(action)))
         oci_narrow(req, arena_printf(&req->arena, "%s/%s", repo->name, image), action);
     else if (user.anonymous)
         reply_fail(req, refusal(&user, PERM_SCOPED, &why), &why);
     else
-        oci_fail(req, 403, "DENIED", "no permission to %s '%.100s/%.100s': %s '%s' on it", words[action],
+        oci_fail(req, 403, "DENIED", "no permission to %s '%.100s/%.100s': %s '%s' on %s", words[action],
                  repo->name, image, roles_allow ? "this token does not allow" : "your roles don't grant",
-                 words[action]);
+                 words[action], target == repo ? "it" : "the member that takes the group's uploads");
 }
 
 const struct repo *oci_repo(struct oci_call *c)
@@ -163,6 +165,20 @@ static enum oci_action action_of(const struct http_request *req, enum oci_what w
     return req->method == HTTP_M_DELETE && what != OCI_UPLOAD ? OCI_DELETE : OCI_PUSH;
 }
 
+/* Before a push, clients ask with HEAD for each blob and skip those that exist. So for a caller who may push
+ * through a group, the member answers that will need the blob, and not a proxy that has it too. */
+static const struct repo *target_of(struct oci_call *c, const struct repo *repo, enum oci_what what)
+{
+    struct http_request *req = c->req;
+    const struct repo *member = format_target(req, repo, REPO_WRITE);
+
+    if (action_of(req, what) != OCI_PULL)
+        return member;
+    return what == OCI_BLOB && req->method == HTTP_M_HEAD && oci_may(req, member->name, c->image, OCI_PUSH)
+               ? member
+               : repo;
+}
+
 /* `path`: "<image>/manifests/latest". */
 static void call(struct http_request *req, const struct repo *repo, const char *base, const char *path)
 {
@@ -172,6 +188,9 @@ static void call(struct http_request *req, const struct repo *repo, const char *
     };
     struct oci_call *c = arena_alloc(&req->arena, sizeof *c);
     enum oci_what what = oci_path_parse(&req->arena, path, &c->image, &c->reference);
+    enum oci_action action = action_of(req, what);
+    struct why why;
+    enum err e;
 
     if (what == OCI_NOTHING) {
         oci_fail(req, 404, "NAME_UNKNOWN", "'%.100s' is nothing that a registry has", path);
@@ -184,21 +203,26 @@ static void call(struct http_request *req, const struct repo *repo, const char *
                  c->image);
         return;
     }
-    if (!oci_may(req, repo->name, c->image, action_of(req, what))) {
-        refuse(req, repo, c->image, action_of(req, what));
-        return;
-    }
-    if (repository_kind(repo) != REPO_LOCAL && !(req->method & (HTTP_M_GET | HTTP_M_HEAD))) {
-        http_set_header(req, "Allow", "GET, HEAD");
-        oci_fail(req, 405, "UNSUPPORTED", "'%.100s' is a %s: push to a hosted repository", repo->name,
-                 repository_kind(repo) == REPO_PROXY ? "proxy" : "group");
-        return;
-    }
     c->req = req;
+    const struct repo *target = target_of(c, repo, what), *judged = action == OCI_PULL ? repo : target;
+    if (!oci_may(req, judged->name, c->image, action)) {
+        refuse(req, repo, judged, c->image, action);
+        return;
+    }
+    if (judged != repo && (e = registry_group_writable(worker_of(req)->registry, repo, &why))) {
+        reply_fail(req, e, &why);
+        return;
+    }
+    if (repository_kind(target) != REPO_LOCAL && !(req->method & (HTTP_M_GET | HTTP_M_HEAD))) {
+        http_set_header(req, "Allow", "GET, HEAD");
+        oci_fail(req, 405, "UNSUPPORTED", "'%.100s' is a %s: push to a hosted repository%s", repo->name,
+                 repository_kind(repo) == REPO_PROXY ? "proxy" : "group", format_upload_advice(repo));
+        return;
+    }
     c->base = base;
-    c->repo = repo_ref_of(repo);
+    c->repo = repo_ref_of(target);
     c->name = arena_printf(&req->arena, "%s/%s", repo->name, c->image);
-    verbs[what](c, repo);
+    verbs[what](c, target);
 }
 
 /* --- entry points --- */

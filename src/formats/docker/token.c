@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/worker.h"
+#include "src/formats/common/verbs.h"
 #include "src/formats/docker/docker.h"
 
 #define TOKEN_MS (300ll * 1000)
@@ -137,7 +138,7 @@ static bool image_of(struct arena *a, const char *name, const char **ret_repo, c
     return slash && oci_name_valid(*ret_image) && !strpbrk(*ret_repo, " ,:");
 }
 
-static void grant_image(struct http_request *req, struct buf *b, const char *name, const char *actions)
+static void grant_actions(struct http_request *req, struct buf *b, const char *name, const char *actions)
 {
     static const struct {
         const char *word;
@@ -159,6 +160,24 @@ static void grant_image(struct http_request *req, struct buf *b, const char *nam
                          words[i].word);
         last = words[i].word;
     }
+}
+
+/* Clients ask for the name that they push to. If that is in a group, they need the rights to change the image
+ * in the member that takes its uploads. */
+static void grant_image(struct http_request *req, struct buf *b, const char *name, const char *actions)
+{
+    struct arena *a = &req->arena;
+    const char *repo_name, *image;
+    const struct repo *repo = image_of(a, name, &repo_name, &image) && may_see(req->principal, repo_name)
+                                  ? registry_repo(worker_of(req)->registry, repo_name)
+                                  : NULL;
+    const struct repo *target = repo ? format_target(req, repo, REPO_WRITE) : NULL;
+
+    grant_actions(req, b, name, actions);
+    if (target != repo)
+        grant_actions(req, b, arena_printf(a, "%s/%s", target->name, image),
+                      arena_printf(a, "%s,%s", is_asked(actions, "push") ? "push" : "",
+                                   is_asked(actions, "delete") ? "delete" : ""));
 }
 
 /* Grants one "type:name:actions". The type can have a class in parentheses. */

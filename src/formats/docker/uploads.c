@@ -247,6 +247,7 @@ static const struct repo *mount_source(struct oci_call *c, const char *from, con
     if (!source || strcmp(source->format, "docker") != 0 || !oci_may(req, source->name, slash + 1, OCI_PULL))
         return NULL;
     *ret_path = blob_path(&req->arena, slash + 1, d);
+    source = registry_upload_target(worker_of(req)->registry, source); /* a group has no blobs of its own */
     return registry_stat(worker_of(req)->registry, &req->arena, source, *ret_path, ret) ? NULL : source;
 }
 

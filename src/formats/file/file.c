@@ -54,14 +54,15 @@ static void file_sign(struct http_request *req, const struct repo *repo, const c
     bool put = method && strcmp(method, "PUT") == 0;
     long lifetime = seconds ? strtol(seconds, (char **)&end, 10) : 3600;
     struct why why;
+    enum err e;
 
     if (!put && (!method || strcmp(method, "GET") != 0)) {
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "POST only makes signed URLs: ?signed-url=GET or ?signed-url=PUT");
     } else if (lifetime < 1 || lifetime > SIGNED_URL_SECONDS || (seconds && *end)) {
         reply_fail_text(req, ERR_BAD_REQUEST, "seconds must be a number from 1 to %d", SIGNED_URL_SECONDS);
-    } else if (put && !may_repo(req->principal, repo->name, REPO_WRITE)) {
-        reply_fail(req, refusal_repo(req->principal, repo->name, true, REPO_WRITE, &why), &why);
+    } else if (put && (e = format_permit(req, repo, REPO_WRITE, &why))) {
+        reply_fail(req, e, &why);
     } else {
         const char *url =
             registry_signed_url(req, repo, put ? HTTP_M_PUT : HTTP_M_GET | HTTP_M_HEAD, path, lifetime);

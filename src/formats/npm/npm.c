@@ -14,6 +14,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/reply.h"
 #include "src/formats/common/retention.h"
+#include "src/formats/common/verbs.h"
 
 void npm_missing(struct http_request *req, enum err e, const struct why *why)
 {
@@ -39,11 +40,11 @@ void npm_ok(struct http_request *req, int status, const char *package)
 static bool forbidden(struct http_request *req, const struct repo *repo, enum repo_action action)
 {
     struct why why;
+    enum err e = format_permit(req, repo, action, &why);
 
-    if (may_repo(req->principal, repo->name, action))
-        return false;
-    reply_fail(req, refusal_repo(req->principal, repo->name, true, action, &why), &why);
-    return true;
+    if (e)
+        reply_fail(req, e, &why);
+    return e != OK;
 }
 
 static void not_allowed(struct http_request *req, const char *allow)
@@ -52,45 +53,56 @@ static void not_allowed(struct http_request *req, const char *allow)
     reply_fail(req, ERR_METHOD, NULL);
 }
 
-/* Refuses changes of proxies and groups. */
+/* Refuses changes of proxies, and of groups without a member for uploads. */
 static bool refused(struct http_request *req, const struct repo *repo)
 {
-    enum repo_kind kind = repository_kind(repo);
+    enum repo_kind kind = repository_kind(format_target(req, repo, REPO_WRITE));
 
     if (kind == REPO_LOCAL || (req->method & (HTTP_M_GET | HTTP_M_HEAD)))
         return false;
     http_set_header(req, "Allow", "GET, HEAD");
-    reply_fail_text(req, ERR_METHOD, "'%.100s' is a %s: publish to a hosted repository", repo->name,
-                    kind == REPO_PROXY ? "proxy" : "group");
+    reply_fail_text(req, ERR_METHOD, "'%.100s' is a %s: publish to a hosted repository%s", repo->name,
+                    kind == REPO_PROXY ? "proxy" : "group", format_upload_advice(repo));
     return true;
+}
+
+/* `npm deprecate` and `npm unpublish` read with ?write=true and send the edited document back. They need the
+ * document of the member that they will change, with its revision, and not the merged one. */
+static bool reads_to_edit(struct http_request *req, const struct repo *target)
+{
+    return query_get(&req->arena, req->query, "write") &&
+           (may_repo(req->principal, target->name, REPO_WRITE) ||
+            may_repo(req->principal, target->name, REPO_DELETE));
 }
 
 static void handle_package(struct http_request *req, const struct repo *repo, const struct npm_path *path)
 {
+    const struct repo *target = format_target(req, repo, REPO_WRITE);
+
     if (refused(req, repo))
         return;
     switch (req->method) {
     case HTTP_M_GET:
     case HTTP_M_HEAD:
         if (!forbidden(req, repo, REPO_READ))
-            npm_read(req, repo, path);
+            npm_read(req, reads_to_edit(req, target) ? target : repo, path);
         return;
     case HTTP_M_PUT:
     case HTTP_M_POST:
         if (path->what == NPM_TAGS && !forbidden(req, repo, REPO_WRITE))
-            npm_tags(req, repo, path);
+            npm_tags(req, target, path);
         else if (path->what != NPM_TAGS && (path->what == NPM_MANIFEST || req->method == HTTP_M_POST))
             not_allowed(req, "GET, HEAD, PUT, DELETE");
         else if (path->what != NPM_TAGS && !forbidden(req, repo, REPO_WRITE))
-            npm_publish(req, repo, path);
+            npm_publish(req, target, path);
         return;
     case HTTP_M_DELETE:
         if (path->what == NPM_TAGS && path->word && !forbidden(req, repo, REPO_WRITE))
-            npm_tags(req, repo, path);
+            npm_tags(req, target, path);
         else if (path->what == NPM_MANIFEST || (path->what == NPM_TAGS && !path->word))
             not_allowed(req, "GET, HEAD, PUT");
         else if (path->what != NPM_TAGS && !forbidden(req, repo, REPO_DELETE))
-            npm_unpublish(req, repo, path);
+            npm_unpublish(req, target, path);
         return;
     default: not_allowed(req, "GET, HEAD, PUT, DELETE");
     }

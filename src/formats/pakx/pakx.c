@@ -205,7 +205,10 @@ static void publish_begin(struct upload *u, struct http_request *req, const stru
 
 static void published(struct http_request *req, const struct upload *u)
 {
-    const struct repo *repo = registry_repo(worker_of(req)->registry, u->repo);
+    struct registry *registry = worker_of(req)->registry;
+    /* A signature holds for the repository in its URL, which can be a group in front of u->repo. */
+    const struct repo *addressed = req->base ? registry_repo(registry, path_file_name(req->base)) : NULL;
+    const struct repo *repo = addressed ? addressed : registry_repo(registry, u->repo);
     const char *path = pakx_file(&req->arena, u->package, u->release.version);
 
     if (!repo) {

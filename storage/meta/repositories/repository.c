@@ -185,6 +185,37 @@ static enum err members_check(struct txn *t, const char *self, const char *type,
     return OK;
 }
 
+/* `upload_to` must name a hosted member, and that member must stay what it is. */
+static enum err upload_to_check(struct txn *t, const char *self, const char *type, const json_t *config,
+                                struct why *why)
+{
+    const char *name = json_string_value(json_object_get(json_object_get(config, "repo"), "upload_to"));
+    const json_t *member;
+    struct current row;
+    bool is_member = false;
+    size_t i;
+
+    if (current_get(t, self, &row) && strcmp(row.type, type) != 0 &&
+        sql_exists(t, "SELECT 1 FROM repository WHERE json_extract(config, '$.repo.upload_to') = ?", "s",
+                   self, NULL))
+        return fail(why, ERR_CONFLICT,
+                    "Cannot change the type of '%s': a group sends its uploads there ('upload_to')", self);
+    if (!name)
+        return OK;
+    json_array_foreach (members_of(config), i, member)
+        is_member = is_member || strcmp(json_string_value(member), name) == 0;
+    if (!is_member || !current_get(t, name, &row))
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "'upload_to' is '%.100s', which is not in 'members': add it there, or name another hosted "
+            "member, or remove 'upload_to'",
+            name);
+    if (row.type[type_format_length(row.type)])
+        return fail(why, ERR_BAD_REQUEST, "'upload_to' must name a hosted member, but '%.100s' is of type %s",
+                    name, row.type);
+    return OK;
+}
+
 static enum err storage_check(struct txn *t, int64_t id, const char *storage, struct why *why)
 {
     const char *scope = arena_printf(txn_arena(t), "%lld", (long long)id);
@@ -272,7 +303,8 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     id = exists ? row.id : counter_next(t, "repository");
     if ((e = storage_check(t, id, arg_text(args, "storage"), why)) ||
         (e = members_hidden(t, args, config, true, why)) ||
-        (e = members_check(t, name, type, config, 0, why)))
+        (e = members_check(t, name, type, config, 0, why)) ||
+        (e = upload_to_check(t, name, type, config, why)))
         goto out;
     if (exists)
         old = json_loads(row.config, 0, NULL);
@@ -307,6 +339,18 @@ enum err op_repo_storage(struct txn *t, const json_t *args, json_t **ret_result,
                   "UPDATE repository SET storage = ?1, config = json_set(config, '$.repo.storage', ?1), "
                   "updated_ms = ?2 WHERE id = ?3 AND storage <> ?1",
                   "sii", storage, txn_now(t), row.id);
+}
+
+static void upload_to_rename(json_t *repo, const char *name, const char *new_name)
+{
+    const char *target = json_string_value(json_object_get(repo, "upload_to"));
+
+    if (!target || strcmp(target, name) != 0)
+        return;
+    if (new_name)
+        json_object_set_new(repo, "upload_to", json_string(new_name));
+    else
+        json_object_del(repo, "upload_to");
 }
 
 /* Renames the member `name` in every group, or removes it (`new_name` NULL). */
@@ -346,6 +390,7 @@ static void members_rename(struct txn *t, const char *name, const char *new_name
                 json_array_remove(members, index);
         }
         if (changed) {
+            upload_to_rename(json_object_get(config, "repo"), name, new_name);
             char *text = json_dumps(config, JSON_COMPACT | JSON_SORT_KEYS);
             check(text && !sql_do(t,
                                   "UPDATE repository SET config = ?, updated_ms = ? "

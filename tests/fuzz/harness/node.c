@@ -161,6 +161,12 @@ STAND_IN(enum repo_kind, repository_kind, const struct repo *repo)
     return cap == FORMAT_LOCAL ? REPO_LOCAL : cap == FORMAT_PROXY ? REPO_PROXY : REPO_GROUP;
 }
 
+STAND_IN(const struct repo *, registry_upload_target, struct registry *r, const struct repo *repo)
+{
+    (void)r;
+    return repo;
+}
+
 STAND_IN(const struct repo **, registry_members, struct registry *r, struct arena *a, const struct repo *repo,
          enum repo_kind kind)
 {
