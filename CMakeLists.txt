@@ -113,7 +113,7 @@ add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/openapi_sources.c
   DEPENDS ${SCHEMAS} ${CMAKE_SOURCE_DIR}/cmake/embed-json.sh VERBATIM)
 target_sources(api PRIVATE ${CMAKE_BINARY_DIR}/openapi_sources.c)
 # The web console needs no other tools than these: plain modules, which browsers load as they are (ADR 0011).
-file(GLOB CONSOLE RELATIVE ${CMAKE_SOURCE_DIR}/console CONFIGURE_DEPENDS
+file(GLOB_RECURSE CONSOLE RELATIVE ${CMAKE_SOURCE_DIR}/console CONFIGURE_DEPENDS
   ${CMAKE_SOURCE_DIR}/console/*.html ${CMAKE_SOURCE_DIR}/console/*.js ${CMAKE_SOURCE_DIR}/console/*.css
   ${CMAKE_SOURCE_DIR}/console/*.svg ${CMAKE_SOURCE_DIR}/console/*.json)
 list(TRANSFORM CONSOLE PREPEND ${CMAKE_SOURCE_DIR}/console/ OUTPUT_VARIABLE CONSOLE_PATHS)

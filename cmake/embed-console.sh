@@ -1,26 +1,39 @@
 #!/bin/sh
 # embed-console.sh OUT FOLDER FILE...: writes the console's files as a C table (api/console.h), each as it is
-# and as a gzip file. FILE is a path in FOLDER.
+# and as a gzip file. FILE is a path in FOLDER. The styles, the texts and the feature.json files of all
+# features are joined into one file each, below all/, so that the first view needs few requests.
 set -eu
 out=$1 folder=$2; shift 2
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 bytes() { od -An -v -tu1 | sed 's/  */,/g; s/^,//; s/$/,/'; }
+n=0
+embed() { # NAME PATH
+  n=$((n + 1))
+  printf 'static const unsigned char plain_%d[] = {\n' $n; bytes < "$2"; echo '};'
+  printf 'static const unsigned char packed_%d[] = {\n' $n; gzip -9nc "$2" | bytes; echo '};'
+  printf '    { "%s", "%s", { plain_%d, packed_%d }, { sizeof plain_%d, sizeof packed_%d } },\n' \
+    "$1" "$(sha256sum "$2" | cut -c 1-32)" $n $n $n $n >> "$work/rows"
+}
 {
   echo '/* Generated from console/ by cmake/embed-console.sh. */'
   echo '#include "api/console.h"'
-  n=0
   for file in "$@"; do
-    n=$((n + 1))
-    printf 'static const unsigned char plain_%d[] = {\n' $n; bytes < "$folder/$file"; echo '};'
-    printf 'static const unsigned char packed_%d[] = {\n' $n; gzip -9nc "$folder/$file" | bytes; echo '};'
+    case $file in
+      screens/*.css) cat "$folder/$file" >> "$work/features.css" ;;
+      *.css) cat "$folder/$file" >> "$work/style.css" ;;
+      *.json) { echo ,; cat "$folder/$file"; } >> "$work/${file##*/}" ;;
+      *) embed "$file" "$folder/$file" ;;
+    esac
+  done
+  cat "$work/features.css" >> "$work/style.css" # last, so that a feature can refine a component
+  embed all/style.css "$work/style.css"
+  for list in "$work"/*.json; do
+    sed -i '1s/,/[/; $a]' "$list"
+    embed "all/${list##*/}" "$list"
   done
   echo 'const struct console_file console_files[] = {'
-  n=0
-  for file in "$@"; do
-    n=$((n + 1))
-    digest=$(sha256sum "$folder/$file" | cut -c 1-32)
-    printf '    { "%s", "%s", { plain_%d, packed_%d }, { sizeof plain_%d, sizeof packed_%d } },\n' \
-      "$file" "$digest" $n $n $n $n
-  done
+  cat "$work/rows"
   echo '};'
   echo 'const size_t console_files_count = sizeof console_files / sizeof console_files[0];'
 } > "$out"

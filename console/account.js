@@ -4,8 +4,8 @@ import {call, get, signIn} from './api.js';
 import {action, buttons, carefully, facts, page, row, rows, section, tag, tell, time} from './components.js';
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
-import {command} from './package.js';
 import {t} from './texts.js';
+import {command} from './ui/copy.js';
 
 // --- signing in ---
 

@@ -8,21 +8,22 @@ export class Failure extends Error {
   }
 }
 
-const request = (method, path, body) => fetch(`/api/v1${path}`, {
+const request = (method, path, body, headers) => fetch(`/api/v1${path}`, {
   method,
-  headers: body ? {'Content-Type': 'application/json'} : {},
+  headers: {...headers, ...(body && {'Content-Type': 'application/json'})},
   body: body && JSON.stringify(body),
 });
 
 let refreshing = null;  // several requests that find the session expired share one refresh
 
-export async function call(method, path, body) {
-  let response = await request(method, path, body);
+/** @type {(method: string, path: string, body?: Json, headers?: object) => Promise<Json>} */
+export async function call(method, path, body, headers) {
+  let response = await request(method, path, body, headers);
   if (response.status === 401 && !path.startsWith('/auth/token')) {
     refreshing ??= request('POST', '/auth/refresh?cookie=true').finally(() => {
       refreshing = null;
     });
-    if ((await refreshing).ok) response = await request(method, path, body);
+    if ((await refreshing).ok) response = await request(method, path, body, headers);
   }
   const type = response.headers.get('Content-Type') ?? '';
   const value = type.startsWith('application/json') ? await response.json() : await response.text();
@@ -31,6 +32,8 @@ export async function call(method, path, body) {
 }
 
 export const get = (path) => call('GET', path);
+// Every "New" uses this: the server answers 412 instead of replacing something that has the same name.
+export const create = (path, body) => call('PUT', path, body, {'If-None-Match': '*'});
 export const signIn = (name, pass, code) =>
     call('POST', '/auth/token?cookie=true', {name, pass, ...(code && {mfa_code: code})});
 export const signOut = () => call('DELETE', '/auth/session');

@@ -3,6 +3,7 @@
 import {encodePath} from './api.js';
 import {h} from './dom.js';
 import {listen} from './events.js';
+import {menuLinks} from './features.js';
 import {dateTime, t, when} from './texts.js';
 
 // --- addresses ---
@@ -27,12 +28,33 @@ export const below = (above, title, ...content) => ({
   title: [title].flat()[0],
   content: [path(t('path'), above), h('h1', null, title), content],
 });
+/**
+ * A screen with a full heading. `above`: links [text, address] to the levels above. `badge` stands before the
+ * title and `beside` after it. `lead`: a sentence below. `actions`: buttons at the right.
+ * @param {{title: string, above?: string[][], badge?: Content, beside?: Content, lead?: Content,
+ *     actions?: Content}} heading
+ * @param {...Content} content
+ * @returns {View}
+ */
+export const screen = ({title, above, badge, beside, lead, actions}, ...content) => ({
+  title,
+  content: [
+    above && path(t('path'), ...above),
+    h('div', {class: 'heading'}, badge,
+      h('div', {class: 'title'}, h('div', null, h('h1', null, title), beside), lead && h('p', null, lead)),
+      actions && buttons(actions)),
+    content,
+  ],
+});
 export const section = (title, ...content) => h('section', null, h('h2', null, title), content);
 export const time = (text) => text && h('time', {datetime: text, title: dateTime(text)}, when(text));
+// A status pill. A `kind` adds a colour and a dot.
+/** @type {(text: Content, kind?: string, title?: string|null) => HTMLElement} */
 export const tag = (text, kind = '', title = null) => h('span', {class: `tag ${kind}`, title}, text);
 export const row = (...content) => h('li', null, content);
-export const rows = (items, empty) =>
-    items.length ? h('ul', {class: 'rows'}, items) : h('p', {class: 'quiet'}, empty);
+export const rows = (items, empty) => items.length ? h('ul', {class: 'rows'}, items) : nothing(empty);
+// `empty`: a sentence, or an emptyState().
+const nothing = (empty) => typeof empty === 'string' ? h('p', {class: 'nothing'}, empty) : empty;
 
 // Where the screen is: links to the levels above it.
 export const path = (label, ...links) => h(
@@ -53,6 +75,10 @@ export const tabs = (label, ...links) => h(
             h('a', {href, 'aria-current': (current ?? href === location.pathname) && 'page'}, text),
         ),
 );
+
+// The tabs that features have declared for a menu.
+export const menuTabs = (menu, reader) =>
+    tabs(t(menu), ...menuLinks(menu, reader).map(({text, href, current}) => [t(text), href, current]));
 
 export const facts = (...entries) => h(
     'dl',
@@ -105,6 +131,10 @@ export function tell(text, kind = '') {
 
 // Runs `work` once at a time and shows its error. app.js asks people to sign in again if the session has
 // ended.
+/**
+ * @type {(element: Element, work: () => unknown, failed?: (text: string, error: Json) => void) =>
+ *     Promise<void>}
+ */
 export async function attempt(element, work, failed = (text) => tell(text, 'bad')) {
   if (element.ariaBusy === 'true') return;
   element.ariaBusy = 'true';
@@ -112,7 +142,7 @@ export async function attempt(element, work, failed = (text) => tell(text, 'bad'
   try {
     await work();
   } catch (error) {
-    failed(error.message);
+    failed(error.message, error);
     if (error.status === 401) document.dispatchEvent(new Event('signed-out'));
   } finally {
     element.ariaBusy = 'false';
@@ -120,10 +150,20 @@ export async function attempt(element, work, failed = (text) => tell(text, 'bad'
 }
 
 // `name`: what a screen reader says, if the label alone does not tell what the button is for.
+/**
+ * @type {(label: Content, work: () => unknown, options?: {name?: string|null, kind?: string}) =>
+ *     HTMLButtonElement}
+ */
 export function action(label, work, {name = null, kind = ''} = {}) {
   const button = h(
       'button',
-      {type: 'button', class: kind, 'aria-label': name, onclick: () => attempt(button, work)},
+      {
+        type: 'button',
+        class: kind,
+        'aria-label': name,
+        title: typeof label !== 'string' && name,
+        onclick: () => attempt(button, work)
+      },
       label,
   );
   return button;
@@ -171,7 +211,7 @@ export const carefully = (label, question, work, options = {}) => action(
 // the number of the page, and returns { items, hasMore }.
 export function endless(load, show, empty) {
   const list = h('div', {class: 'pages'});
-  const end = h('p', {class: 'end', role: 'status'});
+  const end = h('div', {class: 'end', role: 'status'});
   let last = null;
   let number = 0;
   let busy = false;
@@ -188,7 +228,7 @@ export function endless(load, show, empty) {
       }
       last = items.at(-1) ?? last;
       number += 1;
-      end.textContent = list.childElementCount ? '' : empty;
+      end.replaceChildren(list.childElementCount ? '' : nothing(empty));
       observer.unobserve(end);
       if (hasMore) observer.observe(end);  // reports at once if the end is still in view
     } finally {
@@ -214,7 +254,6 @@ export async function filtered(label, make, changedBy) {
     id: 'filter',
     placeholder: label,
     'aria-label': label,
-    'aria-keyshortcuts': '/',
     value: new URLSearchParams(location.search).get('q'),
   });
   let shown;  // the text of the newest list; an older one may arrive later
@@ -246,7 +285,7 @@ export async function filtered(label, make, changedBy) {
     if (event.key !== 'Enter') return;
     clearTimeout(waiting);
     await show();
-    place.querySelector('li a')?.click();
+    place.querySelector('li a, tbody a')?.click();
   });
   // At most once a second, and not while people have scrolled down or are about to press a button in it.
   let due = null;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Makes a form from a list of fields, as GET /repository-types/TYPE describes them: { name, type, help,
 // required, default, values, most }. A name with dots is a member of an object: 'cache.negative.ttl'. Labels
-// are the texts 'field.NAME'; a text 'help.NAME' replaces the server's English one.
+// are the texts 'field.NAME'; a text 'help.NAME' replaces the server's English one. A field of the type
+// 'section' folds its `fields` away. An error appears at the field that it names.
 import {action, attempt, dialog} from './components.js';
 import {h} from './dom.js';
 import {t, translated} from './texts.js';
 
-const labelOf = (field) => translated(`field.${field.name}`) ?? field.name;
+const labelOf = (field) => field.label ?? translated(`field.${field.name}`) ?? field.name;
 const valueText = (value) => translated(`value.${value}`) ?? value;
 const SIZE = /^(\d+(?:[.,]\d+)?)\s*([kmgt]?)(i?)b?$/i;
 
@@ -195,60 +196,113 @@ function put(object, [key, ...rest], value) {
 
 let ids = 0;
 
-function fieldset(fields, value) {
-  const made = fields.map((field) => ({field, ...widgets[field.type](field, at(value, field.name))}));
-  const elements = made.map(({field, element, more, group}) => {
-    if (group) return element;
-    const help = translated(`help.${field.name}`) ?? field.help;
-    const id = `field-${(ids += 1)}`;
-    element.id = id;
-    element.name = field.name;
-    if (help) element.setAttribute('aria-describedby', `${id}-help`);
-    return h(
-        'div',
-        {class: element.type === 'checkbox' ? 'field check' : 'field'},
-        h('label',
-          { for: id
-          },
-          labelOf(field)),
-        element,
-        more,
-        help && h('small', {id: `${id}-help`}, help),
-    );
-  });
-  const read = () => {
-    const result = structuredClone(value);
-    for (const {field, read: one} of made) put(result, field.name.split('.'), one());
-    return result;
-  };
-  return {elements, read};
+// An error that belongs to the field with this name.
+export class FieldError extends Error {
+  constructor(field, message) {
+    super(message);
+    this.field = field;
+  }
 }
 
-// `value` has the present values; members without a field stay as they are. `submit(value)` gets the new
-// ones. `buttons`: more of them. `inline`: the fields are next to each other.
+// A widget with its label, its help and a place for its error.
+function labelled(field, value) {
+  const {element, read, more, group} = (field.widget ?? widgets[field.type])(field, at(value, field.name));
+  const id = `field-${(ids += 1)}`;
+  const help = field.hint ?? translated(`help.${field.name}`) ?? field.help;
+  const error = h('p', {id: `${id}-error`, class: 'error', role: 'alert'});
+  element.setAttribute('aria-describedby', `${id}-error ${help ? `${id}-help` : ''}`.trim());
+  if (!group) Object.assign(element, {id, name: field.name});
+  const box =
+      h('div',
+        {class: element.type === 'checkbox' ? 'field check' :
+             group                          ? 'field group' :
+                                              'field'},
+        !group && h('label', {'for': id}, labelOf(field)), element, more, error,
+        help && h('small', {id: `${id}-help`}, help));
+  const controls = () =>
+      (group ? [...element.querySelectorAll('input, select, textarea, button')] : [element]);
+  function complain(text, control = controls()[0]) {
+    error.textContent = text;
+    if (control.localName !== 'button') control.ariaInvalid = 'true';
+    box.closest('details')?.setAttribute('open', '');
+    control.focus();
+  }
+  return {field, read, box, controls, complain};
+}
+
+const folded = (field, boxes) =>
+    h('details', {class: 'fold', open: field.open},
+      h('summary', null, h('strong', null, field.label), field.hint && h('small', null, field.hint)),
+      h('div', null, boxes));
+
+function fieldset(fields, value) {
+  const made = [];
+  const place = (field) => {
+    if (field.type === 'section') return field.fields.length > 0 && folded(field, field.fields.map(place));
+    made.push(labelled(field, value));
+    return made.at(-1).box;
+  };
+  const elements = fields.map(place);
+  const read = () => {
+    const result = structuredClone(value);
+    for (const {field, read: one} of made) {
+      try {
+        put(result, field.name.split('.'), one());
+      } catch (error) {
+        throw new FieldError(field.name, error.message);
+      }
+    }
+    return result;
+  };
+  return {elements, read, made};
+}
+
+// Shows an error at its field, and returns false if it has no field. The server names a key at the start of
+// its message or in quotes; people know that key by its label. 412 answers create() for a name that is taken.
+function blame(made, error) {
+  const exact = error.field ?? (error.status === 412 ? 'name' : null);
+  const mention = ({field}) => {
+    const key = `(?:repo\\.)?${field.name.replaceAll('.', '\\.')}`;
+    return new RegExp(`^${key}(?![\\w-])|['"\`]${key}['"\`]`);
+  };
+  const longestFirst = made.toSorted((a, b) => b.field.name.length - a.field.name.length);
+  const guilty =
+      longestFirst.find((one) => (exact ? one.field.name === exact : mention(one).test(error.message)));
+  guilty?.complain(
+      exact ? error.message : error.message.replace(mention(guilty), () => labelOf(guilty.field)));
+  return Boolean(guilty);
+}
+
+// Applies the browser's own checks, such as `required`. The first wrong field ends up with the focus.
+function valid(made) {
+  const wrong = made.map((one) => [one, one.controls().find((control) => !control.checkValidity())])
+                    .filter(([, control]) => control);
+  for (const [one, control] of wrong.reverse())
+    one.complain(control.validity.valueMissing ? t('required') : control.validationMessage, control);
+  return !wrong.length;
+}
+
+/**
+ * `value` has the present values; members without a field stay as they are. `submit(value)` gets the new
+ * ones. `buttons`: more of them. `inline`: the fields are next to each other.
+ * @param {{fields: Field[], value?: Json, label?: string, submit: (value: Json, form: HTMLElement) =>
+ *     unknown, buttons?: Content, inline?: boolean}} options
+ */
 export function form({fields, value = {}, label = t('save'), submit, buttons, inline}) {
   const part = fieldset(fields, value);
-  const error = h('p', {role: 'alert', class: 'error'});
-  const element = h(
-      'form',
-      {
-        class: inline ? 'form inline' : 'form',
-        onsubmit: (event) => {
-          event.preventDefault();
-          error.textContent = '';
-          attempt(
-              element,
-              () => submit(part.read(), element),
-              (text) => {
-                error.textContent = text;
-              },
-          );
-        },
-      },
-      part.elements,
-      error,
-      h('div', {class: 'buttons'}, h('button', {type: 'submit'}, label), buttons),
-  );
+  const general = h('p', {role: 'alert', class: 'error'});
+  function onsubmit(event) {
+    event.preventDefault();
+    element.querySelectorAll('p.error').forEach((error) => error.replaceChildren());
+    element.querySelectorAll('[aria-invalid]').forEach((control) => control.removeAttribute('aria-invalid'));
+    if (!valid(part.made)) return;
+    attempt(element, () => submit(part.read(), element), (text, error) => {
+      if (!blame(part.made, error)) general.textContent = text;
+    });
+  }
+  const element =
+      h('form', {class: inline ? 'form inline' : 'form', novalidate: true, onsubmit}, part.elements, general,
+        h('div', {class: 'buttons'}, h('button', {type: 'submit'}, label), buttons));
   return element;
 }
 

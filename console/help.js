@@ -6,8 +6,8 @@ import {action, page, row, section, tag} from './components.js';
 import {h} from './dom.js';
 import {listen} from './events.js';
 import {form} from './form.js';
-import {command} from './package.js';
 import {t, translated} from './texts.js';
+import {command} from './ui/copy.js';
 
 // --- set up a client ---
 

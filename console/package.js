@@ -13,9 +13,10 @@ import {
   tag,
   time,
 } from './components.js';
-import {copyButton, h} from './dom.js';
+import {h} from './dom.js';
 import {readme} from './readme.js';
 import {dateTime, number, size, t, translated, when} from './texts.js';
+import {command} from './ui/copy.js';
 
 // Why a version is blocked, for people; a list's own reason stays as it is.
 export const reasonText = (code) => translated(`reason.${code}`) ?? code;
@@ -47,13 +48,6 @@ const digests = (checksums) =>
             ([kind, value]) =>
                 h('div', {class: 'digest'}, h('dt', null, kind), h('dd', null, h('code', null, value))),
         );
-
-export const command = (text) => h(
-    'div',
-    {class: 'command'},
-    h('pre', {tabindex: 0}, h('code', null, text)),
-    copyButton(text, t('copy'), t('copied')),
-);
 
 const explainUrl = (repository, name) =>
     `/console/explain?${new URLSearchParams({repository, package: name})}`;
@@ -104,7 +98,7 @@ const versionList = (repository, name, versions, shown) => section(
 
 // A dependency may be in another repository, so the link searches for it.
 const dependencyRow = ({name, versions}) =>
-    row(h('a', {href: `/console/?${new URLSearchParams({q: `"${name}"`})}`}, name),
+    row(h('a', {href: `/console/search?${new URLSearchParams({q: `"${name}"`})}`}, name),
         h('span', {class: 'quiet'}, versions));
 
 export async function packagePage([repository, name], query, reader) {

@@ -9,12 +9,12 @@ import {
   carefully,
   endless,
   filtered,
+  menuTabs,
   page,
   row,
   rows,
   section,
   table,
-  tabs,
   tag,
   tell
 } from './components.js';
@@ -27,10 +27,7 @@ const roleUrl = (name) => `/console/roles/${encodeURIComponent(name)}`;
 const userApi = (name) => `/users/${encodeURIComponent(name)}`;
 const roleApi = (name) => `/roles/${encodePath(name)}`;  // a provider's role is "default/PROVIDER"
 
-const head = (reader) => tabs(
-    t('people'), reader.may('api_user_permissions', 'read') && [t('users'), '/console/users'],
-    reader.may('api_role_permissions', 'read') && [t('roles'), '/console/roles'],
-    reader.may('api_role_permissions', 'read') && [t('providers'), '/console/providers']);
+const head = (reader) => menuTabs('people', reader);
 
 // What users can have; "anonymous" is for everybody.
 const roleNames = async (reader) =>

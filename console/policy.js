@@ -7,13 +7,13 @@ import {
   carefully,
   endless,
   filtered,
+  menuTabs,
   packageUrl,
   page,
   repositoryUrl,
   row,
   rows,
   section,
-  tabs,
   tag,
   tell,
   time
@@ -23,9 +23,6 @@ import {form, formDialog} from './form.js';
 import {reasonText} from './package.js';
 import {t} from './texts.js';
 
-const head = () => tabs(
-    t('policy'), [t('blocked versions'), '/console/policy'], [t('blocks'), '/console/policy/blocks'],
-    [t('exemptions'), '/console/policy/exemptions'], [t('rules'), '/console/policy/rules']);
 const mayChange = (reader) => reader.may('api_cooldown_permissions', 'write');
 const until = (date) => date && !date.startsWith('9999') && [' · ', t('until'), ' ', time(date)];
 
@@ -50,7 +47,7 @@ const blockedRow = (reader) => (item) =>
 
 export async function blocked(_, query, reader) {
   return page(
-      t('policy'), head(),
+      t('policy'), menuTabs('policy', reader),
       await filtered(
           t('filter.blocked'),
           (text) => endless(
@@ -102,7 +99,7 @@ export async function blocks(_, query, reader) {
       (last, n) => get(`/blocks?size=100&page=${n}&search=${encodeURIComponent(text)}`), blockRow(reader),
       t('none.blocks'));
   return page(
-      t('policy'), head(), h('p', null, t('about blocks')),
+      t('policy'), menuTabs('policy', reader), h('p', null, t('about blocks')),
       mayChange(reader) && buttons(action(t('new block'), () => newBlock(reader))),
       await filtered(t('filter.blocks'), list, ({type}) => type.startsWith('block')));
 }
@@ -137,7 +134,7 @@ export async function exemptions(_, query, reader) {
       t('none.exemptions'));
   await list.first;
   return page(
-      t('policy'), head(), h('p', null, t('about exemptions')),
+      t('policy'), menuTabs('policy', reader), h('p', null, t('about exemptions')),
       mayChange(reader) && buttons(action(t('new exemption'), () => newExemption(reader))), list.element);
 }
 
@@ -154,7 +151,7 @@ const ruleFields = [
 export async function rules(_, query, reader) {
   const [config, {repos}] = await Promise.all([get('/cooldown/config'), get('/cooldown/overview')]);
   return page(
-      t('policy'), head(), h('p', null, t('about rules')),
+      t('policy'), menuTabs('policy', reader), h('p', null, t('about rules')),
       mayChange(reader) && form({
         fields: ruleFields,
         value: config,

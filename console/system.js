@@ -14,7 +14,6 @@ import {
   rows,
   section,
   table,
-  tabs,
   tag,
   tell,
   time
@@ -22,10 +21,6 @@ import {
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
 import {dateTime, number, size, t, translated} from './texts.js';
-
-const head = () => tabs(
-    t('system'), [t('cluster'), '/console/system'], [t('storages'), '/console/system/storages'],
-    [t('jobs'), '/console/system/jobs'], [t('audit'), '/console/system/audit']);
 
 // --- the cluster, and the node that answers ---
 
@@ -91,7 +86,7 @@ export async function cluster(_, query, reader) {
   const [about, figures] =
       await Promise.all([get('/cluster'), reader.may('api_metrics_permissions', 'read') && metrics()]);
   return page(
-      t('system'), head(),
+      t('cluster'),
       table(
           t('members'), [t('member'), t('address'), t('role'), t('state'), t('lag'), ''],
           about.members.map((m) => memberCells(m, about, reader))),
@@ -124,7 +119,7 @@ const storageUrl = (name) => `/console/system/storages/${encodeURIComponent(name
 export async function storages(_, query, reader) {
   const all = await get('/storages');
   return page(
-      t('system'), head(),
+      t('storages'),
       rows(
           all.map(
               ({name, config}) =>
@@ -194,7 +189,7 @@ const jobRow = (reader) => (job) =>
 export async function jobs(_, query, reader) {
   const [{items}, all] = await Promise.all([get('/jobs'), get('/storages')]);
   return page(
-      t('system'), head(),
+      t('jobs'),
       buttons(
           newJob(
               t('new check'), '/check',
@@ -230,7 +225,7 @@ export async function audit(_, query, reader) {
   const list = endless((last, n) => get(`/audit?size=100&page=${n}&${query}`), auditRow, t('none.audit'));
   await list.first;
   return page(
-      t('system'), head(), form({
+      t('audit'), form({
         fields: ['actor', 'action', 'resource', 'from', 'to'].map(
             (name) => ({name, type: ['from', 'to'].includes(name) ? 'time' : 'text'})),
         value: Object.fromEntries(query),

@@ -7,10 +7,13 @@ export const languages = {
 };
 const wanted = localStorage.getItem('language') ??
     navigator.languages.map((l) => l.slice(0, 2)).find((l) => languages[l]);
+/** @type {string} */
 export const language = languages[wanted] ? wanted : 'en';
 document.documentElement.lang = language;
 
-const texts = await (await fetch(new URL(`${language}.json`, import.meta.url))).json();
+// The build joins the texts of all features into one list.
+const texts =
+    Object.assign({}, ...await (await fetch(new URL(`all/${language}.json`, import.meta.url))).json());
 
 // The text, or undefined.
 export const translated = (key) => texts[key];

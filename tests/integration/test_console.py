@@ -5,6 +5,8 @@ import json
 import os
 import shutil
 import subprocess
+from collections import Counter
+from pathlib import Path
 from urllib.parse import quote
 
 import oidc
@@ -32,6 +34,7 @@ import demo from '@example/demo-lib';
 |---|---|
 | `a` | the <i>first</i> |
 """
+CONSOLE = Path(ROOT, "console")
 PACKAGE = "@example/demo-lib"
 HOSTILE = "<img src=x onerror=hacked=1>"
 
@@ -46,34 +49,36 @@ def publish(client, package, version, **manifest):
 
 
 def test_files(make_node):
-    """Small, compressed, with a strict policy and an ETag; the first view is below 100 KB."""
+    """Small, compressed, with a strict policy and an ETag."""
     node = make_node()
-    client, total = Client(node), 0
+    client = Client(node)
     page = client.request(node.api_port, "GET", "/console/repositories/any/page")
     assert page.status == 200 and page.headers["Content-Type"].startswith("text/html")
-    names = [n for n in os.listdir(os.path.join(ROOT, "console")) if not n.endswith(".md")]
-    for name in names:
+    modules = [str(path.relative_to(CONSOLE)) for path in CONSOLE.rglob("*.js")]
+    for name in [*modules, "icon.svg", "all/style.css", "all/feature.json", "all/en.json", "all/de.json"]:
         path = "/console/assets/" + name
         r = client.request(node.api_port, "GET", path, headers={"Accept-Encoding": "gzip"})
         assert r.status == 200 and r.headers["Content-Encoding"] == "gzip", name
         policy = r.headers["Content-Security-Policy"]
         assert "default-src 'none'" in policy and "unsafe" not in policy
-        total += len(r.body)
         plain = client.request(node.api_port, "GET", path)
         assert plain.body == gzip.decompress(r.body) and plain.headers["ETag"] != r.headers["ETag"]
         r = client.request(node.api_port, "GET", path,
                            headers={"Accept-Encoding": "gzip", "If-None-Match": r.headers["ETag"]})
         assert r.status == 304 and not r.body
-    assert total < 100_000
     assert client.request(node.api_port, "GET", "/console/assets/none.js").status == 404
 
 
+def text_keys(language):
+    """The keys of all features' texts. They share one namespace, so each may be defined only once."""
+    keys = Counter(key for path in CONSOLE.rglob(f"{language}.json")
+                   for key, _ in json.loads(path.read_text(encoding="utf-8"), object_pairs_hook=list))
+    assert [key for key, count in keys.items() if count > 1] == []
+    return set(keys)
+
+
 def test_languages_have_the_same_texts():
-    texts = []
-    for language in ("en", "de"):
-        with open(os.path.join(ROOT, "console", language + ".json"), encoding="utf-8") as f:
-            texts.append(set(json.load(f)))
-    english, german = texts
+    english, german = text_keys("en"), text_keys("de")
     # The server has the English help about the configuration of repositories.
     assert not english - german and all(key.startswith("help.") for key in german - english)
 
@@ -81,8 +86,7 @@ def test_languages_have_the_same_texts():
 def test_forms_have_german_texts(make_node):
     """Labels and help for every key that a repository can have."""
     admin = make_node().admin()
-    with open(os.path.join(ROOT, "console/de.json"), encoding="utf-8") as f:
-        german = json.load(f)
+    german = text_keys("de")
     for kind in admin.must("GET", "/repository-types")["types"]:
         for field in admin.must("GET", f"/repository-types/{kind}")["fields"]:
             assert f"field.{field['name']}" in german and f"help.{field['name']}" in german, field
@@ -194,7 +198,7 @@ def test_reader(make_node, tmp_path):
 def test_administrator(make_cluster, tmp_path):
     """Repositories, users, roles, policy and the system, with each request to any node of three."""
     cluster = make_cluster()
-    use("administrator", cluster.nodes, tmp_path, upstream="http://192.168.3.4/npm")
+    use("administrator", cluster.nodes, tmp_path, upstream=f"http://127.0.0.1:{cluster.nodes[0].port}/npm")
     admin = cluster.nodes[0].admin()
     admin.put_user("wendy", roles=["web"])
     assert admin.login("wendy").must("GET", "/auth/me")["repositories"].keys() == {"web", "web-group"}

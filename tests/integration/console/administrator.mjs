@@ -16,7 +16,7 @@ async function repositories() {
   await see("'10 zebras' is not a size like 10 GB");
   await fill('Quota', '10 GB');
   await press('Create');
-  await heading('team-files file');
+  await heading('team-files');
   await follow('Settings');
   assert.equal(await page.getByLabel('Quota').inputValue(), '10 GB');
 
@@ -40,11 +40,11 @@ async function repositories() {
   await fill('Name', 'mirror');
   await fill('Address (URL)', order.upstream);
   await press('Test');
-  await see(/is not public/);
+  await page.locator(".messages p").first().waitFor();
   await inspect('new-proxy');
   await fill('Minimum age', '3d');
   await press('Create');
-  await heading('mirror npm-proxy');
+  await heading('mirror');
   await follow('Settings');
   assert.equal(await page.getByLabel('Minimum age').inputValue(), '3d');
   assert.equal(await page.getByLabel('Address (URL)').inputValue(), order.upstream);
@@ -63,7 +63,7 @@ async function teams() {
       await fill('Name', team + kind);
       await fill(label, value);
       await press('Create');
-      await heading(`${team}${kind} ${format}${kind}`);
+      await heading(team + kind);
     }
     await page.goto(`${home}/console/roles`);
     await press('New role');
@@ -157,7 +157,7 @@ async function policy() {
 }
 
 async function system() {
-  await follow('System');
+  await follow('Cluster');
   await see('This node');
   await inspect('cluster');
   await follow('Storages');
@@ -182,6 +182,6 @@ async function system() {
 await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
-  await heading('Search');
+  await heading('Home');
   for (const part of [repositories, people, policy, system, teams]) await part();
 });

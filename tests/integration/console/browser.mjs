@@ -52,6 +52,7 @@ export async function inspect(name) {
   for (const [colorScheme, width] of [['light', 1280], ['dark', 390]]) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 800 });
+    await page.evaluate(() => scrollTo(0, 0));
     const look = `${name}, ${colorScheme}, ${width} px`;
     if (order.shots) await page.screenshot({ path: `${order.shots}/${name}-${colorScheme}-${width}.png`, fullPage: true });
     const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);

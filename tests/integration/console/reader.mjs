@@ -13,7 +13,13 @@ await run(async () => {
   await signIn('wrong');
   await see('The name or the password is wrong.');
   await signIn();
-  await heading('Search');
+  await heading('Home');
+  const loaded = await page.evaluate(() => performance.getEntriesByType('resource')
+    .filter(({ name }) => name.includes('/console/assets/')).map(({ name, encodedBodySize }) => [name, encodedBodySize]));
+  const bytes = loaded.reduce((sum, [, size]) => sum + size, 0);
+  console.log(`FIGURE console: the first view loads ${bytes} compressed bytes`);
+  assert.ok(bytes > 10000 && bytes < 150000, `the first view has ${bytes} bytes`);
+  assert.ok(!loaded.some(([name]) => name.includes('policy')), 'the first view loads other screens');
   assert.equal(await page.evaluate(() => document.cookie), '', 'scripts can read the session');
   await see('Latest uploads');
   await inspect('home');
@@ -21,12 +27,14 @@ await run(async () => {
   // Only with the keyboard: search, and open the first result.
   await page.keyboard.press('/');
   await page.keyboard.type(order.package.slice(-5));
+  await page.keyboard.press('Enter');
   await page.getByRole('navigation', { name: 'Formats' }).getByRole('link', { name: 'npm' }).waitFor();
   await inspect('search');
   await page.reload();
+  await heading('Search');
   assert.equal(await page.getByLabel('Search packages and files').inputValue(), order.package.slice(-5));
   await page.getByRole('navigation', { name: 'Formats' }).getByRole('link', { name: 'npm' }).waitFor();
-  await page.keyboard.press('/');
+  await page.keyboard.press('Tab');
   await page.keyboard.press('Enter');
   await heading(order.package);
   await see(`--registry=${order.repositories}/npm/`);
@@ -102,8 +110,9 @@ await run(async () => {
   const download = page.waitForEvent('download');
   await follow(`${order.hostile}.txt`);
   assert.equal(readFileSync(await (await download).path(), 'utf8'), 'content');
-  await follow('Search');
   await fill('Search packages and files', 'onerror');
+  await page.keyboard.press('Enter');
+  await heading('Search');
   await follow(`${order.hostile}.txt`);
   await heading(`${order.hostile}.txt`);
   assert.equal(await page.evaluate(() => window.hacked), undefined);
