@@ -2,6 +2,7 @@
 """Fixtures: nodes, clusters and S3 servers that end with their test, whatever became of it. The
 conftest.py at the root loads this plugin for the tests of every folder."""
 import os
+import shutil
 import uuid
 
 import pytest
@@ -23,10 +24,20 @@ def pytest_runtest_makereport(item, call):
     """What the nodes said last belongs to a failure's report."""
     outcome = yield
     report = outcome.get_result()
+    if report.when == "call":
+        item.has_passed = report.passed
     if report.when == "call" and report.failed:
         for node in getattr(item, "pantera_nodes", []):
             if os.path.exists(node.log_path):
                 report.sections.append((f"log of node {node.id}", node.tail(25)))
+
+
+@pytest.fixture(name="tmp_path")
+def tmp_path_of_failures(request, tmp_path):
+    """Keeps only the folders of failed tests. Each node reserves space for its log, which adds up."""
+    yield tmp_path
+    if getattr(request.node, "has_passed", False):
+        shutil.rmtree(tmp_path, ignore_errors=True)
 
 
 @pytest.fixture
