@@ -3,6 +3,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
 
 struct body {
@@ -23,7 +24,8 @@ static void body_collected(struct http_request *req, char *data, size_t size, en
         reply_fail(req, e, NULL);
         return;
     }
-    b->json = json_loadb(data, size, JSON_REJECT_DUPLICATES, &at);
+    size_t mark = typed_mark(data, size);
+    b->json = json_loadb(mark ? data + mark : data, size - mark, JSON_REJECT_DUPLICATES, &at);
     if (!json_is_object(b->json)) {
         if (b->json || !size)
             reply_fail_text(req, ERR_BAD_REQUEST, "expected a JSON object");
@@ -54,19 +56,21 @@ const char *api_string(const json_t *object, const char *key, bool *ret_bad)
     return json_string_value(v);
 }
 
-bool api_expiry(const json_t *value, int64_t *ret_ms)
+enum err api_expiry(const json_t *value, int64_t *ret_ms, struct why *why)
 {
     const char *text = json_string_value(value);
-    uint64_t ms;
+    int64_t ms;
     *ret_ms = 0;
-    if (!value || json_is_null(value))
-        return true;
-    if (text && clock_parse_rfc3339(text, ret_ms))
-        return true;
-    if (!text || !clock_parse_duration(text, &ms) || !ms || ms > (uint64_t)COOLDOWN_AGE_MOST_MS)
-        return false;
-    *ret_ms = clock_wall_ms() + (int64_t)ms;
-    return true;
+    if (!value || json_is_null(value) || (text && clock_parse_rfc3339(text, ret_ms)))
+        return OK;
+    if (typed_duration(text, &ms) == TYPED_BAD)
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "'expires' must be null, a time like \"2026-12-31T00:00:00Z\" or a duration like \"30d\"");
+    enum err e = typed_duration_check("expires", text, 1, COOLDOWN_AGE_MOST_MS, &ms, why);
+    if (!e)
+        *ret_ms = clock_wall_ms() + ms;
+    return e;
 }
 
 json_t *api_time(int64_t ms)

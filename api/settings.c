@@ -9,6 +9,7 @@
 #include "api/settings.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/setting.h"
 
@@ -156,12 +157,17 @@ void settings_get(struct http_request *req)
 
 static enum err number_check(const struct row *row, json_t *value, int64_t *ret, struct why *why)
 {
-    uint64_t ms;
+    const char *text = json_string_value(value);
     bool good = json_is_integer(value);
     *ret = json_integer_value(value);
-    if (row->kind < SECONDS && json_is_string(value) &&
-        (good = clock_parse_duration(json_string_value(value), &ms)))
-        *ret = (int64_t)ms;
+    if (text && row->kind <= SECONDS) {
+        enum typed read = typed_duration(text, ret);
+        if (read == TYPED_AMBIGUOUS)
+            return fail(why, ERR_BAD_REQUEST, "'%s.%s' is ambiguous. " TYPED_DURATION_DOUBT, row->section,
+                        row->key);
+        good = read == TYPED_GOOD && (row->kind != SECONDS || *ret % 1000 == 0);
+        *ret /= row->kind == SECONDS ? 1000 : 1;
+    }
     if (!good || *ret < row->least || *ret > row->most)
         return fail(why, ERR_BAD_REQUEST, "'%s.%s' must be %s from %lld to %lld", row->section, row->key,
                     row->kind == COUNT     ? "a number"
@@ -190,6 +196,7 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
     enum log_level level;
     const char *text = json_string_value(value);
     int64_t n;
+    bool on;
     enum err e = OK;
     if (row->kind == FIXED) {
         json_t *now = value_of(w, row);
@@ -199,6 +206,8 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
                     : fail(why, ERR_BAD_REQUEST, "'%s.%s' can't be changed here: %s", row->section, row->key,
                            row->why);
     }
+    if (row->kind == BOOL && typed_switch(text, &on) == TYPED_GOOD)
+        value = json_boolean(on);
     *ret = json_incref(value);
     if (json_is_null(value))
         return OK;

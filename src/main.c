@@ -210,6 +210,8 @@ static void announce(struct program *p)
     log_say("repositories  %s://%s:%d/\n", scheme(p), host, p->ports[0]);
     log_say("management    %s://%s:%d/api/v1\n", scheme(p), host, p->ports[1]);
     log_say("metrics       http://%s:%d/metrics\n", host, p->ports[2]);
+    if (isatty(STDOUT_FILENO) && !log_enabled(LOG_DEBUG))
+        log_say("log           only warnings here; a file or a pipe gets all lines, as JSON\n");
     log_say("panterad is ready\n");
     log_event(LOG_INFO, "main", "ready", "port", "i", p->ports[0], "api_port", "i", p->ports[1],
               "metrics_port", "i", p->ports[2], "start_ms", "l",

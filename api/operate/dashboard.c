@@ -10,6 +10,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/dashboard.h"
 
 enum { TOP = 5, UNSENT = 60 };
@@ -107,15 +108,16 @@ static int64_t width_of(int64_t minutes)
 void dashboard_requests_get(struct http_request *req)
 {
     const char *period = query_get(&req->arena, req->query, "period");
-    uint64_t ms = 0;
+    int64_t ms = 0;
+    struct why why;
     char time[32];
     if (!period || !*period)
         period = "24h";
-    if (!clock_parse_duration(period, &ms) || ms < 3600000 || ms > 7ull * 24 * 3600000) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "period must be a duration from 1h to 7d");
+    if (typed_duration_check("period", period, 3600000, 7ll * 24 * 3600000, &ms, &why)) {
+        reply_fail(req, ERR_BAD_REQUEST, &why);
         return;
     }
-    int64_t minutes = (int64_t)(ms / 60000), width = width_of(minutes), now = clock_wall_ms() / 60000;
+    int64_t minutes = ms / 60000, width = width_of(minutes), now = clock_wall_ms() / 60000;
     unsigned count = (unsigned)((minutes + width - 1) / width);
     int64_t first = now / width * width - (int64_t)(count - 1) * width; /* the last bucket is incomplete */
     struct request_figures *f = arena_alloc(&req->arena, count * sizeof *f);

@@ -149,8 +149,11 @@ static bool args_read(struct http_request *req, const json_t *body, const char *
             if (json_is_string(value))
                 json_object_set(args, key, value);
         } else if (strcmp(key, "expires") == 0) {
-            expected = API_EXPIRY;
-            good = api_expiry(value, &until);
+            struct why why;
+            if (api_expiry(value, &until, &why)) {
+                reply_fail(req, ERR_BAD_REQUEST, &why);
+                return false;
+            }
             json_object_set_new(args, "until_ms", json_integer((json_int_t)until));
         } else if (strcmp(key, "exempt") == 0) {
             json_t *name;

@@ -9,9 +9,11 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/dashboard.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/setting.h"
+#include "pantera/registry/repo_field.h"
 
 #define HOUR_MS (3600ll * 1000)
 
@@ -33,9 +35,21 @@ static void config_step(struct http_request *req, json_t *result)
         api_propose(req, "cooldown.config", json_copy(req->context), config_step);
 }
 
+static void rule_understand(struct arena *a, json_t *rule)
+{
+    field_understand(a, FIELD_SWITCH, rule, "enabled");
+    field_understand(a, FIELD_WORD, rule, "unknown");
+    field_understand(a, FIELD_DURATION, rule, "minimum_allowed_age");
+}
+
 void cooldown_save(struct http_request *req, json_t *body)
 {
     struct why why = { "" };
+    const char *type;
+    json_t *rule;
+    rule_understand(&req->arena, body);
+    json_object_foreach (json_object_get(body, "repo_types"), type, rule)
+        rule_understand(&req->arena, rule);
     enum err e = cooldown_config_check(body, &why);
     if (e) {
         reply_fail(req, e, &why);
@@ -72,7 +86,7 @@ static void overview_each(const struct repository_figures *f, void *arg)
     if (rule.enabled)
         json_array_append_new(o->repos,
                               json_pack("{s:s, s:s, s:s, s:I, s:s*}", "name", f->name, "type", f->type,
-                                        "cooldown", cooldown_format_age(rule.age_ms, age), "active_blocks",
+                                        "cooldown", typed_duration_text(rule.age_ms, age), "active_blocks",
                                         (json_int_t)f->blocked, "frozen_at",
                                         rule.frozen_ms ? clock_rfc3339(rule.frozen_ms, frozen) : NULL));
 }

@@ -125,6 +125,7 @@ static void post_body(struct http_request *req, json_t *body)
 {
     bool bad = false;
     int64_t until;
+    struct why why;
     const char *unknown = key_unknown(body), *repo = api_string(body, "repo", &bad);
     const char *package = api_string(body, "package", &bad), *version = api_string(body, "version", &bad);
     const char *reason = api_string(body, "reason", &bad);
@@ -134,8 +135,8 @@ static void post_body(struct http_request *req, json_t *body)
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "'package' and 'reason' are required; 'repo' and 'version' must "
                         "be strings");
-    } else if (!api_expiry(json_object_get(body, "expires"), &until)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'expires' must be " API_EXPIRY);
+    } else if (api_expiry(json_object_get(body, "expires"), &until, &why)) {
+        reply_fail(req, ERR_BAD_REQUEST, &why);
     } else if (repo_granted(req, repo) &&
                understood(req, &(struct cooldown_exemption){
                                    .repo = repo, .package = package, .version = version ? version : "*" })) {

@@ -111,7 +111,8 @@ void repositories_get(struct http_request *req)
 
 static enum err config_check(struct arena *a, const json_t *body, const char **ret_type, struct why *why)
 {
-    const json_t *repo = json_object_get(body, "repo");
+    json_t *repo = json_object_get(body, "repo");
+    field_understand(a, FIELD_WORD, repo, "type");
     const char *type = json_string_value(json_object_get(repo, "type")), *key;
     const struct format *format;
     json_t *value;
@@ -134,6 +135,7 @@ static enum err config_check(struct arena *a, const json_t *body, const char **r
                     "of them with -proxy or -group",
                     type, format_types(a));
     *ret_type = type;
+    repository_understand(a, repo, format->fields);
     e = repository_check(repo, format->fields, why);
     return !e && format->check ? (format->check)(repo, why) : e;
 }

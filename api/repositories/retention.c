@@ -17,8 +17,8 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
     }
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
     reply_json(req, 200,
-               json_pack("{s:O, s:O, s:s?, s:b}", "items", page->going, "kept", page->kept, "marker", marker,
-                         "hasMore", marker != NULL));
+               json_pack("{s:O, s:O, s:O, s:s?, s:b}", "items", page->going, "kept", page->kept, "warnings",
+                         page->warnings, "marker", marker, "hasMore", marker != NULL));
 }
 
 void retention_get(struct http_request *req)

@@ -37,9 +37,8 @@ struct api_route {
 void api_body(struct http_request *req, void (*then)(struct http_request *req, json_t *body));
 /* The string member `key`, or NULL if it is absent. Sets *ret_bad if the member is not a string. */
 const char *api_string(const json_t *object, const char *key, bool *ret_bad);
-/* When something ends: a time, or a duration from now. *ret_ms 0: never. False: it is neither. */
-bool api_expiry(const json_t *value, int64_t *ret_ms);
-#define API_EXPIRY "null, a time like \"2026-12-31T00:00:00Z\" or a duration like \"30d\""
+/* Reads `expires`: a time, or a duration from now. *ret_ms 0: never. BAD_REQUEST. */
+enum err api_expiry(const json_t *value, int64_t *ret_ms, struct why *why);
 json_t *api_time(int64_t ms); /* RFC 3339; 0: null */
 
 /* Proposes an operation for this request. Takes `args`. Calls `then` only on success; `result`

@@ -4,10 +4,12 @@
  * and flat ({"repo": ["read"]}, where "*": ["*"] grants everything). Roles are stored as the client
  * sent them, because the API shows them again, but without the wrapper "permissions" and without
  * repetitions. Unknown words are refused at once, instead of silently granting nothing. */
+#include <stdio.h>
 #include <string.h>
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "src/auth/internal.h"
 
 struct word {
@@ -107,18 +109,27 @@ enum permission permission_find(const char *domain, const char *action)
 
 /* --- checking a client's role --- */
 
+static void word_read(const char *text, char *ret, size_t size)
+{
+    struct arena a;
+    arena_init(&a);
+    (void)snprintf(ret, size, "%s", typed_word(&a, text));
+    arena_release(&a);
+}
+
 /* Copies an array of actions without repetitions. `known` checks each action. */
 static enum err words_copy(const char *type, const char *place, const json_t *in,
                            bool (*known)(const char *type, const char *word), json_t *ret, struct why *why)
 {
     size_t i, j;
     const json_t *item;
+    char word[64];
     if (!json_is_array(in))
         return fail(why, ERR_BAD_REQUEST, "'%.100s': expected an array of actions", place);
     json_array_foreach (in, i, item) {
-        const char *word = json_string_value(item);
-        if (!word)
+        if (!json_is_string(item))
             return fail(why, ERR_BAD_REQUEST, "'%.100s': actions are strings", place);
+        word_read(json_string_value(item), word, sizeof word);
         if (!known(type, word))
             return fail(why, ERR_BAD_REQUEST, "unknown action '%.40s' in '%.100s'", word, place);
         for (j = 0; j < json_array_size(ret); j++)

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "pantera/base/log.h"
+#include "src/base/log_terminal.h"
 
 enum {
     QUEUE_BYTES = 1 << 20,
@@ -69,6 +70,18 @@ static bool write_all(int fd, const char *text, size_t length, size_t *ret_writt
     return at == length;
 }
 
+static bool write_lines(const char *text, size_t length, size_t *ret_written)
+{
+    if (!isatty(STDOUT_FILENO))
+        return write_all(STDOUT_FILENO, text, length, ret_written);
+    size_t readable_length, ignored;
+    char *readable = log_for_terminal(text, length, &readable_length);
+    bool good = write_all(STDOUT_FILENO, readable, readable_length, &ignored);
+    free(readable);
+    *ret_written = good ? length : 0;
+    return good;
+}
+
 static uint64_t count_lines(const char *text, size_t length)
 {
     uint64_t lines = 0;
@@ -116,7 +129,7 @@ static void *write_queue(void *arg)
         queue.writing = text;
         queue.length = 0;
         pthread_mutex_unlock(&queue.lock);
-        bool good = write_all(STDOUT_FILENO, text, length, &written);
+        bool good = write_lines(text, length, &written);
         pthread_mutex_lock(&queue.lock);
         if (!good)
             count_dropped(count_lines(text + written, length - written));
@@ -136,7 +149,7 @@ void log_raw(const char *text, size_t length)
     size_t written, most = QUEUE_BYTES - (reporting ? 0 : REPORT_BYTES);
     pthread_mutex_lock(&queue.lock);
     if (!queue.started) {
-        if (!write_all(STDOUT_FILENO, text, length, &written))
+        if (!write_lines(text, length, &written))
             count_dropped(1);
     } else if (queue.length + length > most) {
         count_dropped(1);

@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/typed.h"
+
 static const struct cli_command commands[] = {
 #define CLI(noun, verb, words, least, most, options, signed_in, run, summary)                                \
     { noun, verb, words, least, most, options, signed_in, run, summary },
@@ -157,7 +159,7 @@ static const char *either(const char *value, const char *variable)
 
 static void options_apply(struct cli *cli)
 {
-    cli->url = either(cli_option(cli, "url"), "PANTERA_URL");
+    cli->url = typed_trim(&cli->arena, either(cli_option(cli, "url"), "PANTERA_URL"));
     cli->user = either(cli_option(cli, "user"), "PANTERA_USER_NAME");
     cli->pass = either(cli_option(cli, "pass"), "PANTERA_USER_PASS");
     cli->ca = cli_option(cli, "ca");

@@ -59,6 +59,11 @@ const struct cli_command *cli_commands(unsigned *ret_count, const char **ret_com
 const char *cli_option(const struct cli *cli, const char *name); /* the last one; NULL: not given */
 /* All values of an option that may be given more than once, as a new JSON array; NULL: none. */
 json_t *cli_option_list(const struct cli *cli, const char *name);
+/* --days: a number of days, or a duration like 2w. Leaves *ret_days if the option is missing. False: the
+ * error was printed. */
+bool cli_option_days(const struct cli *cli, json_int_t *ret_days);
+/* The JSON object in a file as editors save it; the arena's. NULL: the error was printed. */
+json_t *cli_file_object(struct cli *cli, const char *path);
 
 /* --- requests: http.c --- */
 struct cli_request {
@@ -81,6 +86,7 @@ json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *
 json_t *cli_must(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_exit);
 /* cli_must for callers that need only the exit code. Prints warnings of the response. */
 int cli_do(struct cli *cli, const char *method, const char *path, json_t *body);
+void cli_warn(const json_t *answer); /* prints the warnings of a response */
 /* All items of a list, from as many pages as there are; with --page or --size, only that page. */
 json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit);
 const char *cli_escape(struct cli *cli, const char *segment); /* for a path or a query */
@@ -100,6 +106,8 @@ void cli_folders_make(struct cli *cli, const char *path);    /* those above `pat
 const char *cli_password(struct cli *cli, const char *prompt, const char *variable, bool again);
 
 /* --- login.c --- */
+/* The server's address in what people paste: adds the scheme, and cuts "/console/..." and "/api/v1". */
+const char *cli_base_url(struct cli *cli, const char *address);
 int cli_find_api(struct cli *cli); /* replaces cli->url, any address of a server, by that of its API */
 int cli_by_browser(struct cli *cli, json_t **ret_session); /* also sets cli->user */
 

@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "src/cli/cli.h"
 
 /* Other writes wait while the leader stores a batch, so it is small. */
@@ -64,7 +65,7 @@ static void not_a_record(struct feed *f, const char *path, const json_error_t *e
 static void record_add(struct feed *f, const char *path)
 {
     const char *text = f->file.length ? (const char *)f->file.data : "";
-    size_t mark = f->file.length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0; /* of byte order */
+    size_t mark = typed_mark(text, f->file.length);
     json_error_t error = { 0 };
     json_t *record = json_read_foreign(text + mark, f->file.length - mark, 0, &error);
     buf_clear(&f->file);

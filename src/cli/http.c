@@ -100,6 +100,11 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
         cli_say("%s: %s", r->url ? r->url : cli->url, why_text(&why, e));
     json_t *answer = e ? NULL : json_loadb(c.body.data ? c.body.data : "", c.body.length, 0, NULL);
     r->status = e ? 0 : c.request.status;
+    if (!r->url && r->status == 200 && c.body.length && *(const char *)c.body.data == '<') {
+        cli_say("%s answers with a page, not like the management API; give the address of the web console",
+                cli->url);
+        r->status = 0;
+    }
     buf_free(&c.body);
     return answer;
 }
@@ -148,15 +153,21 @@ int cli_transfer(struct cli *cli, struct cli_request r)
     return code;
 }
 
-int cli_do(struct cli *cli, const char *method, const char *path, json_t *body)
+void cli_warn(const json_t *answer)
 {
-    int code;
     size_t i;
-    json_t *answer = cli_must(cli, method, path, body, &code), *warning;
+    json_t *warning;
     json_array_foreach (json_object_get(answer, "warnings"), i, warning)
         cli_say("warning: %s", json_string_value(warning));
     if (json_is_string(warning = json_object_get(answer, "warning")))
         cli_say("warning: %s", json_string_value(warning));
+}
+
+int cli_do(struct cli *cli, const char *method, const char *path, json_t *body)
+{
+    int code;
+    json_t *answer = cli_must(cli, method, path, body, &code);
+    cli_warn(answer);
     json_decref(answer);
     return code;
 }

@@ -50,9 +50,22 @@ static const char *with_scheme(struct cli *cli, const char *address)
                                   : arena_printf(&cli->arena, "%s://%s", local ? "http" : "https", address);
 }
 
+const char *cli_base_url(struct cli *cli, const char *address)
+{
+    static const char *const tails[] = { "/console", "/api/v1" };
+    char *url = arena_strdup(&cli->arena, with_scheme(cli, address));
+    for (char *at = strstr(url, "://") + 3; (at = strchr(at, '/')); at++)
+        for (size_t i = 0; i < sizeof tails / sizeof *tails; i++)
+            if (strncmp(at, tails[i], strlen(tails[i])) == 0 && strchr("/?#", at[strlen(tails[i])])) {
+                *at = '\0';
+                return url;
+            }
+    return url;
+}
+
 int cli_find_api(struct cli *cli)
 {
-    const char *url = with_scheme(cli, cli->url);
+    const char *url = cli_base_url(cli, cli->url);
     const char *host = strstr(url, "://") + 3;
     const char *origin = arena_strndup(&cli->arena, url, (size_t)(host - url) + strcspn(host, "/?#"));
     int code = api_try(cli, url);

@@ -16,6 +16,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/typed.h"
 #include "src/cli/cli.h"
 
 #define DEFAULT_URL "http://localhost:8086"
@@ -209,13 +210,12 @@ static void api_choose(struct cli *cli, const json_t *store)
 {
     url_choose(cli, store);
     const char *api = json_string_value(json_object_get(json_object_get(store, "apis"), cli->url));
-    if (api)
-        cli->url = arena_strdup(&cli->arena, api);
+    cli->url = api ? arena_strdup(&cli->arena, api) : cli_base_url(cli, cli->url);
 }
 
 int cli_sign_in(struct cli *cli)
 {
-    const char *path = store_path(cli), *token = getenv("PANTERA_TOKEN");
+    const char *path = store_path(cli), *token = typed_trim(&cli->arena, getenv("PANTERA_TOKEN"));
     if (cli->pass || (token && *token)) {
         json_t *store = store_read(path);
         api_choose(cli, store);

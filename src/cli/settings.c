@@ -23,13 +23,9 @@ static json_t *assignment_read(struct cli *cli, const char *word)
 static json_t *values_read(struct cli *cli, int argc, char **argv)
 {
     const char *file = cli_option(cli, "file");
-    json_error_t at;
-    json_t *values =
-        json_in(&cli->arena, file ? json_load_file(file, JSON_REJECT_DUPLICATES, &at) : json_object());
-    if (file && !json_is_object(values)) {
-        cli_say("%s: %s", file, values ? "expected an object" : at.text);
+    json_t *values = file ? cli_file_object(cli, file) : json_in(&cli->arena, json_object());
+    if (!values)
         return NULL;
-    }
     bool good = file || argc;
     for (int i = 0; good && i < argc; i++)
         good = json_object_update_recursive(values, json_in(&cli->arena, assignment_read(cli, argv[i]))) == 0;

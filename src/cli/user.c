@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* `pantera user ...`, `pantera role ...`, `pantera token ...`. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
 /* --- users --- */
@@ -150,36 +150,32 @@ static bool grant_add(struct cli *cli, json_t *permissions, const char *word)
     const char *equal = strchr(word, '=');
     if (!equal || equal == word || !equal[1])
         return false;
-    json_t *actions = json_array();
+    const char *key = arena_strndup(&cli->arena, word, (size_t)(equal - word));
+    if (!json_object_get(permissions, key))
+        json_object_set_new(permissions, key, json_array());
+    json_t *actions = json_object_get(permissions, key);
     for (const char *at = equal + 1; *at; at += *at == ',') {
         size_t n = strcspn(at, ",");
         json_array_append_new(actions, json_stringn(at, n));
         at += n;
     }
-    json_object_set_new(permissions, arena_strndup(&cli->arena, word, (size_t)(equal - word)), actions);
-    return true;
+    return json_is_array(actions);
 }
 
 int cli_role_put(struct cli *cli, int argc, char **argv)
 {
     const char *file = cli_option(cli, "file");
-    json_error_t at;
-    json_t *body;
-    if (file) {
-        body = json_load_file(file, JSON_REJECT_DUPLICATES, &at);
-        if (!body)
-            cli_say("%s:%d: %s", file, at.line, at.text);
-    } else {
-        json_t *permissions = json_object();
-        body = json_pack("{s:o}", "permissions", permissions);
-        for (int i = 1; body && i < argc; i++)
-            if (!grant_add(cli, permissions, argv[i])) {
-                cli_say("'%s' is not REPOSITORY=ACTION,...", argv[i]);
-                json_decref(body);
-                body = NULL;
-            }
-    }
-    return body ? cli_do(cli, "PUT", role_path(cli, argv[0]), body) : CLI_USAGE;
+    json_t *body =
+        file ? cli_file_object(cli, file) : json_in(&cli->arena, json_pack("{s:{}}", "permissions"));
+    if (!body)
+        return CLI_USAGE;
+    json_t *permissions = json_object_get(body, "permissions");
+    for (int i = 1; i < argc; i++)
+        if (!grant_add(cli, permissions ? permissions : body, argv[i])) {
+            cli_say("'%s' is not REPOSITORY=ACTION,...", argv[i]);
+            return CLI_USAGE;
+        }
+    return cli_do(cli, "PUT", role_path(cli, argv[0]), json_incref(body));
 }
 
 int cli_role_delete(struct cli *cli, int argc, char **argv)
@@ -216,21 +212,14 @@ int cli_token_list(struct cli *cli, int argc, char **argv)
 int cli_token_create(struct cli *cli, int argc, char **argv)
 {
     int code;
-    char *end = NULL;
-    const char *days = cli_option(cli, "days");
+    json_int_t days = -1;
+    if (!cli_option_days(cli, &days))
+        return CLI_USAGE;
     json_t *body = json_object();
     if (argc)
         json_object_set_new(body, "label", json_string(argv[0]));
-    if (days) {
-        errno = 0;
-        long n = strtol(days, &end, 10);
-        if (errno || *end || !*days || n < 0) {
-            cli_say("--days is a number, 0: for ever");
-            json_decref(body);
-            return CLI_USAGE;
-        }
-        json_object_set_new(body, "expiry_days", json_integer(n));
-    }
+    if (days >= 0)
+        json_object_set_new(body, "expiry_days", json_integer(days));
     json_t *made = cli_must(cli, "POST", "/auth/token/generate", body, &code);
     if (!made)
         return code;

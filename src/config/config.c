@@ -262,8 +262,6 @@ static enum err read_secret(struct build *b, const struct key *k, const char *va
         struct why cause = *why;
         return fail(why, e, "%s: %s", where, cause.text);
     }
-    while (size && (text[size - 1] == '\n' || text[size - 1] == '\r'))
-        size--; /* editors and echo add a newline */
     return value_set(b, k, arena_strndup(&b->arena, text, size), where, why);
 }
 

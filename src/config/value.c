@@ -13,6 +13,7 @@
 #include "pantera/base/buf.h"
 #include "pantera/base/endpoint.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 
 enum { VALUE_MAX_BYTES = 8192, LIST_MOST = 64 };
 #define NAME_BYTES "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_"
@@ -31,113 +32,12 @@ static bool number_parse(const char *text, long long *ret)
     return true;
 }
 
-struct unit {
-    const char *name;
-    long long factor;
-};
-
-/* Parses "10", "10unit" or "1.5unit" and moves *at past it. Exact, up to three decimals. */
-static bool quantity_parse(const char **at, const struct unit *units, long long *ret)
-{
-    long long whole = 0, thousandths = 0, scale = 1000, v;
-    const char *s = *at;
-    if (*s < '0' || *s > '9')
-        return false;
-    for (; *s >= '0' && *s <= '9'; s++)
-        if (__builtin_mul_overflow(whole, 10, &whole) || __builtin_add_overflow(whole, *s - '0', &whole))
-            return false;
-    if (*s == '.')
-        for (s++; *s >= '0' && *s <= '9' && scale > 1; s++)
-            thousandths += (*s - '0') * (scale /= 10);
-    for (const struct unit *u = units; u->name; u++) {
-        size_t n = strlen(u->name);
-        if (strncmp(s, u->name, n) != 0 || (s[n] >= 'A' && s[n] <= 'z') ||
-            (thousandths && u->factor == 1)) /* no fractions of a byte or millisecond */
-            continue;
-        if (__builtin_mul_overflow(whole, u->factor, &v) ||
-            __builtin_add_overflow(v, thousandths * u->factor / 1000, &v))
-            return false;
-        *at = s + n;
-        *ret = v;
-        return true;
-    }
-    return false;
-}
-
-/* ISO 8601: P[nD][T[nH][nM][nS]]. */
-static bool iso_duration_parse(const char *s, long long *ret)
-{
-    static const struct unit units[] = {
-        { "D", 86400000 }, { "H", 3600000 }, { "M", 60000 }, { "S", 1000 }, { NULL, 0 }
-    };
-    long long total = 0, part;
-    int next = 0; /* first unit that is still allowed: each once, in order */
-    bool time = false;
-    if (*s++ != 'P' || !*s)
-        return false;
-    while (*s) {
-        if (*s == 'T' && !time) {
-            time = true;
-            next = next < 1 ? 1 : next;
-            s++;
-            if (!*s)
-                return false;
-        }
-        const char *digits = s + strspn(s, "0123456789.");
-        int u = next;
-        while (u < 4 && *digits != units[u].name[0])
-            u++;
-        if (u == 4 || (u > 0) != time)
-            return false;
-        struct unit one[2] = { units[u], { NULL, 0 } };
-        char text[64];
-        size_t n = (size_t)(digits - s) + 1;
-        if (n >= sizeof text)
-            return false;
-        memcpy(text, s, n);
-        text[n] = '\0';
-        const char *at = text;
-        if (!quantity_parse(&at, one, &part) || *at || __builtin_add_overflow(total, part, &total))
-            return false;
-        next = u + 1;
-        s += n;
-    }
-    *ret = total;
-    return true;
-}
-
-static bool duration_parse(const char *text, long long *ret)
-{
-    static const struct unit units[] = { { "ms", 1 },       { "s", 1000 }, { "m", 60000 }, { "h", 3600000 },
-                                         { "d", 86400000 }, { "", 1 },     { NULL, 0 } };
-    if (*text == 'P')
-        return iso_duration_parse(text, ret);
-    return quantity_parse(&text, units, ret) && !*text;
-}
-
-static bool bytes_parse(const char *text, long long *ret)
-{
-    static const struct unit units[] = { { "KiB", 1LL << 10 },
-                                         { "MiB", 1LL << 20 },
-                                         { "GiB", 1LL << 30 },
-                                         { "TiB", 1LL << 40 },
-                                         { "KB", 1000LL },
-                                         { "MB", 1000000LL },
-                                         { "GB", 1000000000LL },
-                                         { "TB", 1000000000000LL },
-                                         { "B", 1 },
-                                         { "", 1 },
-                                         { NULL, 0 } };
-    return quantity_parse(&text, units, ret) && !*text;
-}
-
 static bool url_valid(const char *text)
 {
-    size_t n = strlen(text);
     const char *host = strncmp(text, "http://", 7) == 0    ? text + 7
                        : strncmp(text, "https://", 8) == 0 ? text + 8
                                                            : NULL;
-    return host && *host && *host != '/' && text[n - 1] != '/' && !strpbrk(text, " ?#@\\");
+    return host && *host && *host != '/' && !strpbrk(text, " ?#@\\");
 }
 
 static bool is_number(enum kind kind)
@@ -157,7 +57,7 @@ void value_expected(const struct key *k, char *ret, size_t size)
     static const char *const words[] = {
         [KIND_TEXT] = "a text",
         [KIND_SECRET] = "a text",
-        [KIND_URL] = "a URL like https://host without a slash at the end",
+        [KIND_URL] = "a URL like https://host",
         [KIND_PATH] = "a path like /metrics",
         [KIND_ADDRESS] = "host:port or [IPv6]:port",
         [KIND_PORT] = "a port",
@@ -181,6 +81,17 @@ void value_expected(const struct key *k, char *ret, size_t size)
         snprintf(ret, size, "%s", words[k->kind]);
 }
 
+static const char *hint_for(const struct key *k, const char *text)
+{
+    int64_t ignored;
+    if (k->kind == KIND_DURATION && typed_duration(text, &ignored) == TYPED_AMBIGUOUS)
+        return "; " TYPED_DURATION_DOUBT;
+    if (k->kind == KIND_BYTES && typed_size(text, &ignored) == TYPED_AMBIGUOUS)
+        return "; " TYPED_SIZE_DOUBT;
+    /* Kubernetes gives pods PANTERA_PORT=tcp://... if there is a service called pantera. */
+    return strncmp(text, "tcp://", 6) == 0 ? "; is enableServiceLinks on?" : "";
+}
+
 /* Fails with one line, whatever the value holds: "x: expected a port (0 to 65535), got 'http'". */
 static enum err refuse(const struct key *k, const char *text, const char *where, struct why *why)
 {
@@ -192,16 +103,19 @@ static enum err refuse(const struct key *k, const char *text, const char *where,
     for (const char *s = text; *s && n < sizeof shown - 1; s++)
         shown[n++] = (unsigned char)*s < ' ' || *s == 127 ? '?' : *s;
     shown[n] = '\0';
-    /* Kubernetes gives pods PANTERA_PORT=tcp://... if there is a service called pantera. */
     return fail(why, ERR_BAD_REQUEST, "%s: expected %s, got '%s'%s", where, expected, shown,
-                strncmp(text, "tcp://", 6) == 0 ? "; is enableServiceLinks on?" : "");
+                hint_for(k, text));
 }
 
 static bool number_read(const struct key *k, const char *text, long long *ret)
 {
-    bool ok = k->kind == KIND_DURATION ? duration_parse(text, ret)
-              : k->kind == KIND_BYTES  ? bytes_parse(text, ret)
-                                       : number_parse(text, ret);
+    int64_t quantity;
+    bool ok = number_parse(text, ret); /* without a unit: milliseconds or bytes */
+    if ((k->kind == KIND_DURATION && typed_duration(text, &quantity) == TYPED_GOOD) ||
+        (k->kind == KIND_BYTES && typed_size(text, &quantity) == TYPED_GOOD)) {
+        *ret = quantity;
+        ok = true;
+    }
     return ok && *ret >= k->min && *ret <= k->max;
 }
 
@@ -258,7 +172,7 @@ static enum err names_from_text(struct build *b, const struct key *k, char *text
     unsigned n = 0;
     char *save = NULL;
     for (char *s = strtok_r(text, ",", &save); s && n <= LIST_MOST; s = strtok_r(NULL, ",", &save))
-        names[n++] = s;
+        names[n++] = typed_trim(&b->arena, s);
     return value_set_names(b, k, names, n, where, why);
 }
 
@@ -274,15 +188,33 @@ static enum err peers_from_text(struct build *b, const struct key *k, char *text
         if (!equals)
             return fail(why, ERR_BAD_REQUEST, "%s: expected 1=host:port,2=host:port", where);
         *equals = '\0';
-        enum err e = value_peer(s, equals + 1, &peers[n++], where, why);
+        enum err e =
+            value_peer(typed_trim(&b->arena, s), typed_trim(&b->arena, equals + 1), &peers[n++], where, why);
         if (e)
             return e;
     }
     return value_set_peers(b, k, peers, n, where, why);
 }
 
-enum err value_set(struct build *b, const struct key *k, const char *text, const char *where, struct why *why)
+/* Removes what people add without meaning it. In a text or a secret, spaces can be meant. */
+static const char *text_tidy(struct build *b, const struct key *k, const char *text)
 {
+    if (k->kind == KIND_TEXT || k->kind == KIND_SECRET) {
+        size_t n = strlen(text += typed_mark(text, strlen(text)));
+        while (n && (text[n - 1] == '\n' || text[n - 1] == '\r'))
+            n--; /* editors and echo add a newline */
+        return arena_strndup(&b->arena, text, n);
+    }
+    char *tidy = k->kind == KIND_LEVEL ? typed_word(&b->arena, text) : typed_trim(&b->arena, text);
+    for (size_t n = strlen(tidy); k->kind == KIND_URL && n && tidy[n - 1] == '/'; n--)
+        tidy[n - 1] = '\0';
+    return tidy;
+}
+
+enum err value_set(struct build *b, const struct key *k, const char *typed, const char *where,
+                   struct why *why)
+{
+    const char *text = text_tidy(b, k, typed);
     void *field = (char *)&b->config + k->offset;
     long long number;
     if (is_number(k->kind)) {
@@ -297,8 +229,8 @@ enum err value_set(struct build *b, const struct key *k, const char *text, const
         else
             *(const char **)field = arena_strdup(&b->arena, text);
     } else if (k->kind == KIND_BOOL) {
-        bool on = strcmp(text, "true") == 0;
-        if (!on && strcmp(text, "false") != 0)
+        bool on;
+        if (typed_switch(text, &on) != TYPED_GOOD)
             return refuse(k, text, where, why);
         if (k->place == PLACE_STORAGE)
             store_json(b, k, json_boolean(on));

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/policy/cooldown.h"
@@ -107,13 +107,6 @@ static bool is_word(const char *words, const char *text)
     return false;
 }
 
-static bool is_duration(const char *text)
-{
-    uint64_t ms;
-
-    return text && clock_parse_duration(text, &ms) && ms <= (uint64_t)COOLDOWN_AGE_MOST_MS;
-}
-
 static bool is_list(const json_t *v, size_t least)
 {
     const json_t *item;
@@ -140,8 +133,7 @@ static const char *expected(const struct repo_field *f, const json_t *v)
     case FIELD_WORD: return is_word(f->words, text) ? NULL : "one of: ";
     case FIELD_SWITCH: return json_is_boolean(v) ? NULL : "true or false";
     case FIELD_NUMBER: return n >= 0 && n <= f->most ? NULL : "a number from 0 to ";
-    case FIELD_BYTES: return n > 0 ? NULL : "a number of bytes";
-    case FIELD_DURATION: return is_duration(text) ? NULL : "a duration like \"1h\", \"10m\" or \"PT1H\"";
+    case FIELD_BYTES: return n > 0 ? NULL : "a number of bytes, or a size like \"10GB\"";
     case FIELD_LIST: return is_list(v, 0) ? NULL : "a list of at most 256 strings";
     case FIELD_MEMBERS: return is_list(v, 1) ? NULL : "a list of 1 to 256 repositories";
     case FIELD_STORAGE: return text ? NULL : "the name of a storage alias";
@@ -154,13 +146,70 @@ static enum err value_check(const struct checking *c, const struct repo_field *f
 {
     const char *wanted = expected(f, v);
     char number[24] = "";
+    int64_t ignored;
 
+    if (f->type == FIELD_DURATION)
+        return typed_duration_check(f->name, json_string_value(v), 0, COOLDOWN_AGE_MOST_MS, &ignored, c->why);
+    if (f->type == FIELD_BYTES && typed_size(json_string_value(v), &ignored) == TYPED_AMBIGUOUS)
+        return fail(c->why, ERR_BAD_REQUEST, "'%s' is ambiguous. " TYPED_SIZE_DOUBT, f->name);
     if (!wanted)
         return OK;
     if (f->type == FIELD_NUMBER)
         snprintf(number, sizeof number, "%lld", (long long)f->most);
     return fail(c->why, ERR_BAD_REQUEST, "'%s' must be %s%s%s", f->name, wanted,
                 f->type == FIELD_WORD ? f->words : "", number);
+}
+
+/* --- what people type --- */
+
+static json_t *understood(struct arena *a, enum field_type type, const char *text)
+{
+    char room[TYPED_DURATION_ROOM];
+    int64_t number;
+    bool on;
+
+    switch (type) {
+    case FIELD_WORD: return json_string(typed_word(a, text));
+    case FIELD_TIME: return json_string(typed_trim(a, text));
+    case FIELD_SWITCH: return typed_switch(text, &on) == TYPED_GOOD ? json_boolean(on) : NULL;
+    case FIELD_NUMBER:
+    case FIELD_BYTES: return typed_size(text, &number) == TYPED_GOOD ? json_integer(number) : NULL;
+    case FIELD_DURATION: return json_string(typed_duration_stored(text, room));
+    default: return NULL;
+    }
+}
+
+void field_understand(struct arena *a, enum field_type type, json_t *object, const char *key)
+{
+    json_t *value = json_object_get(object, key), *better, *item;
+    size_t i;
+
+    if (json_is_string(value) && (better = understood(a, type, json_string_value(value))))
+        json_object_set_new(object, key, better);
+    json_array_foreach (value, i, item) {
+        if (type == FIELD_LIST && json_is_string(item))
+            json_string_set(item, typed_trim(a, json_string_value(item)));
+        if (type == FIELD_RULES) {
+            field_understand(a, FIELD_DURATION, item, "older_than");
+            field_understand(a, FIELD_DURATION, item, "unused_for");
+            field_understand(a, FIELD_NUMBER, item, "keep_versions");
+        }
+    }
+}
+
+void repository_understand(struct arena *a, json_t *repo, const struct repo_field *more)
+{
+    struct checking c = checking_of(json_string_value(json_object_get(repo, "type")), more, NULL);
+
+    for (unsigned t = 0; t < 2; t++)
+        for (const struct repo_field *f = c.tables[t]; f && f->name; f++) {
+            json_t *object = repo;
+            const char *key = f->name;
+            for (const char *dot; (dot = strchr(key, '.')); key = dot + 1)
+                object = json_object_getn(object, key, (size_t)(dot - key));
+            if (f->kinds & c.kind)
+                field_understand(a, f->type, object, key);
+        }
 }
 
 /* --- objects --- */
@@ -178,7 +227,11 @@ static enum err object_check(const struct checking *c, const json_t *object, con
         const struct repo_field *f = NULL;
         if (snprintf(key, sizeof key, "%s%s%s", inside, *inside ? "." : "", name) < KEY_MOST)
             f = field_find(c, key, &inner);
-        if (f)
+        if ((f || inner) && strchr(name, '.')) /* nobody would read it */
+            e = fail(c->why, ERR_BAD_REQUEST,
+                     "'%s' must be written with nested objects, like {\"%.*s\": {...}}", key,
+                     (int)strcspn(name, "."), name);
+        else if (f)
             e = value_check(c, f, value);
         else if (!inner)
             e = fail(c->why, ERR_BAD_REQUEST, "'%.100s' is not a key of a repository of type %.60s", key,

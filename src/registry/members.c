@@ -96,10 +96,10 @@ void members_explain(struct http_request *req, const struct repo *repo, const st
         return;
     if (m->ours)
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,
-                "'%.100s' is a name of yours, so no upstream is asked about it", package);
+                "the name '%.100s' belongs to you, so no upstream is asked about it", package);
     else if (package)
         explain(req, "ownership", repo->name, EXPLAIN_PASSED,
-                "'%.100s' is no name of yours, so the proxies of the group may be asked", package);
+                "no hosted member owns the name '%.100s', so the proxies of the group may be asked", package);
     for (unsigned i = 0; i < m->count; i++)
         explain(req, "member", m->list[i].name, EXPLAIN_PASSED, "is asked as number %u", i + 1);
 }

@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/repository.h"
 #include "pantera/registry/document.h"
@@ -25,12 +26,7 @@ enum repo_kind repo_kind_of(const char *type)
 
 static bool ttl_read(const json_t *v, int64_t *ret_ms)
 {
-    uint64_t ms;
-
-    if (!json_is_string(v) || !clock_parse_duration(json_string_value(v), &ms))
-        return false;
-    *ret_ms = (int64_t)ms;
-    return true;
+    return typed_duration(json_string_value(v), ret_ms) != TYPED_BAD;
 }
 
 static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *repo)

@@ -27,7 +27,5 @@ bool clock_parse_http_date(const char *text, int64_t *ret_wall_ms);
 bool clock_parse_rfc3339(const char *text, int64_t *ret_wall_ms);
 /* For the times in indexes, also with a blank for the T, and without an offset. 0: not a time, or NULL. */
 int64_t rfc3339_ms(const char *text);
-/* "7d", "3h", "30m", "45s", and ISO 8601 "P7D", "PT60S", "PT2M"; false if neither. */
-bool clock_parse_duration(const char *text, uint64_t *ret_ms);
 
 #endif

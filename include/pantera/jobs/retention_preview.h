@@ -12,6 +12,7 @@
 
 struct retention_page {   /* borrowed until the callback returns */
     json_t *going, *kept; /* arrays of the schema RetentionVerdict */
+    json_t *warnings;     /* an array with a text for each suspended rule */
     const char *last;     /* `after` for the next page; NULL: this is the last page */
 };
 typedef void retention_page_cb(struct http_request *req, enum err e, const struct why *why,

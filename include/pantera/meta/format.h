@@ -35,6 +35,8 @@ struct meta_format {
     bool is_its_files;
     /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
     bool bare_tokens;
+    /* Whether clients can ask for a repository of this name. NULL: they can for all. */
+    bool (*repo_name_valid)(const char *name);
 };
 
 /* `find` gives the rules for a repository's type; NULL: there is no such type. Call it once, before the
@@ -48,6 +50,7 @@ bool types_fit(const char *type, const char *other); /* a group can have members
 const char *type_versions(const char *type);         /* or "" */
 bool type_is_its_files(const char *type);
 bool type_has_bare_tokens(const char *type);
+bool type_can_have_name(const char *type, const char *repo);
 const char *package_key(struct arena *a, const char *type, const char *package);
 /* What repositories with the same packages have in common: the family, or the format. */
 const char *type_family(struct arena *a, const char *type);

@@ -28,6 +28,8 @@ const char *repository_aad(struct arena *a, int64_t id);
  * configuration files. BAD_REQUEST says which names are allowed. Older repositories may have
  * other names (name_valid). */
 enum err repo_name_check(const char *name, struct why *why);
+/* The same, and the clients of this type must be able to ask for the name. */
+enum err repo_name_check_for(const char *type, const char *name, struct why *why);
 /* NOT_FOUND. */
 enum err repository_get(struct meta_reader *r, struct arena *a, const char *name, struct repository_row *ret);
 /* Lists repositories whose type and name contain these substrings, by name. NULL: any; ASCII

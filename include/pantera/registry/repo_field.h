@@ -9,6 +9,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "pantera/base/arena.h"
 #include "pantera/base/err.h"
 
 enum field_type {
@@ -42,6 +43,11 @@ struct repo_field {
     bool required;
 };
 
+/* Replaces what people type as `key` of the object ("10GB", "TRUE", "7 days") by the form that is stored. A
+ * value that it does not understand stays, for the check to refuse it. */
+void field_understand(struct arena *a, enum field_type type, json_t *object, const char *key);
+/* The same for all keys of the configuration `repo`. `more`: as below. */
+void repository_understand(struct arena *a, json_t *repo, const struct repo_field *more);
 /* BAD_REQUEST: the configuration `repo` has a key that neither the table for all formats nor `more` has for
  * its type, lacks a required one, or has a wrong value. `more`: the keys of its format; ends with a row
  * without a name; or NULL. */

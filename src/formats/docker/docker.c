@@ -193,7 +193,10 @@ static void call(struct http_request *req, const struct repo *repo, const char *
     enum err e;
 
     if (what == OCI_NOTHING) {
-        oci_fail(req, 404, "NAME_UNKNOWN", "'%.100s' is nothing that a registry has", path);
+        oci_fail(req, 404, "NAME_UNKNOWN",
+                 "'%.100s' is not a path of a registry; expected IMAGE/manifests/, IMAGE/blobs/, "
+                 "IMAGE/tags/list or IMAGE/referrers/",
+                 path);
         return;
     }
     if (!oci_name_valid(c->image)) {
@@ -293,6 +296,7 @@ const struct format docker_format = {
     .clients = &docker_clients,
     .rules.notation = &docker_notation,
     .rules.package_key = lower_case_key,
+    .rules.repo_name_valid = oci_name_valid,
     .aliases = docker_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = oci_error,

@@ -48,8 +48,13 @@ static enum err tags_read(struct push *p, struct arena *a, struct why *why)
         char *tag = strncmp(at, "tag=", 4) != 0 ? NULL : query_get(a, arena_strndup(a, at, n), "tag");
         if (!tag)
             continue;
-        if (p->tag_count == TAGS_LIMIT || !oci_tag_valid(tag))
-            return fail(why, ERR_BAD_REQUEST, "a tag= is none, or there are more than %d", TAGS_LIMIT);
+        if (p->tag_count == TAGS_LIMIT)
+            return fail(why, ERR_BAD_REQUEST, "one push can set at most %d tags", TAGS_LIMIT);
+        if (!oci_tag_valid(tag))
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.130s' is not a valid tag: use at most 128 letters, digits, '_', '.' and '-', and "
+                        "do not begin with '.' or '-'",
+                        tag);
         p->tags[p->tag_count++] = tag;
     }
     return OK;

@@ -446,7 +446,8 @@ static void upload_put(struct oci_call *c, const struct repo *repo, const struct
     struct oci_digest digest;
 
     if (!text || !oci_digest_parse(text, &digest))
-        oci_fail(c->req, 400, "DIGEST_INVALID", "?digest= says what it is: '%.140s' is none",
+        oci_fail(c->req, 400, "DIGEST_INVALID",
+                 "the parameter 'digest' must be the upload's digest, like sha256:HEX, but is '%.140s'",
                  text ? text : "");
     else if (!chunk_in_order(c, session))
         return;

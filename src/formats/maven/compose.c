@@ -60,7 +60,10 @@ static enum err metadata_compose(const struct document_request *q, const struct 
     }
     maven_metadata_finish(&all);
     if (maven_metadata_empty(&all))
-        return fail(why, ERR_NOT_FOUND, "nothing of '%.200s' may be had", q->path);
+        return fail(why, ERR_NOT_FOUND,
+                    "'%.200s' lists no version that is available; `pantera explain` tells whether a block or "
+                    "a cooldown hides them",
+                    q->path);
     maven_metadata_render(&all, ret);
     if ((e = buf_err(ret)))
         return e;

@@ -7,6 +7,7 @@
 #include "pantera/archive.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/typed.h"
 #include "src/formats/npm/npm.h"
 
 #define MANIFEST_LIMIT MIB(4)
@@ -66,7 +67,7 @@ enum err npm_tarball_read(int fd, struct arena *a, json_t **ret_manifest, struct
         e = fail(why, ERR_BAD_REQUEST, "the tarball holds no package.json");
     if (!e) {
         const char *text = l.manifest.data;
-        size_t mark = l.manifest.length >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+        size_t mark = typed_mark(text, l.manifest.length);
         *ret_manifest =
             json_in(a, json_read_foreign(text ? text + mark : "", l.manifest.length - mark, 0, NULL));
         if (!json_is_object(*ret_manifest))

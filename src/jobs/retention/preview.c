@@ -74,6 +74,8 @@ static void page_fill(struct preview *p)
 
     if (!rules)
         return;
+    for (unsigned i = 0; i < rules->warning_count; i++)
+        json_array_append_new(p->page.warnings, json_string(rules->warnings[i]));
     const char **names = arena_alloc(a, PAGE_PACKAGES * sizeof *names);
     unsigned count = retention_packages(reader, a, rules, p->after, PAGE_PACKAGES, names);
     judge_init(&judge, &p->job, rules, time_settled(reader));
@@ -138,7 +140,9 @@ void retention_preview(struct http_request *req, const char *repo, const char *a
     p->repo = arena_strdup(a, repo);
     p->after = arena_strdup(a, after);
     p->all_kept = all_kept;
-    p->page = (struct retention_page){ json_in(a, json_array()), json_in(a, json_array()), NULL };
+    p->page = (struct retention_page){ .going = json_in(a, json_array()),
+                                       .kept = json_in(a, json_array()),
+                                       .warnings = json_in(a, json_array()) };
     p->done = done;
     (void)tether_tie_until(p, req, &p->req, on_client_gone);
     if (atomic_fetch_add(&running, 1) < PREVIEWS_MOST && pthread_create(&thread, NULL, thread_main, p) == 0) {

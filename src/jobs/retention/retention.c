@@ -213,6 +213,10 @@ static enum err repository_run(struct run *r, struct why *why)
         log_info("jobs", "retention leaves repository '%s' as it is: %s", r->rules->repo, refusal.text);
         return OK;
     }
+    for (unsigned i = 0; i < r->rules->warning_count; i++) {
+        log_warn("jobs", "retention: %s", r->rules->warnings[i]);
+        job_add(r->job, "suspended_rules", 1);
+    }
     json_object_set_new(r->job->progress, "repository", json_string(r->rules->repo));
     judge_init(&r->judge, r->job, r->rules, r->now_ms);
     e = since_ms ? apply_to_changed(r, since_ms, why) : apply_to_all(r, why);

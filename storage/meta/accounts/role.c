@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -154,6 +155,8 @@ enum err op_role_put(struct txn *t, const json_t *args, json_t **ret_result, str
         return fail(why, ERR_FORBIDDEN,
                     "no permission: your roles don't grant '%s' in 'api_role_permissions'",
                     found ? "update" : "create");
+    if (!found && (e = typed_name_check(name, why)))
+        return e;
     bool had_admin = makes_an_admin(t, name);
     char *dumped = json_dumps(permissions, JSON_COMPACT);
     check(dumped != NULL);

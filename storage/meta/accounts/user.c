@@ -8,6 +8,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/artifacts/objects.h"
@@ -218,6 +219,8 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
         return fail(why, ERR_FORBIDDEN,
                     "no permission: your roles don't grant '%s' in 'api_user_permissions'",
                     old.found ? "update" : "create");
+    if (!old.found && (e = typed_name_check(name, why)))
+        return e;
     bool had_admin = admin_remains(t);
     e = old.found ? user_update(t, args, name) : user_insert(t, args, name);
     if (!e && old.found && arg_text(args, "password"))

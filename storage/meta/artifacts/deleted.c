@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/format.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -14,21 +15,16 @@
 
 static bool period_read(const char *text, int64_t *ret_ms)
 {
-    uint64_t ms;
-
-    if (!text || !clock_parse_duration(text, &ms) || !ms || ms > PERIOD_MOST_MS)
-        return false;
-    *ret_ms = (int64_t)ms;
-    return true;
+    return typed_duration(text, ret_ms) != TYPED_BAD && *ret_ms && *ret_ms <= PERIOD_MOST_MS;
 }
 
 enum err deleted_check(const json_t *period, struct why *why)
 {
     int64_t ms;
 
-    if (!period || period_read(json_string_value(period), &ms))
-        return OK;
-    return fail(why, ERR_BAD_REQUEST, "'keep_deleted' must be a duration like \"14d\", of at most 366 days");
+    return period
+               ? typed_duration_check("keep_deleted", json_string_value(period), 1, PERIOD_MOST_MS, &ms, why)
+               : OK;
 }
 
 /* --- reading --- */

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/format.h"
 #include "pantera/meta/repository.h"
 #include "storage/meta/artifacts/objects.h"
@@ -26,17 +26,9 @@ static enum err duration_read(const json_t *rule, const char *key, int64_t most_
                               int64_t *ret_ms, struct why *why)
 {
     const json_t *value = json_object_get(rule, key);
-    uint64_t ms = 0;
 
-    if (!value)
-        return OK;
     *ret_text = json_string_value(value);
-    if (!*ret_text || !clock_parse_duration(*ret_text, &ms) || !ms || ms > (uint64_t)most_ms)
-        return fail(why, ERR_BAD_REQUEST,
-                    "'retention': %s must be a duration like \"30d\", of at most %d days", key,
-                    (int)(most_ms / DAY_MS));
-    *ret_ms = (int64_t)ms;
-    return OK;
+    return value ? typed_duration_check(key, *ret_text, 1, most_ms, ret_ms, why) : OK;
 }
 
 static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
@@ -50,13 +42,13 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
         known += json_object_get(rule, keys[i]) != NULL;
     if (!known || known != json_object_size(rule) || (known == 1 && match))
         return fail(why, ERR_BAD_REQUEST,
-                    "'retention': a rule has older_than, unused_for or keep_versions, and perhaps match");
+                    "a rule has older_than, unused_for or keep_versions, and perhaps match");
     ret->match = json_string_value(match);
     if (match && (!ret->match || !*ret->match || strlen(ret->match) > LIMIT_PATH))
-        return fail(why, ERR_BAD_REQUEST, "'retention': match must be a pattern like \"*-SNAPSHOT/*\"");
+        return fail(why, ERR_BAD_REQUEST, "match must be a pattern like \"*-SNAPSHOT/*\"");
     ret->keep_versions = json_integer_value(keep);
     if (keep && (ret->keep_versions < 1 || ret->keep_versions > INT32_MAX))
-        return fail(why, ERR_BAD_REQUEST, "'retention': keep_versions must be a number from 1");
+        return fail(why, ERR_BAD_REQUEST, "keep_versions must be a number from 1");
     e = duration_read(rule, "older_than", 36500 * DAY_MS, &ret->older_than, &ret->older_ms, why);
     return e ? e
              : duration_read(rule, "unused_for", UNUSED_DAYS_MOST * DAY_MS, &ret->unused_for, &ret->unused_ms,
@@ -66,6 +58,7 @@ static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct
 static enum err rules_read(const json_t *rules, struct retention *ret, struct why *why)
 {
     const json_t *rule;
+    struct why cause;
     enum err e = OK;
     size_t i;
 
@@ -73,9 +66,25 @@ static enum err rules_read(const json_t *rules, struct retention *ret, struct wh
         return fail(why, ERR_BAD_REQUEST, "'retention' must be an array of at most %d rules",
                     RETENTION_RULES);
     json_array_foreach ((json_t *)rules, i, rule)
-        if (!e)
-            e = rule_read(rule, &ret->rules[ret->count++], why);
+        if (!e && (e = rule_read(rule, &ret->rules[ret->count++], &cause)))
+            fail(why, e, "'retention', rule %zu: %s", i + 1, cause.text);
     return e;
+}
+
+/* Earlier releases accepted rules that are refused today, such as one with "6M". Such a rule could delete
+ * what its author wanted to keep, so it waits until somebody corrects it. */
+static void stored_rules_read(struct arena *a, const json_t *rules, struct retention *ret)
+{
+    struct why cause;
+
+    for (size_t i = 0; i < json_array_size(rules) && i < RETENTION_RULES; i++) {
+        struct retention_rule rule = { 0 };
+        if (rule_read(json_array_get(rules, i), &rule, &cause) == OK)
+            ret->rules[ret->count++] = rule;
+        else
+            ret->warnings[ret->warning_count++] =
+                arena_printf(a, "rule %zu of repository '%s' is suspended: %s", i + 1, ret->repo, cause.text);
+    }
 }
 
 enum err retention_check(const json_t *rules, struct why *why)
@@ -107,7 +116,7 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
         return NULL;
     arena_on_release(a, json_release, config); /* the rules borrow its strings */
     rules = json_object_get(json_object_get(config, "repo"), "retention");
-    if (json_array_size(rules) == 0 || rules_read(rules, t, NULL))
+    if (json_array_size(rules) == 0)
         return NULL;
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);
     check(text != NULL);
@@ -116,6 +125,7 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
     t->repo_id = row.id;
     t->repo = row.name;
     t->type = row.type;
+    stored_rules_read(a, rules, t);
     t->noted_ms = noted_since(r);
     t->folder = type_is_proxy(row.type) ? "" : type_versions(row.type); /* what goes is fetched again */
     return t;
@@ -277,6 +287,8 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
 
     if (!now_ms)
         return "the cluster's time is not settled yet";
+    if (!t->count)
+        return "all rules are suspended";
     for (unsigned i = 0; i < t->count; i++) {
         const struct retention_rule *rule = &t->rules[i];
         enum point point = point_missed(t, rule, f, now_ms);

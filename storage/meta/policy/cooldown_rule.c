@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
 
 #define MINUTE_MS 60000ll
@@ -12,28 +13,27 @@
 #define CONTACT_MOST 80 /* error messages include it, and they are short */
 #define DEFAULT_AGE_MS (7ll * 24 * 60 * MINUTE_MS)
 
-bool cooldown_parse_age(const char *text, int64_t *ret_ms)
+static bool age_read(const char *text, int64_t *ret_ms)
 {
-    uint64_t ms;
+    int64_t ms;
 
-    if (!text || !clock_parse_duration(text, &ms) || ms < (uint64_t)MINUTE_MS ||
-        ms > (uint64_t)COOLDOWN_AGE_MOST_MS || ms % (uint64_t)MINUTE_MS)
+    if (typed_duration(text, &ms) == TYPED_BAD || ms < MINUTE_MS || ms > COOLDOWN_AGE_MOST_MS ||
+        ms % MINUTE_MS)
         return false;
-    *ret_ms = (int64_t)ms;
+    *ret_ms = ms;
     return true;
 }
 
-char *cooldown_format_age(int64_t age_ms, char ret_text[32])
+static enum err age_check(const char *where, const char *key, const char *text, struct why *why)
 {
-    long long minutes = (long long)(age_ms / MINUTE_MS);
+    char name[128];
+    int64_t ms;
 
-    if (minutes % (24 * 60) == 0)
-        snprintf(ret_text, 32, "%lldd", minutes / (24 * 60));
-    else if (minutes % 60 == 0)
-        snprintf(ret_text, 32, "%lldh", minutes / 60);
-    else
-        snprintf(ret_text, 32, "%lldm", minutes);
-    return ret_text;
+    snprintf(name, sizeof name, "%s%s", where, key);
+    enum err e = typed_duration_check(name, text, MINUTE_MS, COOLDOWN_AGE_MOST_MS, &ms, why);
+    if (!e && ms % MINUTE_MS)
+        return fail(why, ERR_BAD_REQUEST, "'%s' must be a duration of whole minutes", name);
+    return e;
 }
 
 static const char *const unknowns[] = {
@@ -84,11 +84,7 @@ static enum err key_check(const char *key, const json_t *value, const char *wher
                         "time like \"2026-03-22T10:00:00Z\"",
                         where);
     } else if (strcmp(key, "minimum_allowed_age") == 0 || strcmp(key, "duration") == 0) {
-        if (!cooldown_parse_age(text, &ms))
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%s%s' must be a duration like \"7d\", \"3h\", \"30m\" or "
-                        "\"P7D\", from a minute to ten years",
-                        where, key);
+        return age_check(where, key, text, why);
     } else {
         *ret_known = false;
     }
@@ -168,7 +164,7 @@ static struct cooldown_rule rule_read(const json_t *rule, struct cooldown_rule o
 
     if (json_is_boolean(enabled))
         otherwise.enabled = json_is_true(enabled);
-    cooldown_parse_age(json_string_value(json_object_get(rule, AGE)), &otherwise.age_ms);
+    age_read(json_string_value(json_object_get(rule, AGE)), &otherwise.age_ms);
     unknown_parse(json_string_value(json_object_get(rule, "unknown")), &otherwise.unknown);
     if (json_is_null(frozen)) /* null ends an inherited freeze */
         otherwise.frozen_ms = 0;
@@ -195,7 +191,7 @@ struct cooldown_rule cooldown_rule(const json_t *config, const char *type, const
     if (!type_is_proxy(type))
         return (struct cooldown_rule){ .enabled = false, .age_ms = rule.age_ms };
     /* A repository with its own duration or freeze wants cooldown. */
-    if (cooldown_parse_age(json_string_value(json_object_get(own, "duration")), &rule.age_ms) ||
+    if (age_read(json_string_value(json_object_get(own, "duration")), &rule.age_ms) ||
         json_is_string(json_object_get(own, "frozen_at")))
         rule.enabled = true;
     return rule_read(own, rule);
@@ -234,7 +230,7 @@ static json_t *rule_describe(struct cooldown_rule rule)
     char text[32];
 
     return json_pack("{s:b, s:s}", "enabled", rule.enabled, "minimum_allowed_age",
-                     cooldown_format_age(rule.age_ms, text));
+                     typed_duration_text(rule.age_ms, text));
 }
 
 json_t *cooldown_config_describe(const json_t *config)

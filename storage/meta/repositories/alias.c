@@ -8,6 +8,7 @@
 #include "pantera/base/buf.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -181,6 +182,8 @@ enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, st
             goto out;
     }
     old = config_before(t, scope, name, &hidden);
+    if (!old && (e = typed_name_check(name, why)))
+        goto out;
     if (old && !same_location(old, config) && (e = relocate(t, store, why)))
         goto out;
     e = secrets_seal(a, txn_seal_key(t), alias_aad(a, store), config, old, why);

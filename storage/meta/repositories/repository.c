@@ -298,7 +298,8 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
         goto out;
     }
     exists = current_get(t, name, &row);
-    if ((e = exists ? OK : repo_name_check(name, why)) || (e = expect_check(t, args, &row, exists, why)))
+    if ((e = exists ? OK : repo_name_check_for(type, name, why)) ||
+        (e = expect_check(t, args, &row, exists, why)))
         goto out;
     id = exists ? row.id : counter_next(t, "repository");
     if ((e = storage_check(t, id, arg_text(args, "storage"), why)) ||
@@ -443,7 +444,7 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
         return e;
     if (!current_get(t, name, &row))
         return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name);
-    if ((e = target_hidden(t, args, &row, why)))
+    if ((e = target_hidden(t, args, &row, why)) || (e = repo_name_check_for(row.type, new_name, why)))
         return e;
     if (strcmp(name, new_name) == 0)
         return OK;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/format.h"
 #include "pantera/meta/repository.h"
 
 static bool in_repo_name(char c)
@@ -38,5 +39,25 @@ enum err repo_name_check(const char *name, struct why *why)
                     "'.', '_' and '-', for example '%s'",
                     name, better);
     }
-    return repo_name_reserved(name) ? fail(why, ERR_BAD_REQUEST, "'%.60s' is a reserved name", name) : OK;
+    if (*name == '.')
+        return fail(why, ERR_BAD_REQUEST, "'%.60s' is a reserved name: remove the dot at its start", name);
+    if (repo_name_reserved(name))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%s' is a reserved name, because the server has addresses of its own below /%s/; use "
+                    "'%s-main', for example",
+                    name, name, name);
+    return OK;
+}
+
+enum err repo_name_check_for(const char *type, const char *name, struct why *why)
+{
+    char better[40];
+    enum err e = repo_name_check(name, why);
+    if (e || type_can_have_name(type, name))
+        return e;
+    repo_name_suggest(name, better, sizeof better);
+    return fail(why, ERR_BAD_REQUEST,
+                "clients of a %.40s repository can't ask for '%.60s': use lower-case letters and digits with "
+                "'-' between them, for example '%s'",
+                type, name, type_can_have_name(type, better) ? better : "my-repo");
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Dates as HTTP writes and reads them (RFC 9110 §5.6.7), durations, and clocks that go forward. */
+/* Dates as HTTP writes and reads them (RFC 9110 §5.6.7), and clocks that go forward. */
 #include "pantera/base/clock.h"
 
 #include <string.h>
@@ -157,54 +157,6 @@ static void dates_survive_a_round_trip(void **state)
     }
 }
 
-static void durations_are_read(void **state)
-{
-    static const struct {
-        const char *text;
-        uint64_t ms;
-    } cases[] = {
-        { "7d", 604800000 },   { "3h", 10800000 },      { "30m", 1800000 },   { "45s", 45000 },
-        { "500ms", 500 },      { "2w", 1209600000 },    { "1h30m", 5400000 }, { "0s", 0 },
-        { "P7D", 604800000 },  { "PT60S", 60000 },      { "PT2M", 120000 },   { "P1DT12H", 129600000 },
-        { "P2W", 1209600000 }, { "PT1H1M1S", 3661000 },
-    };
-    static const char *const bad[] = {
-        "",
-        "7",
-        "d",
-        "7x",
-        "-7d",
-        "+7d",
-        " 7d",
-        "7d ",
-        "7 d",
-        "1.5h",
-        "P",
-        "PT",
-        "P1M",
-        "P1Y",
-        "7D7",
-        "PT7",
-        "ms",
-        "0x10s",
-        "99999999999999999999s",
-        "18446744073709551615s",
-        "1099511627776w",
-        "9007199254740992s",
-    };
-    for (size_t i = 0; i < COUNT(cases); i++) {
-        uint64_t ms = 1;
-        assert_true(clock_parse_duration(cases[i].text, &ms));
-        assert_true(ms == cases[i].ms);
-    }
-    for (size_t i = 0; i < COUNT(bad); i++) {
-        uint64_t ms = 42;
-        if (clock_parse_duration(bad[i], &ms))
-            fail_msg("accepted: '%s'", bad[i]);
-        assert_true(ms == 42);
-    }
-}
-
 static void clocks_go_forward(void **state)
 {
     uint64_t last = clock_mono_us();
@@ -227,7 +179,6 @@ int main(void)
         cmocka_unit_test(rfc3339_is_read),
         cmocka_unit_test(an_index_may_omit_the_colon_of_an_offset),
         cmocka_unit_test(dates_survive_a_round_trip),
-        cmocka_unit_test(durations_are_read),
         cmocka_unit_test(clocks_go_forward),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

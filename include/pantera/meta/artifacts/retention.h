@@ -33,6 +33,8 @@ struct retention {
     const char *folder;             /* only files below such a folder are versions ("/_tags/"); "": all */
     struct retention_rule rules[RETENTION_RULES];
     unsigned count;
+    const char *warnings[RETENTION_RULES]; /* one for each stored rule that is suspended */
+    unsigned warning_count;
 };
 
 struct retention_file {

@@ -68,8 +68,6 @@ enum err cooldown_config_check(const json_t *body, struct why *why);
 /* The configuration for an answer: complete, with durations as "7d", "3h", "30m". A new
  * reference. */
 json_t *cooldown_config_describe(const json_t *config);
-bool cooldown_parse_age(const char *text, int64_t *ret_ms); /* whole minutes, at least one */
-char *cooldown_format_age(int64_t age_ms, char ret_text[32]);
 
 struct cooldown_state {
     bool allowed;    /* by a person */
