@@ -78,6 +78,30 @@ void registry_count(struct http_request *req, const struct repo *repo)
     http_on_end(req, visit_ends, v);
 }
 
+static void hit_ends(void *arg)
+{
+    const struct visit *v = arg;
+
+    if (v->place)
+        atomic_fetch_add_explicit(&v->place->counts[FIGURE_SAVED_BYTES], v->req->bytes_out,
+                                  memory_order_relaxed);
+}
+
+struct visit *saving_begin(struct http_request *req, const struct repo *repo)
+{
+    struct visit *v = arena_alloc(&req->arena, sizeof *v);
+
+    *v = (struct visit){ req, req->explanation ? NULL : place_of(repo) };
+    http_on_end(req, hit_ends, v);
+    return v;
+}
+
+void saving_cancel(struct visit *v)
+{
+    if (v)
+        v->place = NULL;
+}
+
 /* Writes a label's value. A repository's name may have quotes. */
 static void put_name(struct buf *b, const char *name)
 {
@@ -101,12 +125,17 @@ static void put_one(struct buf *b, const char *metric, const struct place *p, co
 
 static void put_places(struct buf *b)
 {
-    static const char *const cache[] = { "hit", "miss", "stale", "negative" };
+    static const char *const cache[] = { "hit", "miss", "stale", "negative", "expired" };
     static const struct {
         enum figure figure;
         const char *metric, *help;
     } sums[] = {
         { FIGURE_BYTES, "pantera_proxy_upstream_bytes_total", "Bytes of bodies from upstream." },
+        { FIGURE_SAVED_BYTES, "pantera_proxy_saved_bytes_total", "Bytes of responses from cached files." },
+        { FIGURE_EVICTED, "pantera_proxy_evictions_total", "Files that were evicted from a full cache." },
+        { FIGURE_EVICTED_BYTES, "pantera_proxy_evicted_bytes_total", "Bytes of evicted files." },
+        { FIGURE_KEPT, "pantera_proxy_vanished_total",
+          "Evictions left out because upstream lacks the file." },
         { FIGURE_REQUESTS, "pantera_repository_requests_total", "Requests by repository." },
         { FIGURE_RECEIVED, "pantera_repository_received_bytes_total", "Bytes of request bodies." },
         { FIGURE_SENT, "pantera_repository_sent_bytes_total", "Bytes of responses." },

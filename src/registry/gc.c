@@ -22,7 +22,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/time.h"
 #include "pantera/meta/token.h"
-#include "src/registry/internal.h"
+#include "src/registry/proxy/evict.h"
 
 enum { GC_BATCH = 100, GC_PARALLEL = 8, SWEEP_LIMIT = 500, HOUSEKEEPING_MS = 1000, STUCK_MOST = 500 };
 
@@ -35,6 +35,7 @@ struct gc_delete {
 
 struct gc {
     struct registry *registry;
+    struct evictor *evictor;
     uv_timer_t timer;
     uint64_t due_ms;
     bool running, stopped;
@@ -291,8 +292,10 @@ static void on_timer(uv_timer_t *timer)
         return;
     keys_tick(&gc->registry->worker->loop); /* on every node */
     audit_tick(gc->registry->worker->cluster, &gc->registry->worker->loop);
-    if (leads(gc))
+    if (leads(gc)) {
         housekeeping(gc->registry->worker);
+        evictor_tick(gc->evictor);
+    }
     gc_ripen(gc);
     if (gc->running || clock_mono_ms() < gc->due_ms || !leads(gc))
         return;
@@ -307,6 +310,7 @@ void registry_gc_start(struct registry *r)
 
     check(gc != NULL);
     gc->registry = r;
+    gc->evictor = evictor_new(r->worker);
     r->gc = gc;
     arena_init(&gc->arena);
     check(uv_timer_init(&r->worker->loop.uv, &gc->timer) == 0);
@@ -333,5 +337,6 @@ void registry_gc_stop(struct registry *r)
         return;
     r->gc = NULL;
     gc->stopped = true;
+    evictor_free(gc->evictor);
     uv_close((uv_handle_t *)&gc->timer, on_closed);
 }

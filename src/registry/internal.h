@@ -19,8 +19,11 @@ struct repo_rules {
     /* proxies */
     struct upstream_remote *remotes; /* in the order of requests */
     unsigned remote_count;
-    int64_t document_ttl_ms; /* how long a cached index is fresh */
-    int64_t missing_ttl_ms;  /* how long a 404 is remembered; 0: not at all */
+    int64_t document_ttl_ms;   /* how long a cached index is fresh */
+    int64_t missing_ttl_ms;    /* how long a 404 is remembered; 0: not at all */
+    int64_t document_grace_ms; /* how long an expired index is served while it is refreshed */
+    bool keeps_vanished;       /* cache.keep_vanished */
+    bool has_quota;            /* its own, or that of all proxies */
     /* groups */
     const char **members;
     unsigned member_count;
@@ -169,6 +172,16 @@ struct downloads *downloads_new(struct worker *w);
 void downloads_free(struct downloads *d);
 /* `counts` false: the file is in use, but its bytes were not asked for. */
 void downloads_note(struct downloads *d, struct warm_entry *e, bool counts);
+/* The server has read a proxy's index. That is a use for eviction, but not a download. */
+void downloads_note_index(struct downloads *d, struct warm_entry *e);
+/* A download of a proxy's copy that reads from the store. If the copy is evicted meanwhile, its object stays
+ * until reading_end. Borrows the entry so long. */
+struct copy_reading {
+    struct copy_reading *next, **prev;
+    const struct warm_entry *entry;
+};
+void reading_begin(struct downloads *d, struct copy_reading *r, const struct warm_entry *e);
+void reading_end(struct copy_reading *r); /* a zeroed one is fine */
 
 /* As registry_get_as. But if the object of a proxy's copy is missing from the store, the copy's
  * row is deleted, and then `lost` runs instead of a reply, unless the client has disconnected. */

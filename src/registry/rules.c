@@ -15,6 +15,8 @@
 #include "src/registry/internal.h"
 
 #define DOCUMENT_TTL_MS (10ll * 60 * 1000)
+#define GRACE_MOST_MS (10ll * 60 * 1000)
+#define GRACE_FROM_TTL_MS (60ll * 1000) /* a shorter lifetime says that clients must see upstream's state */
 #define MISSING_TTL_MS (10ll * 60 * 1000)
 
 enum repo_kind repo_kind_of(const char *type)
@@ -29,6 +31,13 @@ static bool ttl_read(const json_t *v, int64_t *ret_ms)
     return typed_duration(json_string_value(v), ret_ms) != TYPED_BAD;
 }
 
+static int64_t standard_grace_ms(int64_t ttl_ms)
+{
+    if (ttl_ms < GRACE_FROM_TTL_MS)
+        return 0;
+    return ttl_ms < GRACE_MOST_MS ? ttl_ms : GRACE_MOST_MS;
+}
+
 static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *repo)
 {
     const json_t *cache = json_object_get(repo, "cache"), *negative = json_object_get(cache, "negative");
@@ -39,6 +48,10 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
     rules->document_ttl_ms = DOCUMENT_TTL_MS;
     rules->missing_ttl_ms = MISSING_TTL_MS;
     (void)ttl_read(json_object_get(json_object_get(cache, "metadata"), "ttl"), &rules->document_ttl_ms);
+    if (!ttl_read(json_object_get(json_object_get(cache, "metadata"), "grace"), &rules->document_grace_ms))
+        rules->document_grace_ms = standard_grace_ms(rules->document_ttl_ms);
+    rules->keeps_vanished = json_is_true(json_object_get(cache, "keep_vanished"));
+    rules->has_quota = json_object_get(repo, "quota") || r->worker->config->proxies_quota;
     (void)ttl_read(json_object_get(negative, "ttl"), &rules->missing_ttl_ms);
     if (json_is_false(json_object_get(negative, "enabled")))
         rules->missing_ttl_ms = 0;

@@ -133,6 +133,7 @@ struct oci_call { /* in the request's arena, like all that its members point to 
     const char *short_image;
     enum err short_err; /* what the request for short_image gave */
     struct why short_why;
+    bool tag_moved; /* remote_manifest.c: the request has begun again because of that */
 };
 /* Finds the repository again after an asynchronous step. NULL: it was deleted; the error reply is
  * sent. */

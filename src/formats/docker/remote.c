@@ -80,6 +80,8 @@ static void on_forgotten(struct http_request *req, enum err e, const struct why 
     blob_failed(req, fail(&text, ERR_NOT_FOUND, "this is a manifest, not a blob: ask for it as one"), &text);
 }
 
+static void blob_again(struct oci_call *c, const struct repo *repo);
+
 static void on_inspected(struct work *work)
 {
     struct inspection *i = container_of(work, struct inspection, work);
@@ -96,8 +98,10 @@ static void on_inspected(struct work *work)
         return;
     if (!e && repo && manifest)
         registry_purge(req, repo, path, false, on_forgotten);
-    else if (e || !repo || !registry_get(req, repo, path, blob_failed))
+    else if (!repo || (e && e != ERR_NOT_FOUND))
         blob_failed(req, e ? e : ERR_NOT_FOUND, NULL);
+    else if (e || !registry_get(req, repo, path, blob_failed)) /* it was evicted during the inspection */
+        blob_again(req->context, repo);
 }
 
 static void on_blob_fd(enum err e, const struct why *why, int fd, int64_t size, void *arg)

@@ -226,9 +226,17 @@ static void ask_facts(struct ask *q);
 
 static void on_answer_failed(struct http_request *req, enum err e, const struct why *why)
 {
+    struct oci_call *c = req->context;
     struct why busy;
 
-    if (e == ERR_AGAIN) /* the tag moved between FACTS and ANSWER */
+    /* The tag moved between FACTS and ANSWER, as it does when a refresh in the background ends. */
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &c->repo);
+    if (e == ERR_AGAIN && repo && !c->tag_moved) {
+        c->tag_moved = true;
+        remote_manifest(c, repo);
+        return;
+    }
+    if (e == ERR_AGAIN)
         e = fail(&busy, ERR_UNAVAILABLE, "%s", why_text(why, e)), why = &busy;
     manifest_failed(req, e, why);
 }

@@ -3,7 +3,8 @@
  *
  *   hosted   the bytes that the format's `source` gives, or the artifact
  *   proxy    the cached bytes while they are fresh. After that a flight asks upstream whether they
- *            have changed. If upstream does not answer, the cached bytes are served as stale. */
+ *            have changed: in the background during the grace period, later while the request waits. If
+ *            upstream does not answer, the cached bytes are served as stale. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,6 +74,8 @@ static void on_parts(struct source *s)
         source_done(s, s->err, &s->why);
 }
 
+static void source_evicted(struct source *s);
+
 /* Takes the bytes: registry_load_keep. */
 static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
                       const struct digest_values *digests, void *arg)
@@ -86,7 +89,9 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         s->read = true;
         memcpy(s->sha256, digests->sha256, 32); /* may have changed since source_open */
     }
-    if (e)
+    if (e == ERR_NOT_FOUND && s->pub.proxied)
+        source_evicted(s);
+    else if (e)
         source_done(s, e, why);
     else if (s->document->kind->parts)
         parts_read(s, on_parts);
@@ -100,6 +105,7 @@ void source_read(struct source *s, source_cb *done, void *arg)
 
     s->done = done;
     s->arg = arg;
+    s->reading = true;
     if (s->err || s->read)
         s->done(s, s->arg);
     else if (!repo)
@@ -124,6 +130,8 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
     if (entry->row.content_type)
         s->pub.content_type = arena_strdup(&s->arena, entry->row.content_type);
     if (s->pub.proxied) {
+        if (repo_entry_of(repo)->rules.has_quota)
+            downloads_note_index(s->worker->registry->downloads, entry);
         entry_upstream(s->worker->registry, entry);
         s->pub.url = entry->url ? arena_strdup(&s->arena, entry->url) : NULL;
         s->pub.modified_ms = entry->released_ms;
@@ -176,16 +184,60 @@ static void open_cached(struct source *s, const struct repo *repo)
     struct why why = { "" };
     enum err e = open_artifact(s, repo, &why);
 
+    if (e == ERR_NOT_FOUND) {
+        source_evicted(s);
+        return;
+    }
     s->stale = stale_known(s->repo.id, s->path);
     if (!e) {
         if (!s->pub.url)
             s->pub.url = default_url(s, repo);
         open_policy(s, repo);
     }
-    source_done(s, e, &why);
+    if (!e && s->reading)
+        source_read(s, s->done, s->arg);
+    else
+        source_done(s, e, &why);
 }
 
 static void open_proxy(struct source *s, const struct repo *repo);
+
+/* The copy was there a moment ago. NOT_FOUND would say that upstream lacks it, so it is fetched again. */
+static void source_evicted(struct source *s)
+{
+    const struct repo *repo = source_repo(s);
+    struct why why;
+
+    policy_view_release(s->policy);
+    s->pub.policy = s->policy = NULL;
+    if (!repo)
+        source_done(s, ERR_NOT_FOUND, NULL);
+    else if (++s->evictions >= FETCHES_MOST)
+        source_done(s, evicted_too_often(s->path, &why), &why);
+    else
+        open_proxy(s, repo);
+}
+
+static bool is_cached(struct source *s)
+{
+    struct warm_entry *entry;
+
+    if (entry_get(s->worker->registry, s->repo.id, s->path, &entry))
+        return false;
+    warm_release(entry);
+    return true;
+}
+
+/* With cache.keep_vanished, opens the copy of a document that upstream no longer has. But if the document has
+ * another form, upstream may only have changed to that. */
+static bool open_vanished(struct source *s, const struct repo *repo)
+{
+    if (!repo_entry_of(repo)->rules.keeps_vanished || s->document->kind->instead || !is_cached(s))
+        return false;
+    fresh_note(s->repo.id, s->path);
+    open_cached(s, repo);
+    return true;
+}
 
 /* Upstream does not give the document: opens the next form of it, or fails with `e`. Object stores refuse a
  * file that they lack. */
@@ -209,7 +261,6 @@ static void on_wake(struct follower *f)
     struct source *s = ((struct source_chase *)f)->source;
     const struct repo *repo = source_repo(s);
     struct flight_view v;
-    struct warm_entry *entry;
 
     flight_look(f, &v);
     if (!v.over)
@@ -220,14 +271,15 @@ static void on_wake(struct follower *f)
         source_done(s, ERR_NOT_FOUND, NULL);
     } else if (!v.err) {
         open_cached(s, repo);
-    } else if (v.err == ERR_NOT_FOUND || entry_get(s->worker->registry, s->repo.id, s->path, &entry)) {
+    } else if (v.err == ERR_NOT_FOUND && open_vanished(s, repo)) {
+        /* the copy is served */
+    } else if (v.err == ERR_NOT_FOUND || !is_cached(s)) {
         /* A 401 for an index of many packages says that the remote needs credentials. */
         s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
         open_instead(s, repo, v.err, &v.why);
     } else {
         int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms;
-        warm_release(entry);
-        figure_add(repo, FIGURE_STALE, 1);
+        figure_add(repo, FIGURE_STALE, !s->background);
         stale_note(s->repo.id, s->path);
         fresh_note_at(s->repo.id, s->path, clock_wall_ms() - (ttl > STALE_MS ? ttl - STALE_MS : 0));
         open_cached(s, repo);
@@ -239,6 +291,7 @@ static void ask_document(struct source *s, const struct repo *repo)
     const struct document *d = s->document;
     struct flight_order o = { .path = s->path,
                               .document = true,
+                              .background = s->background,
                               .url_path = d->url_path,
                               .urls = s->urls,
                               .accept = d->accept,
@@ -341,16 +394,15 @@ static void ask_upstream(struct source *s, const struct repo *repo)
 
 /* --- opening --- */
 
-static bool is_fresh(struct source *s, const struct repo *repo)
+/* Is there a copy that upstream has confirmed less than `ttl` milliseconds ago? */
+static bool is_younger(struct source *s, int64_t ttl)
 {
-    int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms, now = clock_wall_ms();
+    int64_t now = clock_wall_ms();
     int64_t checked = fresh_ms(s->repo.id, s->path);
     struct upstream_row row;
-    struct warm_entry *entry;
 
-    if (entry_get(s->worker->registry, s->repo.id, s->path, &entry))
+    if (!is_cached(s))
         return false;
-    warm_release(entry);
     if (s->document->forever || (now - checked < ttl && checked <= now))
         return true;
     if (upstream_row_get(s->worker->reader, &s->arena, s->repo.id, s->path, &row))
@@ -361,34 +413,10 @@ static bool is_fresh(struct source *s, const struct repo *repo)
     return true;
 }
 
-static void open_proxy(struct source *s, const struct repo *repo)
-{
-    s->pub.proxied = true;
-    s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",
-                                            (unsigned long long)hash_text(s->only_remote), s->document->path)
-                             : s->document->path;
-    if (is_fresh(s, repo)) {
-        figure_add(repo, FIGURE_HIT, 1);
-        open_cached(s, repo);
-    } else if (missing_known(repo->id, s->path)) {
-        figure_add(repo, FIGURE_NEGATIVE, 1);
-        open_instead(s, repo, ERR_NOT_FOUND, NULL);
-    } else {
-        ask_upstream(s, repo);
-    }
-}
-
-struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
-                           source_cb *done, void *arg)
-{
-    return source_open_at(w, repo, d, NULL, done, arg);
-}
-
-struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
-                              const char *remote, source_cb *done, void *arg)
+static struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
+                                 source_cb *done, void *arg)
 {
     struct source *s = calloc(1, sizeof *s);
-    struct why why = { "" };
 
     check(s != NULL);
     arena_init(&s->arena);
@@ -396,23 +424,90 @@ struct source *source_open_at(struct worker *w, const struct repo *repo, const s
     s->repo = repo_ref_of(repo);
     s->document = d;
     s->path = d->path;
-    if (remote && repo_entry_of(repo)->rules.remote_count > 1)
-        s->only_remote = arena_strdup(&s->arena, remote);
     s->done = done;
     s->arg = arg;
     s->pub.repo = s->repo.name;
     s->pub.data = "";
     s->pub.kind = d->kind;
+    return s;
+}
+
+static void on_refreshed(struct source *s, void *arg)
+{
+    source_free(s);
+}
+
+/* Opens the document once more, with a source that waits for upstream and outlives the request. */
+static void refresh_begin(const struct source *expired, const struct repo *repo)
+{
+    if (flight_is_running(repo->id, expired->path) || expired->worker->registry->closing)
+        return;
+    struct source *s = source_new(expired->worker, repo, expired->document, on_refreshed, NULL);
+    struct document copy = document_copy(&s->arena, expired->document);
+    s->document = arena_memdup(&s->arena, &copy, sizeof copy);
+    s->background = true;
+    open_proxy(s, repo);
+}
+
+static void open_proxy(struct source *s, const struct repo *repo)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+
+    s->pub.proxied = true;
+    s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",
+                                            (unsigned long long)hash_text(s->only_remote), s->document->path)
+                             : s->document->path;
+    if (is_younger(s, rules->document_ttl_ms)) {
+        figure_add(repo, FIGURE_HIT, !s->background);
+        open_cached(s, repo);
+    } else if (missing_known(repo->id, s->path)) {
+        figure_add(repo, FIGURE_NEGATIVE, !s->background);
+        if (!open_vanished(s, repo))
+            open_instead(s, repo, ERR_NOT_FOUND, NULL);
+    } else if (s->takes_expired && rules->document_grace_ms &&
+               is_younger(s, rules->document_ttl_ms + rules->document_grace_ms)) {
+        figure_add(repo, FIGURE_EXPIRED, 1);
+        refresh_begin(s, repo);
+        open_cached(s, repo);
+    } else {
+        ask_upstream(s, repo);
+    }
+}
+
+static struct source *source_begin(struct source *s, const struct repo *repo)
+{
+    const struct document *d = s->document;
+    struct why why = { "" };
+
     if (repository_kind(repo) == REPO_PROXY) {
         open_proxy(s, repo);
         return s;
     }
     open_policy(s, repo);
     if (d->kind->source)
-        d->kind->source(w, repo, d->path, d->package, on_given, s);
+        d->kind->source(s->worker, repo, d->path, d->package, on_given, s);
     else
         source_done(s, open_artifact(s, repo, &why), &why);
     return s;
+}
+
+struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
+                           source_cb *done, void *arg)
+{
+    struct source *s = source_new(w, repo, d, done, arg);
+
+    s->takes_expired = true;
+    return source_begin(s, repo);
+}
+
+struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
+                              const char *remote, source_cb *done, void *arg)
+{
+    struct source *s = source_new(w, repo, d, done, arg);
+
+    if (remote && repo_entry_of(repo)->rules.remote_count > 1)
+        s->only_remote = arena_strdup(&s->arena, remote);
+    return source_begin(s, repo);
 }
 
 void source_add_to_budget(const struct document_source *s)

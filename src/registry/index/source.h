@@ -33,16 +33,21 @@ struct source {
     const char *path;         /* of a proxy's copy */
     const char *only_remote;  /* the URL of the one remote to ask; NULL: all */
     struct remote_urls *urls; /* NULL: each remote has the document at its url_path */
+    bool takes_expired;       /* a copy within its grace period will do */
+    bool background;          /* it only refreshes the copy */
+    bool reading;             /* source_read has been called */
+    unsigned evictions;       /* how often the copy was gone before it was read */
     source_cb *done;
     void *arg;
 };
 
 /* `repo` is local or a proxy, not a group. `done` runs once, maybe inside the call; then err and
- * sha256 are set. */
+ * sha256 are set. A proxy's copy that has just expired is opened at once, and refreshed in the background. */
 struct source *source_open(struct worker *w, const struct repo *repo, const struct document *d,
                            source_cb *done, void *arg);
 /* The same for a document that describes one remote of a proxy: asks only the remote with that URL (NULL:
- * all), and keeps a copy for each. */
+ * all), and keeps a copy for each. It never opens an expired copy while upstream answers, because a file that
+ * an old index lacks may exist. */
 struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
                               const char *remote, source_cb *done, void *arg);
 /* Loads the bytes of an open source. `done` runs once, maybe inside the call. */
@@ -52,6 +57,9 @@ void source_free(struct source *s); /* not while a `done` is still to run */
 /* The next page's URL from a Link header (or NULL) of the response from `base`; NULL: there is
  * none. */
 const char *url_next(struct arena *a, const char *base, const char *link);
+
+/* A copy whose strings are the arena's (locate.c). */
+struct document document_copy(struct arena *a, const struct document *d);
 
 /* Adds the bytes of a source and its parts to the budget of a format's function that reads them. */
 void source_add_to_budget(const struct document_source *s);

@@ -364,6 +364,9 @@ static void head_keep(struct flight *f, struct upstream_request *r)
     f->etag = kept(f, upstream_header(r, "etag"));
     f->last_modified = kept(f, upstream_header(r, "last-modified"));
     f->final_url = kept(f, r->url);
+    const char *asked =
+        strstr(r->path, "://") ? r->path : arena_printf(&f->arena, "%s/%s", f->remote_url, r->path);
+    f->asked_url = strcmp(asked, r->url) != 0 ? kept(f, asked) : NULL;
     f->content_type =
         f->order.content_type ? f->order.content_type : kept(f, upstream_header(r, "content-type"));
     f->released_ms = f->facts.released_ms;
@@ -411,7 +414,7 @@ static void on_head(struct upstream_request *r)
         return;
     }
     head_keep(f, r);
-    if (f->order.date) {
+    if (f->order.date || f->comparing) {
         ask_enter(f, ASK_ACCEPTED);
         return;
     }
@@ -520,6 +523,27 @@ void flight_restart(struct flight *f)
     flight_next(f);
 }
 
+/* Registries count a GET of a manifest as a pull, but not a HEAD. So a cached document whose digest upstream
+ * announces is first compared by a HEAD, if it came from the current remote. */
+static bool may_compare(struct flight *f)
+{
+    struct upstream_row row;
+
+    return f->known && f->order.digest_header && !f->bodily && !f->page &&
+           !upstream_row_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
+           strcmp(row.remote, f->remote_url) == 0;
+}
+
+static bool announces_cached(struct flight *f)
+{
+    struct artifact_row row;
+
+    announced_read(f);
+    return f->announced.kinds & DIGEST_SHA256 &&
+           !artifact_get(f->worker->reader, &f->arena, f->repo.id, f->order.path, &row) &&
+           memcmp(row.digests.sha256, f->announced.sha256, sizeof row.digests.sha256) == 0;
+}
+
 static void on_done(struct upstream_request *r)
 {
     struct flight *f = r->arg;
@@ -546,7 +570,10 @@ static void on_done(struct upstream_request *r)
         flight_dated(f);
     } else if (good && f->order.peek) {
         flight_end(f, OK, NULL);
-    } else if (flight_bodiless(f) && !f->bodily && (r->status == 405 || r->status == 501)) {
+    } else if (good && f->comparing && announces_cached(f)) {
+        flight_unchanged(f);
+    } else if (f->comparing ? good || head_is_refused(r)
+                            : flight_bodiless(f) && !f->bodily && (r->status == 405 || r->status == 501)) {
         f->bodily = true;
         flight_next(f); /* the same remote, with GET */
     } else if (good && f->next_page) {
@@ -650,6 +677,7 @@ void flight_next(struct flight *f)
     }
     const struct upstream_remote *remote = &rules->remotes[f->remote];
     f->remote_url = arena_strdup(&f->arena, remote->url);
+    f->comparing = may_compare(f);
     if (f->order.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);
     headers[n++] = "Accept-Encoding: identity"; /* digests are of the unencoded bytes */

@@ -376,7 +376,7 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     f->begun_ms = clock_mono_ms();
     f->missing_stamp = missing_stamp(f->repo.id);
     random_hex(f->token, 16);
-    figure_add(repo, FIGURE_MISS, 1);
+    figure_add(repo, FIGURE_MISS, !o->background);
     f->mine_next = r->flights;
     f->mine_prev = &r->flights;
     if (r->flights)
@@ -457,6 +457,16 @@ void flights_stop(struct registry *r)
     while (r->flights)
         flight_end(r->flights, ERR_UNAVAILABLE, &why);
     uv_close((uv_handle_t *)r->flight_timer, on_closed);
+}
+
+bool flight_is_running(int64_t repo_id, const char *path)
+{
+    uv_mutex_lock(&lock);
+    const struct flight *f = *place_of(repo_id, path);
+    while (f && (f->repo.id != repo_id || strcmp(f->order.path, path) != 0))
+        f = f->next;
+    uv_mutex_unlock(&lock);
+    return f != NULL;
 }
 
 unsigned flights_count(void)

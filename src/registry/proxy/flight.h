@@ -26,10 +26,11 @@ struct remote_urls {
 /* What to fetch. flight_join copies it. */
 struct flight_order {
     const char *path;
-    bool document; /* an index: asked for conditionally if it is cached */
-    bool date;     /* fetch only Last-Modified; `path` names the row that keeps it */
-    bool peek;     /* only find out whether upstream has the file and the policy allows it; store nothing */
-    bool paged;    /* the document may have several pages */
+    bool document;   /* an index: asked for conditionally if it is cached */
+    bool date;       /* fetch only Last-Modified; `path` names the row that keeps it */
+    bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
+    bool background; /* no client waits for it, so it is not a miss of the cache */
+    bool paged;      /* the document may have several pages */
     bool may_be_html; /* as in document_kind */
     bool resumed;     /* document_kind.resumed: fetch only what was added to the cached copy */
     const char *url_path, *accept, *content_type;
@@ -86,6 +87,21 @@ void flight_leave(struct follower *f);
 void flights_start(struct registry *r);
 void flights_stop(struct registry *r);
 unsigned flights_count(void);
+bool flight_is_running(int64_t repo_id, const char *path); /* in this process */
+
+/* A copy can be evicted between its fetch and its use. A request then fetches it again, but not forever. */
+enum { FETCHES_MOST = 3 };
+static inline enum err evicted_too_often(const char *path, struct why *why)
+{
+    return fail(why, ERR_UNAVAILABLE, "'%.150s' was evicted from the cache before it was sent; try again",
+                path);
+}
+
+/* Has the remote refused a HEAD in a way that says nothing about a GET? */
+static inline bool head_is_refused(const struct upstream_request *r)
+{
+    return r->status == 400 || r->status == 403 || r->status == 405 || r->status == 501;
+}
 
 /* --- paths that upstream does not have: missing.c; shared by the process --- */
 bool missing_known(int64_t repo_id, const char *path);
@@ -109,7 +125,12 @@ enum figure {
     FIGURE_MISS,
     FIGURE_STALE,
     FIGURE_NEGATIVE,
+    FIGURE_EXPIRED,
     FIGURE_BYTES,
+    FIGURE_SAVED_BYTES,
+    FIGURE_EVICTED,
+    FIGURE_EVICTED_BYTES,
+    FIGURE_KEPT,
     FIGURE_REQUESTS,
     FIGURE_RECEIVED,
     FIGURE_SENT,
@@ -117,5 +138,8 @@ enum figure {
 };
 enum { FIGURES = FIGURE_OUTCOMES + UPSTREAM_BLOCKED + 1 };
 void figure_add(const struct repo *repo, unsigned figure, uint64_t by);
+/* Counts the bytes of the response as saved by the proxy's cache. Call it before the reply. */
+struct visit *saving_begin(struct http_request *req, const struct repo *repo);
+void saving_cancel(struct visit *v); /* the cache does not answer after all; NULL is fine */
 
 #endif

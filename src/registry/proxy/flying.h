@@ -86,8 +86,10 @@ struct flight {
     struct why worst_why;
     struct upstream_request request;
     enum ask_state ask;
-    bool known;  /* the document is cached: ask conditionally */
-    bool bodily; /* ask for a date with GET, because the remote refuses HEAD */
+    bool known;            /* the document is cached: ask conditionally */
+    bool bodily;           /* ask the current remote with GET, because HEAD was not enough */
+    bool comparing;        /* the request is a HEAD for the digest of a cached document */
+    const char *asked_url; /* if it has redirected to final_url; else NULL */
     const char *remote_url, *final_url, *etag, *last_modified, *content_type;
     struct digest_values announced;
     int64_t released_ms;
@@ -161,7 +163,7 @@ static inline bool flight_has_claim(const struct flight *f)
 /* Asks upstream with HEAD, because nobody needs the bytes. */
 static inline bool flight_bodiless(const struct flight *f)
 {
-    return f->order.date || f->order.peek;
+    return f->order.date || f->order.peek || f->comparing;
 }
 
 #endif

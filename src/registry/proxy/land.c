@@ -16,8 +16,9 @@
 
 static json_t *upstream_args(const struct flight *f)
 {
-    return json_pack("{s:s, s:s?, s:s?, s:s?, s:I}", "remote", f->remote_url, "url", f->final_url, "etag",
-                     f->etag, "last_modified", f->last_modified, "released_ms", (json_int_t)f->released_ms);
+    return json_pack("{s:s, s:s?, s:s*, s:s?, s:s?, s:I}", "remote", f->remote_url, "url", f->final_url,
+                     "asked", f->asked_url, "etag", f->etag, "last_modified", f->last_modified, "released_ms",
+                     (json_int_t)f->released_ms);
 }
 
 static void change_good(struct flight *f, void *digests)

@@ -299,7 +299,7 @@ struct file_facts file_facts_copy(struct arena *a, const struct file_facts *fact
     return copy;
 }
 
-static struct document document_copy(struct arena *a, const struct document *d)
+struct document document_copy(struct arena *a, const struct document *d)
 {
     struct document copy = *d;
 
@@ -308,6 +308,7 @@ static struct document document_copy(struct arena *a, const struct document *d)
     copy.url_path = arena_strdup_or_null(a, d->url_path);
     copy.accept = arena_strdup_or_null(a, d->accept);
     copy.variant = arena_strdup_or_null(a, d->variant);
+    copy.file = arena_strdup_or_null(a, d->file);
     copy.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
     return copy;
 }

@@ -52,6 +52,7 @@ struct serve { /* the request's memory */
     struct index_answer *answers; /* one for each member; NULL: the file has no index */
     struct get_otherwise lost;    /* fetches a copy without object again, once */
     bool lost_once;
+    unsigned fetches; /* flights that have stored the file for this request */
     /* the error to reply with: serve_note */
     enum err err;
     struct why why;
@@ -126,13 +127,13 @@ static bool wants_here(const struct file_want *want, int64_t size)
 enum cached { CACHED_NONE, CACHED_ANSWERED, CACHED_BLOCKED, CACHED_ASK };
 
 /* Replies if the repository has the file and the policy allows it. CACHED_ASK: ask the index for
- * the file's age, then call again. */
+ * the file's age, then call again. `fetched`: the request has waited for the file, so it is not a hit. */
 static enum cached get_cached(struct http_request *req, const struct repo *repo, const struct file_want *want,
-                              int64_t told_ms, const struct get_otherwise *otherwise,
+                              int64_t told_ms, bool fetched, const struct get_otherwise *otherwise,
                               registry_fail_cb *failed, struct why *why, int64_t *ret_until_ms)
 {
     struct worker *w = worker_of(req);
-    bool proxy = repository_kind(repo) == REPO_PROXY;
+    bool proxy = repository_kind(repo) == REPO_PROXY, here = false;
     enum judged judged;
     struct warm_entry *entry;
     struct registry_as as = { want->content_type, NULL };
@@ -148,21 +149,22 @@ static enum cached get_cached(struct http_request *req, const struct repo *repo,
                 want->version);
     }
     if (want->here) {
-        bool here;
         if (entry_get(w->registry, repo->id, want->path, &entry))
             return CACHED_NONE;
         here = wants_here(want, entry->row.size);
         warm_release(entry);
-        if (here) {
-            want->here(req, repo);
-            return CACHED_ANSWERED;
-        }
     }
-    if (!get_or_otherwise(req, repo, want->path,
-                          !proxy && want->content_type ? arena_memdup(&req->arena, &as, sizeof as) : NULL,
-                          otherwise, failed))
+    struct visit *saving = proxy && !fetched ? saving_begin(req, repo) : NULL;
+    if (here) {
+        want->here(req, repo);
+    } else if (!get_or_otherwise(req, repo, want->path,
+                                 !proxy && want->content_type ? arena_memdup(&req->arena, &as, sizeof as)
+                                                              : NULL,
+                                 otherwise, failed)) {
+        saving_cancel(saving);
         return CACHED_NONE;
-    if (proxy)
+    }
+    if (saving)
         figure_add(repo, FIGURE_HIT, 1);
     return CACHED_ANSWERED;
 }
@@ -289,8 +291,8 @@ static void serve_cached(struct serve *s)
         if (s->want.named_by_index && s->members.list[s->at].proxy)
             what = identify_cached(s, repo, &why, &until_ms);
         if (what == CACHED_ANSWERED)
-            what = get_cached(s->req, repo, &s->want, told_date(s), s->lost_once ? NULL : &s->lost, s->failed,
-                              &why, &until_ms);
+            what = get_cached(s->req, repo, &s->want, told_date(s), false, s->lost_once ? NULL : &s->lost,
+                              s->failed, &why, &until_ms);
         switch (what) {
         case CACHED_ANSWERED: return;
         case CACHED_ASK: serve_ask_index(s, repo, serve_cached); return;
@@ -414,12 +416,17 @@ static void serve_landed(struct serve *s)
 
     chase_end(s);
     if (repo)
-        what = get_cached(s->req, repo, &s->want, s->want.named_by_index ? told_date(s) : 0, NULL, s->failed,
-                          &why, &until_ms);
+        what = get_cached(s->req, repo, &s->want, s->want.named_by_index ? told_date(s) : 0, true, NULL,
+                          s->failed, &why, &until_ms);
     if (what == CACHED_ANSWERED)
         return;
+    if (what == CACHED_NONE && repo && ++s->fetches < FETCHES_MOST) { /* it was evicted at once */
+        serve_upstream(s);
+        return;
+    }
     if (what == CACHED_NONE)
-        e = fail(&why, ERR_NOT_FOUND, "'%.200s' not found", s->want.path);
+        e = repo ? evicted_too_often(s->want.path, &why)
+                 : fail(&why, ERR_NOT_FOUND, "'%.200s' not found", s->want.path);
     serve_next(s, e, &why, until_ms);
 }
 
@@ -656,7 +663,7 @@ void registry_file(struct http_request *req, const struct repo *repo, const stru
     /* The fast path copies nothing. */
     if (repository_kind(repo) != REPO_GROUP &&
         !(want->named_by_index && repository_kind(repo) == REPO_PROXY) && at_hand(req, repo, want->path) &&
-        get_cached(req, repo, want, 0, NULL, failed, &why, &until_ms) == CACHED_ANSWERED)
+        get_cached(req, repo, want, 0, false, NULL, failed, &why, &until_ms) == CACHED_ANSWERED)
         return;
     serve_cached(serve_new(req, repo, want, failed));
 }

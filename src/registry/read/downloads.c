@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Counts downloads, for retention (meta/artifacts/retention.h) and for the pages of packages.
+/* Counts downloads, for retention (meta/artifacts/retention.h), for eviction and for the pages of packages.
  * Retention depends on a file's first download of a day, so a worker reports each of those. Further downloads
  * only increase a tally, and tallies fill what room is left in the report of every few seconds: so reads
  * cause a bounded number of writes. What a stopped process has not reported is lost. */
 #include <stdlib.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "src/registry/internal.h"
 
 enum { REPORT_MS = 2000, TALLIES_MOST = 20000 };
-enum { TALLY_COUNT = 2 }; /* a tally is [repository, path, count]; count 0: it was reported */
+enum { TALLY_COUNT = 2, REPORTED = -1 }; /* a tally is [repository, path, count or REPORTED] */
 
 struct downloads {
     struct worker *worker;
@@ -19,6 +20,8 @@ struct downloads {
     int64_t day;
     json_t *files;   /* [repository, path, count] */
     json_t *tallies; /* oldest first; shared with their warm entries */
+    struct copy_reading *readings;
+    uint64_t held_ms; /* when readings_hold last looked at them (monotonic) */
 };
 
 struct report {
@@ -57,6 +60,45 @@ static void report(struct downloads *d)
     cluster_propose(d->worker->cluster, &r->proposal);
 }
 
+void reading_begin(struct downloads *d, struct copy_reading *r, const struct warm_entry *e)
+{
+    *r = (struct copy_reading){ .next = d->readings, .prev = &d->readings, .entry = e };
+    if (r->next)
+        r->next->prev = &r->next;
+    d->readings = r;
+}
+
+void reading_end(struct copy_reading *r)
+{
+    if (r->prev)
+        *r->prev = r->next;
+    if (r->next)
+        r->next->prev = r->prev;
+}
+
+/* A download from S3 asks for its object again after each interruption, and may take longer than the grace
+ * period of garbage. So it begins that period again for as long as it runs. */
+static void readings_hold(struct downloads *d)
+{
+    if (!d->readings || clock_mono_ms() - d->held_ms < d->worker->config->gc_grace_ms / 4)
+        return;
+    d->held_ms = clock_mono_ms();
+    json_t *keys = json_array();
+    for (const struct copy_reading *r = d->readings; r; r = r->next)
+        if (gen_get(GEN_ARTIFACT, r->entry->hash) != r->entry->stamp)
+            json_array_append_new(keys, json_string(r->entry->row.key));
+    if (json_array_size(keys)) {
+        struct proposal *p = calloc(1, sizeof *p);
+        check(p != NULL);
+        *p = (struct proposal){ .op = "garbage.hold",
+                                .args = json_pack("{s:O}", "keys", keys),
+                                .home = &d->worker->loop,
+                                .on_done = proposal_discard };
+        cluster_propose(d->worker->cluster, p);
+    }
+    json_decref(keys);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct downloads *d = timer->data;
@@ -68,25 +110,32 @@ static void on_timer(uv_timer_t *timer)
     while (json_array_size(d->tallies) && json_array_size(d->files) < DOWNLOAD_NOTES) {
         json_t *tally = json_array_get(d->tallies, 0);
         json_array_append_new(d->files, json_deep_copy(tally));
-        json_integer_set(json_array_get(tally, TALLY_COUNT), 0);
+        json_integer_set(json_array_get(tally, TALLY_COUNT), REPORTED);
         json_array_remove(d->tallies, 0);
     }
     if (json_array_size(d->files))
         report(d);
+    readings_hold(d);
     d->day = clock_wall_ms() / DAY_MS;
 }
 
-static void tally_add(struct downloads *d, struct warm_entry *e)
+static void tally_add(struct downloads *d, struct warm_entry *e, int downloads)
 {
     if (!e->tally)
-        e->tally = json_in(&e->arena, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, 0));
+        e->tally = json_in(&e->arena, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, REPORTED));
     json_t *count = json_array_get(e->tally, TALLY_COUNT);
-    if (!json_integer_value(count)) {
+    if (json_integer_value(count) == REPORTED) {
         if (json_array_size(d->tallies) >= TALLIES_MOST)
             return;
         json_array_append(d->tallies, e->tally);
+        json_integer_set(count, 0);
     }
-    json_integer_set(count, json_integer_value(count) + 1);
+    json_integer_set(count, json_integer_value(count) + downloads);
+}
+
+void downloads_note_index(struct downloads *d, struct warm_entry *e)
+{
+    tally_add(d, e, 0);
 }
 
 /* Indexes (".packages/…") do not count. Layers of images do, although people do not see them. */
@@ -96,7 +145,7 @@ void downloads_note(struct downloads *d, struct warm_entry *e, bool counts)
         return;
     if (e->downloaded == d->day) {
         if (counts)
-            tally_add(d, e);
+            tally_add(d, e, 1);
         return;
     }
     e->downloaded = d->day;

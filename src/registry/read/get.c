@@ -28,6 +28,7 @@ struct get {
     struct store *store;
     struct blob_get blob;
     bool blob_open;
+    struct copy_reading reading;
     int fd; /* the entry's, or -1 */
     /* The ranges to send. More than one: multipart/byteranges. */
     struct http_range ranges[LIMIT_RANGES];
@@ -55,6 +56,7 @@ static void get_release(void *arg)
         blob_get_close(&g->blob);
     if (g->store)
         store_unref(g->registry, g->store);
+    reading_end(&g->reading);
     warm_release(g->entry);
 }
 
@@ -387,6 +389,8 @@ static void get_full(struct get *g)
     }
     entry_open(g->registry, g->entry);
     g->fd = entry->fd; /* open as long as we hold the entry */
+    if (g->fd < 0 && g->copy_of)
+        reading_begin(g->registry->downloads, &g->reading, entry);
     get_part(g);
 }
 

@@ -10,6 +10,19 @@ void garbage_add(struct txn *t, const char *key, const char *store)
                   txn_now(t)));
 }
 
+enum err op_garbage_hold(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const json_t *keys = json_object_get(args, "keys"), *key;
+    size_t i;
+
+    if (!json_is_array(keys))
+        return fail(why, ERR_BAD_REQUEST, "garbage.hold: no keys");
+    json_array_foreach (keys, i, key)
+        check(!sql_do(t, "UPDATE garbage SET since_ms = max(since_ms, ?) WHERE key = ?", "is", txn_now(t),
+                      json_string_value(key)));
+    return OK;
+}
+
 enum err op_garbage_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const json_t *keys = json_object_get(args, "keys"), *key;

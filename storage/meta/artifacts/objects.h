@@ -56,6 +56,8 @@ int64_t cooldown_exemptions_forget(struct txn *t, int64_t repo_id, int64_t limit
 enum err session_begin_end(struct txn *t, const char *id, struct why *why);
 void session_finish_end(struct txn *t, const char *id);
 bool session_in_store(struct txn *t, const char *store);
+/* For txn_has: the schema has the columns that eviction.c needs. */
+#define EVICTION_SCHEMA "upstream_kept"
 /* Deletes up to `limit` upstream rows of a deleted repository. True: none is left. */
 bool upstream_forget(struct txn *t, int64_t repo_id, int64_t limit);
 /* After a restart of `node`: deletes the fetch claims of its earlier starts. */

@@ -382,6 +382,9 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
                            "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4",
                            "isii", json_integer_value(json_array_get(file, 0)), path, day, count))
             return schema_too_old(why);
+        if (path && txn_has(t, EVICTION_SCHEMA))
+            check(!sql_do(t, "UPDATE download SET used_ms = ? WHERE repo_id = ? AND path = ?", "iis",
+                          txn_now(t), json_integer_value(json_array_get(file, 0)), path));
     }
     return sql_do(t,
                   "DELETE FROM download WHERE (repo_id, path) IN "

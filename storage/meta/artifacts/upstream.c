@@ -64,6 +64,9 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
                   "isssssii", arg_int(args, "repo_id", 0), path, remote, arg_text(u, "url"),
                   arg_text(u, "etag"), arg_text(u, "last_modified"), arg_int(u, "released_ms", 0),
                   txn_now(t)));
+    if (arg_text(u, "asked") && txn_has(t, EVICTION_SCHEMA))
+        check(!sql_do(t, "UPDATE upstream SET asked = ? WHERE repo_id = ? AND path = ?", "sis",
+                      arg_text(u, "asked"), arg_int(args, "repo_id", 0), path));
     return OK;
 }
 

@@ -9,6 +9,7 @@
  *         since.
  *       upload.abandon {keys[]}: keys that are still reserved become garbage; others do not change.
  *       garbage.done {keys[]}: the objects of these keys are deleted.
+ *       garbage.hold {keys[]}: downloads still read these objects, so their grace period begins again.
  *       garbage.adopt {store, keys[]} → {adopted}: objects that no row names become garbage.
  *       blob.replace {store, sha256, key, replaces}: if the blob's object is still `replaces`,
  *         which is missing from the store, the blob gets the reserved `key` with the same bytes.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rows about a proxy's cached files (remote, ETag, dates), and claims:
  * which node is fetching a path from upstream.
- * Ops:     artifact.cache {as artifact.put, upstream: {remote, url?, etag?, last_modified?,
+ * Ops:     artifact.cache {as artifact.put, upstream: {remote, url?, asked?, etag?, last_modified?,
  *            released_ms}, token?}: stores the artifact and its upstream row, and releases the
  *            claim `token`.
  *          upstream.seen {repo_id, path, upstream: {…}, token?, name?, version?}: updates only the row,

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How full the caches of proxies are, and which of their copies were used least recently.
+ * Not here: when to evict, and how much (src/registry/proxy/evict.c).
+ * Use:      a copy was last used when it was stored, or when download.note last named it. No index orders the
+ *           copies by use, because every fetch and every note would have to update it.
+ * Ops:      cache.evict {copies: [{repo_id, path, used_ms, keep_ms?}, …]} → {done: [true or false, …]}:
+ *             deletes each copy that has not been used after `used_ms`. With `keep_ms` the copy stays
+ *             instead, and eviction_candidates leaves it out for so long.
+ * Threads:  the reader's. */
+#ifndef PANTERA_META_EVICTION_H
+#define PANTERA_META_EVICTION_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+enum { EVICTION_BATCH = 100 }; /* copies in one operation */
+
+struct cache_size {
+    int64_t repo_id;
+    const char *name;
+    int64_t bytes;
+    int64_t quota; /* 0: no limit */
+    bool read_only;
+};
+/* All proxies, by id. Gives none while a cluster is being upgraded from a version without eviction. */
+struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned *ret_count);
+
+struct cache_copy {
+    int64_t repo_id, size, used_ms;
+    const char *path;
+    const char *content_type; /* or NULL */
+    const char *remote, *url; /* where it was fetched; NULL: not known */
+};
+/* At most `limit` copies of these proxies (a JSON array of ids), least recently used first. Reads all their
+ * rows, so never call it on a loop. */
+struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,
+                                       int64_t now_ms, unsigned limit, unsigned *ret_count);
+/* How many copies of these proxies cache.evict has marked to be kept beyond `now_ms`. */
+int64_t eviction_kept_count(struct meta_reader *r, const char *repo_ids, int64_t now_ms);
+
+#endif

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Asks upstream whether it still has a cached file, before a proxy with cache.keep_vanished evicts the copy.
+ * It asks with HEAD. Some servers refuse that, as do URLs that are signed for GET: then it begins a GET and
+ * cancels it after the headers. */
+#include <stdio.h>
+#include <string.h>
+
+#include "src/registry/proxy/evict.h"
+#include "src/registry/proxy/flight.h"
+
+static bool presence_submit(struct presence_check *c, const char *method);
+
+static enum err may_ask(struct upstream_request *r, const char *url, struct why *why)
+{
+    struct presence_check *c = r->arg;
+
+    return c->canceled ? ERR_CANCELED : upstream_judge(c->worker->registry, c->repo.id, url, why);
+}
+
+static void on_head(struct upstream_request *r)
+{
+    struct presence_check *c = r->arg;
+
+    c->answer = PRESENCE_THERE;
+    if (!r->method)
+        upstream_cancel(r);
+}
+
+static bool on_data(struct upstream_request *r, const void *data, size_t size)
+{
+    return true;
+}
+
+static void on_done(struct upstream_request *r)
+{
+    struct presence_check *c = r->arg;
+
+    c->running = false;
+    if (!c->canceled && r->method && head_is_refused(r) && presence_submit(c, NULL))
+        return;
+    /* Object stores and registries answer 401 or 403 for a name that they lack. */
+    if (r->outcome == UPSTREAM_NOT_FOUND || (r->outcome == UPSTREAM_REFUSED && r->concealed))
+        c->answer = PRESENCE_VANISHED;
+    c->done(c);
+}
+
+/* The remote that gave the copy. If it has been removed, any other will do: credentials go only to URLs of
+ * the remote's own host. */
+static const struct upstream_remote *remote_of(const struct repo_rules *rules, const struct cache_copy *copy)
+{
+    for (unsigned i = 0; i < rules->remote_count; i++)
+        if (strcmp(rules->remotes[i].url, copy->remote) == 0)
+            return &rules->remotes[i];
+    return rules->remote_count ? rules->remotes : NULL;
+}
+
+static bool presence_submit(struct presence_check *c, const char *method)
+{
+    const struct repo *repo = repo_ref_get(c->worker->registry, &c->repo);
+    const struct upstream_remote *remote = repo ? remote_of(&repo_entry_of(repo)->rules, c->copy) : NULL;
+    const char *type = c->copy->content_type;
+    char accept[160];
+    const char *headers[] = { accept, NULL };
+    struct why why;
+
+    if (!remote)
+        return false;
+    /* A registry answers 404 for a manifest whose type the request does not name. */
+    snprintf(accept, sizeof accept, "Accept: %.*s, */*;q=0.1", type ? (int)strcspn(type, ";\r\n") : 3,
+             type ? type : "*/*");
+    c->request = (struct upstream_request){ .remote = remote,
+                                            .path = c->copy->url,
+                                            .method = method,
+                                            .headers = headers,
+                                            .may_ask = may_ask,
+                                            .on_head = on_head,
+                                            .on_data = on_data,
+                                            .on_done = on_done,
+                                            .arg = c };
+    c->running = upstream_submit(c->worker->upstream, &c->request, &why) == OK;
+    return c->running;
+}
+
+bool presence_ask(struct presence_check *c, struct worker *w, const struct repo *repo,
+                  const struct cache_copy *copy, void (*done)(struct presence_check *c))
+{
+    *c = (struct presence_check){ .worker = w, .repo = repo_ref_of(repo), .copy = copy, .done = done };
+    return presence_submit(c, "HEAD");
+}
+
+void presence_cancel(struct presence_check *c)
+{
+    c->canceled = true;
+    if (c->running)
+        upstream_cancel(&c->request);
+}

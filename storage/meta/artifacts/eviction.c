@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The sizes of caches, the order of their copies by use, and the deletion of copies
+ * (pantera/meta/artifacts/eviction.h). */
+#include "pantera/meta/artifacts/eviction.h"
+
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+#define COPIES "artifact a LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path"
+#define USED_MS "max(a.modified_ms, coalesce(d.used_ms, d.day * 86400000, 0))"
+
+struct cache_size *cache_sizes(struct meta_reader *r, struct arena *a, unsigned *ret_count)
+{
+    struct cache_size *list = NULL;
+
+    *ret_count = 0;
+    if (!reader_has(r, EVICTION_SCHEMA))
+        return NULL;
+    struct sql *q = sql_read(r, "SELECT r.id, r.name, s.bytes, json_extract(r.config, '$.repo.quota'), "
+                                "EXISTS (SELECT 1 FROM read_only WHERE repo_id IN (0, r.id)) "
+                                "FROM repository r JOIN repository_stats s ON s.repo_id = r.id "
+                                "WHERE r.type LIKE '%-proxy' ORDER BY r.id");
+    while (sql_row(q)) {
+        list = arena_grow(a, list, *ret_count, sizeof *list);
+        list[(*ret_count)++] = (struct cache_size){ .repo_id = sql_int(q, 0),
+                                                    .name = sql_str(q, 1, a),
+                                                    .bytes = sql_int(q, 2),
+                                                    .quota = sql_int(q, 3),
+                                                    .read_only = sql_int(q, 4) != 0 };
+    }
+    sql_end(q);
+    return list;
+}
+
+/* The mark on a copy holds only while its proxy has the option that made it. */
+#define KEEPING_PROXIES "SELECT id FROM repository WHERE json_extract(config, '$.repo.cache.keep_vanished')"
+
+struct cache_copy *eviction_candidates(struct meta_reader *r, struct arena *a, const char *repo_ids,
+                                       int64_t now_ms, unsigned limit, unsigned *ret_count)
+{
+    struct cache_copy *list = arena_alloc(a, limit * sizeof *list);
+    struct sql *q = sql_read(r, "SELECT a.repo_id, a.size, " USED_MS " AS used, a.path, a.content_type, "
+                                "u.remote, ifnull(u.asked, u.url) FROM " COPIES
+                                " LEFT JOIN upstream u ON u.repo_id = a.repo_id AND u.path = a.path "
+                                "WHERE a.repo_id IN (SELECT value FROM json_each(?1)) "
+                                "AND (ifnull(u.kept_until_ms, 0) <= ?2 OR a.repo_id NOT IN (" KEEPING_PROXIES
+                                ")) ORDER BY used, a.modified_ms LIMIT ?3");
+
+    *ret_count = 0;
+    sql_bind(q, "sii", repo_ids, now_ms, (int64_t)limit);
+    while (sql_row(q))
+        list[(*ret_count)++] = (struct cache_copy){ .repo_id = sql_int(q, 0),
+                                                    .size = sql_int(q, 1),
+                                                    .used_ms = sql_int(q, 2),
+                                                    .path = sql_str(q, 3, a),
+                                                    .content_type = sql_str(q, 4, a),
+                                                    .remote = sql_str(q, 5, a),
+                                                    .url = sql_str(q, 6, a) };
+    sql_end(q);
+    return list;
+}
+
+int64_t eviction_kept_count(struct meta_reader *r, const char *repo_ids, int64_t now_ms)
+{
+    struct sql *q = sql_read(r, "SELECT count(*) FROM upstream WHERE kept_until_ms > ?2 "
+                                "AND repo_id IN (SELECT value FROM json_each(?1))");
+
+    sql_bind(q, "si", repo_ids, now_ms);
+    int64_t count = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return count;
+}
+
+/* --- cache.evict --- */
+
+/* Policy must not forget: the release date of a package's file stays, as do the rows of the cooldown. */
+static bool copy_evict(struct txn *t, const json_t *copy)
+{
+    int64_t repo_id = arg_int(copy, "repo_id", 0);
+    const char *path = arg_text(copy, "path");
+    struct sql *q =
+        sql_txn(t, "SELECT " USED_MS ", a.doc IS NULL FROM " COPIES " JOIN repository r ON r.id = a.repo_id "
+                   "WHERE a.repo_id = ? AND a.path = ? AND r.type LIKE '%-proxy'");
+
+    sql_bind(q, "is", repo_id, path);
+    bool unused = sql_row(q) && sql_int(q, 0) <= arg_int(copy, "used_ms", 0);
+    bool hidden = unused && sql_int(q, 1);
+    sql_end(q);
+    if (!unused || read_only_refuses(t, repo_id, NULL) || op_artifact_delete(t, copy, NULL, NULL))
+        return false;
+    check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ? AND (? OR released_ms = 0)", "isi",
+                  repo_id, path, (int64_t)hidden));
+    return true;
+}
+
+static bool copy_keep(struct txn *t, const json_t *copy)
+{
+    check(!sql_do(t, "UPDATE upstream SET kept_until_ms = ? WHERE repo_id = ? AND path = ?", "iis",
+                  txn_now(t) + arg_int(copy, "keep_ms", 0), arg_int(copy, "repo_id", 0),
+                  arg_text(copy, "path")));
+    return sql_changes(t) > 0;
+}
+
+enum err op_cache_evict(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    json_t *copies = json_object_get(args, "copies"), *copy;
+    enum err e = schema_require(t, EVICTION_SCHEMA, why);
+    size_t i;
+
+    if (e)
+        return e;
+    if (!json_is_array(copies) || json_array_size(copies) > EVICTION_BATCH)
+        return fail(why, ERR_BAD_REQUEST, "cache.evict: 'copies' must list at most %d", EVICTION_BATCH);
+    json_t *done = json_array();
+    json_array_foreach (copies, i, copy) {
+        bool changed = json_object_get(copy, "keep_ms") ? copy_keep(t, copy) : copy_evict(t, copy);
+        json_array_append_new(done, json_boolean(changed));
+    }
+    *ret_result = json_pack("{s:o}", "done", done);
+    return OK;
+}
