@@ -4,23 +4,29 @@ slow, gives half an answer, wrong bytes or 500, while nodes die, stop and lose e
 
 Invariants: a whole answer holds the right bytes, and of an index nothing that was not published; nothing is
 "not there" that is; when the faults are over everything is to be had from every node, and then upstream is
-not asked for a file again, nor more than once for an index that is read."""
+not asked for a file again, nor more than once for an index that is read. With quotas far below what the
+readers ask for, nodes also die during evictions, and the caches are within their quotas in the end."""
 import hashlib
 import http.client
 import http.server
 import json
+import math
 import os
+import pathlib
 import random
 import socket
 import threading
 import time
 
-from pantera import Client, figure, wait_until
+import pytest
+
+from pantera import Client, figure, figure_of, wait_until
 from faults import disturb, restart_the_ended, seconds_of
 from upstream import Server
 
 JSON = "application/vnd.pypi.simple.v1+json"
 PACKAGES, FILES, RELEASE_EVERY = 3, 60, 0.7
+QUOTA = 400_000  # a tenth of the files
 SETTLED = 15  # seconds: an answer that upstream gave before a release may be on its way for some of them
 MOODS = ["well", "well", "well", "dead", "slow", "half", "wrong", "failing", "mixed"]
 
@@ -214,6 +220,10 @@ def everything_is_there(load, up, clients):
                        lambda c=c, p=package: load.index(c, p) == up.published(p), 90)
         for name in names:
             wait_until(f"{name} on node {c.node.id}", lambda c=c, n=name: load.file(c, n) == 200, 90)
+    return names
+
+
+def everything_is_cached(load, up, clients, names):
     files, indexes = up.count("files/"), up.count("simple/")
     for c in clients:
         for name in names:
@@ -225,19 +235,35 @@ def everything_is_there(load, up, clients):
             assert wait_until(f"{package} again", lambda c=c, p=package: load.index(c, p), 30)
             reads += 1
     assert up.count("simple/") - indexes <= 2 * reads, "an index was asked for more often than it was read"
-    return len(names)
 
 
-def test_proxies_give_the_right_bytes_or_none(make_cluster):
+def caches_shrink(clients):
+    """The store holds no more than the quotas allow, so no object of an evicted file is left behind."""
+    blobs = pathlib.Path(clients[0].node.config["storage"]["path"])
+
+    def stored():
+        try:
+            return sum(f.stat().st_size for f in blobs.glob("blobs/*/*"))
+        except FileNotFoundError:  # collected meanwhile
+            return math.inf
+
+    wait_until("caches within their quotas", lambda: 0 < stored() <= 2 * QUOTA, 90, 0.5)
+    assert sum(figure_of(c, "pantera_proxy_evictions_total") for c in clients) > 0
+
+
+@pytest.mark.parametrize("evicting", [pytest.param(False, id="keeping"),
+                                      pytest.param(True, id="evicting", marks=pytest.mark.long)])
+def test_proxies_give_the_right_bytes_or_none(make_cluster, evicting):
     seed, seconds = seconds_of(0.35)
     rng, log, moods = random.Random(seed), [], []
     up = Upstream(seed)
-    cluster = make_cluster("fs", {"gc": {"grace": "5s", "interval": "1s"}})
+    cluster = make_cluster("fs", {"gc": {"grace": "5s", "interval": "100ms" if evicting else "1s"}})
     admin = cluster.nodes[0].admin()
     admin.must("PUT", "/settings/http_client", {"proxy_timeout": "1s", "idle_timeout": "2s"})
     for name, kind, url in (("mirror", "file-proxy", up.url), ("py", "pypi-proxy", up.url + "/simple")):
         admin.must("PUT", f"/repositories/{name}", {"repo": {
             "type": kind, "storage": "default", "remotes": [{"url": url}],
+            **({"quota": QUOTA} if evicting else {}),
             "cache": {"metadata": {"ttl": "0s"}, "negative": {"enabled": False}}}})
     load = Load(cluster, admin.authorization[7:], up, seed)
     end = time.monotonic() + seconds
@@ -256,10 +282,15 @@ def test_proxies_give_the_right_bytes_or_none(make_cluster):
     load.stop.set()
     for t in load.threads:
         t.join()
-    names = everything_is_there(load, up, [Client(n, token=load.token) for n in cluster.nodes])
+    clients = [Client(n, token=load.token) for n in cluster.nodes]
+    names = everything_is_there(load, up, clients)
+    if evicting:
+        caches_shrink(clients)
+    else:
+        everything_is_cached(load, up, clients, names)
     up.close()
     assert not load.violations, (load.violations[:5], log, moods)
     figure(f"chaos of proxies, seed {seed}: {len(log)} faults of nodes, {len(moods)} moods of upstream, "
-           f"{load.whole} whole answers, {load.refused} refused or broken off, {names} files in the end, "
-           f"upstream asked {up.count('')} times")
+           f"{load.whole} whole answers, {load.refused} refused or broken off, {len(names)} files "
+           f"in the end, upstream asked {up.count('')} times")
     assert load.whole > 20
