@@ -58,9 +58,9 @@ static void guarded(struct http_request *req, enum err e, const struct why *why,
 
 static void cors_preflight(struct http_request *req)
 {
-    http_set_header(req, "Access-Control-Allow-Methods", "GET, POST, PUT, DELETE, HEAD, OPTIONS");
+    http_set_header(req, "Access-Control-Allow-Methods", "GET, POST, PUT, PATCH, DELETE, HEAD, OPTIONS");
     http_set_header(req, "Access-Control-Allow-Headers",
-                    "Authorization, Content-Type, Accept, X-Request-Id, traceparent, b3");
+                    "Authorization, Content-Type, Accept, If-None-Match, X-Request-Id, traceparent, b3");
     http_set_header(req, "Access-Control-Max-Age", "3600");
     http_reply(req, 204, NULL, "", 0);
 }

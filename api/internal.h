@@ -71,10 +71,6 @@ void import_refuse(struct http_request *req, enum err e, const struct why *why);
 /* --- auth.c: lists a user's API tokens; revokes a token ("api") or ends a session ("refresh") --- */
 void tokens_answer(struct http_request *req, const char *user);
 void token_revoke(struct http_request *req, const char *user, const char *id, const char *type);
-/* --- repository_types.c: tries to reach the remotes of `repo`. Calls `done` once, but not if the request has
- *     ended --- */
-void remotes_probe(struct http_request *req, const json_t *repo,
-                   void (*done)(struct http_request *req, const json_t *warnings));
 /* --- auth.c: creates an access and a refresh token for `p` and sends them. `spent`: the refresh
  *     token that is exchanged for them; NULL: the user has just signed in --- */
 void session_begin(struct http_request *req, const struct principal *p, const struct principal *spent);

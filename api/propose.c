@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Proposes an operation for a handler, and answers if it fails. */
+#include <string.h>
+
 #include "api/internal.h"
 
 struct proposing {
@@ -15,11 +17,20 @@ static void proposed(struct http_request *req, enum err e, const struct why *why
         p->then(req, result);
 }
 
+/* RFC 9110 §13.1.2. The API gives no entity tags, so other values of the header never match. */
+static bool only_creates(struct http_request *req)
+{
+    const char *condition = http_header(req, "if-none-match");
+    return req->method == HTTP_M_PUT && condition && strcmp(condition, "*") == 0;
+}
+
 void api_propose(struct http_request *req, const char *op, json_t *args,
                  void (*then)(struct http_request *req, json_t *result))
 {
     struct proposing *p = arena_alloc(&req->arena, sizeof *p);
     p->then = then;
+    if (only_creates(req))
+        json_object_set_new(args, "only_new", json_true());
     auth_propose(req, op, args, proposed, p);
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/api.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
@@ -11,6 +12,7 @@
 #include "pantera/meta/secret.h"
 #include "pantera/registry/document.h"
 #include "api/internal.h"
+#include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
 
 bool api_repository(struct http_request *req, const char *name, struct repository_row *ret)
@@ -22,6 +24,16 @@ bool api_repository(struct http_request *req, const char *name, struct repositor
         return true;
     reply_refuse(req, refusal_repo(req->principal, name, exists, REPO_READ, &why), &why);
     return false;
+}
+
+enum err api_format_of(struct arena *a, const json_t *body, const struct format **ret, struct why *why)
+{
+    const struct format *format = format_find(text_lower(a, json_get_text(body, "format")));
+
+    if (!format)
+        return fail(why, ERR_BAD_REQUEST, "'format' must be one of %s", format_types(a));
+    *ret = format;
+    return OK;
 }
 
 /* Needs no lease check, because the leader has acknowledged the write. */
@@ -142,17 +154,10 @@ static enum err config_check(struct arena *a, const json_t *body, const char **r
 
 struct put {
     const char *expect;
+    const char *based_on; /* for PATCH: the stored configuration that it changes */
     int64_t id;
     const json_t *repo; /* in the body, which lives as long as the request */
 };
-
-static void on_probed(struct http_request *req, const json_t *warnings)
-{
-    if (json_array_size(warnings))
-        reply_json(req, 200, json_pack("{s:O}", "warnings", warnings));
-    else
-        http_reply(req, 200, NULL, NULL, 0);
-}
 
 /* After saving, tries to reach the remotes, so that the administrator sees warnings now and not
  * when the first build fails. */
@@ -160,7 +165,7 @@ static void saved(struct http_request *req)
 {
     const struct put *put = req->context;
 
-    remotes_probe(req, put->repo, on_probed);
+    remotes_warn(req, put->repo);
 }
 
 /* Repeats cooldown.review until it has updated all blocks of this repository, because its cooldown
@@ -195,6 +200,8 @@ static void put_body(struct http_request *req, json_t *body)
     args = json_pack("{s:s, s:s, s:O?, s:O, s:s, s:s}", "name", req->params[0], "type", type, "storage",
                      json_object_get(json_object_get(body, "repo"), "storage"), "config", body, "by", p->name,
                      "expect", put->expect);
+    if (put->based_on)
+        json_object_set_new(args, "based_on", json_string(put->based_on));
     api_propose(req, "repo.put", args, reviewed);
 }
 
@@ -224,6 +231,47 @@ void repositories_put(struct http_request *req)
         req->context = put;
         api_body(req, put_body);
     }
+}
+
+/* RFC 7396: objects are merged, null removes a key, and any other value replaces the old one. */
+static void merge_patch(json_t *target, json_t *patch)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach (patch, key, value) {
+        if (json_is_null(value)) {
+            json_object_del(target, key);
+        } else if (!json_is_object(value)) {
+            json_object_set(target, key, value);
+        } else {
+            if (!json_is_object(json_object_get(target, key)))
+                json_object_set_new(target, key, json_object());
+            merge_patch(json_object_get(target, key), value);
+        }
+    }
+}
+
+/* The secrets are masked, so that the operation keeps them by its usual rule. */
+static void patch_body(struct http_request *req, json_t *body)
+{
+    struct arena *a = &req->arena;
+    struct put *put = arena_alloc(a, sizeof *put);
+    struct repository_row row;
+
+    if (!api_repository(req, req->params[0], &row))
+        return;
+    json_t *config = json_in(a, json_loads(row.config, 0, NULL));
+    secrets_mask(a, cluster_seal_key(worker_of(req)->cluster), repository_aad(a, row.id), config);
+    merge_patch(config, body);
+    *put = (struct put){ .expect = "update", .based_on = row.config };
+    req->context = put;
+    put_body(req, config);
+}
+
+void repositories_patch(struct http_request *req)
+{
+    api_body(req, patch_body);
 }
 
 void repositories_delete(struct http_request *req)

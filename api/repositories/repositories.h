@@ -9,6 +9,10 @@
 /* Finds a repository that the caller may read. False: there is none; the error response has been sent. */
 bool api_repository(struct http_request *req, const char *name, struct repository_row *ret);
 
+struct format;
+/* The format that the key "format" of a request names, in upper or lower case. BAD_REQUEST lists them. */
+enum err api_format_of(struct arena *a, const json_t *body, const struct format **ret, struct why *why);
+
 /* The URL by which this request came, with another port. No slash at the end. */
 const char *api_url_at(struct http_request *req, int port);
 /* The URL of the repository port: meta.base_url, otherwise this request's host with that port. No

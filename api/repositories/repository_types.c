@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Describes the types of repositories and the keys of their configurations, so that a form needs to know no
- * format, and tests upstreams while people fill it in. */
+ * format. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/internal.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/repo_field.h"
-#include "pantera/upstream.h"
 
 static void type_add(const char *type, void *arg)
 {
@@ -71,51 +69,4 @@ void repository_types_get(struct http_request *req)
         json_decref(fields);
         reply_fail_text(req, ERR_NOT_FOUND, "there is no repository type '%.60s'", type);
     }
-}
-
-/* --- testing upstreams --- */
-
-struct probing {
-    struct http_request *req; /* NULL: the client is gone */
-    void (*done)(struct http_request *req, const json_t *warnings);
-};
-
-static void on_probed(json_t *warnings, void *arg)
-{
-    struct probing *p = arg;
-
-    if (p->req)
-        p->done(p->req, warnings);
-    tether_free(p);
-}
-
-void remotes_probe(struct http_request *req, const json_t *repo,
-                   void (*done)(struct http_request *req, const json_t *warnings))
-{
-    struct probing *p = tether_new(sizeof *p);
-
-    p->done = done;
-    tether_tie(p, req, &p->req);
-    upstream_probe(worker_of(req)->client, repo, on_probed, p);
-}
-
-static void tested(struct http_request *req, const json_t *warnings)
-{
-    reply_done(req, 200, json_pack("{s:O}", "warnings", warnings));
-}
-
-static void test_body(struct http_request *req, json_t *body)
-{
-    struct why why = { "" };
-    enum err e = upstream_check(body, &why);
-
-    if (e)
-        reply_fail(req, e, &why);
-    else
-        remotes_probe(req, body, tested);
-}
-
-void remotes_test_post(struct http_request *req)
-{
-    api_body(req, test_body);
 }

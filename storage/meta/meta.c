@@ -218,6 +218,20 @@ static bool changes_artifacts(const struct audit_trace *trace)
     return trace->envelope && trace->type && strcmp(trace->type, "artifact") == 0;
 }
 
+/* The argument `only_new` of any operation: it must not change a resource that exists. The audit log has read
+ * the resource's state already; a list without entries counts as no state. `e` is the operation's result. A
+ * caller who may not see or change the resource keeps that error, and so learns nothing new. */
+static enum err only_new_refuses(const json_t *args, const struct audit_trace *trace, enum err e,
+                                 struct why *why)
+{
+    bool exists = trace->before && !(json_is_array(trace->before) && !json_array_size(trace->before));
+
+    if (!json_is_true(json_object_get(args, "only_new")) || !exists || e == ERR_NOT_FOUND ||
+        e == ERR_FORBIDDEN)
+        return e;
+    return fail(why, ERR_PRECONDITION, "%s '%.100s' already exists", trace->type, trace->name);
+}
+
 enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t now_ms,
                         const struct seal_key *key, json_t **ret_result, struct why *why)
 {
@@ -240,6 +254,7 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     int64_t before = repo_id ? quota_used(&t, repo_id) : 0;
     e = changes_artifacts(&trace) ? read_only_refuses(&t, repo_id, why) : OK;
     e = e ? e : run(&t, args, &result, why);
+    e = only_new_refuses(args, &trace, e, why);
     e = e || !repo_id ? e : quota_refuses(&t, repo_id, args, before, why);
     audit_end(&t, args, result, !e && sqlite3_total_changes64(m->connection.db) != changes, &trace);
     if (e) {

@@ -67,6 +67,7 @@ UNREACHABLE = {
     "POST /roles/default/{}/disable: 409": "the same",
     "PUT /repositories/{}: 404": MAKES,
     "PUT /storages/{}: 404": MAKES,
+    "PUT /presets/{}: 404": MAKES,
     "PUT /settings/{}: 404": "a section that is not there is a 400",
     "GET /auth/providers/{}/redirect: 200": PROVIDER,
     "POST /auth/callback: 200": PROVIDER,

@@ -431,6 +431,14 @@ EXAMPLES = {
     "repositories_members": lambda s: Example(last=s.group),
     "relocate_post": lambda s: Example({"storage": s.storage}),
     "remotes_test_post": lambda s: Example({"remotes": [{"url": s.own_url}]}),
+    "repositories_patch": Example({"repo": {"description": "changed"}}),
+    "quickstart_post": lambda s: Example(
+        {"format": "file", "name": f"hidden-{s.new}", "remotes": [{"url": s.own_url}], "force": True}
+    ),
+    "presets_put": lambda s: Example({"format": "npm", "url": s.own_url}, last=s.new),
+    "presets_delete": lambda s: Example(
+        last=s.put(f"{API}/presets/{s.new}", {"format": "npm", "url": s.own_url}, s.new)
+    ),
     "restore_files_post": lambda s: Example({"path": s.deleted_file}),
     "read_only_put": read_only,
     "artifacts_get": FILE,

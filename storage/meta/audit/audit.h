@@ -48,6 +48,8 @@ AUDIT_FAMILY(provider);
 AUDIT_FAMILY(sign_in);
 AUDIT_FAMILY(link);
 AUDIT_FAMILY(factor);
+AUDIT_FAMILY(quickstart); /* these two: beside their operations */
+AUDIT_FAMILY(preset);
 #undef AUDIT_FAMILY
 
 /* The operation that is running. */

@@ -275,6 +275,8 @@ static enum err expect_check(struct txn *t, const json_t *args, const struct cur
         return e;
     if (expect && strcmp(expect, "update") == 0 && !exists)
         return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name);
+    if (exists && arg_text(args, "based_on") && strcmp(arg_text(args, "based_on"), row->config) != 0)
+        return fail(why, ERR_CONFLICT, "Repository '%s' was changed at the same time; try again", name);
     if (!exists && prefix_taken(t, name))
         return fail(why, ERR_CONFLICT, "'%s' is a global prefix", name);
     if (exists && strcmp(row->type, arg_text(args, "type")) != 0 && has_artifacts(t, row->id))

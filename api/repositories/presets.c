@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* /api/v1/presets: addresses of upstreams that administrators save under a name, for the quick start. A
+ * preset has no credentials, because everybody who may create repositories can read it. */
+#include <string.h>
+
+#include "api/internal.h"
+#include "api/repositories/remotes.h"
+#include "api/repositories/repositories.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/preset.h"
+
+enum { DESCRIPTION_MOST = 200 };
+
+void presets_list(struct http_request *req)
+{
+    reply_json(req, 200, json_pack("{s:o}", "presets", preset_list(worker_of(req)->reader)));
+}
+
+static enum err keys_check(json_t *body, struct why *why)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach (body, key, value) {
+        if (strcmp(key, "format") != 0 && strcmp(key, "url") != 0 && strcmp(key, "description") != 0)
+            return fail(why, ERR_BAD_REQUEST,
+                        "a preset has 'format', 'url' and 'description', but no '%.60s'", key);
+        if (!json_is_string(value))
+            return fail(why, ERR_BAD_REQUEST, "'%s' must be a string", key);
+    }
+    if (strlen(json_get_text(body, "description")) > DESCRIPTION_MOST)
+        return fail(why, ERR_BAD_REQUEST, "'description' may have %d bytes", DESCRIPTION_MOST);
+    return OK;
+}
+
+static void put_body(struct http_request *req, json_t *body)
+{
+    struct arena *a = &req->arena;
+    /* The list shares the URL with the body, so both get the tidied one. */
+    json_t *remotes = json_in(a, json_pack("[{s:O*}]", "url", json_object_get(body, "url")));
+    const struct format *format;
+    struct why why = { "" };
+    enum err e;
+
+    if ((e = keys_check(body, &why)) || (e = api_format_of(a, body, &format, &why))) {
+        reply_fail(req, e, &why);
+    } else if (remotes_understand(a, remotes, &why)) {
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "'url' must be a URL like https://host/path, without credentials or a query");
+    } else {
+        json_object_set_new(body, "format", json_string(format->name));
+        api_propose(req, "preset.put",
+                    json_pack("{s:s, s:O, s:s}", "name", req->params[0], "preset", body, "by",
+                              principal_of(req)->name),
+                    api_done_200);
+    }
+}
+
+void presets_put(struct http_request *req)
+{
+    if (name_valid(req->params[0]))
+        api_body(req, put_body);
+    else
+        reply_fail_text(req, ERR_BAD_REQUEST, "the name of a preset must not contain any of / \\ %% ? # :");
+}
+
+void presets_delete(struct http_request *req)
+{
+    api_propose(req, "preset.delete",
+                json_pack("{s:s, s:s}", "name", req->params[0], "by", principal_of(req)->name), api_done_200);
+}

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* /api/v1/quickstart: one address for a format. It tests the upstream, and then creates a hosted repository,
+ * a proxy and their group in one operation. `pantera repo quickstart` and the console use it. */
+#include <string.h>
+
+#include "api/internal.h"
+#include "api/repositories/remotes.h"
+#include "api/repositories/repositories.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/format/upstream.h"
+#include "pantera/meta/preset.h"
+
+struct quickstart { /* in the request's arena */
+    const struct format *format;
+    const char *group, *hosted, *proxy, *storage;
+    json_t *remotes; /* NULL: the proxy exists, and the request names no upstream */
+    json_t *report;  /* of the test of the remotes */
+    bool force;
+};
+
+static const char *default_name(struct arena *a, const struct format *format)
+{
+    return repo_name_reserved(format->name) ? arena_printf(a, "%s-all", format->name) : format->name;
+}
+
+void quickstart_get(struct http_request *req)
+{
+    json_t *formats = json_array();
+    const struct format *format;
+
+    for (size_t i = 0; (format = format_at(i)); i++) {
+        const struct format_upstream *upstream = format_upstream(format->name);
+        json_array_append_new(formats, json_pack("{s:s, s:s, s:s?}", "format", format->name, "name",
+                                                 default_name(&req->arena, format), "upstream_command",
+                                                 upstream ? upstream->command : NULL));
+    }
+    reply_json(req, 200,
+               json_pack("{s:o, s:o}", "formats", formats, "presets", preset_list(worker_of(req)->reader)));
+}
+
+/* --- reading the request --- */
+
+static enum err keys_check(json_t *body, struct why *why)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach (body, key, value) {
+        bool is_text = strcmp(key, "format") == 0 || strcmp(key, "name") == 0 || strcmp(key, "preset") == 0 ||
+                       strcmp(key, "storage") == 0;
+        if (is_text && !json_is_string(value))
+            return fail(why, ERR_BAD_REQUEST, "'%s' must be a string", key);
+        if (strcmp(key, "force") == 0 && !json_is_boolean(value))
+            return fail(why, ERR_BAD_REQUEST, "'force' must be true or false");
+        if (!is_text && strcmp(key, "force") != 0 && strcmp(key, "remotes") != 0)
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.60s' is unknown; the keys are format, name, remotes, preset, storage and force",
+                        key);
+    }
+    return OK;
+}
+
+/* A group lets its readers read its members, so its creator must be allowed to read them. */
+static enum err names_check(struct http_request *req, const struct quickstart *q, struct why *why)
+{
+    const char *const names[] = { q->group, q->hosted, q->proxy };
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        enum err e = repo_name_check(names[i], why);
+        if (e)
+            return e;
+        if (!may_repo(req->principal, names[i], REPO_READ))
+            return fail(why, ERR_FORBIDDEN, "no permission: your roles don't grant 'read' on '%.100s'",
+                        names[i]);
+    }
+    return OK;
+}
+
+static enum err preset_read(struct http_request *req, struct quickstart *q, const char *name, struct why *why)
+{
+    const json_t *preset = json_in(&req->arena, preset_get(worker_of(req)->reader, name));
+
+    if (q->remotes)
+        return fail(why, ERR_BAD_REQUEST, "give 'remotes' or 'preset', not both");
+    if (!preset)
+        return fail(why, ERR_BAD_REQUEST, "there is no preset '%.100s'", name);
+    if (strcmp(json_get_text(preset, "format"), q->format->name) != 0)
+        return fail(why, ERR_BAD_REQUEST, "the preset '%.100s' is for %s, not for %s", name,
+                    json_get_text(preset, "format"), q->format->name);
+    q->remotes = json_in(&req->arena, json_pack("[{s:s}]", "url", json_get_text(preset, "url")));
+    return OK;
+}
+
+/* After an earlier set-up, the client's configuration names the group itself. */
+static enum err loops_check(struct http_request *req, const struct quickstart *q, struct why *why)
+{
+    const char *own = arena_printf(&req->arena, "%s/%s/", api_repository_url(req), q->group);
+    const json_t *remote;
+    size_t i;
+
+    json_array_foreach (q->remotes, i, remote)
+        if (strncmp(arena_printf(&req->arena, "%s/", json_get_text(remote, "url")), own, strlen(own)) == 0)
+            return fail(why, ERR_BAD_REQUEST,
+                        "%.100s is the address of the new group itself: name another upstream",
+                        json_get_text(remote, "url"));
+    return OK;
+}
+
+static enum err quickstart_read(struct http_request *req, json_t *body, struct quickstart *q, struct why *why)
+{
+    struct arena *a = &req->arena;
+    const char *name = json_get_text(body, "name"), *storage = json_get_text(body, "storage");
+    const char *preset = json_get_text(body, "preset");
+    struct repository_row proxy;
+    enum err e;
+
+    if ((e = keys_check(body, why)) || (e = api_format_of(a, body, &q->format, why)))
+        return e;
+    q->group = *name ? name : default_name(a, q->format);
+    q->hosted = arena_printf(a, "%s-hosted", *name ? name : q->format->name);
+    q->proxy = arena_printf(a, "%s-proxy", *name ? name : q->format->name);
+    q->storage = *storage ? storage : "default";
+    q->remotes = json_object_get(body, "remotes");
+    q->force = json_is_true(json_object_get(body, "force"));
+    if ((e = names_check(req, q, why)) || (*preset && (e = preset_read(req, q, preset, why))))
+        return e;
+    if (q->remotes)
+        return (e = remotes_understand(a, q->remotes, why)) ? e : loops_check(req, q, why);
+    if (repository_get(worker_of(req)->reader, a, q->proxy, &proxy))
+        return fail(why, ERR_BAD_REQUEST, "a new proxy needs an upstream: give 'remotes' or 'preset'");
+    return OK;
+}
+
+/* --- creating --- */
+
+static void on_created(struct http_request *req, json_t *result)
+{
+    const struct quickstart *q = req->context;
+    json_t *answer =
+        json_pack("{s:s, s:s, s:s, s:s, s:O}", "format", q->format->name, "group", q->group, "hosted",
+                  q->hosted, "proxy", q->proxy, "created", json_object_get(result, "created"));
+
+    json_object_update(answer, q->report);
+    reply_done(req, 200, answer);
+}
+
+/* The arguments of repo.put. Takes `repo`. */
+static json_t *put_args(struct http_request *req, const char *name, const char *kind, json_t *repo)
+{
+    const struct quickstart *q = req->context;
+    const char *type = arena_printf(&req->arena, "%s%s", q->format->name, kind);
+
+    json_object_set_new(repo, "type", json_string(type));
+    return json_pack("{s:s, s:s, s:O?, s:{s:o}, s:s, s:s}", "name", name, "type", type, "storage",
+                     json_object_get(repo, "storage"), "config", "repo", repo, "by", principal_of(req)->name,
+                     "expect", "create");
+}
+
+static void create(struct http_request *req)
+{
+    const struct quickstart *q = req->context;
+    json_t *hosted = json_pack("{s:s}", "storage", q->storage);
+    json_t *proxy = json_pack("{s:s, s:O*}", "storage", q->storage, "remotes", q->remotes);
+    json_t *group = json_pack("{s:[s, s], s:s}", "members", q->hosted, q->proxy, "upload_to", q->hosted);
+
+    api_propose(req, "repo.quickstart",
+                json_pack("{s:s, s:[o, o, o]}", "name", q->group, "puts",
+                          put_args(req, q->hosted, "", hosted), put_args(req, q->proxy, "-proxy", proxy),
+                          put_args(req, q->group, "-group", group)),
+                on_created);
+}
+
+static void on_tested(struct http_request *req, json_t *report)
+{
+    struct quickstart *q = req->context;
+    struct why why = { "" };
+    const json_t *result;
+    size_t i;
+
+    json_array_foreach (json_object_get(report, "remotes"), i, result) {
+        if (!q->force && strcmp(json_get_text(result, "status"), "failed") == 0) {
+            reply_fail_text(req, ERR_BAD_REQUEST, "%s", json_get_text(result, "message"));
+            return;
+        }
+        json_object_set(json_array_get(q->remotes, i), "url", json_object_get(result, "url"));
+    }
+    q->report = report;
+    if (remotes_understand(&req->arena, q->remotes, &why)) /* corrections can make two remotes equal */
+        reply_fail(req, ERR_BAD_REQUEST, &why);
+    else
+        create(req);
+}
+
+static void post_body(struct http_request *req, json_t *body)
+{
+    struct quickstart *q = arena_alloc(&req->arena, sizeof *q);
+    struct why why = { "" };
+
+    *q = (struct quickstart){ .report =
+                                  json_in(&req->arena, json_pack("{s:[], s:[]}", "remotes", "warnings")) };
+    req->context = q;
+    enum err e = quickstart_read(req, body, q, &why);
+    if (e)
+        reply_refuse(req, e, &why);
+    else if (q->remotes)
+        remotes_test(req, q->format->name, q->remotes, NULL, on_tested);
+    else
+        create(req);
+}
+
+void quickstart_post(struct http_request *req)
+{
+    api_body(req, post_body);
+}

@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tests upstreams: thoroughly for POST /api/v1/remotes/test and the quick start, and briefly after a proxy is
+ * saved. src/upstream sends the requests. */
+#include "api/repositories/remotes.h"
+
+#include <string.h>
+
+#include "api/internal.h"
+#include "api/repositories/repositories.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/format/upstream.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/secret.h"
+#include "pantera/upstream/trial.h"
+
+/* For a remote of an unknown format, the test is that of plain files. */
+static const struct upstream_layout *layout_of(const char *type)
+{
+    const struct format *format = type ? format_of_type(type, NULL) : NULL;
+    const struct format_upstream *row = format ? format_upstream(format->name) : NULL;
+
+    return &(row ? row : format_upstream("file"))->layout;
+}
+
+/* --- fetching an index --- */
+
+struct tested_remote {
+    struct test *test;
+    struct upstream_remote remote;
+    json_t *result;
+};
+
+struct test {
+    struct http_request *req; /* NULL: the client is gone */
+    struct arena arena;
+    struct tested_remote each[UPSTREAM_REMOTES];
+    unsigned count, running;
+    remotes_tested_cb *done;
+};
+
+enum err remotes_understand(struct arena *a, json_t *remotes, struct why *why)
+{
+    json_t *remote;
+    size_t i;
+
+    json_array_foreach (remotes, i, remote)
+        if (*json_get_text(remote, "url"))
+            json_string_set(json_object_get(remote, "url"),
+                            upstream_url_tidy(a, json_get_text(remote, "url")));
+    return upstream_check(json_in(a, json_pack("{s:O*}", "remotes", remotes)), why);
+}
+
+static json_t *report_of(const struct test *t)
+{
+    json_t *results = json_array(), *warnings = json_array();
+
+    for (unsigned i = 0; i < t->count; i++) {
+        json_t *result = t->each[i].result;
+        json_array_append(results, result);
+        if (json_object_get(result, "problem") || json_is_true(json_object_get(result, "corrected")))
+            json_array_append(warnings, json_object_get(result, "message"));
+    }
+    return json_pack("{s:o, s:o}", "remotes", results, "warnings", warnings);
+}
+
+static void test_leave(struct test *t)
+{
+    if (--t->running)
+        return;
+    if (t->req)
+        t->done(t->req, json_in(&t->req->arena, report_of(t)));
+    arena_release(&t->arena);
+    tether_free(t);
+}
+
+static void on_result(const struct trial_result *result, void *arg)
+{
+    struct tested_remote *one = arg;
+    struct arena *a = &one->test->arena;
+    bool corrected = strcmp(result->url, one->remote.url) != 0;
+    const char *status = !result->problem ? "ok" : result->uncertain ? "unverified" : "failed";
+    const char *message = corrected && !result->problem
+                              ? arena_printf(a, "the address of %s is %s", one->remote.url, result->url)
+                              : result->message;
+
+    one->result =
+        json_in(a, json_pack("{s:s, s:b, s:s, s:s*, s:o}", "url", result->url, "corrected", corrected,
+                             "status", status, "problem", trial_problem_name(result->problem), "message",
+                             json_text_foreign(message, strlen(message))));
+    test_leave(one->test);
+}
+
+/* People paste URLs with a slash at the end, but stored secrets are found by the exact URL. */
+static void url_as_stored(struct arena *a, json_t *remote, const json_t *old)
+{
+    const json_t *other;
+    size_t i;
+
+    json_array_foreach (json_object_get(json_object_get(old, "repo"), "remotes"), i, other)
+        if (strcmp(upstream_url_tidy(a, json_get_text(other, "url")), json_get_text(remote, "url")) == 0)
+            json_object_set(remote, "url", json_object_get(other, "url"));
+}
+
+/* Reads a remote by the steps of saving and loading it, so that secrets_seal decides whether a mask may stand
+ * for a stored secret. */
+static enum err remote_read(struct test *t, const json_t *given, const struct repository_row *stored,
+                            struct upstream_remote *ret, struct why *why)
+{
+    struct arena *a = &t->arena;
+    const struct seal_key *key = cluster_seal_key(worker_of(t->req)->cluster);
+    const char *aad = repository_aad(a, stored ? stored->id : 0);
+    const json_t *old = stored ? json_in(a, json_loads(stored->config, 0, NULL)) : NULL;
+    json_t *copy = json_deep_copy(given),
+           *config = json_in(a, json_pack("{s:{s:[o]}}", "repo", "remotes", copy));
+    struct upstream_remote *list;
+    unsigned count;
+    enum err e;
+
+    url_as_stored(a, copy, old);
+    if ((e = secrets_seal(a, key, aad, config, old, why)) ||
+        (e = upstream_remotes(a, config, key, aad, &list, &count, why)))
+        return e;
+    check(count == 1); /* upstream_check has accepted the URL */
+    *ret = *list;
+    return OK;
+}
+
+static bool differs(const char *secret, const json_t *given, const char *key)
+{
+    return secret && strcmp(secret, json_get_text(given, key)) != 0;
+}
+
+static void test_begin(struct test *t, const char *type, const json_t *given,
+                       const struct repository_row *stored)
+{
+    struct tested_remote *one = &t->each[t->count++];
+    struct why why = { "" };
+
+    one->test = t;
+    t->running++;
+    if (remote_read(t, given, stored, &one->remote, &why)) {
+        one->remote.url = json_get_text(given, "url");
+        on_result(&(struct trial_result){ .problem = TRIAL_NEEDS_CREDENTIALS,
+                                          .url = one->remote.url,
+                                          .message = why.text },
+                  one);
+        return;
+    }
+    one->remote.bare_token = type && type_has_bare_tokens(type);
+    upstream_trial(worker_of(t->req)->upstream,
+                   &(struct trial_order){
+                       .remote = &one->remote,
+                       .layout = layout_of(type),
+                       .secret_is_stored = differs(one->remote.password, given, "password") ||
+                                           differs(one->remote.token, given, "token"),
+                       .done = on_result,
+                       .arg = one,
+                   });
+}
+
+void remotes_test(struct http_request *req, const char *type, const json_t *remotes,
+                  const struct repository_row *stored, remotes_tested_cb *done)
+{
+    struct test *t = tether_new(sizeof *t);
+    const json_t *remote;
+    size_t i;
+
+    arena_init(&t->arena);
+    t->done = done;
+    t->running = 1;
+    tether_tie(t, req, &t->req);
+    json_array_foreach (remotes, i, remote)
+        test_begin(t, type, remote, stored);
+    test_leave(t);
+}
+
+static void on_tested(struct http_request *req, json_t *report)
+{
+    reply_done(req, 200, json_incref(report));
+}
+
+static void test_body(struct http_request *req, json_t *body)
+{
+    bool bad = false;
+    const char *type = api_string(body, "type", &bad), *name = api_string(body, "repository", &bad);
+    json_t *remotes = json_object_get(body, "remotes");
+    struct repository_row row;
+    struct why why = { "" };
+    enum err e = remotes_understand(&req->arena, remotes, &why);
+
+    type = type ? text_lower(&req->arena, type) : NULL;
+    if (bad)
+        e = fail(&why, ERR_BAD_REQUEST, "'type' and 'repository' must be strings");
+    else if (type && !format_of_type(type, NULL))
+        e = fail(&why, ERR_BAD_REQUEST, "'type' must be a format, or a format with -proxy");
+    else if (name && !may(req->principal, PERM_REPO_UPDATE)) /* the test uses the repository's secrets */
+        e = refusal(req->principal, PERM_REPO_UPDATE, &why);
+    if (e)
+        reply_fail(req, e, &why);
+    else if (!name)
+        remotes_test(req, type, remotes, NULL, on_tested);
+    else if (api_repository(req, name, &row))
+        remotes_test(req, type ? type : row.type, remotes, &row, on_tested);
+}
+
+void remotes_test_post(struct http_request *req)
+{
+    api_body(req, test_body);
+}
+
+/* --- after saving --- */
+
+struct probing {
+    struct http_request *req; /* NULL: the client is gone */
+    const json_t *repo;       /* the request's */
+};
+
+/* Saving sends no request, so it notices only the plainest slip: the name of a server without any path. */
+static void bare_hosts_warn(struct arena *a, const json_t *repo, json_t *warnings)
+{
+    const struct upstream_layout *layout = layout_of(json_get_text(repo, "type"));
+    const json_t *remote;
+    size_t i;
+
+    json_array_foreach (json_object_get(repo, "remotes"), i, remote) {
+        const char *url = upstream_url_tidy(a, json_get_text(remote, "url"));
+        if (layout->expects_end && !strchr(strstr(url, "://") + strlen("://"), '/'))
+            json_array_append_new(warnings, json_sprintf("%s has no path; such addresses usually end in %s",
+                                                         url, layout->usual_end));
+    }
+}
+
+static void on_probed(json_t *warnings, void *arg)
+{
+    struct probing *p = arg;
+
+    if (p->req)
+        bare_hosts_warn(&p->req->arena, p->repo, warnings);
+    if (p->req && json_array_size(warnings))
+        reply_json(p->req, 200, json_pack("{s:O}", "warnings", warnings));
+    else if (p->req)
+        http_reply(p->req, 200, NULL, NULL, 0);
+    tether_free(p);
+}
+
+void remotes_warn(struct http_request *req, const json_t *repo)
+{
+    struct probing *p = tether_new(sizeof *p);
+
+    p->repo = repo;
+    tether_tie(p, req, &p->req);
+    upstream_probe(worker_of(req)->client, repo, on_probed, p);
+}

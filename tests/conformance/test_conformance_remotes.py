@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The test of an upstream and the quick start, in every format. A hosted repository is the upstream."""
+import pytest
+
+from drivers import FORMATS
+
+every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
+# Their protocols have no index with a fixed name, and the hosted repository lacks the well-known package.
+UNVERIFIED = {"go", "maven", "gradle"}
+# What people add to the right address, or leave out of it.
+SURPLUS = {"cargo": "/config.json", "nuget": "/index.json", "php": "/packages.json", "helm": "/index.yaml",
+           "docker": "/v2/", "rpm": "/repodata/repomd.xml", "conda": "/noarch", "pakx": "/api/v1",
+           "deb": "/dists/stable/Release", "terraform": "/.well-known/terraform.json"}
+FORGOTTEN = {"pypi": "/simple", "cargo": "/index"}
+
+
+def upstream(place, kind):
+    hosted = place.repository(kind)
+    assert kind.publish(place.admin, hosted, kind.packages[0], "1.0.0").status < 300
+    return hosted, f"http://127.0.0.1:{place.nodes[0].port}{kind.upstream(hosted)}"
+
+
+@every_format
+def test_the_test_finds_an_index_and_names_a_wrong_token(place, kind):
+    _, url = upstream(place, kind)
+
+    def test(address, token=place.api_token):
+        body = {"type": f"{kind.name}-proxy", "remotes": [{"url": address, "token": token}]}
+        return place.admin.must("POST", "/remotes/test", body)["remotes"][0]
+
+    expected = "unverified" if kind.name in UNVERIFIED else "ok"
+    too_long, too_short = url + SURPLUS.get(kind.name, ""), url.removesuffix(FORGOTTEN.get(kind.name, ""))
+    for typed in {url, f" {url}/", too_long, too_short}:
+        result = test(typed)
+        assert (result["status"], result["url"]) == (expected, url), (typed, result)
+    refused = test(url, token="wrong")
+    assert (refused["status"], refused["problem"]) == ("failed", "refused"), refused
+    elsewhere = url.replace("/r", "/missing-r") if "/r" in url else f"{url}/missing"
+    assert test(elsewhere)["problem"] == "not_found"
+
+
+@every_format
+def test_one_address_installs_and_publishes(place, kind):
+    (hosted, url), package = upstream(place, kind), kind.packages[0]
+    made = place.admin.must("POST", "/quickstart",
+                            {"format": kind.name, "remotes": [{"url": url, "token": place.api_token}]})
+    assert made["created"] == [made["hosted"], made["proxy"], made["group"]]
+    assert kind.download(place.admin, made["group"], kind.proxied(hosted, package), "1.0.0").status == 200
+    assert kind.publish(place.admin, made["group"], package, "1.1.0").status < 300
+    assert kind.versions(place.admin, made["hosted"], package) == {"1.1.0"}
+    assert place.admin.must("POST", "/quickstart", {"format": kind.name})["created"] == []
