@@ -55,6 +55,10 @@ void api_repository_rehearse(struct http_request *req);
 void events_stream(struct http_request *req, const char *greeting);
 void events_start(struct worker *w);
 void events_stop(void);
+/* --- webhooks/courier.c. `names`: includes the metrics with names of webhooks --- */
+void webhooks_start(struct worker *w);
+void webhooks_stop(struct worker *w);
+void webhooks_metrics(struct buf *b, struct meta_reader *r, bool names);
 
 /* --- access_log.c --- */
 void access_log_write(struct http_request *req);

@@ -289,6 +289,7 @@ static void metrics_render(struct http_request *req, bool names)
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk.",
         meta_bytes(worker_of(req)->reader));
     render_jobs(&b, worker_of(req)->reader);
+    webhooks_metrics(&b, worker_of(req)->reader, names);
     disk_metrics(&b, names);
     blob_metrics(&b, names);
     if (names)

@@ -81,6 +81,7 @@ void api_worker_start(struct worker *w)
     w->api_timer.data = w;
     gate_start(w);
     events_start(w);
+    webhooks_start(w);
     settings_apply(w);
     check(uv_timer_start(&w->api_timer, on_tick, TICK_MS, TICK_MS) == 0);
 }
@@ -90,4 +91,5 @@ void api_worker_stop(struct worker *w)
     uv_close((uv_handle_t *)&w->api_timer, NULL);
     gate_stop(w);
     events_stop();
+    webhooks_stop(w);
 }

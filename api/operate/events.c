@@ -7,18 +7,18 @@
  *
  * A listener has a place in the log and one write under way, not a queue: a slow one costs no more memory. If
  * the feed no longer has its next event, the listener reads the log itself. */
-#include "api/internal.h"
+#include "api/operate/events.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/internal.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/audit.h"
 
 enum { FEED = 4096, ROWS = 500, LOOK_MS = 50, QUIET_MS = 15000, SLOW_MS = 15000 };
 #define WRITE_MOST KIB(64)
@@ -116,6 +116,31 @@ static json_t *event_json(const struct audit_row *row, enum permission *ret_need
     json_decref(after);
     return json_pack("{s:I, s:s, s:s, s:o}", "id", (json_int_t)row->seq, "type", type, "timestamp",
                      clock_rfc3339(row->time_ms, time), "data", data);
+}
+
+json_t *event_for_others(const struct audit_row *row)
+{
+    enum permission need = OWN;
+    json_t *event = event_json(row, &need);
+
+    if (need != OWN)
+        return event;
+    json_decref(event);
+    return NULL;
+}
+
+json_t *event_types(void)
+{
+    json_t *types = json_pack("[s]", "artifact_changed"); /* of commit_type */
+
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        size_t first = 0;
+        while (strcmp(kinds[first].type, kinds[i].type) != 0)
+            first++;
+        if (first == i && kinds[i].need != OWN)
+            json_array_append_new(types, json_string(kinds[i].type));
+    }
+    return types;
 }
 
 /* HTML, §9.2.5: the fields `id`, `event` and `data`, and an empty line. */

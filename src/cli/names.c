@@ -15,6 +15,7 @@ static const struct list {
     { "USER", "user", "/users", "items" },
     { "ROLE", "role", "/roles", "items" },
     { "STORAGE", "storage", "/storages", NULL },
+    { "WEBHOOK", "webhook", "/webhooks", "items" },
     { "TYPE", "", "/repository-types", "types" },
 };
 

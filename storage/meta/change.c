@@ -50,7 +50,7 @@ static const struct watched {
     UNCACHED("read_only"), UNCACHED("repo_sweep"), UNCACHED("repository_stats"), UNCACHED("request_minute"),
     UNCACHED("retention"), UNCACHED("retired_name"), UNCACHED("sso_state"), UNCACHED("threat_report"),
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
-    UNCACHED("user_mfa_code"),
+    UNCACHED("user_mfa_code"), UNCACHED("webhook"), UNCACHED("webhook_delivery"),
     /* clang-format on */
 };
 

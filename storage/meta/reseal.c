@@ -13,6 +13,7 @@
 #include "pantera/meta/secret.h"
 #include "pantera/meta/signing_key.h"
 #include "pantera/meta/token.h"
+#include "pantera/meta/audit/webhook.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
@@ -44,30 +45,39 @@ static const char *aad_of_job(struct arena *a, int64_t number, const char *name)
 {
     return JOB_AAD;
 }
+static const char *aad_of_webhook(struct arena *a, int64_t number, const char *name)
+{
+    return webhook_aad(a, number);
+}
 
 /* The columns with secrets. `read` gives a number and a name, which identify the row, and the value. */
 static const struct place {
     const char *read, *write;
     const char *(*aad)(struct arena *a, int64_t number, const char *name);
-    bool json; /* a configuration with secrets in it, not a sealed text */
+    bool json;         /* a configuration with secrets in it, not a sealed text */
+    const char *table; /* if it can be missing during an upgrade */
 } places[] = {
     { "SELECT 0, kid, private FROM signing_key",
-      "UPDATE signing_key SET private = ?3 WHERE ?1 = 0 AND kid = ?2", aad_of_signing_key, false },
+      "UPDATE signing_key SET private = ?3 WHERE ?1 = 0 AND kid = ?2", aad_of_signing_key, false, NULL },
     { "SELECT 0, user, secret FROM user_mfa", "UPDATE user_mfa SET secret = ?3 WHERE ?1 = 0 AND user = ?2",
-      aad_of_mfa, false },
+      aad_of_mfa, false, NULL },
     { "SELECT 0, id, secret FROM token WHERE secret <> ''",
-      "UPDATE token SET secret = ?3 WHERE ?1 = 0 AND id = ?2 AND secret <> ''", aad_of_token, false },
+      "UPDATE token SET secret = ?3 WHERE ?1 = 0 AND id = ?2 AND secret <> ''", aad_of_token, false, NULL },
     { "SELECT repo_id, id, private FROM repo_key",
-      "UPDATE repo_key SET private = ?3 WHERE repo_id = ?1 AND id = ?2", repo_key_aad, false },
+      "UPDATE repo_key SET private = ?3 WHERE repo_id = ?1 AND id = ?2", repo_key_aad, false, NULL },
     { "SELECT CAST(repo AS INTEGER), name, config FROM storage_alias",
       "UPDATE storage_alias SET config = ?3 WHERE CAST(repo AS INTEGER) = ?1 AND name = ?2", aad_of_alias,
-      true },
+      true, NULL },
     { "SELECT id, '', config FROM repository", "UPDATE repository SET config = ?3 WHERE id = ?1 AND ?2 = ''",
-      aad_of_repository, true },
+      aad_of_repository, true, NULL },
     { "SELECT id, '', config FROM auth_provider",
-      "UPDATE auth_provider SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_provider, true },
-    { "SELECT id, '', args FROM job", "UPDATE job SET args = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_job,
-      true },
+      "UPDATE auth_provider SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_provider, true, NULL },
+    { "SELECT id, '', args FROM job", "UPDATE job SET args = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_job, true,
+      NULL },
+    { "SELECT id, '', secret FROM webhook", "UPDATE webhook SET secret = ?3 WHERE id = ?1 AND ?2 = ''",
+      aad_of_webhook, false, "webhook" },
+    { "SELECT id, '', old_secret FROM webhook WHERE old_secret <> ''",
+      "UPDATE webhook SET old_secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false, "webhook" },
 };
 
 struct row {
@@ -108,6 +118,8 @@ enum err op_secrets_reseal(struct txn *t, const json_t *args, json_t **ret_resul
     struct arena *a = txn_arena(t);
     for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
         const struct place *p = &places[i];
+        if (p->table && !txn_has(t, p->table))
+            continue;
         for (const struct row *r = rows_of(t, p); r; r = r->next) {
             const char *aad = p->aad(a, r->number, r->name);
             const char *value =

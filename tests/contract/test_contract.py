@@ -12,6 +12,7 @@ import cases_operation  # noqa: F401
 import cases_pypi  # noqa: F401
 import cases_quickstart  # noqa: F401
 import cases_resources  # noqa: F401
+import cases_webhooks  # noqa: F401
 from generated import generated
 from pantera import FULL, figure
 from required_routes import COMING, required, unreachable

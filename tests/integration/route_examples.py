@@ -11,7 +11,7 @@ import re
 import time
 from typing import NamedTuple
 
-from pantera import PASSWORD, import_file
+from pantera import PASSWORD, import_file, wait_until
 from pydist import wheel
 from route_world import OWNERS_PASSWORD, basic
 from test_format_pakx import SKILL, bundle
@@ -213,6 +213,19 @@ class Scene:
         return self.must("POST", f"{API}/blocks", {"format": "npm", "package": self.new, **REASON})["id"]
 
     @once
+    def webhook(self):
+        order = {"url": self.own_url, "repositories": [self.repo]}
+        self.afterwards("DELETE", f"{API}/webhooks/{self.new}")
+        return self.put(f"{API}/webhooks/{self.new}", order, self.new)
+
+    @once
+    def delivery(self):
+        path = f"{API}/webhooks/{self.webhook}"
+        self.must("PUT", path, {"url": self.own_url})
+        self.new_victim()
+        return wait_until("a delivery", lambda: self.must("GET", f"{path}/deliveries")["items"])[0]["id"]
+
+    @once
     def exemption(self):
         return self.must("POST", f"{API}/cooldown/exemptions", {"package": self.new, **REASON})["id"]
 
@@ -336,6 +349,8 @@ PARAMETERS = {
     "identities/:provider": "identity",
     "sessions/:id": "session_id",
     "blocks/:id": "block",
+    "webhooks/:name": "webhook",
+    "deliveries/:event": "delivery",
     "exemptions/:id": "exemption",
     "jobs/:id": "job",
     "storages/:name": "storage",
@@ -390,6 +405,8 @@ EXAMPLES = {
         {"refresh_token": s.proof(lambda: s.owners_session["refresh_token"])}, headers={"Authorization": None}
     ),
     "auth_generate_post": Example({}),
+    "webhooks_put": lambda s: Example({"url": s.own_url, "enabled": False}),
+    "webhooks_secret_post": Example({}),
     "auth_signing_key_post": Example({}),
     "auth_tokens_delete": token_revocation,
     "devices_post": Example({"client": "a test"}),

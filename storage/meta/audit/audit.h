@@ -50,6 +50,7 @@ AUDIT_FAMILY(link);
 AUDIT_FAMILY(factor);
 AUDIT_FAMILY(quickstart); /* these two: beside their operations */
 AUDIT_FAMILY(preset);
+AUDIT_FAMILY(webhook); /* webhook.c */
 #undef AUDIT_FAMILY
 
 /* The operation that is running. */
@@ -79,6 +80,9 @@ void audit_append(struct txn *t, const struct audit_entry *e);
 
 /* Calculates the hash of a row; `prev` is the hash of the row before. */
 void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsigned char ret[32]);
+
+/* Lets the webhooks that name a repository follow it to its new name. */
+void webhooks_rename(struct txn *t, const char *repo, const char *new_name);
 
 /* --- for families; all return new references --- */
 struct sql;

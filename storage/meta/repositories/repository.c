@@ -10,6 +10,7 @@
 #include "pantera/meta/format.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
 #define GROUP_DEPTH 8
@@ -458,6 +459,7 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
                   new_name, txn_now(t), arg_text(args, "by"), row.id));
     members_rename(t, name, new_name);
     project_repo_renamed(t, name, new_name);
+    webhooks_rename(t, name, new_name);
     return OK;
 }
 

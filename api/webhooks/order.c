@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks what an administrator sends as a webhook. A list that could never match is refused, because the
+ * receiver would wait in vain. */
+#include <string.h>
+
+#include "api/internal.h"
+#include "api/operate/events.h"
+#include "api/webhooks/webhooks.h"
+#include "pantera/base/json.h"
+#include "pantera/base/typed.h"
+#include "pantera/registry/document.h"
+#include "pantera/registry/repo_field.h"
+
+#define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+enum { NAME_MOST = 100, LIST_MOST = 256 };
+
+/* The members that only answers have are allowed, so that clients can send back what they have read. */
+static enum err keys_check(const json_t *body, struct why *why)
+{
+    static const char known[] =
+        " url events repositories enabled secret name created failures problem waiting ";
+    const char *key;
+    json_t *value;
+
+    json_object_foreach ((json_t *)body, key, value) {
+        const char *at = *key && !strchr(key, ' ') ? strstr(known, key) : NULL;
+        if (!at || at[-1] != ' ' || at[strlen(key)] != ' ')
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.60s' is not a key of a webhook; use url, events, repositories, enabled or secret",
+                        key);
+    }
+    return OK;
+}
+
+/* Copies a list of texts without their margins. A missing list is empty. */
+static enum err list_read(struct arena *a, const json_t *body, const char *key, json_t **ret, struct why *why)
+{
+    const json_t *list = json_object_get(body, key), *item;
+    bool good = !list || json_is_null(list) || (json_is_array(list) && json_array_size(list) <= LIST_MOST);
+    size_t i;
+
+    *ret = json_in(a, json_array());
+    json_array_foreach (list, i, item)
+        good = good && json_array_append_new(*ret, json_string(typed_trim(a, json_string_value(item)))) == 0;
+    return good ? OK : fail(why, ERR_BAD_REQUEST, "'%s' must be a list of at most %d names", key, LIST_MOST);
+}
+
+static enum err events_check(struct arena *a, json_t *events, struct why *why)
+{
+    json_t *types = json_in(a, event_types()), *item, *type;
+    size_t i, k;
+
+    json_array_foreach (events, i, item) {
+        bool known = false;
+        json_string_set(item, typed_word(a, json_string_value(item)));
+        json_array_foreach (types, k, type)
+            known = known || json_equal(item, type);
+        if (!known)
+            return fail(why, ERR_BAD_REQUEST,
+                        "'events': '%.40s' is not a type of events, like artifact_published or block_added; "
+                        "GET /api/v1/webhooks lists them all",
+                        json_string_value(item));
+    }
+    return OK;
+}
+
+static enum err repositories_check(struct http_request *req, const json_t *repositories, struct why *why)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (repositories, i, item) {
+        const char *name = json_string_value(item);
+        const struct repo *repo = registry_repo(worker_of(req)->registry, name);
+        if (!repo || !may_repo(req->principal, name, REPO_READ))
+            return fail(why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
+        if (repository_kind(repo) == REPO_GROUP)
+            return fail(why, ERR_BAD_REQUEST,
+                        "'repositories': '%.100s' is a group, which holds no files; name its members", name);
+    }
+    return OK;
+}
+
+static enum err url_read(struct arena *a, const json_t *body, const char **ret, struct why *why)
+{
+    struct client_url url;
+    struct why cause;
+
+    if (!(*ret = typed_trim(a, json_string_value(json_object_get(body, "url")))))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'url' is required: the receiver's address, like https://host/path");
+    if (client_url(a, NULL, *ret, &url, &cause))
+        return fail(why, ERR_BAD_REQUEST, "'url' must be like https://host/path: %.200s", cause.text);
+    return OK;
+}
+
+/* *ret NULL: the body has no secret. */
+static enum err secret_read(struct arena *a, const json_t *body, const char **ret, struct why *why)
+{
+    bool bad = false;
+    size_t size;
+
+    *ret = typed_trim(a, api_string(body, "secret", &bad));
+    if (bad || (*ret && !webhook_secret_key(a, *ret, &size)))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'secret' must be whsec_ and 24 to 64 bytes in base64; leave it out to get a new one");
+    return OK;
+}
+
+enum err webhook_order_read(struct http_request *req, const json_t *body, json_t **ret_args, struct why *why)
+{
+    struct arena *a = &req->arena;
+    const char *name = req->params[0], *url = NULL, *secret = NULL;
+    json_t *events = NULL, *repositories = NULL;
+
+    field_understand(a, FIELD_SWITCH, (json_t *)body, "enabled");
+    const json_t *enabled = json_object_get(body, "enabled");
+    if (strlen(name) > NAME_MOST || name[strspn(name, NAME_BYTES)] || *name == '.')
+        return fail(why, ERR_BAD_REQUEST,
+                    "the name of a webhook has up to %d letters, digits, '.', '_' and '-'", NAME_MOST);
+    if (enabled && !json_is_boolean(enabled))
+        return fail(why, ERR_BAD_REQUEST, "'enabled' must be true or false");
+    enum err e = keys_check(body, why);
+    e = e ? e : url_read(a, body, &url, why);
+    e = e ? e : secret_read(a, body, &secret, why);
+    e = e ? e : list_read(a, body, "events", &events, why);
+    e = e ? e : events_check(a, events, why);
+    e = e ? e : list_read(a, body, "repositories", &repositories, why);
+    e = e ? e : repositories_check(req, repositories, why);
+    if (!e)
+        *ret_args =
+            json_in(a, json_pack("{s:s, s:s, s:O, s:O, s:b, s:s, s:b}", "name", name, "url", url, "events",
+                                 events, "repositories", repositories, "enabled", !json_is_false(enabled),
+                                 "secret", secret ? secret : webhook_secret_new(a), "keep_secret", !secret));
+    return e;
+}

@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* /api/v1/webhooks. Only administrators have webhooks, because events come from the audit log, which only
+ * they may read. A secret appears in one answer: that of the request which made it. */
+#include "api/webhooks/webhooks.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/internal.h"
+#include "api/operate/events.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/base/typed.h"
+#include "pantera/http/tether.h"
+
+#define OVERLAP_MS (24LL * 3600 * 1000)
+#define OVERLAP_MOST_MS (30 * OVERLAP_MS)
+enum { DELIVERIES_SHOWN = 200 };
+
+/* The webhook that the path names. NULL: the 404 has been sent. */
+static const struct webhook *webhook_of(struct http_request *req)
+{
+    struct webhook *hook;
+    struct why why;
+
+    if (webhook_list(worker_of(req)->reader, &req->arena, req->params[0], &hook))
+        return hook;
+    reply_refuse(req, fail(&why, ERR_NOT_FOUND, "Webhook '%.100s' not found", req->params[0]), &why);
+    return NULL;
+}
+
+/* --- a request of this node to the receiver, for which the administrator waits --- */
+
+struct trial {
+    struct post post;
+    struct http_request *req; /* NULL: the administrator is gone */
+    void (*then)(struct http_request *req, const struct post *p);
+};
+
+static void on_tried(struct post *p)
+{
+    struct trial *t = container_of(p, struct trial, post);
+
+    if (t->req)
+        t->then(t->req, p);
+    tether_free(t);
+}
+
+static struct post *trial_new(struct http_request *req,
+                              void (*then)(struct http_request *req, const struct post *p))
+{
+    struct trial *t = tether_new(sizeof *t);
+
+    t->post.done = on_tried;
+    t->then = then;
+    (void)tether_tie_until(t, req, &t->req, NULL);
+    return &t->post;
+}
+
+/* --- reading --- */
+
+static json_t *webhook_json(const struct webhook *hook)
+{
+    return json_pack("{s:s, s:s, s:O, s:O, s:b, s:I, s:I, s:s?, s:o}", "name", hook->name, "url", hook->url,
+                     "events", hook->events, "repositories", hook->repositories, "enabled", hook->enabled,
+                     "waiting", (json_int_t)hook->waiting, "failures", (json_int_t)hook->failures, "problem",
+                     *hook->problem ? hook->problem : NULL, "created", api_time(hook->created_ms));
+}
+
+void webhooks_list(struct http_request *req)
+{
+    json_t *items = json_array();
+    struct webhook *hooks;
+    unsigned count = webhook_list(worker_of(req)->reader, &req->arena, NULL, &hooks);
+
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(items, webhook_json(&hooks[i]));
+    reply_json(req, 200, json_pack("{s:o, s:o}", "items", items, "event_types", event_types()));
+}
+
+void webhooks_get(struct http_request *req)
+{
+    const struct webhook *hook = webhook_of(req);
+
+    if (hook)
+        reply_json(req, 200, webhook_json(hook));
+}
+
+/* --- saving: check → connect to the receiver → webhook.put --- */
+
+struct put {
+    json_t *args, *answer;
+};
+
+static void put_done(struct http_request *req, json_t *result)
+{
+    const struct put *put = req->context;
+    bool created = json_is_true(json_object_get(result, "created"));
+
+    if (created)
+        json_object_set(put->answer, "secret", json_object_get(put->args, "secret"));
+    reply_done(req, created ? 201 : 200, json_incref(put->answer));
+}
+
+/* A receiver may start later, so only a forbidden address is refused. */
+static void put_probed(struct http_request *req, const struct post *p)
+{
+    struct put *put = req->context;
+
+    if (p->forbidden) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'url': %s", p->message);
+        return;
+    }
+    put->answer = json_in(&req->arena, json_pack("{s:s}", "name", req->params[0]));
+    if (*p->message)
+        json_object_set_new(put->answer, "warnings",
+                            json_pack("[o]", json_text_foreign(p->message, strlen(p->message))));
+    api_propose(req, "webhook.put", json_deep_copy(put->args), put_done);
+}
+
+static void put_body(struct http_request *req, json_t *body)
+{
+    struct put *put = req->context = arena_alloc(&req->arena, sizeof *put);
+    struct why why;
+    enum err e = webhook_order_read(req, body, &put->args, &why);
+
+    if (e) {
+        reply_refuse(req, e, &why);
+        return;
+    }
+    struct post *p = trial_new(req, put_probed);
+    if (!post_probe(worker_of(req), p, json_get_text(put->args, "url")))
+        on_tried(p);
+}
+
+void webhooks_put(struct http_request *req)
+{
+    api_body(req, put_body);
+}
+
+void webhooks_delete(struct http_request *req)
+{
+    api_propose(req, "webhook.delete", json_pack("{s:s}", "name", req->params[0]), api_done_204);
+}
+
+/* --- a new secret --- */
+
+static void secret_done(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, json_pack("{s:s}", "secret", (const char *)req->context));
+}
+
+static void secret_body(struct http_request *req, json_t *body)
+{
+    const json_t *overlap = json_object_get(body, "overlap");
+    int64_t overlap_ms = OVERLAP_MS;
+    struct why why;
+
+    if (json_object_size(body) > (overlap != NULL)) {
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "the only key is 'overlap': for how long the old secret signs too");
+    } else if (overlap && typed_duration_check("overlap", json_string_value(overlap), 0, OVERLAP_MOST_MS,
+                                               &overlap_ms, &why)) {
+        reply_fail(req, ERR_BAD_REQUEST, &why);
+    } else {
+        char *secret = req->context = webhook_secret_new(&req->arena);
+        api_propose(req, "webhook.secret",
+                    json_pack("{s:s, s:s, s:I}", "name", req->params[0], "secret", secret, "overlap_ms",
+                              (json_int_t)overlap_ms),
+                    secret_done);
+    }
+}
+
+void webhooks_secret_post(struct http_request *req)
+{
+    api_body(req, secret_body);
+}
+
+/* --- a test --- */
+
+static void test_done(struct http_request *req, const struct post *p)
+{
+    reply_json(req, 200,
+               json_pack("{s:b, s:i, s:o}", "delivered", !*p->message, "status", p->status, "message",
+                         json_text_foreign(p->message, strlen(p->message))));
+}
+
+void webhooks_test_post(struct http_request *req)
+{
+    const struct webhook *hook = webhook_of(req);
+    char id[33];
+
+    if (!hook)
+        return;
+    random_hex(id, 16);
+    const json_t *ping =
+        json_in(&req->arena, json_pack("{s:s, s:o, s:{s:s}}", "type", "ping", "timestamp",
+                                       api_time(clock_wall_ms()), "data", "name", hook->name));
+    struct post *p = trial_new(req, test_done);
+    if (!post_event(worker_of(req), p, hook, arena_printf(&req->arena, "msg_%s", id), ping))
+        on_tried(p);
+}
+
+/* --- deliveries --- */
+
+static json_t *delivery_json(const struct webhook *hook, const struct webhook_delivery *d)
+{
+    int64_t next_ms = d->next_ms && d->next_ms < hook->resume_ms ? hook->resume_ms : d->next_ms;
+
+    return json_pack("{s:I, s:s, s:s, s:I, s:i, s:s, s:o, s:o}", "id", (json_int_t)d->event, "type", d->type,
+                     "state", d->state, "attempts", (json_int_t)d->attempts, "status", d->status, "message",
+                     d->message, "last_attempt", api_time(d->last_ms), "next_attempt", api_time(next_ms));
+}
+
+void webhooks_deliveries_get(struct http_request *req)
+{
+    const char *state = typed_word(&req->arena, query_get(&req->arena, req->query, "state"));
+    const struct webhook *hook = webhook_of(req);
+    struct webhook_delivery *rows;
+
+    if (!hook)
+        return;
+    if (state && strcmp(state, "delivered") != 0 && strcmp(state, "waiting") != 0 &&
+        strcmp(state, "failed") != 0) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'state' must be delivered, waiting or failed");
+        return;
+    }
+    json_t *items = json_array();
+    unsigned count =
+        webhook_deliveries(worker_of(req)->reader, &req->arena, hook->id, state, DELIVERIES_SHOWN, &rows);
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(items, delivery_json(hook, &rows[i]));
+    reply_json(req, 200, json_pack("{s:o}", "items", items));
+}
+
+void webhooks_retry_post(struct http_request *req)
+{
+    char *end;
+    json_int_t event = strtoll(req->params[1], &end, 10);
+
+    api_propose(req, "webhook.retry",
+                json_pack("{s:s, s:I}", "name", req->params[0], "event", *end ? 0 : event), api_done_204);
+}
