@@ -1,5 +1,5 @@
--- Receivers of events (pantera/meta/audit/webhook.h). `events` and `repositories` are JSON arrays; an empty one
--- means all. `position` is the last row of the audit log that was sent or has a row in webhook_delivery.
+-- Receivers of events (pantera/meta/audit/webhook.h). `events` and `repositories` are JSON arrays; an empty
+-- one means all. `position` is the last row of the audit log that was sent or has a row in webhook_delivery.
 CREATE TABLE webhook (
     id INTEGER PRIMARY KEY,
     name TEXT NOT NULL UNIQUE,

@@ -7,7 +7,8 @@ WEBHOOK = {"name": str, "url": str, "events": [str], "repositories": [str], "ena
 
 
 def order(s):
-    return {"url": f"http://127.0.0.1:{s.target.clients[0].node.port}/nowhere/hook", "repositories": [s.repo()]}
+    port = s.target.clients[0].node.port
+    return {"url": f"http://127.0.0.1:{port}/nowhere/hook", "repositories": [s.repo()]}
 
 
 def webhook(s):

@@ -87,6 +87,7 @@ UNREACHABLE = {
     "POST /repositories/{}/signing-keys: 409": "the same key in the same second, or too many of them",
     "PUT /read-only: 404": "only a repository can be missing",
     "DELETE /read-only: 404": "the same",
+    "PUT /webhooks/{}: 404": "a missing webhook is created",
     "POST /cluster/transfer: 200": MEMBERS,
     "POST /cluster/recover: 202": MEMBERS,
     "POST /cluster/rotate-key: 409": MEMBERS,

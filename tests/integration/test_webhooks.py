@@ -117,7 +117,8 @@ def test_a_receiver_gets_its_events_in_order_and_signed(admin, receiver):
     assert receiver.paths() == ["a", "b", "c"]
     assert all(is_signed(request, hook.made["secret"]) for request in receiver.requests)
     assert not is_signed(receiver.requests[0], other.made["secret"])
-    shown = json.dumps([hook.show(), admin.must("GET", "/audit?size=100"), admin.must("PUT", hook.path, hook.show())])
+    saved = admin.must("PUT", hook.path, hook.show())
+    shown = json.dumps([hook.show(), admin.must("GET", "/audit?size=100"), saved])
     assert hook.made["secret"][6:] not in shown and "renamed" in hook.show()["repositories"]
     admin.must("PUT", other.path, other.show() | {"enabled": True})
     receiver.wait("elsewhere")
@@ -264,8 +265,8 @@ def test_no_event_is_missing_when_leaders_are_killed(cluster, receiver):
             leader.start()
         list(uploads)
     receiver.wait(*paths)
-    verified = subprocess.run([python, "-c", VERIFY, hook.made["secret"]], input=json.dumps(receiver.requests),
-                              text=True, check=True, stdout=subprocess.PIPE).stdout
+    verified = subprocess.check_output([python, "-c", VERIFY, hook.made["secret"]], text=True,
+                                       input=json.dumps(receiver.requests))
     assert set(json.loads(verified)) == set(paths)
 
 

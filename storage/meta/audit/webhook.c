@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rows of webhooks, and the operations by which administrators change them (pantera/meta/audit/webhook.h).
+/* The rows of webhooks, and the operations that change them (pantera/meta/audit/webhook.h).
  * webhook_delivery.c has what the leader reports. */
 #include "pantera/meta/audit/webhook.h"
 
@@ -82,7 +82,7 @@ static enum err row_add(struct txn *t, const char *name, int64_t *ret_id, struct
 
     sql_end(q);
     if (full)
-        return fail(why, ERR_CONFLICT, "there are %d webhooks already; delete one first", WEBHOOKS_MOST);
+        return fail(why, ERR_BAD_REQUEST, "there are %d webhooks already; delete one first", WEBHOOKS_MOST);
     *ret_id = counter_next(t, "webhook");
     return sql_do(t,
                   "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, "
