@@ -99,7 +99,7 @@ folder(packages src/packages registry archive PkgConfig::zlib)
 folder(formats src/formats packages parse config)
 folder(jobs src/jobs formats registry)
 folder(api api formats jobs sign)
-folder(cli src/cli client archive)
+folder(cli src/cli client archive config parse)
 
 # migrations/NNNN_*.sql and the like are embedded as byte strings.
 file(GLOB MIGRATIONS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/migrations/*.sql)
@@ -129,6 +129,7 @@ function(embed_text library name file)
   target_sources(${library} PRIVATE ${CMAKE_BINARY_DIR}/${name}.c)
 endfunction()
 embed_text(auth common_passwords src/auth/passwords/common_passwords.txt)
+embed_text(formats setup_table src/formats/common/setup.toml)
 embed_text(cli cli_help src/cli/help.txt)
 
 file(GLOB MAIN_SOURCES CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*.c)

@@ -212,49 +212,6 @@ static bool is_there(struct http_request *req, const struct repo *repo, const ch
                           &more);
 }
 
-/* Where clients find the repositories of this server. */
-static struct pull_place place_of(struct http_request *req)
-{
-    const char *url = api_repository_url(req), *host = strstr(url, "://");
-
-    host = host ? host + 3 : url;
-    return (struct pull_place){ .url = url, .host = arena_strndup(&req->arena, host, strcspn(host, "/")) };
-}
-
-json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
-                          const char *name, const char *version)
-{
-    struct pull_place place = place_of(req);
-    const char *lines[PULL_LINES];
-    json_t *list = json_array();
-
-    place.name = name;
-    place.version = version;
-    unsigned n = format_pull(&req->arena, repo->format, &place, repo->name, path, lines);
-    for (unsigned i = 0; i < n; i++)
-        json_array_append_new(list, json_string(lines[i]));
-    return list;
-}
-
-void artifacts_setup(struct http_request *req)
-{
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
-    struct setup_file files[SETUP_FILES];
-    json_t *list;
-
-    if (!repo)
-        return;
-    struct pull_place place = place_of(req);
-    unsigned n = format_setup(&req->arena, repo->format, &place, repo->name, files);
-    list = json_array();
-    for (unsigned i = 0; i < n; i++)
-        json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "client", files[i].client, "path",
-                                              files[i].path, "how", files[i].how, "text", files[i].text));
-    reply_json(req, 200,
-               json_pack("{s:s, s:s++, s:o}", "type", repo->type, "url", place.url, "/",
-                         percent_encode(&req->arena, repo->name, false), "files", list));
-}
-
 void artifacts_pull(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_READ);

@@ -161,18 +161,24 @@ struct pull_place {
     const char *url;            /* of the repository port, without a slash at the end */
     const char *host;           /* the "host:port" of `url` */
     const char *name, *version; /* only without a path */
+    bool upstream;              /* the repository is a proxy or a group */
+    bool own; /* the package, or for a set-up some packages, come from a hosted repository */
 };
 unsigned format_pull(struct arena *a, const char *format, const struct pull_place *place, const char *repo,
                      const char *path, const char *ret[PULL_LINES]);
 
-/* The configuration files of a client for a repository, from clients.def. {token} and {basic} in `text` are
- * left for the caller, who alone has the token. */
-struct setup_file {
-    const char *client; /* "npm" */
-    const char *path;   /* "~/.npmrc" */
-    const char *how;    /* an existing file is changed: "keys", "json" or "own" */
-    const char *text;
+/* The clients of a repository's format with their steps to configure, install and publish, from setup.toml:
+ * a new array, as the schema SetupClient describes it. {token} and {basic} are left for the caller, who alone
+ * has the token. */
+struct setup_repo {
+    const struct repo *repo;
+    const struct repo *hosted; /* itself, the member that takes uploads, the first hosted one, or NULL */
+    bool has_proxy;
+    const char *no_uploads; /* the note that replaces the steps to publish, or NULL */
 };
+enum err format_setup(struct arena *a, const struct pull_place *place, const struct setup_repo *r,
+                      json_t **ret, struct why *why);
+
 /* The URL path, encoded, of the document that tells this format's clients which versions of a package there
  * are. `package` as people write it: "@scope/lib", "org.example:lib". */
 const char *format_index(struct arena *a, const char *format, const char *repo, const char *package);
@@ -195,10 +201,5 @@ enum err format_written_subject(struct arena *a, const char *format, const char 
 /* The subjects that an OSV record lists as affected: a new array. An entry that gives no subject, as for an
  * unknown ecosystem, is an empty object, which block.feed counts as invalid. */
 json_t *format_osv_subjects(struct arena *a, const json_t *record);
-
-enum { SETUP_FILES = 8 };
-/* The files of all clients of the format; returns their number. */
-unsigned format_setup(struct arena *a, const char *format, const struct pull_place *place, const char *repo,
-                      struct setup_file ret[SETUP_FILES]);
 
 #endif

@@ -315,7 +315,7 @@ def _(s):
 @case("GET /repositories/:name/setup", "200")
 def _(s):
     repo, _ = s.artifact()
-    s.expect(200, "GET", f"/repositories/{repo}/setup", shape={"type": "file", "files": []})
+    s.expect(200, "GET", f"/repositories/{repo}/setup", shape={"type": "file", "kind": "hosted"})
 
 
 @case("GET /explain", "200, 400")

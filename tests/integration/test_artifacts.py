@@ -105,7 +105,7 @@ def test_pull(admin):
     admin.put("/files/a%20b/it's.txt", b"x")
     pull = admin.must("GET", at("files", "artifact/pull", "a b/it's.txt"))
     url = f"http://127.0.0.1:{admin.node.port}/files/a%20b/it%27s.txt"
-    assert pull == {"type": "file", "instructions": [f"curl -fOL {url}", f"wget {url}"]}
+    assert pull == {"type": "file", "instructions": [f"curl --netrc-optional -fOL {url}", f"wget {url}"]}
     assert admin.request(admin.node.port, "GET", "/files/a%20b/it%27s.txt").body == b"x"
     assert admin.must("GET", at("files", "artifact/pull", "a b"))  # a folder has them too
     assert admin.api("GET", at("files", "artifact/pull", "none")).status == 404

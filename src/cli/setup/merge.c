@@ -1,94 +1,94 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Merges settings into configuration files, line by line or as JSON. */
+/* Chooses the editor, and hides from it how the file's lines end. */
 #include "src/cli/setup/merge.h"
 
-#include <jansson.h>
-#include <stdlib.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
-struct line {
-    const char *text;
-    size_t size; /* without the line break */
+#include "pantera/base/text.h"
+#include "pantera/base/typed.h"
+
+const char *merge_refuse(const struct merge *m, const char *fmt, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, fmt);
+    (void)vsnprintf(m->why->text, sizeof m->why->text, fmt, arguments);
+    va_end(arguments);
+    return NULL;
+}
+
+const char *merge_splice(const struct merge *m, const char *text, const char *begin, const char *end,
+                         const char *piece)
+{
+    return arena_printf(m->arena, "%.*s%s%s", (int)(begin - text), text, piece, end);
+}
+
+const char *merge_next_line(const char *at)
+{
+    at += strcspn(at, "\n");
+    return *at ? at + 1 : at;
+}
+
+bool merge_has_item(const json_t *list, const json_t *wanted)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (list, i, item)
+        if (json_equal(item, wanted))
+            return true;
+    return false;
+}
+
+bool merge_contains(const json_t *all, const json_t *part)
+{
+    const json_t *value;
+    const char *key;
+    size_t i;
+
+    if (!json_is_object(part) && !json_is_array(part))
+        return json_equal(all, part);
+    json_object_foreach ((json_t *)part, key, value)
+        if (!merge_contains(json_object_get(all, key), value))
+            return false;
+    json_array_foreach (part, i, value)
+        if (!merge_has_item(all, value))
+            return false;
+    return true;
+}
+
+static const char *merge_own(const struct merge *m, const char *old)
+{
+    return strstr(old, m->host) ? m->entries : merge_refuse(m, "it was not written for this server");
+}
+
+static const struct {
+    const char *syntax;
+    const char *(*edit)(const struct merge *m, const char *old);
+} editors[] = {
+    { "ini", merge_ini },   { "env", merge_env }, { "toml", merge_toml },   { "yaml", merge_yaml },
+    { "json", merge_json }, { "xml", merge_xml }, { "netrc", merge_netrc }, { "own", merge_own },
 };
 
-static struct line line_at(const char *text)
+const char *merge(const struct merge *m, const char *syntax, const char *old)
 {
-    text += strspn(text, " \t");
-    return (struct line){ text, strcspn(text, "\r\n") };
-}
+    const char *mark = arena_strndup(m->arena, old, typed_mark(old, strlen(old)));
+    const char *text = text_replace(m->arena, old + strlen(mark), "\r\n", "\n");
+    bool windows = strstr(old, "\r\n") != NULL;
+    size_t row = 0;
 
-static const char *next_line(const char *text)
-{
-    text += strcspn(text, "\n");
-    return *text ? text + 1 : text;
-}
-
-/* "registry" of "registry = x"; size 0: the line has no key. */
-static struct line key_of(struct line l)
-{
-    const char *equal = memchr(l.text, '=', l.size);
-
-    l.size = equal && *l.text != '#' && *l.text != ';' ? (size_t)(equal - l.text) : 0;
-    while (l.size && strchr(" \t", l.text[l.size - 1]))
-        l.size--;
-    return l;
-}
-
-static bool equal(struct line a, struct line b)
-{
-    return a.size == b.size && memcmp(a.text, b.text, a.size) == 0;
-}
-
-/* Writes `set`, a line of `section` (size 0: before the first section). */
-static const char *merge_line(struct arena *a, const char *text, struct line section, struct line set)
-{
-    const char *end = section.size ? NULL : text; /* behind the section's last line that is not empty */
-    struct line now = { "", 0 };
-
-    for (const char *at = text, *next; *at; at = next) {
-        struct line l = line_at(at);
-        next = next_line(at);
-        if (*l.text == '[')
-            now = l;
-        if (!equal(now, section))
-            continue;
-        if (*l.text != '[' && key_of(l).size && equal(key_of(l), key_of(set)))
-            return arena_printf(a, "%.*s%.*s\n%s", (int)(at - text), text, (int)set.size, set.text, next);
-        if (l.size)
-            end = next;
-    }
-    if (!end) /* a new section */
-        return arena_printf(a, "%s%s%.*s\n%.*s\n", text, *text ? "\n" : "", (int)section.size, section.text,
-                            (int)set.size, set.text);
-    return arena_printf(a, "%.*s%s%.*s\n%s", (int)(end - text), text,
-                        end > text && end[-1] != '\n' ? "\n" : "", (int)set.size, set.text, end);
-}
-
-const char *merge_keys(struct arena *a, const char *text, const char *more)
-{
-    struct line section = { "", 0 };
-
-    for (; *more; more = next_line(more)) {
-        struct line l = line_at(more);
-        if (*l.text == '[')
-            section = l;
-        else if (l.size)
-            text = merge_line(a, text, section, l);
-    }
-    return text;
-}
-
-const char *merge_json(struct arena *a, const char *text, const char *more)
-{
-    json_t *all = *text ? json_loads(text, 0, NULL) : json_object(), *add = json_loads(more, 0, NULL);
-    char *merged = NULL;
-    const char *ret;
-
-    if (json_is_object(all) && !json_object_update_recursive(all, add))
-        merged = json_dumps(all, JSON_INDENT(2));
-    ret = merged ? arena_printf(a, "%s\n", merged) : NULL;
-    free(merged);
-    json_decref(all);
-    json_decref(add);
-    return ret;
+    while (row < sizeof editors / sizeof *editors && strcmp(editors[row].syntax, syntax) != 0)
+        row++;
+    if (row == sizeof editors / sizeof *editors)
+        return merge_refuse(m, "this version of pantera cannot edit the syntax '%s'", syntax);
+    if (strchr(text, '\r'))
+        return merge_refuse(m, "a line ends with a carriage return alone");
+    if (!text[strspn(text, " \t\n")])
+        return m->entries;
+    text = editors[row].edit(m, text_has_suffix(text, "\n") ? text : arena_printf(m->arena, "%s\n", text));
+    if (!text)
+        return NULL;
+    return arena_printf(m->arena, "%s%s", mark, windows ? text_replace(m->arena, text, "\n", "\r\n") : text);
 }

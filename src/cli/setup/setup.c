@@ -1,184 +1,359 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera setup`: writes the configuration files of a package client, with a new token that is only for this
- * repository. The server knows the files (src/formats/common/clients.def). All files are checked before the
- * token is made, so that a failure leaves nothing behind. */
+/* `pantera setup`: configures a package client with a new token that is only for the repositories that the
+ * client uses. The server knows the steps (the schema SetupStep). All of them are checked before the token
+ * is made, so that a refusal leaves nothing behind. */
 #include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
+#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
-#include "src/cli/cli.h"
+#include "src/cli/setup/files.h"
 #include "src/cli/setup/merge.h"
 
-enum { FILE_MOST = 4 << 20 };
+enum { WORDS_MOST = 32 };
 
-/* "~/.npmrc" with the home folder. If it is a link, as in many collections of dotfiles, the linked file. */
-static const char *path_of(struct cli *cli, const json_t *file)
+struct setup {
+    struct cli *cli;
+    const char *repository;
+    const char *host; /* of the repository's URL, with the port */
+    const json_t *client;
+    json_t *steps;      /* those that this command applies */
+    json_t *host_files; /* the paths of the files that have one token for the host, as keys */
+    json_t *kept;       /* the paths of the files that need no further copy, as keys */
+    const char *token;
+};
+
+static bool has_type(const json_t *step, const char *type)
 {
-    const char *path = json_get_text(file, "path"), *home = getenv("HOME");
-    char *real;
-
-    if (strncmp(path, "~/", 2) == 0)
-        path = arena_printf(&cli->arena, "%s%s", home ? home : "", path + 1);
-    if (!(real = realpath(path, NULL)))
-        return path;
-    path = arena_strdup(&cli->arena, real);
-    free(real);
-    return path;
+    return strcmp(json_get_text(step, "type"), type) == 0;
 }
 
-/* The file's content, "" if there is no such file. NULL: it cannot be read; the error was printed. */
-static const char *file_read(struct cli *cli, const char *path)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    char *text;
-    ssize_t n;
+/* --- showing --- */
 
-    if (fd < 0 && errno == ENOENT)
-        return "";
-    text = fd < 0 ? NULL : arena_alloc(&cli->arena, FILE_MOST + 1);
-    n = text ? read(fd, text, FILE_MOST + 1) : -1;
-    if (n < 0 || n > FILE_MOST)
-        cli_say("%s: %s", path, n < 0 ? strerror(errno) : "too large");
-    if (fd >= 0)
-        close(fd);
-    if (n < 0 || n > FILE_MOST)
-        return NULL;
-    text[n] = 0;
+static void lines_print(struct cli *cli, FILE *out, const char *lead, const char *text)
+{
+    for (char *lines = arena_strdup(&cli->arena, text); lines && *lines;) {
+        char *line = strsep(&lines, "\n");
+        cli_tame(line);
+        (void)fprintf(out, "%s%s\n", lead, line);
+    }
+}
+
+static void step_print(struct cli *cli, FILE *out, const json_t *step)
+{
+    const char *lead = has_type(step, "command") ? "$ " : has_type(step, "note") ? "# " : "";
+
+    if (!*lead)
+        lines_print(cli, out, has_type(step, "file") ? "# in " : "# add this yourself to ",
+                    json_get_text(step, "path"));
+    lines_print(cli, out, lead, json_get_text(step, "text"));
+}
+
+/* Prints the steps of a stage, without those in `done`. */
+static void stage_print(const struct setup *s, FILE *out, const char *stage, const json_t *done)
+{
+    const json_t *step;
+    bool begun = false;
+    size_t i;
+
+    json_array_foreach (json_object_get(s->client, stage), i, step) {
+        if (merge_has_item(done, step))
+            continue;
+        if (!begun)
+            (void)fprintf(out, "\n## %s\n", stage);
+        begun = true;
+        step_print(s->cli, out, step);
+    }
+}
+
+static void texts_print(const struct setup *s, FILE *out)
+{
+    (void)fputs("# {token} stands for an API token, {basic} for the base64 of __token__:{token}.\n", out);
+    stage_print(s, out, "configure", NULL);
+    stage_print(s, out, "install", NULL);
+    stage_print(s, out, "publish", NULL);
+}
+
+/* --- steps --- */
+
+static const char *with_token(const struct setup *s, const char *text)
+{
+    struct arena *a = &s->cli->arena;
+    const char *login = arena_printf(a, "__token__:%s", s->token);
+
+    text = text_replace(a, text, "{token}", s->token);
+    return text_replace(a, text, "{basic}", base64_encode(a, login, strlen(login)));
+}
+
+static const char *merged(const struct setup *s, const json_t *step, const char *path, const char *old)
+{
+    struct why why = { "" };
+    struct merge m = { &s->cli->arena, with_token(s, json_get_text(step, "text")),
+                       json_object_get(step, "lists"), s->host, &why };
+    const char *text = merge(&m, json_get_text(step, "syntax"), old);
+
+    if (!text)
+        cli_say("%s is left as it is: %s", path, why.text);
     return text;
 }
 
-/* The new content of a file. NULL: it must not be changed; the reason was printed. */
-static const char *merged(struct cli *cli, const json_t *file, const char *path, const char *token)
+static bool is_installed(struct cli *cli, const char *command)
 {
-    struct arena *a = &cli->arena;
-    const char *old = file_read(cli, path), *how = json_get_text(file, "how"),
-               *text = json_get_text(file, "text");
-    const char *login = arena_printf(a, "__token__:%s", token), *whole = NULL;
+    const char *program = arena_strndup(&cli->arena, command, strcspn(command, " ")), *path = getenv("PATH");
 
-    if (!old)
-        return NULL;
-    text = text_replace(a, text, "{token}", token);
-    text = text_replace(a, text, "{basic}", base64_encode(a, login, strlen(login)));
-    if (strcmp(how, "keys") == 0)
-        whole = merge_keys(a, old, text);
-    else if (strcmp(how, "json") == 0)
-        whole = merge_json(a, old, text);
-    else if (!*old)
-        whole = text;
-    if (!whole)
-        cli_say("%s exists and is left as it is; `--print` shows what to add to it", path);
-    return whole;
+    for (char *folders = arena_strdup(&cli->arena, path ? path : ""); folders;)
+        if (access(arena_printf(&cli->arena, "%s/%s", strsep(&folders, ":"), program), X_OK) == 0)
+            return true;
+    cli_say("this set-up runs '%s', which is not in PATH", program);
+    return false;
 }
 
-static bool file_write(struct cli *cli, const char *path, const char *text)
+static bool step_check(const struct setup *s, const json_t *step)
 {
-    const char *next = arena_printf(&cli->arena, "%s.new", path);
-    size_t size = strlen(text);
-    bool good;
-    int fd;
+    const char *path, *old;
 
-    cli_folders_make(cli, path);
-    (void)unlink(next);
-    fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600); /* it has a token */
-    good = fd >= 0 && write(fd, text, size) == (ssize_t)size && fsync(fd) == 0;
-    if (fd >= 0)
-        close(fd);
-    good = good && rename(next, path) == 0;
-    if (!good)
-        cli_say("%s: %s", path, strerror(errno));
-    return good;
+    if (has_type(step, "command") && !is_installed(s->cli, json_get_text(step, "text")))
+        return false;
+    if (!json_object_get(step, "path"))
+        return true;
+    if (!(path = setup_file_find(s->cli, step)) || !(old = setup_file_read(s->cli, path)))
+        return false;
+    if (json_is_true(json_object_get(step, "per_host")))
+        json_object_set_new(s->host_files, path, json_true());
+    return has_type(step, "command") || merged(s, step, path, old);
 }
 
-/* The files of one client. NULL: the repository has no such client; the possible ones were printed. */
-static json_t *files_of(struct cli *cli, const char *client, const char *repository, int *ret_exit)
+static bool keep_once(const struct setup *s, const char *path, const char *old)
 {
-    json_t *answer =
-        cli_must(cli, "GET", arena_printf(&cli->arena, "/repositories/%s/setup", cli_escape(cli, repository)),
-                 NULL, ret_exit);
-    json_t *files = json_array(), *file;
-    struct strbuf others = strbuf_in(&cli->arena);
+    bool needed = *old && !json_object_get(s->kept, path);
+
+    json_object_set_new(s->kept, path, json_true());
+    return !needed || setup_file_keep(s->cli, path, old);
+}
+
+static bool file_apply(const struct setup *s, const json_t *step, const char *path, const char *old)
+{
+    const char *text = merged(s, step, path, old), *entries = json_get_text(step, "text");
+    bool first = !json_object_get(s->kept, path);
+
+    if (!text || strcmp(text, old) == 0)
+        return text != NULL;
+    if (first && json_object_get(s->host_files, path) && strstr(old, s->host) &&
+        !setup_scope_is_known(s->cli, s->host, path))
+        cli_say(
+            "%s already had an entry for %s. Run this command for each other repository that you use there.",
+            path, s->host);
+    if (!keep_once(s, path, old) ||
+        !setup_file_write(s->cli, path, text, strcmp(entries, with_token(s, entries)) != 0))
+        return false;
+    printf("wrote %s\n", path);
+    return true;
+}
+
+/* Runs a command's words without a shell. */
+static bool command_run(const struct setup *s, const char *command)
+{
+    char *rest = arena_strdup(&s->cli->arena, command), *words[WORDS_MOST + 1] = { 0 };
+    int status = 0, problem;
+    pid_t child;
+
+    for (unsigned n = 0; rest && n < WORDS_MOST; n++)
+        words[n] = arena_strdup(&s->cli->arena, with_token(s, setup_path_expand(s->cli, strsep(&rest, " "))));
+    cli_print_line(arena_printf(&s->cli->arena, "$ %s", command));
+    (void)fflush(stdout);
+    problem = rest ? E2BIG : posix_spawnp(&child, words[0], NULL, NULL, words, environ);
+    if (!problem && waitpid(child, &status, 0) < 0)
+        problem = errno;
+    if (problem || status)
+        cli_say("%s failed%s%s", words[0], problem ? ": " : "", problem ? strerror(problem) : "");
+    return !problem && !status;
+}
+
+static const char *without_lines(struct arena *a, const char *text, const char *mark)
+{
+    struct strbuf rest = strbuf_in(a);
+
+    for (const char *next; *text; text = next) {
+        next = merge_next_line(text);
+        if (!memmem(text, (size_t)(next - text), mark, strlen(mark)))
+            strbuf_add(&rest, text, (size_t)(next - text));
+    }
+    return rest.text;
+}
+
+/* The client's own command edits its file. If the command fails, the file gets its old text back. */
+static bool command_apply(const struct setup *s, const json_t *step, const char *path, const char *old)
+{
+    const char *stale = json_get_text(step, "replaces");
+    bool renews = *stale && strstr(old, stale);
+
+    if (!keep_once(s, path, old))
+        return false;
+    if (renews && !setup_file_write(s->cli, path, without_lines(&s->cli->arena, old, stale), true))
+        return false;
+    if (!command_run(s, json_get_text(step, "text"))) {
+        if (renews)
+            (void)setup_file_write(s->cli, path, old, true);
+        return false;
+    }
+    if (strstr(json_get_text(step, "text"), "{token}"))
+        (void)chmod(path, 0600); /* some clients leave their token readable for everybody */
+    return true;
+}
+
+static bool step_apply(const struct setup *s, const json_t *step)
+{
+    const char *path, *old;
+
+    if (!json_object_get(step, "path"))
+        return command_run(s, json_get_text(step, "text"));
+    if (!(path = setup_file_find(s->cli, step)) || !(old = setup_file_read(s->cli, path)))
+        return false;
+    return has_type(step, "file") ? file_apply(s, step, path, old) : command_apply(s, step, path, old);
+}
+
+/* Files, and the commands of configure. The other commands are the user's to run. */
+static void steps_choose(const struct setup *s, bool publish)
+{
+    json_t *step;
     size_t i;
 
-    json_array_foreach (json_object_get(answer, "files"), i, file) {
-        const char *name = json_get_text(file, "client");
-        if (strcmp(name, client) == 0)
-            json_array_append(files, file);
-        else if (!strstr(others.text, name))
-            strbuf_printf(&others, "%s%s", others.length ? ", " : "", name);
-    }
-    if (answer && !json_array_size(files)) {
-        cli_say("'%s' is a %s repository, and '%s' can't be set up for it%s%s", repository,
-                json_get_text(answer, "type"), client, others.length ? "; these can: " : "", others.text);
-        *ret_exit = CLI_USAGE;
-    }
-    json_decref(answer);
-    if (json_array_size(files))
-        return files;
-    json_decref(files);
-    return NULL;
+    json_array_foreach (json_object_get(s->client, "configure"), i, step)
+        if (has_type(step, "file") || has_type(step, "command"))
+            json_array_append(s->steps, step);
+    json_array_foreach (json_object_get(s->client, "publish"), i, step)
+        if (publish && has_type(step, "file"))
+            json_array_append(s->steps, step);
 }
 
-static json_t *token_make(struct cli *cli, const char *client, const char *repository, int *ret_exit)
+/* Calls `each` until it fails. Then the user gets the texts, to apply them by hand. */
+static bool steps_do(const struct setup *s, bool (*each)(const struct setup *s, const json_t *step))
 {
-    const char *days = cli_option(cli, "days");
-    char host[256] = "";
-    json_t *body;
-
-    (void)gethostname(host, sizeof host - 1);
-    body = json_pack("{s:s, s:{s:[s]}}", "label", arena_printf(&cli->arena, "%s on %s", client, host),
-                     "repositories", repository, "read");
-    if (cli_option(cli, "publish"))
-        json_array_append_new(json_object_get(json_object_get(body, "repositories"), repository),
-                              json_string("write"));
-    if (days)
-        json_object_set_new(body, "expiry_days", json_integer(atoll(days)));
-    return cli_must(cli, "POST", "/auth/token/generate", body, ret_exit);
-}
-
-static int setup_write(struct cli *cli, const json_t *files, const char *client, const char *repository)
-{
-    const json_t *file;
-    json_t *token;
-    int code = CLI_OK;
+    const json_t *step;
     size_t i;
 
-    json_array_foreach ((json_t *)files, i, file)
-        if (!merged(cli, file, path_of(cli, file), "TOKEN"))
-            return CLI_FAILED;
-    if (!(token = token_make(cli, client, repository, &code)))
-        return code;
-    json_array_foreach ((json_t *)files, i, file) {
-        const char *path = path_of(cli, file), *text = merged(cli, file, path, json_get_text(token, "token"));
-        if (!text || !file_write(cli, path, text))
-            code = CLI_FAILED;
-        else
-            printf("wrote %s\n", path);
+    json_array_foreach (s->steps, i, step)
+        if (!each(s, step)) {
+            texts_print(s, stderr);
+            return false;
+        }
+    return true;
+}
+
+/* --- the token --- */
+
+static void token_describe(const json_t *token, const json_t *scope)
+{
+    const char *repository, *until = json_get_text(token, "expires_at"), *separator = "";
+    const json_t *actions;
+
+    printf("The token may ");
+    json_object_foreach ((json_t *)scope, repository, actions) {
+        printf("%s%s '%s'", separator, json_array_size(actions) > 1 ? "read and write" : "read", repository);
+        separator = ", ";
     }
-    printf("The token may %s '%s'%s%s. To end it: pantera token revoke %s\n",
-           cli_option(cli, "publish") ? "read and write" : "read", repository,
-           *json_get_text(token, "expires_at") ? " until " : "", json_get_text(token, "expires_at"),
+    printf("%s%s. To end it: pantera token revoke %s\n", *until ? " until " : "", until,
            json_get_text(token, "id"));
-    json_decref(token);
-    return code;
+}
+
+static int setup_apply(struct setup *s, const json_t *needed, bool publish)
+{
+    struct cli *cli = s->cli;
+    json_t *request = json_in(&cli->arena, json_object()), *scope = json_deep_copy(needed), *token;
+    json_int_t days = -1;
+    char machine[256] = "";
+    int code = CLI_OK;
+
+    (void)gethostname(machine, sizeof machine - 1);
+    json_object_set_new(request, "label",
+                        json_sprintf("%s on %s", json_get_text(s->client, "name"), machine));
+    json_object_set_new(request, "repositories", scope);
+    if (!cli_option_days(cli, &days))
+        return CLI_USAGE;
+    if (days >= 0)
+        json_object_set_new(request, "expiry_days", json_integer(days));
+    steps_choose(s, publish);
+    if (!steps_do(s, step_check))
+        return CLI_FAILED;
+    setup_scope_widen(cli, s->host, s->host_files, s->repository, scope);
+    token = json_in(&cli->arena, cli_must(cli, "POST", "/auth/token/generate", json_incref(request), &code));
+    if (!token)
+        return code;
+    s->token = json_get_text(token, "token");
+    if (!steps_do(s, step_apply) || !setup_scope_remember(cli, s->host, s->host_files, s->repository, needed))
+        code = CLI_FAILED;
+    token_describe(token, scope);
+    if (code)
+        return code;
+    stage_print(s, stdout, "configure", s->steps);
+    stage_print(s, stdout, "install", s->steps);
+    if (publish)
+        stage_print(s, stdout, "publish", s->steps);
+    return CLI_OK;
+}
+
+/* --- the command --- */
+
+/* The client with that name or alias; the format's name means its usual client. NULL: the error was
+ * printed. */
+static const json_t *client_find(struct cli *cli, const json_t *answer, const char *name,
+                                 const char *repository)
+{
+    const json_t *clients = json_object_get(answer, "clients"), *client;
+    const char *wanted = text_lower(&cli->arena, name);
+    struct strbuf names = strbuf_in(&cli->arena);
+    size_t i;
+
+    json_array_foreach (clients, i, client) {
+        if (strcmp(json_get_text(client, "name"), wanted) == 0 ||
+            merge_has_item(json_object_get(client, "aliases"), json_in(&cli->arena, json_string(wanted))))
+            return client;
+        strbuf_printf(&names, "%s%s", i ? ", " : "", json_get_text(client, "name"));
+    }
+    if (!names.length)
+        cli_say("this server is older than this command; use the `pantera` of the server's version");
+    else if (strcmp(json_get_text(answer, "format"), wanted) == 0)
+        return json_array_get(clients, 0);
+    else
+        cli_say("'%s' is a %s repository, and '%s' can't be set up for it; these can: %s", repository,
+                json_get_text(answer, "type"), name, names.text);
+    return NULL;
 }
 
 int cli_setup(struct cli *cli, int argc, char **argv)
 {
+    struct arena *a = &cli->arena;
+    bool publish = cli_option(cli, "publish") != NULL;
     int code = CLI_OK;
-    json_t *files = files_of(cli, argv[0], argv[1], &code), *file;
-    size_t i;
+    const json_t *answer =
+        json_in(a, cli_must(cli, "GET", cli_path(cli, "repositories", argv[1], "/setup"), NULL, &code));
+    const json_t *scope = json_object_get(json_object_get(answer, "scopes"), publish ? "publish" : "install");
+    const char *url = json_get_text(answer, "url"), *host = strstr(url, "://") ? strstr(url, "://") + 3 : url;
 
-    if (files && cli_option(cli, "print"))
-        json_array_foreach (files, i, file)
-            printf("%s# %s\n%s", i ? "\n" : "", json_get_text(file, "path"), json_get_text(file, "text"));
-    else if (files)
-        code = setup_write(cli, files, argv[0], argv[1]);
-    json_decref(files);
-    return code;
+    if (!answer)
+        return code;
+    struct setup s = { .cli = cli,
+                       .repository = argv[1],
+                       .host = arena_strndup(a, host, strcspn(host, "/")),
+                       .client = client_find(cli, answer, argv[0], argv[1]),
+                       .steps = json_in(a, json_array()),
+                       .host_files = json_in(a, json_object()),
+                       .kept = json_in(a, json_object()),
+                       .token = "TOKEN" };
+    if (!s.client)
+        return CLI_USAGE;
+    if (cli_option(cli, "print")) {
+        texts_print(&s, stdout);
+        return CLI_OK;
+    }
+    if (scope)
+        return setup_apply(&s, scope, publish);
+    cli_say("%s", json_get_text(json_array_get(json_object_get(s.client, "publish"), 0), "text"));
+    return CLI_FAILED;
 }

@@ -4,11 +4,11 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "pantera/base/buf.h"
-#include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/values.h"
 
 /* --- coordinates from paths --- */
 
@@ -100,127 +100,84 @@ static const struct {
     const char *lines;
 } rows[] = {
 #define PULL(format, lines) { #format, lines },
-#define SETUP(...)
 #include "src/formats/common/clients.def"
 #undef PULL
-#undef SETUP
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 
-struct pull {
-    struct arena *arena;
-    const struct pull_place *place;
-    const char *repo, *path;
-    struct coordinates at;
-};
-
-/* The value of a placeholder. NULL: this path does not have it. */
-static const char *value_of(const struct pull *p, const char *name, size_t length)
-{
-    struct arena *a = p->arena;
-    const char *repo = percent_encode(a, p->repo, false),
-               *path = p->path ? percent_encode(a, p->path, true) : "";
-    const struct {
-        const char *name, *value;
-    } values[] = {
-        { "url", *path ? arena_printf(a, "%s/%s/%s", p->place->url, repo, path) : NULL },
-        { "repo_url", arena_printf(a, "%s/%s", p->place->url, repo) },
-        { "host", p->place->host },
-        { "repo", p->repo },
-        { "group", p->at.group },
-        { "name", p->at.name },
-        { "version", p->at.version },
-    };
-
-    for (size_t i = 0; i < sizeof values / sizeof *values; i++)
-        if (strlen(values[i].name) == length && strncmp(values[i].name, name, length) == 0)
-            return values[i].value && *values[i].value ? values[i].value : NULL;
-    return NULL;
-}
-
 /* Adds a word, in single quotes if it has characters that a shell might interpret. */
-static void quote(struct buf *line, const char *word)
+static void quote(struct strbuf *line, const char *word)
 {
     bool plain = true;
 
     for (const char *c = word; *c; c++)
         plain = plain && (isalnum((unsigned char)*c) || strchr("@%+=:,./_-", *c));
-    if (plain) {
-        (void)buf_puts(line, word);
-        return;
-    }
-    (void)buf_puts(line, "'");
-    for (const char *c = word; *c; c++)
-        (void)(*c == '\'' ? buf_puts(line, "'\\''") : buf_add(line, c, 1));
-    (void)buf_puts(line, "'");
+    if (plain)
+        strbuf_puts(line, word);
+    else
+        strbuf_printf(line, "'%s'", text_replace(line->arena, word, "'", "'\\''"));
 }
 
-/* Fills in one word of a line. False: the path lacks a value that the word needs. */
-static bool word_fill(const struct pull *p, const char *from, size_t length, struct buf *word)
+/* Fills in a line word by word. NULL: the line must be left out. */
+static const char *line_fill(struct arena *a, const json_t *values, char *words)
 {
-    for (size_t i = 0; i < length; i++) {
-        const char *close = from[i] == '{' ? memchr(from + i, '}', length - i) : NULL;
-        const char *value = close ? value_of(p, from + i + 1, (size_t)(close - from) - i - 1) : NULL;
-        if (!close) {
-            (void)buf_add(word, from + i, 1);
-            continue;
-        }
+    struct strbuf line = strbuf_in(a);
+
+    for (const char *written; (written = strsep(&words, " "));) {
+        const char *word = values_fill(a, values, written, strlen(written));
+
         /* A value with a leading '-' would be taken for an option. */
-        if (!value || (i == 0 && *value == '-'))
-            return false;
-        (void)buf_puts(word, value);
-        i = (size_t)(close - from);
+        if (!word || (*written == '{' && *word == '-'))
+            return NULL;
+        strbuf_puts(&line, line.length ? " " : "");
+        if (strchr(written, '"')) /* the table quotes this word itself, and puts only {id} into it */
+            strbuf_puts(&line, word);
+        else
+            quote(&line, word);
     }
-    return true;
+    return line.text;
 }
 
-/* Fills in a line. NULL: the line must be left out. */
-static const char *line_fill(const struct pull *p, const char *from, size_t length)
+static const char *unless_empty(const char *text)
 {
-    const char *text = NULL;
-    struct buf line, word;
-    bool good = true;
+    return text && *text ? text : NULL;
+}
 
-    buf_init(&line, KIB(64));
-    buf_init(&word, KIB(32));
-    while (good && length) {
-        const char *blank = memchr(from, ' ', length);
-        size_t n = blank ? (size_t)(blank - from) : length, step = blank ? n + 1 : n;
-        buf_clear(&word);
-        good = word_fill(p, from, n, &word) && !buf_err(&word);
-        if (good && line.length)
-            (void)buf_puts(&line, " ");
-        if (good)
-            quote(&line, word.data);
-        from += step;
-        length -= step;
-    }
-    if (good && !buf_err(&line))
-        text = arena_strndup(p->arena, line.data, line.length);
-    buf_free(&word);
-    buf_free(&line);
-    return text;
+static json_t *values_of_package(struct arena *a, const char *format, const struct pull_place *place,
+                                 const char *repo, const char *path)
+{
+    json_t *values = values_of_place(a, place, repo);
+    struct coordinates at = { 0 };
+
+    if (!path)
+        at = (struct coordinates){ .name = place->name, .version = place->version };
+    else if (format_clients(format)->coordinates)
+        format_clients(format)->coordinates(a, path, &at);
+    values_set(values, "file_url",
+               unless_empty(path) ? arena_printf(a, "%s/%s/%s", place->url, percent_encode(a, repo, false),
+                                                 percent_encode(a, path, true))
+                                  : NULL);
+    values_set(values, "repo", repo);
+    values_set(values, "group", unless_empty(at.group));
+    values_set(values, "name", unless_empty(at.name));
+    values_set(values, "version", unless_empty(at.version));
+    values_set_condition(a, values, "named", unless_empty(at.name) && unless_empty(at.version));
+    return values;
 }
 
 unsigned format_pull(struct arena *a, const char *format, const struct pull_place *place, const char *repo,
                      const char *path, const char *ret[PULL_LINES])
 {
-    struct pull p = { .arena = a, .place = place, .repo = repo, .path = path };
+    const json_t *values = values_of_package(a, format, place, repo, path);
     unsigned n = 0, row = 0;
 
     while (row < ROWS && strcmp(rows[row].format, format) != 0)
         row++;
     row = row == ROWS ? 0 : row;
-    if (path && format_clients(format)->coordinates)
-        format_clients(format)->coordinates(a, path, &p.at);
-    else if (!path)
-        p.at = (struct coordinates){ .name = place->name, .version = place->version };
-    for (const char *line = rows[row].lines; *line;) {
-        size_t length = strcspn(line, "\n");
-        const char *text = n < PULL_LINES ? line_fill(&p, line, length) : NULL;
+    for (char *lines = arena_strdup(a, rows[row].lines); lines && n < PULL_LINES;) {
+        const char *text = line_fill(a, values, strsep(&lines, "\n"));
         if (text)
             ret[n++] = text;
-        line += length + (line[length] == '\n');
     }
     return n || row == 0 ? n : format_pull(a, rows[0].format, place, repo, path, ret);
 }

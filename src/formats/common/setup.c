@@ -1,104 +1,153 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fills in the configuration files of clients.def. Some clients run their configuration
- * as code, and anybody with the permission chooses a repository's name. So the name is only filled in
- * percent-encoded, or as {id} without special characters. */
-#include <ctype.h>
+/* Chooses the steps of setup.toml that apply to a repository and fills them in. */
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/packages/suite.h"
+#include "pantera/parse/toml.h"
+#include "pantera/registry/document.h"
+#include "src/formats/common/values.h"
 
-static const struct {
-    const char *client, *formats, *path, *how, *text;
-} rows[] = {
-#define KEYS "keys"
-#define JSON "json"
-#define OWN "own"
-#define PULL(...)
-#define SETUP(client, formats, path, how, text) { #client, formats, path, how, text },
-#include "src/formats/common/clients.def"
-#undef SETUP
-#undef PULL
-};
-enum { ROWS = sizeof rows / sizeof *rows };
+extern const char setup_table[]; /* setup.toml */
 
-struct value {
-    const char *name, *text; /* NULL: there is none */
+struct setup {
+    struct arena *arena;
+    const json_t *shared, *values;
 };
 
-/* Is `word` one of the words in `list`? */
-static bool lists(const char *list, const char *word)
-{
-    size_t n = strlen(word);
+/* --- values --- */
 
-    for (const char *at = list; *at; at += strcspn(at, " "), at += *at == ' ')
-        if (strcspn(at, " ") == n && strncmp(at, word, n) == 0)
-            return true;
-    return false;
+/* A key of the repository's configuration, or `otherwise`. NULL: the text is not safe to fill in. */
+static const char *setting(const struct repo *repo, const char *key, const char *otherwise)
+{
+    const char *text = json_string_value(json_object_get(json_object_get(repo->config, "repo"), key));
+
+    text = text ? text : otherwise;
+    return text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.:_+-")] ? NULL
+                                                                                                     : text;
 }
 
-static const char *id_of(struct arena *a, const char *repo)
+static json_t *values_of_repo(struct arena *a, const struct pull_place *place, const struct setup_repo *r)
 {
-    char *id = arena_strdup(a, repo);
+    json_t *values = values_of_place(a, place, r->repo->name);
+    bool is_signed = !place->upstream || suite_signs(r->repo);
+    /* Clients that name packages by a host need one for each repository. Nobody has to resolve it. */
+    const char *label = text_lower(a, values_name(a, r->repo->name, "-", true));
 
-    for (char *c = id; *c; c++)
-        if (!isalnum((unsigned char)*c) && !strchr("-_.", *c))
-            *c = '-';
-    return id;
+    values_set(values, "source_host",
+               setting(r->repo, "host", arena_printf(a, "%s.pantera.internal", label)));
+    values_set(values, "hex_name", setting(r->repo, "repository", r->repo->name));
+    values_set(values, "suite", r->hosted ? setting(r->hosted, "suite", r->hosted->name) : NULL);
+    values_set_condition(a, values, "signed", is_signed);
+    values_set_condition(a, values, "unsigned", !is_signed);
+    values_set_condition(a, values, "proxies", r->has_proxy);
+    values_set_condition(a, values, "uploads", !r->no_uploads);
+    return values;
 }
 
-/* NULL: a value is missing. */
-static const char *line_fill(struct arena *a, const char *line, const struct value *values)
-{
-    for (; values->name; values++) {
-        if (!strstr(line, values->name))
-            continue;
-        if (!values->text)
-            return NULL;
-        line = text_replace(a, line, values->name, values->text);
-    }
-    return line;
-}
+/* --- steps --- */
 
-static const char *text_fill(struct arena *a, const char *text, const struct value *values)
+/* The lines of `text` that have all their values, each with its line break. */
+static char *lines_fill(const struct setup *s, const char *text)
 {
-    struct strbuf filled = strbuf_in(a);
-    const char *line;
+    struct strbuf filled = strbuf_in(s->arena);
 
-    for (size_t n; *text; text += n + (text[n] == '\n')) {
-        n = strcspn(text, "\n");
-        if ((line = line_fill(a, arena_strndup(a, text, n), values)))
+    for (size_t length; *text; text += length + (text[length] == '\n')) {
+        length = strcspn(text, "\n");
+        const char *line = values_fill(s->arena, s->values, text, length);
+        if (line)
             strbuf_printf(&filled, "%s\n", line);
     }
     return filled.text;
 }
 
-unsigned format_setup(struct arena *a, const char *format, const struct pull_place *place, const char *repo,
-                      struct setup_file ret[SETUP_FILES])
+static void member_fill(const struct setup *s, json_t *step, const char *key, const json_t *from)
 {
-    const char *address = strstr(place->url, "://"), *encoded = percent_encode(a, repo, false);
-    size_t scheme = address ? (size_t)(address - place->url) : 0;
-    bool plain = scheme == 4; /* "http" */
-    const char *port = strrchr(place->host, ':');
-    size_t host = port && !strchr(port, ']') ? (size_t)(port - place->host) : strlen(place->host);
-    const struct value values[] = {
-        { "{repo_url}", arena_printf(a, "%s/%s", place->url, encoded) },
-        { "{address}", arena_printf(a, "%s/%s", address ? address + 3 : place->url, encoded) },
-        { "{scheme}", arena_strndup(a, place->url, scheme) },
-        { "{host}", place->host },
-        { "{plain_host}", plain ? arena_strndup(a, place->host, host) : NULL },
-        { "{plain}", plain ? "" : NULL },
-        { "{id}", id_of(a, repo) },
-        { NULL, NULL },
-    };
-    unsigned count = 0;
+    if (json_is_string(from))
+        json_object_set_new(
+            step, key,
+            json_string(values_fill(s->arena, s->values, json_string_value(from), json_string_length(from))));
+}
 
-    for (unsigned i = 0; i < ROWS && count < SETUP_FILES; i++) {
-        const char *text = lists(rows[i].formats, format) ? text_fill(a, rows[i].text, values) : "";
-        if (*text)
-            ret[count++] =
-                (struct setup_file){ rows[i].client, line_fill(a, rows[i].path, values), rows[i].how, text };
+/* A step as the API shows it: a new reference, or NULL if the step does not apply. */
+static json_t *step_fill(const struct setup *s, const json_t *written)
+{
+    static const char *const copied[] = { "syntax", "elsewhere", "lists", "per_host" };
+    json_t *row = json_in(s->arena, json_deep_copy(written)), *step;
+    const char *type, *when;
+    char *text;
+
+    json_object_update_missing(row, json_object_get(s->shared, json_get_text(row, "use")));
+    when = arena_printf(s->arena, "if_%s", json_get_text(row, "when"));
+    type = json_object_get(row, "file")      ? "file"
+           : json_object_get(row, "snippet") ? "snippet"
+           : json_object_get(row, "command") ? "command"
+                                             : "note";
+    bool has_path = json_object_get(row, "text") != NULL;
+    text = lines_fill(s, json_get_text(row, has_path ? "text" : type));
+    if (json_is_null(json_object_get(s->values, when)) || !*text)
+        return NULL;
+    if (!has_path)
+        text[strlen(text) - 1] = 0;
+    step = json_pack("{s:s, s:s}", "type", type, "text", text);
+    member_fill(s, step, "path", json_object_get(row, has_path ? type : "changes"));
+    member_fill(s, step, "replaces", json_object_get(row, "replaces"));
+    for (size_t i = 0; i < sizeof copied / sizeof *copied; i++)
+        if (json_object_get(row, copied[i]))
+            json_object_set(step, copied[i], json_object_get(row, copied[i]));
+    return step;
+}
+
+static json_t *steps_fill(const struct setup *s, const json_t *rows)
+{
+    json_t *steps = json_array(), *row, *step;
+    size_t i;
+
+    json_array_foreach (rows, i, row)
+        if ((step = step_fill(s, row)))
+            json_array_append_new(steps, step);
+    return steps;
+}
+
+/* --- clients --- */
+
+static bool serves(const json_t *client, const char *format)
+{
+    const json_t *name;
+    size_t i;
+
+    json_array_foreach (json_object_get(client, "formats"), i, name)
+        if (strcmp(json_string_value(name), format) == 0)
+            return true;
+    return false;
+}
+
+enum err format_setup(struct arena *a, const struct pull_place *place, const struct setup_repo *r,
+                      json_t **ret, struct why *why)
+{
+    json_t *table, *client, *clients;
+    const char *name;
+    enum err e = toml_to_json(setup_table, strlen(setup_table), &table, why);
+
+    if (e)
+        return e;
+    struct setup s = { a, json_object_get(json_in(a, table), "shared"), values_of_repo(a, place, r) };
+    clients = json_array();
+    json_object_foreach (json_object_get(table, "client"), name, client) {
+        if (!serves(client, r->repo->format))
+            continue;
+        json_t *aliases = json_object_get(client, "aliases");
+        json_t *publish = r->no_uploads ? json_pack("[{s:s, s:s}]", "type", "note", "text", r->no_uploads)
+                                        : steps_fill(&s, json_object_get(client, "publish"));
+        json_array_append_new(
+            clients, json_pack("{s:s, s:o, s:o, s:o, s:o}", "name", name, "aliases",
+                               aliases ? json_incref(aliases) : json_array(), "configure",
+                               steps_fill(&s, json_object_get(client, "configure")), "install",
+                               steps_fill(&s, json_object_get(client, "install")), "publish", publish));
     }
-    return count;
+    *ret = clients;
+    return OK;
 }

@@ -64,9 +64,11 @@ await run(async () => {
   // The configuration works as pasted, and the screens notice what the client does.
   const cwd = `${order.profile}-project`;
   const env = { PATH: process.env.PATH, HOME: cwd };
-  const npm = (...words) => execFileSync('npm', words, { cwd, env, stdio: 'pipe' });
+  const npmrc = await page.getByText(/_authToken=eyJ/).first().textContent();
+  const registry = `--registry=http:${npmrc.match(/(\/\/\S+):_authToken/)[1]}`;
+  const npm = (...words) => execFileSync('npm', [...words, registry], { cwd, env, stdio: 'pipe' });
   mkdirSync(cwd);
-  writeFileSync(`${cwd}/.npmrc`, await page.getByText(/_authToken=eyJ/).first().textContent());
+  writeFileSync(`${cwd}/.npmrc`, npmrc);
   writeFileSync(`${cwd}/package.json`, '{"name": "fresh", "version": "1.0.0"}');
   await see('Waiting for the first request');
   npm('install', 'other');
