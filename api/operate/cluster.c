@@ -7,15 +7,31 @@
 
 #include "api/internal.h"
 #include "pantera/base/endpoint.h"
+#include "pantera/meta/repositories/usage.h"
 
 static void answered(struct http_request *req, json_t *result)
 {
     reply_done(req, 200, result ? json_incref(result) : json_object());
 }
 
+static void status_answered(struct http_request *req, json_t *result)
+{
+    json_t *status = json_deep_copy(result), *member;
+    int64_t free_bytes, size_bytes;
+    size_t i;
+
+    json_array_foreach (json_object_get(status, "members"), i, member)
+        if (usage_disk(worker_of(req)->reader, json_integer_value(json_object_get(member, "id")), &free_bytes,
+                       &size_bytes))
+            json_object_set_new(
+                member, "disk",
+                json_pack("{s:I, s:I}", "free", (json_int_t)free_bytes, "size", (json_int_t)size_bytes));
+    reply_done(req, 200, status);
+}
+
 void cluster_get(struct http_request *req)
 {
-    api_propose(req, "cluster.status", json_object(), answered);
+    api_propose(req, "cluster.status", json_object(), status_answered);
 }
 
 static void member_add(struct http_request *req, json_t *body)

@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The dashboard reads figures that every write keeps up to date (meta/dashboard.h). Requests are
  * different: each worker counts them in memory (metrics.c), and each node adds them to the replicated
- * figures per minute, with one small operation per interval, or none if there were no requests. */
+ * figures per minute, with one small operation per interval, or one an hour if there were no requests.
+ * The same operation carries the use of each repository and the node's free space (usage.c). */
 #include <stdlib.h>
 #include <string.h>
 
 #include "api/internal.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/disk.h"
 #include "pantera/base/ids.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/dashboard.h"
+#include "pantera/meta/policy/cooldown.h"
+#include "pantera/registry/usage.h"
 
-enum { TOP = 5, UNSENT = 60 };
+enum { TOP = 5, UNSENT = 60, IDLE_REPORT_MS = 3600000 };
 
 /* --- stats: of the repositories that the caller may read --- */
 
@@ -24,17 +29,18 @@ struct top {
 
 struct stats {
     struct http_request *req;
-    int64_t repositories, artifacts, bytes, blocked;
+    int64_t repositories, artifacts, bytes, held_back;
+    json_t *with_blocks; /* ids; NULL: not wanted */
     struct top top[TOP];
     unsigned count;
 };
 
-/* Keeps the repositories with the most artifacts. They arrive sorted by name, which decides between
+/* Keeps the repositories with the most bytes. They arrive sorted by name, which decides between
  * equals. */
 static void top_add(struct stats *s, const struct repository_figures *f)
 {
     unsigned at = s->count;
-    while (at > 0 && s->top[at - 1].artifact_count < f->artifact_count)
+    while (at > 0 && s->top[at - 1].bytes < f->bytes)
         at--;
     if (at == TOP)
         return;
@@ -53,7 +59,9 @@ static void stats_each(const struct repository_figures *f, void *arg)
     s->repositories++;
     s->artifacts += f->artifact_count;
     s->bytes += f->bytes;
-    s->blocked += f->blocked;
+    s->held_back += f->blocked;
+    if (f->blocked && s->with_blocks)
+        json_array_append_new(s->with_blocks, json_integer((json_int_t)f->id));
     top_add(s, f);
 }
 
@@ -64,9 +72,24 @@ int64_t dashboard_readable_artifacts(struct http_request *req)
     return s.artifacts;
 }
 
+/* The length of the list GET /cooldown/blocked. That list also has the blocks of all repositories, which a
+ * caller without the permission to read the policy must not learn of. */
+static int64_t blocked_count(const struct stats *s)
+{
+    struct cooldown_query query = { .repo_ids = s->with_blocks, .now_ms = clock_wall_ms() };
+    struct cooldown_row *rows;
+    unsigned count;
+    int64_t total;
+
+    if (!may(s->req->principal, PERM_COOLDOWN_READ))
+        return s->held_back;
+    cooldown_list(worker_of(s->req)->reader, &s->req->arena, &query, &rows, &count, &total);
+    return total;
+}
+
 void dashboard_stats_get(struct http_request *req)
 {
-    struct stats s = { .req = req };
+    struct stats s = { .req = req, .with_blocks = json_in(&req->arena, json_array()) };
     json_t *top = json_array();
     dashboard_repositories(worker_of(req)->reader, clock_wall_ms(), stats_each, &s);
     for (unsigned i = 0; i < s.count; i++)
@@ -77,7 +100,7 @@ void dashboard_stats_get(struct http_request *req)
     reply_json(req, 200,
                json_pack("{s:I, s:I, s:I, s:I, s:o}", "repo_count", (json_int_t)s.repositories,
                          "artifact_count", (json_int_t)s.artifacts, "total_storage", (json_int_t)s.bytes,
-                         "blocked_count", (json_int_t)s.blocked, "top_repos", top));
+                         "blocked_count", (json_int_t)blocked_count(&s), "top_repos", top));
 }
 
 static void type_each(const struct repository_figures *f, void *arg)
@@ -147,7 +170,7 @@ static struct {
     struct minute unsent[UNSENT]; /* oldest first; not yet acknowledged */
     unsigned count;
     bool dirty; /* `unsent` has changed since the last flush */
-    uint64_t due_ms;
+    uint64_t due_ms, idle_due_ms;
 } node;
 
 struct flush {
@@ -204,6 +227,16 @@ static void flushed(struct proposal *p)
     free(f);
 }
 
+static json_t *disk_json(void)
+{
+    uint64_t free_bytes, size_bytes;
+
+    if (!disk_home(&free_bytes, &size_bytes))
+        return NULL;
+    return json_pack("{s:I, s:I}", "free", (json_int_t)free_bytes, "size", (json_int_t)size_bytes);
+}
+
+/* A failed flush loses its counts of repositories: it may have been stored, and must not be added twice. */
 static void flush(struct worker *w)
 {
     struct flush *f = calloc(1, sizeof *f);
@@ -215,13 +248,13 @@ static void flush(struct worker *w)
                                                  (json_int_t)t->requests, (json_int_t)t->errors,
                                                  (json_int_t)t->bytes_in, (json_int_t)t->bytes_out));
     }
-    f->last = node.unsent[node.count - 1].minute;
+    f->last = node.count ? node.unsent[node.count - 1].minute : 0;
     f->proposal = (struct proposal){
         .op = "dashboard.flush",
         .home = &w->loop,
         .on_done = flushed,
-        .args = json_pack("{s:i, s:s, s:o}", "node", cluster_node_id(w->cluster), "start", node.start,
-                          "minutes", minutes),
+        .args = json_pack("{s:i, s:s, s:o, s:o, s:o*}", "node", cluster_node_id(w->cluster), "start",
+                          node.start, "minutes", minutes, "repositories", usage_take(), "disk", disk_json()),
     };
     flushing = true;
     node.dirty = false;
@@ -231,10 +264,12 @@ static void flush(struct worker *w)
 void dashboard_tick(struct worker *w)
 {
     count_traffic();
-    if (!node.dirty || flushing || clock_mono_ms() < node.due_ms || !cluster_current(w->cluster))
+    bool wanted = node.dirty || clock_mono_ms() >= node.idle_due_ms;
+    if (!wanted || flushing || clock_mono_ms() < node.due_ms || !cluster_current(w->cluster))
         return;
     if (!*node.start)
         random_uuid(node.start);
     node.due_ms = clock_mono_ms() + w->config->dashboard_interval_ms;
+    node.idle_due_ms = clock_mono_ms() + IDLE_REPORT_MS;
     flush(w);
 }

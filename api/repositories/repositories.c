@@ -80,7 +80,7 @@ void repositories_list(struct http_request *req)
 
 /* Removes members that the caller may not read. If the caller then sends the shortened group back,
  * repo.put refuses the change. */
-static void members_show(const struct principal *p, json_t *repo)
+void members_show(const struct principal *p, json_t *repo)
 {
     json_t *members = json_object_get(repo, "members");
     const char *target = json_string_value(json_object_get(repo, "upload_to"));

@@ -12,6 +12,8 @@ bool api_repository(struct http_request *req, const char *name, struct repositor
 struct format;
 /* The format that the key "format" of a request names, in upper or lower case. BAD_REQUEST lists them. */
 enum err api_format_of(struct arena *a, const json_t *body, const struct format **ret, struct why *why);
+/* Removes the members that the caller may not read from a group's configuration. */
+void members_show(const struct principal *p, json_t *repo);
 
 /* The URL by which this request came, with another port. No slash at the end. */
 const char *api_url_at(struct http_request *req, int port);

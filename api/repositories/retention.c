@@ -5,8 +5,10 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/jobs/retention_preview.h"
+#include "pantera/meta/artifacts/retention.h"
 
 static void on_preview(struct http_request *req, enum err e, const struct why *why,
                        const struct retention_page *page)
@@ -26,6 +28,9 @@ void retention_get(struct http_request *req)
     const struct repo *repo = artifacts_repo(req, REPO_READ);
     const char *marker = query_get(&req->arena, req->query, "marker");
     const char *kept = query_get(&req->arena, req->query, "kept");
+    const char *rules = query_get(&req->arena, req->query, "rules");
+    json_t *draft = rules ? json_in(&req->arena, json_loads(rules, 0, NULL)) : NULL;
+    struct why why;
     size_t size;
 
     if (!repo)
@@ -35,6 +40,10 @@ void retention_get(struct http_request *req)
         reply_fail_text(req, ERR_BAD_REQUEST, "'marker' is not one of this API's");
     else if (kept && strcmp(kept, "all") != 0 && strcmp(kept, "spared") != 0)
         reply_fail_text(req, ERR_BAD_REQUEST, "'kept' must be 'spared' or 'all'");
+    else if (rules && !may(req->principal, PERM_REPO_UPDATE))
+        reply_fail_text(req, ERR_FORBIDDEN, "trying other rules needs the permission to change repositories");
+    else if (rules && retention_check(draft ? draft : json_null(), &why))
+        reply_fail(req, ERR_BAD_REQUEST, &why);
     else
-        retention_preview(req, repo->name, marker, kept && strcmp(kept, "all") == 0, on_preview);
+        retention_preview(req, repo->name, draft, marker, kept && strcmp(kept, "all") == 0, on_preview);
 }

@@ -280,6 +280,20 @@ void disk_wrote(struct disk *d, uint64_t size)
         ;
 }
 
+bool disk_home(uint64_t *ret_free_bytes, uint64_t *ret_size_bytes)
+{
+    pthread_mutex_lock(&all.lock);
+    const struct disk *d = all.first;
+    while (d && !(d->ballast && d->size))
+        d = d->next;
+    if (d) {
+        *ret_free_bytes = d->free;
+        *ret_size_bytes = d->size;
+    }
+    pthread_mutex_unlock(&all.lock);
+    return d != NULL;
+}
+
 void disk_metrics(struct buf *b, bool names)
 {
     static const struct {

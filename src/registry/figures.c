@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
+#include "pantera/registry/usage.h"
 #include "src/registry/index/compose.h"
 
 enum { REPOS = 1024 }; /* more are counted together, without a name */
@@ -12,6 +14,8 @@ static struct place {
     _Atomic int64_t repo_id; /* 0: free; set last */
     char name[256];
     _Atomic uint64_t counts[FIGURES];
+    _Atomic int64_t good_ms, bad_ms; /* upstream's last answer and failure since usage_take; 0: none */
+    uint64_t taken[FIGURES];         /* `counts` at the last usage_take */
 } places[REPOS + 1] = { [REPOS] = { .name = "" } };
 static uv_once_t once = UV_ONCE_INIT;
 static uv_mutex_t lock;
@@ -183,4 +187,49 @@ void registry_metrics(struct buf *b, bool names)
                      "# HELP pantera_documents_kept_bytes Bytes of those that are kept in memory.\n"
                      "# TYPE pantera_documents_kept_bytes gauge\npantera_documents_kept_bytes %zu\n",
                      (unsigned long long)made, bytes);
+}
+
+/* --- for the replicated figures --- */
+
+void usage_blocked(const struct http_request *req, const struct repo *repo)
+{
+    if (!req->explanation && req->method == HTTP_M_GET)
+        figure_add(repo, FIGURE_BLOCKED, 1);
+}
+
+void usage_upstream_done(const struct repo *repo, const struct upstream_request *done)
+{
+    bool answered = done->outcome <= UPSTREAM_NOT_FOUND || done->concealed;
+
+    if (repo && done->err != ERR_CANCELED)
+        atomic_store(answered ? &place_of(repo)->good_ms : &place_of(repo)->bad_ms, clock_wall_ms());
+}
+
+static json_int_t take(struct place *p, enum figure figure)
+{
+    uint64_t before = p->taken[figure];
+
+    p->taken[figure] = p->counts[figure];
+    return (json_int_t)(p->taken[figure] - before);
+}
+
+json_t *usage_take(void)
+{
+    json_t *list = json_array();
+
+    for (struct place *p = places; p < places + REPOS; p++) {
+        if (!p->repo_id)
+            continue;
+        json_int_t requests = take(p, FIGURE_REQUESTS), sent = take(p, FIGURE_SENT);
+        json_int_t hits = take(p, FIGURE_HIT) + take(p, FIGURE_NEGATIVE) + take(p, FIGURE_EXPIRED);
+        json_int_t misses = take(p, FIGURE_MISS);
+        json_int_t blocked = take(p, FIGURE_BLOCKED);
+        json_int_t good_ms = atomic_exchange(&p->good_ms, 0), bad_ms = atomic_exchange(&p->bad_ms, 0);
+        if (requests || sent || hits || misses || blocked || good_ms || bad_ms)
+            json_array_append_new(list, json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}", "id",
+                                                  (json_int_t)p->repo_id, "requests", requests, "bytes_out",
+                                                  sent, "hits", hits, "misses", misses, "blocked", blocked,
+                                                  "good_ms", good_ms, "bad_ms", bad_ms));
+    }
+    return list;
 }

@@ -746,6 +746,18 @@ def _(s):
     assert all(isinstance(n, int) for n in r.values()), r
 
 
+@case("GET /dashboard/traffic", "200")
+def _(s):
+    r = s.expect(200, "GET", "/dashboard/traffic", shape={"data": [{"time": str, "blocked": int}]})
+    assert len(r.json()["data"]) == 24
+
+
+@case("GET /dashboard/repositories", "200")
+def _(s):
+    s.repo()
+    s.expect(200, "GET", "/dashboard/repositories", shape={"items": [{"name": str, "package_count": int}]})
+
+
 @case("GET /dashboard/requests", "200")
 def _(s):
     r = s.expect(200, "GET", "/dashboard/requests", shape={"period": str, "data": list})

@@ -36,6 +36,8 @@ enum err disk_room(const struct disk *d, int64_t size, struct why *why);
 /* Reports `size` written bytes, so that disk_room knows of them before the next measurement. */
 void disk_wrote(struct disk *d, uint64_t size);
 
+/* The volume of the data folder. False: it has not been measured yet. */
+bool disk_home(uint64_t *ret_free_bytes, uint64_t *ret_size_bytes);
 /* `names` false: leaves out stores whose names contain a repository. */
 void disk_metrics(struct buf *b, bool names);
 

@@ -18,8 +18,9 @@ struct retention_page {   /* borrowed until the callback returns */
 typedef void retention_page_cb(struct http_request *req, enum err e, const struct why *why,
                                const struct retention_page *page);
 /* Judges the packages after the name `after` (""). `kept` has the versions that stay although a rule fits
- * them, or with `all_kept` every version that stays. Calls `done` once, unless the request ends first. */
-void retention_preview(struct http_request *req, const char *repo, const char *after, bool all_kept,
-                       retention_page_cb *done);
+ * them, or with `all_kept` every version that stays. Calls `done` once, unless the request ends first.
+ * `draft`: rules to judge by in place of the stored ones, or NULL. */
+void retention_preview(struct http_request *req, const char *repo, const json_t *draft, const char *after,
+                       bool all_kept, retention_page_cb *done);
 
 #endif

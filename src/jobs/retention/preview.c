@@ -22,6 +22,7 @@ struct preview {
     struct http_request *req; /* NULL: the client is gone. Only for the worker's loop */
     atomic_bool abandoned;    /* the same for the preview's thread */
     const char *repo, *after;
+    json_t *draft;
     bool all_kept;
     struct retention_page page;
     enum err err;
@@ -68,7 +69,7 @@ static void page_fill(struct preview *p)
 {
     struct meta_reader *reader = p->job.worker.reader;
     struct arena *a = &p->job.arena;
-    const struct retention *rules = retention_of(reader, a, p->repo);
+    const struct retention *rules = retention_with(reader, a, p->repo, p->draft);
     struct judge judge;
     unsigned done = 0;
 
@@ -125,8 +126,8 @@ static void on_client_gone(void *preview)
     atomic_store(&((struct preview *)preview)->abandoned, true);
 }
 
-void retention_preview(struct http_request *req, const char *repo, const char *after, bool all_kept,
-                       retention_page_cb *done)
+void retention_preview(struct http_request *req, const char *repo, const json_t *draft, const char *after,
+                       bool all_kept, retention_page_cb *done)
 {
     struct preview *p = tether_new(sizeof *p);
     struct arena *a = &p->job.arena;
@@ -139,6 +140,7 @@ void retention_preview(struct http_request *req, const char *repo, const char *a
     p->back.run = on_back;
     p->repo = arena_strdup(a, repo);
     p->after = arena_strdup(a, after);
+    p->draft = draft ? json_in(a, json_deep_copy(draft)) : NULL;
     p->all_kept = all_kept;
     p->page = (struct retention_page){ .going = json_in(a, json_array()),
                                        .kept = json_in(a, json_array()),

@@ -22,6 +22,7 @@
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "pantera/registry/usage.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 
@@ -558,6 +559,7 @@ static void on_done(struct upstream_request *r)
         return;
     }
     figure_add(flight_repo(f), FIGURE_OUTCOMES + (unsigned)r->outcome, 1);
+    usage_upstream_done(flight_repo(f), r);
     if (was == ASK_REFUSED) {
         flight_end(f, f->worst, &f->worst_why);
     } else if (was == ASK_WEB_PAGE) {

@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/members.h"
 #include "src/registry/policy/identity.h"
@@ -83,6 +84,8 @@ static void serve_note(struct serve *s, enum err e, const struct why *why, int64
 
 static void serve_fail(struct serve *s)
 {
+    if (s->err == ERR_FORBIDDEN)
+        usage_blocked(s->req, repo_ref_get(s->worker->registry, &s->repo));
     if (s->err == ERR_FORBIDDEN || s->err == ERR_UNAVAILABLE)
         retry_after_set(s->req, s->until_ms);
     if (!s->err)

@@ -15,6 +15,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/internal.h"
 
@@ -433,6 +434,8 @@ static bool get_admit(struct http_request *req, const struct repo *repo, const c
     if (!e)
         warm_release(*ret);
     *ret = NULL;
+    if (answer == ERR_FORBIDDEN)
+        usage_blocked(req, repo);
     retry_after_set(req, until_ms);
     failed(req, answer, &why);
     return true;

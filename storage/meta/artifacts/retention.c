@@ -106,6 +106,12 @@ static int64_t noted_since(struct meta_reader *r)
 
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo)
 {
+    return retention_with(r, a, repo, NULL);
+}
+
+const struct retention *retention_with(struct meta_reader *r, struct arena *a, const char *repo,
+                                       json_t *draft)
+{
     struct retention *t = arena_alloc(a, sizeof *t);
     struct repository_row row;
     json_t *config, *rules;
@@ -115,7 +121,7 @@ const struct retention *retention_of(struct meta_reader *r, struct arena *a, con
         !(config = json_loads(row.config, 0, NULL)))
         return NULL;
     arena_on_release(a, json_release, config); /* the rules borrow its strings */
-    rules = json_object_get(json_object_get(config, "repo"), "retention");
+    rules = draft ? draft : json_object_get(json_object_get(config, "repo"), "retention");
     if (json_array_size(rules) == 0)
         return NULL;
     text = json_dumps(rules, JSON_COMPACT | JSON_SORT_KEYS);

@@ -7,6 +7,7 @@
 
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/repositories/usage.h"
 
 #define KEEP_MINUTES (8 * 24 * 60)
 #define SWEEP_ROWS 500 /* per operation; a node adds two rows a minute */
@@ -28,6 +29,7 @@ void stats_drop(struct txn *t, int64_t repo_id)
 {
     if (txn_has(t, "repository_stats"))
         check(!sql_do(t, "DELETE FROM repository_stats WHERE repo_id = ?", "i", repo_id));
+    usage_drop(t, repo_id);
 }
 
 const char dashboard_repositories_sql[] =
@@ -114,5 +116,6 @@ enum err op_dashboard_flush(struct txn *t, const json_t *args, json_t **ret_resu
                   "DELETE FROM request_minute WHERE (minute, node, start) IN (SELECT minute, node, "
                   "start FROM request_minute WHERE minute < ? LIMIT ?)",
                   "ii", txn_settled(t) / 60000 - KEEP_MINUTES, (int64_t)SWEEP_ROWS));
+    usage_store(t, node, args);
     return OK;
 }

@@ -56,6 +56,9 @@ enum err retention_check(const json_t *rules, struct why *why);
 /* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none, or the
  * tables do not exist yet. */
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo);
+/* The same with the rules `draft` (borrowed; NULL: the stored ones) in place of the stored rules. */
+const struct retention *retention_with(struct meta_reader *r, struct arena *a, const char *repo,
+                                       json_t *draft);
 /* The run at `now_ms` needs only the packages that have changed since this time; 0: all. */
 int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t now_ms);
 /* The first `limit` packages after the name `after` (""): all of them, page by page. */

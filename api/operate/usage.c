@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The figures of the console's home page and of its table of repositories. Both answers cover
+ * only the repositories that the caller may read. */
+#include <string.h>
+
+#include "api/internal.h"
+#include "api/repositories/repositories.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "pantera/base/typed.h"
+#include "pantera/meta/dashboard.h"
+#include "pantera/meta/repositories/usage.h"
+
+enum { HOUR_MS = 3600000 };
+/* Counting packages runs on the loop, so a page ends once it has counted this many. */
+enum { PACKAGES_MOST = 10000, PAGE_REPOSITORIES = 200 };
+
+/* --- traffic --- */
+
+struct series {
+    struct http_request *req;
+    int64_t first_hour, width;
+    unsigned count;
+    struct usage *sums;
+};
+
+static void series_add(const struct repository_figures *f, void *arg)
+{
+    struct series *s = arg;
+
+    if (may_repo(s->req->principal, f->name, REPO_READ))
+        usage_add_up(worker_of(s->req)->reader, f->id, s->first_hour, s->width, s->count, s->sums);
+}
+
+static json_t *bucket_json(int64_t hour, const struct usage *u)
+{
+    char time[32];
+
+    return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I}", "time", clock_rfc3339(hour * HOUR_MS, time),
+                     "requests", (json_int_t)u->requests, "bytes_out", (json_int_t)u->bytes_out, "cache_hits",
+                     (json_int_t)u->hits, "cache_misses", (json_int_t)u->misses, "blocked",
+                     (json_int_t)u->blocked);
+}
+
+void usage_traffic_get(struct http_request *req)
+{
+    const char *period = query_get(&req->arena, req->query, "period");
+    int64_t ms = 0, now_ms = clock_wall_ms();
+    struct why why;
+
+    if (typed_duration_check("period", period && *period ? period : "24h", HOUR_MS, (int64_t)7 * 24 * HOUR_MS,
+                             &ms, &why)) {
+        reply_fail(req, ERR_BAD_REQUEST, &why);
+        return;
+    }
+    int64_t hours = ms / HOUR_MS;
+    struct series s = { .req = req, .width = hours <= 48 ? 1 : 6 };
+    s.count = (unsigned)((hours + s.width - 1) / s.width);
+    s.first_hour = (now_ms / HOUR_MS / s.width - (s.count - 1)) * s.width; /* the last bucket is incomplete */
+    s.sums = arena_alloc(&req->arena, s.count * sizeof *s.sums);
+    dashboard_repositories(worker_of(req)->reader, now_ms, series_add, &s);
+
+    json_t *data = json_array();
+    for (unsigned i = 0; i < s.count; i++)
+        json_array_append_new(data, bucket_json(s.first_hour + i * s.width, &s.sums[i]));
+    reply_json(req, 200,
+               json_pack("{s:I, s:o}", "interval_seconds", (json_int_t)s.width * 3600, "data", data));
+}
+
+/* --- repositories --- */
+
+struct overview {
+    struct http_request *req;
+    const char *after;
+    json_t *items;
+    int64_t packages;
+    bool more;
+};
+
+static json_t *upstream_json(struct meta_reader *r, int64_t repo_id)
+{
+    static const char *const states[] = {
+        [UPSTREAM_NOT_ASKED] = "unknown", [UPSTREAM_ANSWERS] = "ok", [UPSTREAM_FAILS] = "failing"
+    };
+    int64_t ms = 0;
+    char time[32];
+    enum upstream_health health = usage_upstream(r, repo_id, &ms);
+
+    return json_pack("{s:s, s:s*}", "state", states[health], "time", ms ? clock_rfc3339(ms, time) : NULL);
+}
+
+static json_t *item_json(struct http_request *req, const struct repository_figures *f, int64_t packages)
+{
+    json_t *config = json_loads(f->config, 0, NULL), *repo = json_object_get(config, "repo");
+    const char *url = arena_printf(&req->arena, "%s/%s", api_repository_url(req),
+                                   percent_encode(&req->arena, f->name, false));
+
+    members_show(req->principal, repo);
+    json_t *item = json_pack("{s:s, s:s, s:s, s:O*, s:O*, s:I, s:I, s:I, s:b}", "name", f->name, "type",
+                             f->type, "url", url, "description", json_object_get(repo, "description"),
+                             "members", json_object_get(repo, "members"), "size", (json_int_t)f->bytes,
+                             "artifact_count", (json_int_t)f->artifact_count, "package_count",
+                             (json_int_t)(packages > PACKAGES_MOST ? PACKAGES_MOST : packages),
+                             "more_packages", packages > PACKAGES_MOST);
+    if (json_object_get(repo, "remotes"))
+        json_object_set_new(item, "upstream", upstream_json(worker_of(req)->reader, f->id));
+    json_decref(config);
+    return item;
+}
+
+static void overview_add(const struct repository_figures *f, void *arg)
+{
+    struct overview *o = arg;
+
+    if (o->more || strcmp(f->name, o->after) <= 0 || !may_repo(o->req->principal, f->name, REPO_READ))
+        return;
+    o->more = o->packages >= PACKAGES_MOST || json_array_size(o->items) == PAGE_REPOSITORIES;
+    if (o->more)
+        return;
+    int64_t packages = usage_packages(worker_of(o->req)->reader, f->id, PACKAGES_MOST + 1);
+    o->packages += packages;
+    json_array_append_new(o->items, item_json(o->req, f, packages));
+}
+
+void usage_repositories_get(struct http_request *req)
+{
+    const char *after = query_get(&req->arena, req->query, "after");
+    struct overview o = { .req = req, .after = after ? after : "", .items = json_array() };
+
+    dashboard_repositories(worker_of(req)->reader, clock_wall_ms(), overview_add, &o);
+    reply_json(req, 200, json_pack("{s:o, s:b}", "items", o.items, "hasMore", o.more));
+}
