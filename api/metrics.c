@@ -7,6 +7,7 @@
 
 #include "api/internal.h"
 #include "api/settings.h"
+#include "pantera/auth/directory.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/disk.h"
@@ -295,6 +296,7 @@ static void metrics_render(struct http_request *req, bool names)
     if (names)
         upstream_metrics(&b);
     registry_metrics(&b, names);
+    directory_metrics(&b);
     process_metrics(&b);
     one(&b, "pantera_uptime_seconds", "gauge", "Since the process started.", clock_uptime_ms() / 1000);
     head(&b, "pantera_build_info", "gauge", "Version.");

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "pantera/api.h"
+#include "pantera/auth/directory.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/log.h"
@@ -392,7 +393,8 @@ static void run_until_stopped(struct program *p)
 static bool settled(struct program *p)
 {
     uint64_t until = clock_mono_ms() + SETTLE_MS;
-    while (!jobs_idle() || !work_pool_idle() || !cluster_idle(p->cluster) || p->bootstrapping) {
+    while (!jobs_idle() || !work_pool_idle() || !remote_work_idle() || !cluster_idle(p->cluster) ||
+           p->bootstrapping) {
         if (clock_mono_ms() > until)
             return false;
         uv_run(&p->loop.uv, UV_RUN_NOWAIT);
@@ -404,6 +406,7 @@ static bool settled(struct program *p)
 /* After cluster_retire all data is on disk, so the rest may be skipped if a job does not end. */
 static void stop(struct program *p)
 {
+    remote_work_stop();
     cluster_retire(p->cluster, 3000);
     if (!settled(p)) {
         log_info("main", "stopped, without waiting for what still runs");

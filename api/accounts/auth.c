@@ -212,6 +212,14 @@ static void password_refuse(struct http_request *req)
     reply_fail_text(req, ERR_UNAUTHORIZED, "Invalid credentials");
 }
 
+void password_accepted(struct http_request *req, const char *mfa_code)
+{
+    if (principal_of(req)->second_factor)
+        mfa_ask(req, mfa_code, session_first);
+    else
+        session_first(req);
+}
+
 /* req->context: the name that was sent. */
 static void signed_in(struct http_request *req, enum err e, const struct why *why, void *arg)
 {
@@ -220,10 +228,8 @@ static void signed_in(struct http_request *req, enum err e, const struct why *wh
         sign_in_refuse_later(req, password_refuse);
     else if (e)
         reply_fail(req, e, why);
-    else if (principal_of(req)->second_factor)
-        mfa_ask(req, code, session_first);
     else
-        session_first(req);
+        password_accepted(req, code);
 }
 
 static void sign_in(struct http_request *req, json_t *body)

@@ -58,13 +58,22 @@ static bool id_parse(const char *text, json_int_t *ret)
     return *text >= '0' && *text <= '9' && !*end;
 }
 
+/* A directory's users stay linked when its servers change, so a new server can sign in as any of them. */
+enum err provider_type_covered(struct http_request *req, const char *type, struct why *why)
+{
+    if (strcmp(type, PROVIDER_LDAP) != 0 || may_everything(req->principal))
+        return OK;
+    return fail(why, ERR_FORBIDDEN,
+                "a directory can sign in every linked user, so its settings need all permissions");
+}
+
 /* A provider gives roles to its users. The caller can only configure roles that grant no more than
  * the caller has. */
-static enum err config_covered(struct http_request *req, const char *type, const json_t *config,
-                               struct why *why)
+enum err provider_config_covered(struct http_request *req, const char *type, const json_t *config,
+                                 struct why *why)
 {
     enum err e = provider_config_check(type, config, why);
-    if (e)
+    if (e || (e = provider_type_covered(req, type, why)))
         return e;
     json_t *roles = provider_config_roles(config);
     const char *of_all = arena_printf(&req->arena, "default/%s", type);
@@ -81,62 +90,15 @@ static void saved(struct http_request *req, json_t *result)
     reply_done(req, 200, json_pack("{s:s}", "status", "saved"));
 }
 
-/* After saving, begins a sign-in as a test, so that the administrator learns at once if the
- * provider cannot be used. The configuration stays saved even if the test fails, because the
- * provider may just not be running yet. */
-struct trial {
-    json_t *answer; /* gets "warning"; released with the request */
-    const char *type;
-    int status;
-};
-
-static void trial_release(void *arg)
-{
-    json_decref(((struct trial *)arg)->answer);
-}
-
-static void trial_done(struct http_request *req, enum err e, const struct why *why,
-                       const struct sso_start *start)
-{
-    const struct trial *t = req->context;
-    if (e)
-        json_object_set_new(t->answer, "warning",
-                            json_sprintf("saved, but nobody can sign in yet: %s", why_text(why, e)));
-    else
-        json_decref(start->operation); /* the test ends here: no browser is sent to the provider */
-    reply_done(req, t->status, json_incref(t->answer));
-}
-
-static void trial_begin(struct http_request *req, json_t *answer)
-{
-    struct worker *w = worker_of(req);
-    struct trial *t = req->context;
-    struct provider p;
-    struct why why = { "" };
-    t->answer = answer;
-    http_on_end(req, trial_release, t);
-    enum err e = provider_read(req, t->type, &p, &why);
-    if (e)
-        trial_done(req, e, &why, NULL);
-    else
-        sso_start(w->auth, w->client, req, &p, "", trial_done);
-}
-
-static void trial_of(struct http_request *req, const char *type, int status)
-{
-    struct trial *t = arena_alloc(&req->arena, sizeof *t);
-    *t = (struct trial){ .type = type, .status = status };
-    req->context = t;
-}
-
+/* req->context: the provider's type. */
 static void configured(struct http_request *req, json_t *result)
 {
-    trial_begin(req, json_pack("{s:s}", "status", "saved"));
+    provider_saved(req, req->context, 200, json_pack("{s:s}", "status", "saved"));
 }
 
 static void created(struct http_request *req, json_t *result)
 {
-    trial_begin(req, json_copy(result));
+    provider_saved(req, req->context, 201, json_copy(result));
 }
 
 static void post_body(struct http_request *req, json_t *body)
@@ -152,12 +114,12 @@ static void post_body(struct http_request *req, json_t *body)
                  "expected {\"type\": text, \"priority\": number, \"config\": "
                  "object}");
     else
-        e = config_covered(req, type, config, &why);
+        e = provider_config_covered(req, type, config, &why);
     if (e) {
         reply_refuse(req, e, &why);
         return;
     }
-    trial_of(req, type, 201);
+    req->context = arena_strdup(&req->arena, type);
     api_propose(req, "provider.create",
                 json_pack("{s:s, s:I, s:b, s:O}", "type", type, "priority",
                           priority ? json_integer_value(priority) : (json_int_t)100, "enabled",
@@ -181,12 +143,12 @@ static void config_body(struct http_request *req, json_t *body)
     if (!e && strcmp(row.type, PROVIDER_LOCAL) == 0)
         e = fail(&why, ERR_BAD_REQUEST, "the provider 'local' has no configuration");
     if (!e)
-        e = config_covered(req, row.type, body, &why);
+        e = provider_config_covered(req, row.type, body, &why);
     if (e) {
         reply_refuse(req, e, &why);
         return;
     }
-    trial_of(req, row.type, 200);
+    req->context = arena_strdup(&req->arena, row.type);
     api_propose(req, "provider.config", json_pack("{s:I, s:O}", "id", id, "config", body), configured);
 }
 
@@ -245,6 +207,8 @@ static void identity_body(struct http_request *req, json_t *body)
         e = fail(&why, ERR_BAD_REQUEST, "expected {\"subject\": the provider's \"sub\" of this person}");
     if (!e)
         e = provider_read(req, req->params[1], &p, &why);
+    if (!e && strcmp(p.type, PROVIDER_LDAP) == 0) /* directories ignore the case of ids */
+        subject = text_lower(&req->arena, subject);
     if (e)
         reply_refuse(req, e, &why);
     else

@@ -125,11 +125,7 @@ static void signed_in(struct http_request *req, enum err e, const struct why *wh
         sso_fail(req, e, why);
         return;
     }
-    json_t *skipped = json_object_get(result, "skipped"), *role;
-    size_t i;
-    json_array_foreach (skipped, i, role)
-        log_warn("auth", "provider %s gives '%s' the role '%s', which does not exist", t->provider.type, name,
-                 json_string_value(role));
+    sso_skipped_warn(t->provider.type, result);
     e = auth_vouched(worker_of(req)->auth, req, name, t->provider.type, &p, &text);
     if (e)
         sso_fail(req, e, &text);
@@ -147,21 +143,12 @@ void sso_finish(struct http_request *req, const struct sso_identity *who)
 {
     const struct sso_attempt *t = req->context;
     struct why *why = arena_alloc(&req->arena, sizeof *why);
-    json_t *roles = NULL;
-    enum err e = sso_admit(&t->provider, who, &roles, why);
-    if (e && !roles) {
+    json_t *args;
+    enum err e = sso_sign_in_args(&t->provider, who, &args, why);
+    if (!args)
         sso_fail(req, e, why);
-        return;
-    }
-    /* A refused user loses the roles too. Without a name, the operation creates no user. */
-    json_t *args =
-        json_pack("{s:s, s:s, s:s, s:s*, s:s*, s:o*}", "provider", t->provider.type, "issuer", who->issuer,
-                  "subject", who->subject, "name", e ? NULL : who->name, "email", who->email, "roles", roles);
-    if (who->groups)
-        json_object_set_new(args, "groups", json_deep_copy(who->groups));
-    else /* groups play no part, so an existing user keeps the roles that an administrator gave */
-        json_object_set_new(args, "roles_if_new", json_true());
-    auth_propose(req, "sso.sign_in", args, e ? roles_taken : signed_in, why);
+    else
+        auth_propose(req, "sso.sign_in", args, e ? roles_taken : signed_in, why);
 }
 
 static void exchanged(struct http_request *req, enum err e, const struct why *why,

@@ -3,11 +3,12 @@
  *
  * The password of a local user never leaves this server. The password of a provider's user is sent
  * to that provider only. For an unknown name, all providers are tried in the order of their
- * priority, until one accepts it. */
+ * priority, until one accepts it. A directory is asked through auth_login, as for package clients. */
 #include <string.h>
 
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
+#include "pantera/auth/directory.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/user.h"
@@ -22,6 +23,11 @@ struct chain {
 
 /* --- which providers to try --- */
 
+static bool is_directory(const char *type)
+{
+    return strcmp(type, PROVIDER_LDAP) == 0;
+}
+
 static void collect(struct http_request *req, struct chain *c, const char *only)
 {
     struct worker *w = worker_of(req);
@@ -31,6 +37,11 @@ static void collect(struct http_request *req, struct chain *c, const char *only)
     provider_list(w->reader, &req->arena, &rows, &count);
     for (unsigned i = 0; i < count; i++) {
         struct provider *p = &c->providers[c->count];
+        if (is_directory(rows[i].type)) {
+            *p = (struct provider){ .type = PROVIDER_LDAP };
+            c->count += remote_password_applies(w->auth, c->given.name);
+            continue;
+        }
         if (strcmp(rows[i].type, PROVIDER_LOCAL) == 0 || (only && strcmp(rows[i].type, only) != 0))
             continue;
         if (provider_open(&req->arena, cluster_seal_key(w->cluster), &rows[i], p, &why))
@@ -40,12 +51,13 @@ static void collect(struct http_request *req, struct chain *c, const char *only)
     }
 }
 
+/* The empty name stands for one that no user has. */
 bool sso_password_possible(struct http_request *req, const char *name)
 {
     struct chain *c = arena_alloc(&req->arena, sizeof *c);
     c->given.name = name;
     collect(req, c, NULL);
-    return c->count > 0;
+    return c->count > 0 || remote_password_applies(worker_of(req)->auth, "");
 }
 
 /* --- trying them --- */
@@ -84,6 +96,22 @@ static void answered(struct http_request *req, enum err e, const struct why *why
     }
 }
 
+/* auth_login has counted its own attempt. Only one of the two may stay counted. */
+static void directory_answered(struct http_request *req, enum err e, const struct why *why, void *arg)
+{
+    struct chain *c = req->context;
+    if (!e || e == ERR_UNAUTHORIZED)
+        auth_attempt_right(req, c->given.name);
+    if (!e) {
+        password_accepted(req, c->given.mfa_code);
+    } else if (e == ERR_UNAUTHORIZED || e == ERR_UNAVAILABLE) {
+        c->unreachable = c->unreachable || e == ERR_UNAVAILABLE;
+        ask(req);
+    } else {
+        reply_fail(req, e, why);
+    }
+}
+
 static void ask(struct http_request *req)
 {
     struct chain *c = req->context;
@@ -93,7 +121,10 @@ static void ask(struct http_request *req)
         return;
     }
     c->attempt.provider = c->providers[c->at++];
-    sso_password(w->auth, w->client, req, &c->attempt.provider, &c->given, answered);
+    if (is_directory(c->attempt.provider.type))
+        auth_login(w->auth, req, c->given.name, c->given.password, directory_answered, NULL);
+    else
+        sso_password(w->auth, w->client, req, &c->attempt.provider, &c->given, answered);
 }
 
 bool sso_password_try(struct http_request *req, const char *name, const char *password, const char *mfa_code)
@@ -109,7 +140,7 @@ bool sso_password_try(struct http_request *req, const char *name, const char *pa
     c = arena_alloc(&req->arena, sizeof *c);
     c->given = (struct sso_password){ name, password, mfa_code };
     collect(req, c, known ? user.provider : NULL);
-    if (!c->count)
+    if (!c->count || (c->count == 1 && is_directory(c->providers[0].type)))
         return false;
     c->attempt.provider = c->providers[0];
     c->attempt.name = name;

@@ -95,7 +95,9 @@ enum err credential_renew(struct auth *a, struct credential *c, struct why *why)
     p->must_change_password = i->must_change;
     p->second_factor = i->second_factor;
     if (p->via == TOKEN_NONE) {
-        if (!i->exists || !i->enabled || !i->password || strcmp(i->password, c->encoded) != 0)
+        bool stands = c->remote.source ? remote_proof_stands(a, &c->remote, p->name)
+                                       : i->password && strcmp(i->password, c->encoded) == 0;
+        if (!i->exists || !i->enabled || !stands)
             return fail(why, ERR_UNAUTHORIZED, "Invalid credentials");
         p->epoch_ms = i->epoch_ms;
         return OK;
@@ -183,6 +185,7 @@ static struct credential *credential_copy(const struct credential *c)
     n->expires_ms = n->principal.expires_ms = c->expires_ms;
     memcpy(n->kid, c->kid, sizeof n->kid);
     n->secret = c->secret;
+    n->remote = c->remote;
     n->encoded = c->encoded ? strdup(c->encoded) : NULL;
     return n;
 }

@@ -9,6 +9,7 @@
 
 #include "pantera/auth.h"
 #include "pantera/meta/user.h"
+#include "src/auth/passwords/remote.h"
 
 /* --- keys.c: the keys that sign tokens, parsed once --- */
 enum { KEYRING_KEYS = 64 };
@@ -147,9 +148,10 @@ struct credential {
     struct identity *identity;
     char kid[64];
     int64_t expires_ms;
-    char *encoded;      /* the argon2id hash that the password matched, or NULL */
-    bool secret;        /* a token with a secret instead of a signature (meta/token.h) */
-    bool has_connected; /* audit_first_use has nothing more to do */
+    char *encoded;              /* the argon2id hash that the password matched, or NULL */
+    struct remote_proof remote; /* of a password that another server has accepted */
+    bool secret;                /* a token with a secret instead of a signature (meta/token.h) */
+    bool has_connected;         /* audit_first_use has nothing more to do */
     char text[];
 };
 struct credential *credential_new(const char *user, const char *context, const char *token_id,

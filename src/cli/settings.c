@@ -154,6 +154,58 @@ int cli_provider_set(struct cli *cli, int argc, char **argv)
                : cli_do(cli, "PUT", cli_path(cli, "auth-providers", argv[0], "/config"), json_incref(config));
 }
 
+/* The stored configuration of that type with `changes`, or only these if there is no such provider. */
+static json_t *provider_draft(struct cli *cli, const char *type, json_t *changes, int *ret_exit)
+{
+    json_t *all = json_in(&cli->arena, cli_must(cli, "GET", "/auth-providers", NULL, ret_exit)), *provider;
+    size_t i;
+    json_array_foreach (json_object_get(all, "providers"), i, provider)
+        if (strcmp(json_get_text(provider, "type"), type) == 0) {
+            json_object_update_recursive(json_object_get(provider, "config"), changes);
+            return json_object_get(provider, "config");
+        }
+    return all ? changes : NULL;
+}
+
+int cli_provider_test(struct cli *cli, int argc, char **argv)
+{
+    const char *name = cli_option(cli, "name"), *password = NULL;
+    json_t *config = NULL;
+    int code = CLI_USAGE;
+    if ((argc > 1 || cli_option(cli, "file")) && (!(config = values_read(cli, argc - 1, argv + 1)) ||
+                                                  !(config = provider_draft(cli, argv[0], config, &code))))
+        return code;
+    if (cli_option(cli, "with-password") &&
+        !(password = cli_password(cli, "Password in the directory: ", "PANTERA_DIRECTORY_PASS", false)))
+        return CLI_USAGE;
+    json_t *body = json_pack("{s:s, s:O*, s:s*, s:s*}", "type", argv[0], "config", config, "name", name,
+                             "password", password);
+    json_t *answer = json_in(&cli->arena, cli_must(cli, "POST", "/auth-providers/test", body, &code));
+    if (!answer)
+        return code;
+    cli_show(cli, json_incref(json_object_get(answer, "steps")),
+             (const char *const[]){ "STEP:step", "OK:ok", "DETAIL:detail", NULL });
+    if (json_is_true(json_object_get(answer, "ok")))
+        return CLI_OK;
+    cli_say("a step of the test has failed");
+    return CLI_FAILED;
+}
+
+static const char *identity_path(struct cli *cli, const char *type, const char *user)
+{
+    return cli_path(cli, "users", user, cli_path(cli, "identities", type, ""));
+}
+
+int cli_provider_link(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "PUT", identity_path(cli, argv[0], argv[1]), json_pack("{s:s}", "subject", argv[2]));
+}
+
+int cli_provider_unlink(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", identity_path(cli, argv[0], argv[1]), NULL);
+}
+
 static int provider_toggle(struct cli *cli, const char *id, bool enabled)
 {
     return cli_do(cli, "PUT", cli_path(cli, "auth-providers", id, "/toggle"),

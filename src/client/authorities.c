@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "pantera/base/portable.h"
+#include "pantera/client/authorities.h"
 #include "private.h"
 
 static const char *const system_bundles[] = {
@@ -32,8 +33,7 @@ void client_trust(const char *ca_file)
     trusted = ca_file;
 }
 
-/* NULL: the system has no authorities, and the program brings none. */
-static const char *system_bundle(char room[PATH_MAX])
+const char *client_system_bundle(char room[PATH_MAX])
 {
     for (size_t i = 0; i < sizeof system_bundles / sizeof *system_bundles; i++)
         if (access(system_bundles[i], R_OK) == 0)
@@ -72,7 +72,7 @@ static X509_STORE *store_load(const char *bundle)
 static CURLcode on_tls_context(CURL *easy, void *context, void *arg)
 {
     char room[PATH_MAX];
-    const char *bundle = system_bundle(room);
+    const char *bundle = client_system_bundle(room);
 
     pthread_mutex_lock(&shared.lock);
     bool system_changed = has_changed(bundle, &shared.system);

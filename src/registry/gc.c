@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/auth/directory.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/blob.h"
@@ -295,6 +296,7 @@ static void on_timer(uv_timer_t *timer)
     if (leads(gc)) {
         housekeeping(gc->registry->worker);
         evictor_tick(gc->evictor);
+        directory_tick(gc->registry->worker->auth);
     }
     gc_ripen(gc);
     if (gc->running || clock_mono_ms() < gc->due_ms || !leads(gc))

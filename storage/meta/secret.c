@@ -69,10 +69,13 @@ static const json_t *old_element(const json_t *old, const json_t *element, size_
     return NULL;
 }
 
-/* True if a member of that name helps to decide which server gets the secrets beside and below it. */
+/* True if a member of that name helps to decide which server gets the secrets beside and below it.
+ * Without TLS, every server on the way gets them. */
 static bool address_key(const char *name)
 {
-    static const char *const endings[] = { "url", "host", "endpoint", "issuer", "realm", "bucket" };
+    static const char *const endings[] = {
+        "url", "host", "endpoint", "issuer", "realm", "bucket", "start-tls"
+    };
     size_t size = strlen(name);
 
     for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)

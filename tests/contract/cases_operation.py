@@ -95,6 +95,17 @@ def _(s):
     without(s, "keycloak")
 
 
+@case("POST /auth-providers/test", "200, 400, 404")
+def _(s):
+    without(s, "keycloak")
+    r = s.expect(200, "POST", "/auth-providers/test", {"type": "keycloak", "config": KEYCLOAK},
+                 {"ok": bool, "steps": [{"step": str, "ok": bool, "detail": str}]})
+    assert not r.json()["ok"]
+    s.expect(404, "POST", "/auth-providers/test", {"type": "keycloak"})
+    for bad in ({}, {"type": "ldap", "config": {}}, {"type": "ldap", "password": "without a name"}):
+        s.expect(400, "POST", "/auth-providers/test", bad)
+
+
 @case("GET /auth-providers", "200, secrets masked")
 def _(s):
     number = provider(s)

@@ -479,6 +479,7 @@ EXAMPLES = {
     "auth_redirect_get": lambda s: Example(query=f"callback_url={s.own_url}", last=s.provider and "keycloak"),
     "auth_callback_post": Example({"code": "x", "provider": "none", "callback_url": "x", "state": "x"}),
     "providers_post": lambda s: Example({"type": "keycloak", "config": s.provider_config}),
+    "providers_test": lambda s: Example({"type": "keycloak", "config": s.provider_config}),
     "providers_toggle": Example({"enabled": False}),
     "providers_config": lambda s: Example(s.provider_config | {"realm": "another"}),
     "identities_put": lambda s: Example({"subject": f"another-{s.new}"}, last=s.provider and "keycloak"),

@@ -27,6 +27,8 @@ ELSEWHERE = {"setup": "test_setup.py", "explain": "test_setup.py",
              "read-only": "test_read_only.py", "retention": "test_retention.py",
              "repo deleted": "test_retention.py", "repo restore": "test_retention.py",
              "repo relocate": "test_relocate.py", "webhook": "test_webhooks.py",
+             "provider test": "test_ldap.py", "provider link": "test_ldap.py",
+             "provider unlink": "test_ldap.py",
              "cluster resize": "test_membership.py", "cluster recover": "test_restore.py",
              "cluster rotate-key": "test_rotate_key.py", "token rotate-key": "test_rotate_key.py"}
 driven = set()

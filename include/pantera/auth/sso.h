@@ -2,7 +2,7 @@
 /* Signing in with an OpenID provider: authorization code flow with PKCE, state and
  * nonce.
  * What:    one implementation of OpenID Connect. The provider types okta, keycloak and oidc differ
- *          only in their configuration.
+ *          only in their configuration. The type ldap (directory.h) shares the configuration and the roles.
  * Not:     rows (meta/provider.h), HTTP bodies (api/accounts/providers.c).
  * Threads: the worker's loop. Callbacks may run inside the call, and do not run if the request has
  *          ended. Their strings are valid until they return.
@@ -34,6 +34,7 @@ bool provider_type_known(const char *type);
 json_t *provider_config_roles(const json_t *config);
 enum err provider_open(struct arena *a, const struct seal_key *key, const struct provider_row *row,
                        struct provider *ret, struct why *why);
+bool provider_uses_groups(const struct provider *p); /* it has group-roles or allowed-groups */
 bool provider_allows_callback(const struct provider *p, const char *url);
 
 /* TOO_MANY, with Retry-After, if this address has begun or completed too many sign-ins. */
@@ -79,6 +80,12 @@ void sso_password(struct auth *a, struct client *c, struct http_request *req, co
  * empty list, because the user's earlier tokens must lose their rights. */
 enum err sso_admit(const struct provider *p, const struct sso_identity *who, json_t **ret_roles,
                    struct why *why);
+/* sso_admit, with the arguments for the operation sso.sign_in as its result: a new reference. They are set
+ * after a refusal too if the user must lose roles; otherwise they are NULL then. */
+enum err sso_sign_in_args(const struct provider *p, const struct sso_identity *who, json_t **ret_args,
+                          struct why *why);
+/* Logs the roles that sso.sign_in has skipped. `result` may be NULL. */
+void sso_skipped_warn(const char *type, const json_t *result);
 /* The principal of a user whom the provider `context` has just authenticated. Lives as long as
  * the request. */
 enum err auth_vouched(struct auth *a, struct http_request *req, const char *name, const char *context,

@@ -22,6 +22,7 @@
 #include "pantera/meta.h"
 
 #define PROVIDER_LOCAL "local"
+#define PROVIDER_LDAP "ldap"
 enum { PROVIDERS = 16, SSO_STATES = 10000, SSO_STATE_MS = 600000 };
 
 struct provider_row {
@@ -41,6 +42,20 @@ json_t *provider_groups_of_user(struct meta_reader *r, const char *user);
 /* The type of an enabled provider to which the user is linked: `preferred` if that is one. NULL: none. */
 const char *provider_admitting(struct meta_reader *r, struct arena *a, const char *user,
                                const char *preferred);
+
+/* An identity of an issuer and its user. */
+struct provider_link {
+    const char *subject, *user;
+    const char *groups; /* a JSON array, or NULL */
+};
+bool provider_link_get(struct meta_reader *r, struct arena *a, const char *issuer, const char *subject,
+                       struct provider_link *ret);
+/* The links of all enabled users to `issuer`, without their groups. Returns their number. */
+unsigned provider_links(struct meta_reader *r, struct arena *a, const char *issuer,
+                        struct provider_link **ret);
+/* NULL: the user is not linked to `issuer`. */
+const char *provider_subject_of(struct meta_reader *r, struct arena *a, const char *issuer, const char *user);
+
 const char *provider_aad(struct arena *a, int64_t id); /* for seal and unseal of its secrets */
 /* The issuer in a provider's configuration, without a slash at the end, or NULL. */
 const char *provider_issuer(struct arena *a, const char *type, const json_t *config);

@@ -53,7 +53,6 @@ struct sso_identity claims_identity(struct arena *a, const struct provider *p,
                                     const struct claim_sources *claims);
 
 /* --- providers.c --- */
-bool provider_uses_groups(const struct provider *p); /* it has group-roles or allowed-groups */
 bool provider_address_good(const struct provider *p, const char *url); /* https, or http if allowed */
 
 /* --- oidc_fetched.c --- */

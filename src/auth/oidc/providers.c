@@ -4,15 +4,17 @@
 #include <strings.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/log.h"
 #include "pantera/meta/secret.h"
+#include "src/auth/ldap/directory.h"
 #include "src/auth/oidc/oidc.h"
 
 enum { CONFIG_LIST = 500, CONFIG_TEXT = 2000 };
 
 /* --- checking a client's configuration --- */
 
-enum shape { TEXT, TEXTS, FLAG, GROUPS };
-enum { OKTA = 1, KEYCLOAK = 2, OIDC = 4, ALL = 7 };
+enum shape { TEXT, TEXTS, TEXT_OR_TEXTS, FLAG, NUMBER, GROUPS };
+enum { OKTA = 1, KEYCLOAK = 2, OIDC = 4, LDAP = 8, OPENID = OKTA | KEYCLOAK | OIDC, ALL = OPENID | LDAP };
 
 static const struct member {
     const char *name;
@@ -22,23 +24,45 @@ static const struct member {
     { "issuer", TEXT, OKTA | OIDC, OKTA | OIDC },
     { "url", TEXT, KEYCLOAK, KEYCLOAK },
     { "realm", TEXT, KEYCLOAK, KEYCLOAK },
-    { "client-id", TEXT, ALL, ALL },
-    { "client-secret", TEXT, ALL, 0 },
+    { "client-id", TEXT, OPENID, OPENID },
+    { "client-secret", TEXT, OPENID, 0 },
     { "client-password", TEXT, KEYCLOAK, 0 },
-    { "redirect-uri", TEXT, ALL, 0 },
-    { "callback-urls", TEXTS, ALL, 0 },
-    { "scope", TEXT, ALL, 0 },
-    { "username-claim", TEXT, ALL, 0 },
-    { "groups-claim", TEXT, ALL, 0 },
+    { "redirect-uri", TEXT, OPENID, 0 },
+    { "callback-urls", TEXTS, OPENID, 0 },
+    { "scope", TEXT, OPENID, 0 },
+    { "username-claim", TEXT, OPENID, 0 },
+    { "groups-claim", TEXT, OPENID, 0 },
     { "allowed-groups", TEXTS, ALL, 0 },
     { "group-roles", GROUPS, ALL, 0 },
     { "default-role", TEXT, ALL, 0 },
-    { "user-domains", TEXTS, ALL, 0 },
-    { "password-login", FLAG, ALL, 0 },
-    { "userinfo", FLAG, ALL, 0 },
+    { "user-domains", TEXTS, OPENID, 0 },
+    { "password-login", FLAG, OPENID, 0 },
+    { "userinfo", FLAG, OPENID, 0 },
     { "authn-url", TEXT, OKTA, 0 },
-    { "allow-http", FLAG, ALL, 0 },
+    { "allow-http", FLAG, OPENID, 0 },
     { "ca-file", TEXT, ALL, 0 },
+    { "url", TEXT_OR_TEXTS, LDAP, LDAP },
+    { "start-tls", FLAG, LDAP, 0 },
+    { "client-cert-file", TEXT, LDAP, 0 },
+    { "client-key-file", TEXT, LDAP, 0 },
+    { "bind-dn", TEXT, LDAP, 0 },
+    { "bind-password", TEXT, LDAP, 0 },
+    { "schema", TEXT, LDAP, 0 },
+    { "user-base", TEXT_OR_TEXTS, LDAP, LDAP },
+    { "user-filter", TEXT, LDAP, 0 },
+    { "username-attribute", TEXT, LDAP, 0 },
+    { "login-attributes", TEXT_OR_TEXTS, LDAP, 0 },
+    { "id-attribute", TEXT, LDAP, 0 },
+    { "email-attribute", TEXT, LDAP, 0 },
+    { "groups-attribute", TEXT, LDAP, 0 },
+    { "group-base", TEXT, LDAP, 0 },
+    { "group-filter", TEXT, LDAP, 0 },
+    { "member-attribute", TEXT, LDAP, 0 },
+    { "member-value", TEXT, LDAP, 0 },
+    { "nested-groups", FLAG, LDAP, 0 },
+    { "timeout-seconds", NUMBER, LDAP, 0 },
+    { "cache-seconds", NUMBER, LDAP, 0 },
+    { "sync-seconds", NUMBER, LDAP, 0 },
 };
 
 static unsigned type_bit(const char *type)
@@ -47,6 +71,8 @@ static unsigned type_bit(const char *type)
         return OKTA;
     if (strcmp(type, "keycloak") == 0)
         return KEYCLOAK;
+    if (strcmp(type, PROVIDER_LDAP) == 0)
+        return LDAP;
     return strcmp(type, "oidc") == 0 ? OIDC : 0;
 }
 
@@ -99,7 +125,9 @@ static bool shape_good(enum shape shape, const json_t *v)
     switch (shape) {
     case TEXT: return text_good(v);
     case TEXTS: return texts_good(v);
+    case TEXT_OR_TEXTS: return text_good(v) || texts_good(v);
     case FLAG: return json_is_boolean(v);
+    case NUMBER: return json_is_integer(v);
     case GROUPS: break;
     }
     return groups_good(v);
@@ -110,7 +138,9 @@ static const char *shape_text(enum shape shape)
     switch (shape) {
     case TEXT: return "a text";
     case TEXTS: return "an array of texts";
+    case TEXT_OR_TEXTS: return "a text or an array of texts";
     case FLAG: return "true or false";
+    case NUMBER: return "a whole number";
     case GROUPS: break;
     }
     return "an object of groups and their roles";
@@ -150,7 +180,7 @@ enum err provider_config_check(const char *type, const json_t *config, struct wh
     json_t *value;
     enum err e = OK;
     if (!bit)
-        return fail(why, ERR_BAD_REQUEST, "type must be okta, keycloak or oidc");
+        return fail(why, ERR_BAD_REQUEST, "type must be okta, keycloak, oidc or ldap");
     if (!json_is_object(config))
         return fail(why, ERR_BAD_REQUEST, "config must be an object");
     json_object_foreach ((json_t *)(uintptr_t)config, name, value)
@@ -159,6 +189,8 @@ enum err provider_config_check(const char *type, const json_t *config, struct wh
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
         if ((members[i].required & bit) && !json_object_get(config, members[i].name))
             return fail(why, ERR_BAD_REQUEST, "'%s' is missing", members[i].name);
+    if (bit == LDAP)
+        return directory_config_check(config, why);
     const char *base = json_string_value(json_object_get(config, bit == KEYCLOAK ? "url" : "issuer"));
     const char *authn = json_string_value(json_object_get(config, "authn-url"));
     bool plain = json_is_true(json_object_get(config, "allow-http"));
@@ -275,6 +307,35 @@ enum err sso_admit(const struct provider *p, const struct sso_identity *who, jso
     return OK;
 }
 
+enum err sso_sign_in_args(const struct provider *p, const struct sso_identity *who, json_t **ret_args,
+                          struct why *why)
+{
+    json_t *roles = NULL;
+    enum err e = sso_admit(p, who, &roles, why);
+    *ret_args = NULL;
+    if (e && !roles)
+        return e;
+    /* A refused user loses the roles too. Without a name, the operation creates no user. */
+    json_t *args =
+        json_pack("{s:s, s:s, s:s, s:s*, s:s*, s:o*}", "provider", p->type, "issuer", who->issuer, "subject",
+                  who->subject, "name", e ? NULL : who->name, "email", who->email, "roles", roles);
+    if (who->groups)
+        json_object_set_new(args, "groups", json_deep_copy(who->groups));
+    else /* groups play no part, so an existing user keeps the roles that an administrator gave */
+        json_object_set_new(args, "roles_if_new", json_true());
+    *ret_args = args;
+    return e;
+}
+
+void sso_skipped_warn(const char *type, const json_t *result)
+{
+    const json_t *role;
+    size_t i;
+    json_array_foreach (json_object_get(result, "skipped"), i, role)
+        log_warn("auth", "provider %s gives '%s' the role '%s', which does not exist", type,
+                 json_get_text(result, "name"), json_string_value(role));
+}
+
 /* --- reading --- */
 
 /* Okta's authentication API is at the root of the issuer's host, whichever authorization server is
@@ -332,7 +393,7 @@ enum err provider_open(struct arena *a, const struct seal_key *key, const struct
         .plain_http = json_is_true(json_object_get(config, "allow-http")),
     };
     ret->authn_url = authn_url(a, config, ret->issuer);
-    if (!ret->issuer || !ret->client_id)
+    if (!ret->issuer || (!ret->client_id && type_bit(row->type) != LDAP))
         return fail(why, ERR_UNAVAILABLE, "provider '%s' is not configured", row->type);
     return OK;
 }

@@ -2,7 +2,8 @@
 /* Checks names and passwords: by a cached proof, otherwise by argon2id on the thread pool, limited
  * by the throttle. Equal attempts that arrive during a check wait for its result, so a hundred
  * connections of one build cost one hash. An unknown user takes as long as a known one, so that
- * timing does not reveal names. */
+ * timing does not reveal names. If the user has no hash or it does not match, another server may check
+ * the password (remote.h). */
 #include "src/auth/passwords/login.h"
 
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/log.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/provider.h"
 
@@ -28,6 +30,8 @@ struct waiter {
 struct login {
     struct login *next;
     struct password_hash hash;
+    struct remote_check remote;
+    char password[LIMIT_PASSWORD + 1];
     struct auth *auth; /* NULL: it was freed (logins_abandon) */
     unsigned char key[32];
     char *name, *address, *encoded, *provider;
@@ -58,6 +62,7 @@ static void login_free(struct login *l)
         l->waiters = w->next;
         tether_free(w);
     }
+    explicit_bzero(l->password, sizeof l->password);
     free(l->name);
     free(l->address);
     free(l->encoded);
@@ -102,9 +107,11 @@ static bool waiter_add(struct login *l, struct http_request *req, enum permissio
 
 #define SECOND_FACTOR "a second factor is on: the password alone does not do"
 
-static void record(struct auth *a, const char *name, const char *address, const char *refused)
+static void record(struct auth *a, const char *name, const char *address,
+                   const struct password_source *source, const char *refused)
 {
-    audit_sign_in(a->o.cluster, a->o.loop, &(struct sign_in){ name, address, "password", refused });
+    const char *method = source ? source->context : "password";
+    audit_sign_in(a->o.cluster, a->o.loop, &(struct sign_in){ name, address, method, refused });
 }
 
 /* Clients send a cached password with every request. Records that only once per hour and address.
@@ -120,13 +127,17 @@ static void record_again(struct auth *a, const struct credential *c, const char 
     if (*place == mark)
         return;
     *place = mark;
-    record(a, c->principal.name, address, c->principal.second_factor ? SECOND_FACTOR : NULL);
+    record(a, c->principal.name, address, c->remote.source,
+           c->principal.second_factor ? SECOND_FACTOR : NULL);
 }
 
 /* Puts the password that matched into the cache, with the user's current state. */
 static enum err login_credential(struct login *l, struct credential **ret, struct why *why)
 {
-    struct credential *c = credential_new(l->name, l->provider, NULL, NULL);
+    const struct remote_verdict *v = &l->remote.verdict;
+    struct credential *c = v->proof.source ? credential_new(v->user, v->proof.source->context, NULL, NULL)
+                                           : credential_new(l->name, l->provider, NULL, NULL);
+    c->remote = v->proof;
     memcpy(c->key, l->key, 32);
     c->encoded = l->encoded;
     l->encoded = NULL;
@@ -159,26 +170,16 @@ static enum err login_refuse(const struct login *l, struct why *why)
                 : fail(why, ERR_AGAIN, "the user was changed while the password was checked: try again");
 }
 
-static void login_done(struct password_hash *h)
+/* Answers all waiters and frees the login. `reason`: for the audit log, if `why` tells the client less. */
+static void login_end(struct login *l, enum err e, struct why *why, const char *reason)
 {
-    struct login *l = container_of(h, struct login, hash);
     struct auth *a = l->auth;
-    struct why why = { "" };
     struct credential *c = NULL;
-    if (!a) {
-        login_free(l);
-        return;
-    }
     login_unlink(a, l);
-    enum err e = h->err;
-    if (e)
-        e = fail(&why, ERR_UNAVAILABLE, "too many sign-ins at the moment");
-    else if (!h->matches || !l->provider)
-        e = login_refuse(l, &why);
-    else
-        e = login_credential(l, &c, &why);
-    if (e == ERR_UNAUTHORIZED)
-        record(a, l->name, l->address, why.text);
+    if (!e)
+        e = login_credential(l, &c, why);
+    if (e == ERR_UNAUTHORIZED || reason)
+        record(a, l->name, l->address, l->remote.verdict.proof.source, reason ? reason : why->text);
     else if (!e && !l->session)
         record_again(a, c, l->address);
     if (e != ERR_UNAUTHORIZED)
@@ -187,11 +188,67 @@ static void login_done(struct password_hash *h)
         struct waiter *w = l->waiters;
         l->waiters = w->next;
         if (w->req)
-            guard_finish(a, w->req, w->need, e, &why, c, w->done, w->arg);
+            guard_finish(a, w->req, w->need, e, why, c, w->done, w->arg);
         tether_free(w);
     }
     credential_unref(c);
     login_free(l);
+}
+
+static void hash_start(struct login *l)
+{
+    snprintf(l->hash.encoded, sizeof l->hash.encoded, "%s", l->encoded ? l->encoded : dummy);
+    memcpy(l->hash.password, l->password, sizeof l->password);
+    password_hash_start(&l->hash, l->auth->o.loop);
+}
+
+static void on_remote(struct remote_check *check)
+{
+    struct login *l = container_of(check, struct login, remote);
+    const struct remote_verdict *v = &check->verdict;
+    struct why why = { "" };
+    if (!l->auth) {
+        login_free(l);
+    } else if (v->err == ERR_UNAUTHORIZED && !l->encoded) {
+        hash_start(l);                 /* takes the time that a local user's wrong password takes */
+    } else if (v->err && l->encoded) { /* the attempt counts, because it was a guess at the local password */
+        login_end(l, fail(&why, ERR_UNAUTHORIZED, "Invalid credentials"), &why, v->why.text);
+    } else if (v->err) {
+        log_warn("auth", "the password of '%s' cannot be checked: %s", l->name, v->why.text);
+        login_end(
+            l,
+            fail(&why, ERR_UNAVAILABLE, "the server that checks this password cannot be used at the moment"),
+            &why, v->why.text);
+    } else {
+        login_end(l, OK, &why, NULL);
+    }
+}
+
+/* Checks that wait for another server get only half of the places, so that local users can still sign in. */
+static bool remote_start(struct login *l)
+{
+    struct why why = { "" };
+    if (l->auth->login_count <= LOGINS / 2 || l->encoded || !remote_password_applies(l->auth, l->name))
+        return remote_password_start(l->auth, &l->remote, l->name, l->password);
+    login_end(l, fail(&why, ERR_UNAVAILABLE, "too many sign-ins at the moment"), &why, NULL);
+    return true;
+}
+
+static void on_hashed(struct password_hash *h)
+{
+    struct login *l = container_of(h, struct login, hash);
+    const struct remote_verdict *v = &l->remote.verdict;
+    struct why why = { "" };
+    if (!l->auth)
+        login_free(l);
+    else if (v->err) /* another server has refused the password; the hash only took time */
+        login_end(l, fail(&why, ERR_UNAUTHORIZED, "Invalid credentials"), &why, v->why.text);
+    else if (h->err)
+        login_end(l, fail(&why, ERR_UNAVAILABLE, "too many sign-ins at the moment"), &why, NULL);
+    else if (h->matches && l->provider)
+        login_end(l, OK, &why, NULL);
+    else if (!l->encoded || !remote_start(l))
+        login_end(l, login_refuse(l, &why), &why, NULL);
 }
 
 static struct login *login_new(struct auth *a, struct http_request *req, const char *name,
@@ -210,10 +267,10 @@ static struct login *login_new(struct auth *a, struct http_request *req, const c
         l->provider = strdup(i->provider);
     }
     identity_unref(i);
-    snprintf(l->hash.encoded, sizeof l->hash.encoded, "%s", l->encoded ? l->encoded : dummy);
-    snprintf(l->hash.password, sizeof l->hash.password, "%s", password);
+    snprintf(l->password, sizeof l->password, "%s", password);
     l->hash.verify = true;
-    l->hash.done = login_done;
+    l->hash.done = on_hashed;
+    l->remote.done = on_remote;
     l->next = a->logins;
     a->logins = l;
     a->login_count++;
@@ -246,7 +303,9 @@ void login_start(struct auth *a, struct http_request *req, const char *name, con
         goto now;
     }
     password_key(a, name, password, key);
-    if ((c = credential_find(a, key)) && !(e = credential_current(a, c, &c, &why))) {
+    c = credential_find(a, key);
+    if (c && (!c->remote.source || clock_mono_ms() < c->remote.until_ms) &&
+        !(e = credential_current(a, c, &c, &why))) {
         if (!session)
             record_again(a, c, req->peer ? req->peer : "");
         goto now;
@@ -256,7 +315,7 @@ void login_start(struct auth *a, struct http_request *req, const char *name, con
         if (memcmp(l->key, key, 32) == 0 && waiter_add(l, req, need, done, arg))
             return;
     if ((e = throttled(req, name, &why))) {
-        record(a, name, req->peer ? req->peer : "", "locked out: too many failed sign-ins");
+        record(a, name, req->peer ? req->peer : "", NULL, "locked out: too many failed sign-ins");
         goto now;
     }
     if (a->login_count >= LOGINS) {
@@ -267,7 +326,8 @@ void login_start(struct auth *a, struct http_request *req, const char *name, con
     l = login_new(a, req, name, password, key);
     l->session = session;
     check(waiter_add(l, req, need, done, arg));
-    password_hash_start(&l->hash, a->o.loop);
+    if (l->encoded || !remote_start(l))
+        hash_start(l);
     return;
 now:
     guard_finish(a, req, need, e, &why, c, done, arg);

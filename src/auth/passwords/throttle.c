@@ -82,6 +82,15 @@ static bool matters_less(const struct bucket *a, const struct bucket *b)
 
 enum { SHARES = 6 };
 
+void name_fold(const char *name, char ret[LIMIT_NAME + 1])
+{
+    size_t n = 0;
+    for (; *name && n < LIMIT_NAME; name++)
+        if (*name != ' ' || (n && ret[n - 1] != ' '))
+            ret[n++] = (char)(*name >= 'A' && *name <= 'Z' ? *name - 'A' + 'a' : *name);
+    ret[n - (n && ret[n - 1] == ' ')] = 0;
+}
+
 void network_key(const char *address, unsigned bits, char *ret, size_t size)
 {
     struct in6_addr six;
@@ -95,12 +104,14 @@ void network_key(const char *address, unsigned bits, char *ret, size_t size)
     }
 }
 
-/* All buckets of an attempt, in the order of USER, TURN, OTHERS. */
-static unsigned shares_of(const struct throttle *t, const char *user, const char *address,
+/* All buckets of an attempt, in the order of USER, TURN, OTHERS. Spellings that a directory takes for one
+ * name share their buckets. */
+static unsigned shares_of(const struct throttle *t, const char *typed, const char *address,
                           struct share ret[SHARES])
 {
-    char client[INET6_ADDRSTRLEN + 100];
+    char client[INET6_ADDRSTRLEN + 100], user[LIMIT_NAME + 1];
     unsigned n = 0;
+    name_fold(typed, user);
     for (unsigned i = 0; i < SHARES; i++)
         ret[i].window_ms = MINUTE_MS;
     network_key(address, 64, client, sizeof client);

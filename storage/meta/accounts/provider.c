@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/secret.h"
@@ -21,8 +22,20 @@ const char *provider_aad(struct arena *a, int64_t id)
     return arena_printf(a, "auth_provider:%lld", (long long)id);
 }
 
+/* A directory's servers may change, but its ids stay. Ids from another attribute are other identities. */
+static const char *directory_issuer(struct arena *a, const json_t *config)
+{
+    const char *attribute = json_string_value(json_object_get(config, "id-attribute"));
+    if (!attribute)
+        attribute =
+            strcmp(json_get_text(config, "schema"), "active-directory") == 0 ? "objectGUID" : "entryUUID";
+    return text_lower(a, arena_printf(a, "ldap:%s", attribute));
+}
+
 const char *provider_issuer(struct arena *a, const char *type, const json_t *config)
 {
+    if (strcmp(type, PROVIDER_LDAP) == 0)
+        return directory_issuer(a, config);
     bool keycloak = strcmp(type, "keycloak") == 0;
     const char *base = json_string_value(json_object_get(config, keycloak ? "url" : "issuer"));
     const char *realm = json_string_value(json_object_get(config, "realm"));
@@ -94,6 +107,43 @@ json_t *provider_groups_of_user(struct meta_reader *r, const char *user)
         json_array_append_new(groups, json_string(sql_str(q, 0, NULL)));
     sql_end(q);
     return groups;
+}
+
+bool provider_link_get(struct meta_reader *r, struct arena *a, const char *issuer, const char *subject,
+                       struct provider_link *ret)
+{
+    struct sql *q = sql_read(r, "SELECT user, group_names FROM user_link WHERE issuer = ? AND subject = ?");
+    sql_bind(q, "ss", issuer, subject);
+    bool found = sql_row(q);
+    if (found)
+        *ret = (struct provider_link){ subject, sql_str(q, 0, a), sql_str(q, 1, a) };
+    sql_end(q);
+    return found;
+}
+
+unsigned provider_links(struct meta_reader *r, struct arena *a, const char *issuer,
+                        struct provider_link **ret)
+{
+    unsigned count = 0;
+    struct sql *q = sql_read(r, "SELECT l.subject, l.user FROM user_link l JOIN user u ON u.name = l.user"
+                                " WHERE l.issuer = ? AND u.enabled");
+    sql_bind(q, "s", issuer);
+    for (*ret = NULL; sql_row(q); count++) {
+        *ret = arena_grow(a, *ret, count, sizeof **ret);
+        (*ret)[count] = (struct provider_link){ .subject = sql_str(q, 0, a), .user = sql_str(q, 1, a) };
+    }
+    sql_end(q);
+    return count;
+}
+
+const char *provider_subject_of(struct meta_reader *r, struct arena *a, const char *issuer, const char *user)
+{
+    struct sql *q = sql_read(r, "SELECT subject FROM user_link INDEXED BY user_link_by_user"
+                                " WHERE user = ? AND issuer = ?");
+    sql_bind(q, "ss", user, issuer);
+    const char *subject = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return subject;
 }
 
 /* A sign-in finds a link by its issuer, so the link also serves another provider with that issuer. */

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Counts what this process has asked the directory. */
+#include "src/auth/ldap/directory.h"
+
+static _Atomic uint64_t counts[DIRECTORY_EVENTS];
+
+static const struct {
+    const char *name, *labels, *help; /* help NULL: the row continues the metric above it */
+} series[DIRECTORY_EVENTS] = {
+    [DIRECTORY_ACCEPTED] = { "pantera_ldap_checks_total", "{result=\"accepted\"}",
+                             "Passwords that the directory was asked to check." },
+    [DIRECTORY_REFUSED] = { "pantera_ldap_checks_total", "{result=\"refused\"}", NULL },
+    [DIRECTORY_UNAVAILABLE] = { "pantera_ldap_checks_total", "{result=\"unavailable\"}", NULL },
+    [DIRECTORY_SERVER_FAILED] = { "pantera_ldap_server_failures_total", "",
+                                  "Times that a directory server could not be used." },
+    [DIRECTORY_SYNCED] = { "pantera_ldap_syncs_total", "{result=\"done\"}",
+                           "Comparisons of all linked users with the directory." },
+    [DIRECTORY_SYNC_FAILED] = { "pantera_ldap_syncs_total", "{result=\"failed\"}", NULL },
+    [DIRECTORY_DISABLED] = { "pantera_ldap_users_disabled_total", "",
+                             "Users who were disabled because they have left the directory." },
+};
+
+void directory_count(enum directory_event event)
+{
+    counts[event]++;
+}
+
+void directory_metrics(struct buf *b)
+{
+    for (unsigned i = 0; i < DIRECTORY_EVENTS; i++) {
+        if (series[i].help)
+            buf_printf(b, "# HELP %s %s\n# TYPE %s counter\n", series[i].name, series[i].help,
+                       series[i].name);
+        buf_printf(b, "%s%s %llu\n", series[i].name, series[i].labels, (unsigned long long)counts[i]);
+    }
+}

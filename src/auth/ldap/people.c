@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds a person's entry and groups in the directory. Blocks. */
+#include <string.h>
+#include <strings.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "src/auth/ldap/directory.h"
+
+enum { GROUPS = 5000, ID_BYTES = 255, EMAIL_BYTES = 320 };
+#define MEMBER_IN_CHAIN ":1.2.840.113556.1.4.1941:" /* Active Directory follows nested groups by itself */
+
+/* --- groups --- */
+
+/* Adds a group to the array unless it is there, so that groups that contain each other end the walk. */
+static enum err group_add(struct connection *c, json_t *groups, const char *dn, struct why *why)
+{
+    const char *normal = dn_normalise(c->arena, dn);
+    const json_t *group;
+    size_t i;
+    if (!normal)
+        return fail(why, ERR_UPSTREAM, "the group '%.150s' is not a DN", dn);
+    json_array_foreach (groups, i, group)
+        if (strcmp(json_string_value(group), normal) == 0)
+            return OK;
+    if (json_array_size(groups) == GROUPS)
+        return fail(why, ERR_UPSTREAM, "the user is in more than %d groups; narrow 'group-base'", GROUPS);
+    json_array_append_new(groups, json_string(normal));
+    return OK;
+}
+
+static enum err on_group(struct connection *c, const struct entry *entry, void *groups, struct why *why)
+{
+    return group_add(c, groups, entry_dn(entry), why);
+}
+
+static enum err on_member(struct connection *c, const struct entry *entry, void *groups, struct why *why)
+{
+    const char *attribute = c->directory->groups_attribute;
+    struct entry_value *values;
+    unsigned count = entry_values(entry, attribute, &values);
+    enum err e = OK;
+    if (entry_is_cut(entry, attribute))
+        return fail(why, ERR_UPSTREAM, "the server sends only a part of %.60s; use 'group-base'", attribute);
+    for (unsigned i = 0; i < count && !e; i++)
+        e = group_add(c, groups, values[i].bytes, why);
+    return e;
+}
+
+/* Adds the groups of `member`: a DN, or a user's name if the groups list names. */
+static enum err groups_of(struct connection *c, const char *member, json_t *groups, struct why *why)
+{
+    const struct directory *d = c->directory;
+    struct search s = { .arg = groups };
+    const char *attributes[] = { d->group_base ? "1.1" : d->groups_attribute, NULL }; /* 1.1: no attribute */
+    s.attributes = attributes;
+    if (d->group_base) {
+        const char *rule = d->nested && d->active_directory ? MEMBER_IN_CHAIN : "";
+        const char *attribute = arena_printf(c->arena, "%s%s", d->member_attribute, rule);
+        s.base = d->group_base;
+        s.filter = arena_printf(c->arena, "(&%s%s)", d->group_filter,
+                                filter_equal(c->arena, attribute, member, strlen(member)));
+        s.on_entry = on_group;
+    } else {
+        s.base = member;
+        s.filter = "(objectClass=*)";
+        s.base_only = true;
+        s.most = 1;
+        s.on_entry = on_member;
+    }
+    return connection_search(c, &s, why);
+}
+
+enum err person_groups(struct connection *c, struct person *person, struct why *why)
+{
+    const struct directory *d = c->directory;
+    bool walk = d->nested && !(d->active_directory && d->group_base);
+    json_t *groups = json_in(c->arena, json_array());
+    enum err e = groups_of(c, d->member_is_name ? person->name : person->dn, groups, why);
+    for (size_t i = 0; walk && !e && i < json_array_size(groups); i++) /* the array grows meanwhile */
+        e = groups_of(c, json_string_value(json_array_get(groups, i)), groups, why);
+    if (!e)
+        person->groups = groups;
+    return e;
+}
+
+/* --- people --- */
+
+struct finding {
+    const char *typed; /* folded; NULL: the search is not by name */
+    struct person person;
+    bool spelled; /* the entry has `typed` in one of the attributes that were searched */
+};
+
+static bool id_is_guid(const struct directory *d)
+{
+    return strcasecmp(d->id_attribute, "objectGUID") == 0;
+}
+
+/* The attribute's first value if that is a text of at most `most` bytes, otherwise NULL. */
+static const char *text_of(const struct entry *entry, const char *attribute, size_t most)
+{
+    struct entry_value *v;
+    bool good = entry_values(entry, attribute, &v) && v->size && v->size <= most &&
+                strlen(v->bytes) == v->size && utf8_valid(v->bytes, v->size);
+    return good ? v->bytes : NULL;
+}
+
+static const char *id_of(struct connection *c, const struct entry *entry)
+{
+    const char *attribute = c->directory->id_attribute, *text;
+    struct entry_value *v;
+    if (!id_is_guid(c->directory))
+        return (text = text_of(entry, attribute, ID_BYTES)) ? text_lower(c->arena, text) : NULL;
+    return entry_values(entry, attribute, &v) && v->size == 16
+               ? guid_format(c->arena, (const unsigned char *)v->bytes)
+               : NULL;
+}
+
+static bool entry_spells(const struct entry *entry, const char *attribute, const char *folded)
+{
+    struct entry_value *values;
+    char value[LIMIT_NAME + 1];
+    for (unsigned n = entry_values(entry, attribute, &values); n--;) {
+        name_fold(values[n].bytes, value);
+        if (strcmp(value, folded) == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum err on_person(struct connection *c, const struct entry *entry, void *arg, struct why *why)
+{
+    const struct directory *d = c->directory;
+    struct finding *f = arg;
+    const char *dn = entry_dn(entry);
+    if (f->person.dn && strcmp(f->person.dn, dn) != 0) /* bases may overlap */
+        return fail(why, ERR_CONFLICT, "several entries match: %.100s and %.100s", f->person.dn, dn);
+    f->person = (struct person){
+        .dn = dn,
+        .id = id_of(c, entry),
+        .name = text_of(entry, d->name_attribute, LIMIT_NAME),
+        .email = text_of(entry, d->email_attribute, EMAIL_BYTES),
+    };
+    if (!f->person.id || !f->person.name)
+        return fail(why, ERR_CONFLICT, "%.150s has no usable %.60s", dn,
+                    f->person.id ? d->name_attribute : d->id_attribute);
+    f->spelled = !f->typed || entry_spells(entry, d->name_attribute, f->typed);
+    for (unsigned i = 0; i < d->login_attributes.count && !f->spelled; i++)
+        f->spelled = entry_spells(entry, d->login_attributes.items[i], f->typed);
+    return OK;
+}
+
+/* Searches all bases for users that meet `condition`. most 1: any one will do; 2: there must be only one. */
+static enum err person_find(struct connection *c, const char *condition, unsigned most, struct finding *f,
+                            struct why *why)
+{
+    const struct directory *d = c->directory;
+    const char *attributes[DIRECTORY_LIST + 4] = { d->name_attribute, d->id_attribute, d->email_attribute };
+    struct search s = {
+        .filter = arena_printf(c->arena, "(&%s%s)", d->user_filter, condition),
+        .attributes = attributes,
+        .most = most,
+        .on_entry = on_person,
+        .arg = f,
+    };
+    enum err e = OK;
+    memcpy(attributes + 3, d->login_attributes.items, d->login_attributes.count * sizeof *attributes);
+    for (unsigned i = 0; i < d->user_bases.count && !e && !(most == 1 && f->person.dn); i++) {
+        s.base = d->user_bases.items[i];
+        e = connection_search(c, &s, why);
+    }
+    return e || f->person.dn ? e
+                             : fail(why, ERR_NOT_FOUND, "no entry in 'user-base' matches %.200s", s.filter);
+}
+
+enum err person_by_name(struct connection *c, const char *typed, struct person *ret, struct why *why)
+{
+    const struct directory *d = c->directory;
+    char folded[LIMIT_NAME + 1];
+    struct finding f = { .typed = folded };
+    struct strbuf any = strbuf_in(c->arena);
+    name_fold(typed, folded);
+    strbuf_printf(&any, "(|%s", filter_equal(c->arena, d->name_attribute, folded, strlen(folded)));
+    for (unsigned i = 0; i < d->login_attributes.count; i++)
+        strbuf_puts(&any, filter_equal(c->arena, d->login_attributes.items[i], folded, strlen(folded)));
+    strbuf_puts(&any, ")");
+    enum err e = person_find(c, any.text, 2, &f, why);
+    /* Servers also match look-alikes such as full-width letters. Each would get its own failed attempts. */
+    if (!e && !f.spelled)
+        e = fail(why, ERR_NOT_FOUND, "%.150s spells the name differently", f.person.dn);
+    *ret = f.person;
+    return e;
+}
+
+enum err person_by_id(struct connection *c, const char *id, struct person *ret, struct why *why)
+{
+    const char *attribute = c->directory->id_attribute;
+    unsigned char guid[16];
+    struct finding f = { 0 };
+    const char *condition = id_is_guid(c->directory) && guid_parse(id, guid)
+                                ? filter_equal(c->arena, attribute, guid, sizeof guid)
+                                : filter_equal(c->arena, attribute, id, strlen(id));
+    enum err e = person_find(c, condition, 2, &f, why);
+    *ret = f.person;
+    return e;
+}
+
+enum err people_visible(struct connection *c, struct why *why)
+{
+    const struct directory *d = c->directory;
+    struct finding f = { 0 };
+    struct person again;
+    enum err e = person_find(c, arena_printf(c->arena, "(%s=*)", d->name_attribute), 1, &f, why);
+    if (!e) /* a server may show ids but refuse to search by them */
+        e = person_by_id(c, f.person.id, &again, why);
+    return e == ERR_NOT_FOUND || e == ERR_CONFLICT ? ERR_UPSTREAM : e;
+}

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tokens outlive a person's entry, so the leader looks up every linked user at intervals:
+ *
+ *     loop: list the links → thread: look them up, a batch at a time → loop: update or disable one by one
+ *
+ * Nobody is disabled until all have been looked up, and only if the answers are plausible. A new leader
+ * simply begins a new pass. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "src/auth/internal.h"
+#include "src/auth/ldap/directory.h"
+
+enum { BATCH = 200, RETRY_MS = 30000, FEW = 5, UPDATES_PER_TURN = 50 };
+
+struct lookup {
+    enum err err; /* OK, NOT_FOUND, or a fault of this one entry */
+    struct person person;
+};
+
+struct pass {
+    struct work work;
+    struct task task;
+    struct account_update update;
+    struct proposal proposal;
+    struct arena arena;
+    struct auth *auth;
+    struct directory directory;
+    uint64_t stamp, began_ms;
+    struct provider_link *links; /* of enabled users */
+    struct lookup *lookups;      /* one for each link */
+    json_t *group_texts;         /* maps each DN to a string with it */
+    unsigned count, looked, applied;
+    bool spare_missing, waits, failed;
+    enum err err;
+    struct why why;
+};
+
+static struct { /* only the worker that calls directory_tick uses it */
+    bool running;
+    uint64_t stamp, due_ms;
+} schedule;
+
+static void pass_end(struct pass *p, enum err e, const struct why *why)
+{
+    uint64_t pause_ms = p->directory.sync_s * 1000ULL;
+    if (e)
+        log_warn("auth", "users were not compared with the directory: %s", why_text(why, e));
+    directory_count(e || p->failed ? DIRECTORY_SYNC_FAILED : DIRECTORY_SYNCED);
+    schedule.running = false;
+    schedule.due_ms = p->began_ms + (e && pause_ms > RETRY_MS ? RETRY_MS : pause_ms);
+    arena_release(&p->arena);
+    free(p);
+}
+
+/* --- applying the results --- */
+
+static void apply_next(struct task *task);
+static void on_proposed(struct proposal *proposal);
+
+static void propose(struct pass *p, const char *op)
+{
+    p->proposal = (struct proposal){
+        .op = op,
+        .args = json_pack("{s:s, s:b, s:{s:s}}", "name", p->links[p->applied - 1].user, "enabled", false,
+                          "_audit", "actor", "system"),
+        .home = p->auth->o.loop,
+        .on_done = on_proposed,
+    };
+    cluster_propose(p->auth->o.cluster, &p->proposal);
+}
+
+static void on_proposed(struct proposal *proposal)
+{
+    struct pass *p = container_of(proposal, struct pass, proposal);
+    const char *user = p->links[p->applied - 1].user;
+    json_decref(proposal->result);
+    if (proposal->err == ERR_CONFLICT) { /* the last administrator stays enabled, but loses the tokens */
+        log_warn("auth", "'%s' has left the directory, but is the last administrator", user);
+        p->failed = true;
+        propose(p, "user.revoke");
+        return;
+    }
+    if (proposal->err) {
+        log_warn("auth", "'%s' has left the directory, but is not disabled yet: %s", user,
+                 why_text(&proposal->why, proposal->err));
+        p->failed = true;
+    } else if (strcmp(proposal->op, "user.enable") == 0) {
+        log_info("auth", "'%s' has left the directory and is disabled", user);
+        directory_count(DIRECTORY_DISABLED);
+    }
+    apply_next(&p->task);
+}
+
+static void on_followed(struct account_update *u, enum err e, const struct why *why, const char *user)
+{
+    struct pass *p = container_of(u, struct pass, update);
+    if (e && e != ERR_FORBIDDEN) {
+        log_warn("auth", "'%s' was not updated from the directory: %s", p->links[p->applied - 1].user,
+                 why_text(why, e));
+        p->failed = true;
+    }
+    if (p->waits)
+        apply_next(&p->task);
+}
+
+/* Gives the loop a turn now and then, even if no user needs a write. */
+static void apply_next(struct task *task)
+{
+    struct pass *p = container_of(task, struct pass, task);
+    struct provider_link link;
+    if (directory_stamp(p->auth, &p->arena, NULL) != p->stamp || !cluster_is_leader(p->auth->o.cluster)) {
+        pass_end(p, fail(&p->why, ERR_AGAIN, "the settings or the leader have changed meanwhile"), &p->why);
+        return;
+    }
+    p->waits = false;
+    for (unsigned n = 0; n < UPDATES_PER_TURN && p->applied < p->count; n++) {
+        const struct provider_link *listed = &p->links[p->applied];
+        const struct lookup *l = &p->lookups[p->applied++];
+        /* An administrator may have removed or replaced the link since it was listed. */
+        if (!provider_link_get(p->auth->o.reader, &p->arena, p->directory.provider.issuer, listed->subject,
+                               &link) ||
+            strcmp(link.user, listed->user) != 0)
+            continue;
+        if (l->err == ERR_NOT_FOUND && !p->spare_missing) {
+            propose(p, "user.enable");
+            return;
+        }
+        if (!l->err && (p->waits = account_follow(p->auth, &p->update, &p->directory, &l->person, false)))
+            return;
+    }
+    if (p->applied < p->count)
+        loop_post(p->auth->o.loop, &p->task);
+    else
+        pass_end(p, OK, NULL);
+}
+
+/* A wrong filter or a lost right to read looks as if many people had left at once. */
+static void apply_begin(struct pass *p)
+{
+    unsigned missing = 0;
+    for (unsigned i = 0; i < p->count; i++)
+        missing += p->lookups[i].err == ERR_NOT_FOUND;
+    if (missing > FEW && missing > p->count / 2) {
+        log_warn("auth",
+                 "%u of %u users are missing in the directory, so nobody is disabled: check the settings, or "
+                 "disable those who have left",
+                 missing, p->count);
+        p->spare_missing = p->failed = true;
+    }
+    p->task.run = apply_next;
+    p->update.done = on_followed;
+    apply_next(&p->task);
+}
+
+/* --- looking users up --- */
+
+/* Copies what the update needs into the pass. All users share the text of a group. */
+static struct person person_keep(struct pass *p, const struct person *found)
+{
+    json_t *groups = found->groups ? json_in(&p->arena, json_array()) : NULL, *group;
+    size_t i;
+    json_array_foreach (found->groups, i, group) {
+        if (!json_object_get(p->group_texts, json_string_value(group)))
+            json_object_set(p->group_texts, json_string_value(group), group);
+        json_array_append(groups, json_object_get(p->group_texts, json_string_value(group)));
+    }
+    return (struct person){ .id = arena_strdup(&p->arena, found->id),
+                            .name = arena_strdup(&p->arena, found->name),
+                            .email = arena_strdup_or_null(&p->arena, found->email),
+                            .groups = groups };
+}
+
+static enum err person_look_up(struct connection *c, struct pass *p, const char *id, struct person *ret,
+                               struct why *why)
+{
+    struct person found;
+    enum err e = person_by_id(c, id, &found, why);
+    if (!e && provider_uses_groups(&p->directory.provider))
+        e = person_groups(c, &found, why);
+    if (!e)
+        *ret = person_keep(p, &found);
+    arena_reset(c->arena);
+    return e;
+}
+
+static enum err talk(struct connection *c, void *arg, struct why *why)
+{
+    struct pass *p = arg;
+    enum err e = people_visible(c, why);
+    for (unsigned n = 0; !e && n < BATCH && p->looked < p->count; n++) {
+        struct lookup *l = &p->lookups[p->looked];
+        l->err = person_look_up(c, p, p->links[p->looked].subject, &l->person, why);
+        if (l->err == ERR_UNAVAILABLE)
+            return l->err;
+        if (l->err && l->err != ERR_NOT_FOUND) { /* one bad entry must not protect the others */
+            log_warn("auth", "'%s' cannot be read in the directory: %s", p->links[p->looked].user, why->text);
+            p->failed = true;
+        }
+        p->looked++;
+    }
+    return e;
+}
+
+static void batch_run(struct work *work)
+{
+    struct pass *p = container_of(work, struct pass, work);
+    struct arena scratch;
+    struct connection c = { .arena = &scratch, .directory = &p->directory };
+    arena_init(&scratch);
+    p->err = directory_visit(&c, talk, p, &p->why);
+    arena_release(&scratch);
+}
+
+static void batch_next(struct work *work)
+{
+    struct pass *p = container_of(work, struct pass, work);
+    if (p->err)
+        pass_end(p, p->err, &p->why);
+    else if (p->looked == p->count)
+        apply_begin(p);
+    else if (!remote_work_submit(&p->work, p->auth->o.loop, batch_run, batch_next))
+        pass_end(p, fail(&p->why, ERR_UNAVAILABLE, "too many sign-ins wait for the directory"), &p->why);
+}
+
+static void pass_begin(struct auth *a, uint64_t stamp)
+{
+    struct pass *p = malloc(sizeof *p);
+    check(p != NULL);
+    *p = (struct pass){ .auth = a, .stamp = stamp, .began_ms = clock_mono_ms() };
+    arena_init(&p->arena);
+    p->group_texts = json_in(&p->arena, json_object());
+    schedule.running = true;
+    schedule.stamp = stamp;
+    p->directory.sync_s = RETRY_MS / 1000; /* in case the settings cannot be read */
+    if (!(p->err = directory_read(a, &p->arena, &p->directory, &p->why))) {
+        p->count = provider_links(a->o.reader, &p->arena, p->directory.provider.issuer, &p->links);
+        p->lookups = arena_alloc(&p->arena, (p->count + 1) * sizeof *p->lookups);
+    }
+    batch_next(&p->work);
+}
+
+void directory_tick(struct auth *a)
+{
+    struct arena arena;
+    if (schedule.running)
+        return;
+    arena_init(&arena);
+    uint64_t stamp = directory_stamp(a, &arena, NULL);
+    arena_release(&arena);
+    if (stamp && (stamp != schedule.stamp || clock_mono_ms() >= schedule.due_ms))
+        pass_begin(a, stamp);
+}

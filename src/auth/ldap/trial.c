@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tries settings for an administrator, with the functions that a sign-in uses, and records each step. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/http/tether.h"
+#include "pantera/worker.h"
+#include "src/auth/ldap/directory.h"
+
+struct trial {
+    struct work work;
+    struct http_request *req; /* NULL: the client has gone */
+    struct arena arena;
+    struct directory directory;
+    const char *name, *password; /* each may be NULL */
+    json_t *steps;
+    bool ok;
+    directory_tested_cb *done;
+};
+
+static const char *list_text(struct arena *a, const json_t *texts, const char *if_empty)
+{
+    struct strbuf list = strbuf_in(a);
+    const json_t *text;
+    size_t i;
+    json_array_foreach (texts, i, text)
+        strbuf_printf(&list, "%s%s", i ? "; " : "", json_string_value(text));
+    return list.length ? list.text : if_empty;
+}
+
+static enum err roles_try(struct connection *c, const struct person *person, struct why *why)
+{
+    struct sso_identity who = person_identity(c->arena, c->directory, person);
+    json_t *roles = NULL;
+    enum err e = sso_admit(&c->directory->provider, &who, &roles, why);
+    const char *none = who.groups ? "no role" : "administrators give the roles";
+    return step_note(c, "roles", e, why, list_text(c->arena, json_in(c->arena, roles), none));
+}
+
+static enum err talk(struct connection *c, void *arg, struct why *why)
+{
+    const struct trial *t = arg;
+    struct person person;
+    enum err e = step_note(c, "users", people_visible(c, why), why, "users can be found by name and by id");
+    if (e || !t->name)
+        return e;
+    if ((e = person_by_name(c, t->name, &person, why)))
+        return step_note(c, "user", e, why, NULL);
+    step_note(c, "user", OK, NULL,
+              arena_printf(c->arena, "%s; name %s; id %s; mail %s", person.dn, person.name, person.id,
+                           person.email ? person.email : "unknown"));
+    e = person_groups(c, &person, why);
+    if (step_note(c, "groups", e, why, list_text(c->arena, person.groups, "no group")) ||
+        (e = roles_try(c, &person, why)) || !t->password)
+        return e;
+    return step_note(c, "password", connection_bind(c, person.dn, t->password, why), why, "accepted");
+}
+
+/* Tries every server on its own, because a sign-in would hide a broken spare one. */
+static void trial_run(struct work *work)
+{
+    struct trial *t = container_of(work, struct trial, work);
+    struct directory one = t->directory;
+    struct connection c = { .arena = &t->arena, .directory = &one, .steps = t->steps };
+    struct why why = { "" };
+    one.server_count = 1;
+    t->ok = true;
+    for (unsigned i = 0; i < t->directory.server_count; i++) {
+        one.servers[0] = t->directory.servers[i];
+        enum err e = directory_visit(&c, talk, t, &why);
+        t->ok = t->ok && !e;
+        if (e == ERR_UNAUTHORIZED) /* more binds with a wrong password could lock the account */
+            t->password = NULL;
+    }
+}
+
+static void trial_end(struct work *work)
+{
+    struct trial *t = container_of(work, struct trial, work);
+    if (t->req)
+        t->done(t->req, t->ok, t->steps);
+    arena_release(&t->arena);
+    tether_free(t);
+}
+
+void directory_test(struct http_request *req, const struct provider *p, const char *name,
+                    const char *password, directory_tested_cb *done)
+{
+    struct trial *t = tether_new(sizeof *t);
+    arena_init(&t->arena);
+    tether_tie(t, req, &t->req);
+    directory_of(&t->arena, p, &t->directory);
+    t->name = arena_strdup_or_null(&t->arena, name);
+    t->password = arena_strdup_or_null(&t->arena, password);
+    t->steps = json_in(&t->arena, json_array());
+    t->done = done;
+    if (remote_work_submit(&t->work, &worker_of(req)->loop, trial_run, trial_end))
+        return;
+    step_note(&(struct connection){ .steps = t->steps }, "connect", ERR_UNAVAILABLE,
+              &(struct why){ "too many sign-ins wait for the directory" }, NULL);
+    trial_end(&t->work);
+}
