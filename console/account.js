@@ -75,7 +75,7 @@ export async function signInScreen(done) {
     title: t('sign in'),
     content:
         [h('div', {class: 'sign-in'}, h('h1', null, t('sign in')), place,
-           providers.filter((p) => p.enabled && p.type !== 'local')
+           providers.filter((p) => p.enabled && !['local', 'ldap'].includes(p.type))
                .map((p) => action(t('sign in with', {name: p.type}), () => leaveFor(p.type))))]
   };
 }

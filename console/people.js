@@ -242,7 +242,7 @@ const providerFields = (type, names) =>
 export async function providers(_, query, reader) {
   const {providers: all} = await get('/auth-providers');
   const admin = reader.may('api_admin_permissions', 'admin');
-  const free = ['oidc', 'okta', 'keycloak'].filter((type) => !all.some((p) => p.type === type));
+  const free = ['oidc', 'okta', 'keycloak', 'ldap'].filter((type) => !all.some((p) => p.type === type));
   return page(
       t('people'), head(reader),
       rows(all.map(
@@ -250,7 +250,8 @@ export async function providers(_, query, reader) {
               p.type === 'local' || !admin ? p.type : h('a', {href: `/console/providers/${p.type}`}, p.type),
               !p.enabled && tag(t('disabled'), 'warn'),
               h('span', {class: 'quiet'},
-                p.type === 'local' ? t('local provider') : p.config.issuer ?? p.config.url)))),
+                p.type === 'local' ? t('local provider') :
+                                     p.config.issuer ?? [p.config.url].flat().join(', '))))),
       admin && free.length > 0 &&
           section(
               t('add provider'),

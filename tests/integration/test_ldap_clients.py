@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real package clients with a directory password, on three nodes."""
+"""Real package clients with a directory password, on three nodes, and the console in a real browser."""
 
 import base64
 from pathlib import Path
@@ -10,6 +10,7 @@ import oci
 from npm_clients import Home
 from pantera import Client, wait_until
 from slapd import PASSWORD, SERVICE_DN, Slapd
+from test_console import use
 from test_format_maven import GET, deploy_file, forget, jar, mvn, plugins, url  # noqa: F401 (fixtures)
 
 pytestmark = pytest.mark.long
@@ -41,8 +42,15 @@ def test_maven(cluster, mvn, plugins, tmp_path):  # noqa: F811 (fixtures)
     for node in cluster.nodes:
         deploy_file(mvn, node, jar(tmp_path / "lib.jar"), f"{node.id}.0", **ann)
     forget(plugins, "org/example")
-    mvn(GET, "-Dartifact=org.example:lib:1.0", f"-DremoteRepositories=pantera::::{url(cluster.node(3))}", **ann)
-    assert "401" in deploy_file(mvn, cluster.node(2), tmp_path / "lib.jar", "4.0", user="ann", password="x", ok=False)
+    mvn(
+        GET,
+        "-Dartifact=org.example:lib:1.0",
+        f"-DremoteRepositories=pantera::::{url(cluster.node(3))}",
+        **ann,
+    )
+    assert "401" in deploy_file(
+        mvn, cluster.node(2), tmp_path / "lib.jar", "4.0", user="ann", password="x", ok=False
+    )
 
 
 def test_npm(cluster, slapd, tmp_path):
@@ -65,14 +73,18 @@ def test_skopeo(cluster, tmp_path):
     skopeo.run("copy", "--dest-tls-verify=false", "--dest-creds", f"ann:{PASSWORD}", "oci:app:1", first)
     for image in others:
         skopeo.run("copy", "--src-tls-verify=false", "--src-creds", f"ann:{PASSWORD}", image, "oci:back:1")
-    skopeo.run("inspect", "--tls-verify=false", "--creds", "ann:wrong", first, fails="invalid username/password")
+    skopeo.run("inspect", "--tls-verify=false", "--creds", "ann:wrong", first, fails="Invalid credentials")
 
 
 def test_the_next_leader_follows_the_directory(cluster, slapd):
-    token = Client(cluster.node(1), "ann", PASSWORD).must("POST", "/auth/token/generate", {"label": "build"})["token"]
+    token = Client(cluster.node(1), "ann", PASSWORD).must("POST", "/auth/token/generate", {"label": "build"})[
+        "token"
+    ]
     leader = cluster.leader()
     leader.kill()
-    clients = [c for n in cluster.others(leader) for c in (Client(n, token=token), Client(n, "ann", PASSWORD))]
+    clients = [
+        c for n in cluster.others(leader) for c in (Client(n, token=token), Client(n, "ann", PASSWORD))
+    ]
 
     def everywhere(condition):
         return lambda: all(condition(client.api("GET", "/auth/me")) for client in clients)
@@ -82,3 +94,8 @@ def test_the_next_leader_follows_the_directory(cluster, slapd):
     wait_until("no role", everywhere(lambda r: r.status == 200 and r.json()["roles"] == []), pause=0.1)
     slapd.delete("uid=ann,ou=people,dc=example,dc=org")
     wait_until("no access", everywhere(lambda r: r.status == 401), pause=0.1)
+
+
+def test_the_console(make_node, slapd, tmp_path):
+    group = slapd.group("builders", slapd.person("ann"))
+    use("directory", [make_node()], tmp_path, settings=slapd.config(), group=group, secret=PASSWORD)
