@@ -57,6 +57,23 @@ void audit_first_use(void *request)
                        "client", json_text_foreign(agent, strnlen(agent, 200)), "address", req->peer));
 }
 
+void audit_token_use(struct auth *a, struct credential *c)
+{
+    const struct principal *p = &c->principal;
+    int64_t now = clock_wall_ms();
+    struct token_use use;
+    if (now < c->use_due_ms)
+        return;
+    c->use_due_ms = now + TOKEN_USE_STEP_MS;
+    if (!token_use_get(a->o.reader, NULL, p->name, p->token_id, &use))
+        return;
+    if (use.used_ms + TOKEN_USE_STEP_MS > now) /* another worker or node has recorded it */
+        c->use_due_ms = use.used_ms + TOKEN_USE_STEP_MS;
+    else
+        note(a->o.cluster, a->o.loop, "token.use",
+             json_pack("{s:s, s:s}", "user", p->name, "id", p->token_id));
+}
+
 static const char *text_or_mark(const char *name)
 {
     return utf8_valid(name, strlen(name)) ? name : "(not text)";

@@ -150,6 +150,8 @@ void guard_finish(struct auth *a, struct http_request *req, enum permission need
         done(req, ERR_NOT_CURRENT, NULL, arg);
         return;
     }
+    if (!e && !rescue && c && c->principal.via == TOKEN_API && c->principal.token_id)
+        audit_token_use(a, c);
     done(req, e, why, arg);
 }
 

@@ -74,6 +74,7 @@ void grants_add(struct grants *g, const char *text);
 /* The same for the role `anonymous`: adds only its permissions to read. */
 void grants_add_reading(struct grants *g, const char *text);
 bool grants_empty(const struct grants *g);
+bool grants_name_images(const struct grants *g, const char *repo); /* has a right on one of its images */
 void grants_seal(struct grants *g); /* sorts the list for lookups; after it, the grants must not change */
 
 /* --- component.c: pantera/auth/component.h --- */
@@ -152,6 +153,7 @@ struct credential {
     struct remote_proof remote; /* of a password that another server has accepted */
     bool secret;                /* a token with a secret instead of a signature (meta/token.h) */
     bool has_connected;         /* audit_first_use has nothing more to do */
+    int64_t use_due_ms;         /* until then audit_token_use has nothing to do */
     char text[];
 };
 struct credential *credential_new(const char *user, const char *context, const char *token_id,
@@ -173,6 +175,8 @@ void credential_drop(struct auth *a, struct credential *c);
 /* --- audit.c: for http_on_end. Records the first successful request with a token that is limited to
  *     repositories, so that the console can confirm the setup of a client --- */
 void audit_first_use(void *request);
+/* Records the last use of an API token. It writes at most once in TOKEN_USE_STEP_MS. */
+void audit_token_use(struct auth *a, struct credential *c);
 
 /* --- throttle.c: limits failed sign-ins --- */
 struct throttle;

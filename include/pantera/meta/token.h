@@ -4,7 +4,7 @@
  * Secrets: a token can have a random text instead of a signature. Then `id` is the SHA-256 of the
  *          text, and `secret` is the text, sealed (aad from token_aad), or "" if it is not kept.
  * Threads: the reader's. Strings are the arena's.
- * Ops:     token.add {user, id, type, label?, family?, expires_ms?, epoch_ms, secret?}. NOT_FOUND:
+ * Ops:     token.add {user, id, type, label?, family?, expires_ms?, epoch_ms, secret?, scope?}. NOT_FOUND:
  *            `user` is COMPONENT_OWNER and the name of a component that does not exist.
  *          token.refresh {user, id, new_id, expires_ms, epoch_ms} → {reused}: replaces the token
  *            `id` by `new_id`. reused: `id` was used before, so its whole family is revoked and
@@ -12,6 +12,7 @@
  *          token.revoke {user, id, type}: an access token gets a row for that (expires_ms).
  *          token.connect {user, id, client, address}: a client has used the token. Only the first time
  *            counts.
+ *          token.use {user, id}: notes the time, unless the last one is less than TOKEN_USE_STEP_MS ago.
  *          token.sweep {limit} → {deleted}: deletes rows that expired two weeks ago, by the settled
  *            time. */
 #ifndef PANTERA_META_TOKEN_H
@@ -34,6 +35,15 @@ enum err token_get(struct meta_reader *r, struct arena *a, const char *user, con
 /* The user's tokens of that type ("api", "refresh") without revoked ones, newest first. */
 void token_list(struct meta_reader *r, struct arena *a, const char *user, const char *type,
                 struct token **ret, unsigned *ret_count);
+#define TOKEN_USE_STEP_MS (10ll * 60 * 1000)
+struct token_use {
+    const char *scope; /* "": not limited; NULL: not known */
+    int64_t used_ms;   /* 0: no use is recorded */
+};
+/* False: there is no such token, or the schema does not have these columns yet. `a` may be NULL if the caller
+ * does not read the scope. */
+bool token_use_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
+                   struct token_use *ret);
 /* True if the session `family` has refresh tokens, and all of them are used up or revoked. */
 bool token_family_ended(struct meta_reader *r, const char *user, const char *family);
 /* The token whose secret has the hash `id`, also if it is revoked. */

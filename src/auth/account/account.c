@@ -52,10 +52,10 @@ static void entrance_signed(struct http_request *req, enum err e, const struct w
         entrance_end(req, e, why);
     else
         auth_propose(req, "token.add",
-                     json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:s*}", "user", p->name, "id", orders->id,
+                     json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:s*, s:s}", "user", p->name, "id", orders->id,
                                "type", "api", "label", s->asked.label, "expires_ms",
                                (json_int_t)orders->expires_ms, "epoch_ms", (json_int_t)p->epoch_ms, "secret",
-                               s->prefix ? "" : NULL),
+                               s->prefix ? "" : NULL, "scope", s->scope ? s->scope : ""),
                      entrance_added, NULL);
 }
 
@@ -155,6 +155,38 @@ static enum err current(struct http_request *req, json_t **ret, struct why *why)
     return fail(why, ERR_NOT_CURRENT, "%s", err_text(ERR_NOT_CURRENT));
 }
 
+/* "artifacts:libs:read,write" as {"libs": ["read", "write"]}, the form in which people ask for it. */
+static json_t *scope_describe(struct arena *a, const char *scope)
+{
+    json_t *repositories = json_object();
+    char *entries = arena_strdup(a, scope);
+    for (char *entry; (entry = strsep(&entries, " "));) {
+        char *name = strchr(entry, ':'), *actions = strrchr(entry, ':');
+        if (name == actions)
+            continue;
+        *actions++ = '\0';
+        json_t *list = json_array();
+        for (const char *action; (action = strsep(&actions, ","));)
+            json_array_append_new(list, json_string(action));
+        json_object_set_new(repositories, name + 1, list);
+    }
+    return repositories;
+}
+
+static void use_describe(struct http_request *req, const char *user, const char *id, json_t *item)
+{
+    struct token_use use;
+    char text[32];
+    if (!token_use_get(worker_of(req)->reader, &req->arena, user, id, &use))
+        return;
+    if (use.scope)
+        json_object_set_new(item, "limited", json_boolean(*use.scope));
+    if (use.scope && *use.scope)
+        json_object_set_new(item, "repositories", scope_describe(&req->arena, use.scope));
+    if (use.used_ms)
+        json_object_set_new(item, "last_used_at", json_string(clock_rfc3339(use.used_ms, text)));
+}
+
 enum err account_tokens(struct http_request *req, const char *user, enum token_type type, json_t **ret,
                         struct why *why)
 {
@@ -175,6 +207,7 @@ enum err account_tokens(struct http_request *req, const char *user, enum token_t
         } else {
             json_object_set_new(item, "permanent", json_true());
         }
+        use_describe(req, user, t->id, item);
         json_array_append_new(list, item);
     }
     *ret = list;

@@ -62,6 +62,18 @@ void token_list(struct meta_reader *r, struct arena *a, const char *user, const 
     *ret_count = n;
 }
 
+bool token_use_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
+                   struct token_use *ret)
+{
+    struct sql *q = sql_read(r, "SELECT scope, ifnull(used_ms, 0) FROM token WHERE user = ? AND id = ?");
+    sql_bind(q, "ss", user, id);
+    bool found = sql_row(q);
+    if (found)
+        *ret = (struct token_use){ sql_str(q, 0, a), sql_int(q, 1) };
+    sql_end(q);
+    return found;
+}
+
 bool token_family_ended(struct meta_reader *r, const char *user, const char *family)
 {
     struct sql *q = sql_read(r, "SELECT count(*) > 0 AND count(*) = count(revoked_ms) FROM token"
@@ -214,6 +226,13 @@ static enum err room_for(struct txn *t, const char *user, bool api, struct why *
     return OK;
 }
 
+/* During an upgrade the column can be missing. The token works without it. */
+static enum err scope_keep(struct txn *t, const char *user, const char *id, const char *scope)
+{
+    enum err e = sql_do(t, "UPDATE token SET scope = ? WHERE user = ? AND id = ?", "sss", scope, user, id);
+    return e == ERR_NOT_IMPLEMENTED ? OK : e;
+}
+
 enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *user, *id, *type = arg_text(args, "type");
@@ -231,6 +250,8 @@ enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, st
         return e;
     e = token_insert(t, user, id, type, arg_text(args, "label"), arg_text(args, "family"),
                      arg_int(args, "expires_ms", 0));
+    if (!e && arg_text(args, "scope"))
+        e = scope_keep(t, user, id, arg_text(args, "scope"));
     const char *secret = arg_text(args, "secret");
     if (e || !secret)
         return e;
@@ -342,6 +363,17 @@ enum err op_token_connect(struct txn *t, const json_t *args, json_t **ret_result
                                                .resource = id,
                                                .after = args });
     return e;
+}
+
+enum err op_token_use(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *user, *id;
+    enum err e = ids_arg(args, &user, &id, why);
+    if (!e)
+        e = sql_do(t,
+                   "UPDATE token SET used_ms = ?1 WHERE user = ?2 AND id = ?3 AND ifnull(used_ms, 0) <= ?4",
+                   "issi", txn_now(t), user, id, txn_now(t) - TOKEN_USE_STEP_MS);
+    return e == ERR_NOT_IMPLEMENTED ? schema_too_old(why) : e;
 }
 
 /* --- revoking all tokens of a user --- */
