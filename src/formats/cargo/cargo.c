@@ -204,14 +204,21 @@ static void publish(struct http_request *req, const struct repo *repo, const cha
     package_publish(req, repo, "", &crate_publish);
 }
 
-static void yank(struct http_request *req, const struct repo *repo, const char *const *values)
+static void cargo_yank(struct http_request *req, const struct repo *repo, const char *crate,
+                       const char *version, bool yanked, const char *reason, registry_done_cb *done)
 {
-    struct package_state s = { .package = crate_key(&req->arena, values[0]),
-                               .key = semver_key(&req->arena, values[1]),
-                               .state = req->method == HTTP_M_DELETE ? RELEASE_YANKED : RELEASE_LISTED,
+    struct package_state s = { .package = crate_key(&req->arena, crate),
+                               .key = semver_key(&req->arena, version),
+                               .state = yanked ? RELEASE_YANKED : RELEASE_LISTED,
+                               .reason = reason,
                                .amend = crate_amend };
 
-    package_set_state(req, repo, &s, on_changed);
+    package_set_state(req, repo, &s, done);
+}
+
+static void yank(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    cargo_yank(req, repo, values[0], values[1], req->method == HTTP_M_DELETE, NULL, on_changed);
 }
 
 static void owners(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -374,6 +381,7 @@ const struct format cargo_format = {
     .fields = cargo_fields,
     .check = cargo_check,
     .remove = package_remove,
+    .yank = cargo_yank,
     .refused = cargo_refused,
     .import = cargo_import,
     .import_places = true,

@@ -9,6 +9,7 @@
 #include "pantera/base/buf.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/format/view.h"
 #include "pantera/meta/notation.h"
 
 struct coordinates {
@@ -20,8 +21,10 @@ struct contents_source {  /* all names are patterns of fnmatch(3) */
     const char *file;     /* the package's path */
     const char *inner;    /* the archive in the file that has the members; NULL: the file itself */
     const char *manifest; /* "": only the readme is read; NULL: the file is the manifest */
-    void (*read)(struct package_contents *c, char *text, const char *key); /* may change `text` */
-    const char *key;                                                       /* where the dependencies are */
+    /* It may change `text`. A binary manifest is in c->manifest.text. */
+    void (*read)(struct package_contents *c, char *text, const char *key);
+    const char *key; /* where the dependencies are */
+    bool joined;     /* the manifest consists of all matching members in the uppermost folder */
 };
 
 struct ecosystem {
@@ -38,8 +41,13 @@ struct format_clients {
     const char *(*index_name)(struct arena *a, const char *package);
     /* Reads from a file's path what the commands of clients.def need. */
     void (*coordinates)(struct arena *a, const char *path, struct coordinates *ret);
-    struct contents_source contents[2]; /* the files that have a readme or dependencies */
+    struct contents_source contents[4]; /* what a page reads from a file; every row that matches counts */
     struct ecosystem ecosystem;         /* for package URLs and OSV records */
+    /* For a format whose versions are container images (format_images), or NULL. */
+    void (*images)(struct http_request *req, const struct repo *repo, const char *name, const char *reference,
+                   format_images_cb *done, void *arg);
+    /* True if versions consist of what is at `path`, so deleting it would break them. Or NULL. */
+    bool (*is_part)(struct registry *r, struct arena *a, const struct repo *repo, const char *path);
 };
 
 #define FORMAT(name)                                                                                         \
@@ -95,6 +103,7 @@ void coordinates_of_vendor(struct arena *a, const char *path, struct coordinates
 struct contents_member {
     const char *pattern;
     size_t path_length; /* 0: none was found */
+    bool joined;        /* as in contents_source */
     struct buf text;
 };
 
@@ -102,8 +111,17 @@ struct package_contents {
     struct arena arena;
     struct contents_member manifest, readme, *reading;
     json_t *dependencies; /* by name */
+    json_t *facts;        /* summary, license and links */
     json_t *element;      /* the texts in an XML element, by name */
 };
+/* contents_facts.c: keeps a field of a manifest if its name stands for the summary, the licence or a link.
+ * The first value of each counts. `value` can be a text, a list, or an object with the text in it. */
+void contents_fact(struct package_contents *c, const char *field, const char *text);
+void contents_fact_json(struct package_contents *c, const char *field, const json_t *value);
+void contents_fact_line(struct package_contents *c, const char *line); /* "Field: text" */
+/* Reads all fields of an object, and of the objects in which manifests group them. */
+void contents_facts(struct package_contents *c, const json_t *manifest);
+
 void contents_depend(struct package_contents *c, const char *name, const char *versions);
 void contents_depend_line(struct package_contents *c, const char *line);
 char *contents_line(char **text);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the readme and the dependencies from a package's file. The file is the same
+/* Reads the readme, the dependencies, the licence and the links from a package's file. The file is the same
  * in hosted repositories and in proxies, whereas their indexes differ. Nothing here validates: a page shows
  * what can be read. */
 #include <fnmatch.h>
@@ -26,8 +26,9 @@ static const char *text_of(const json_t *object, const char *key)
 
 void contents_depend(struct package_contents *c, const char *name, const char *versions)
 {
+    versions = versions ? versions : "";
     if (name && *name && json_object_size(c->dependencies) < DEPENDENCIES_MOST)
-        json_object_set_new(c->dependencies, name, json_string(versions ? versions : ""));
+        json_object_set_new(c->dependencies, name, json_text_foreign(versions, strlen(versions)));
 }
 
 /* "name (>= 1)", "name>=1", "name v1" */
@@ -39,7 +40,7 @@ void contents_depend_line(struct package_contents *c, const char *line)
 }
 
 /* {name: versions}, {name: {version, package?}}, [{name, version}] or ["name versions"]. Takes `manifest`. */
-static void depend_on_members(struct package_contents *c, json_t *manifest, const char *key)
+static void manifest_read(struct package_contents *c, json_t *manifest, const char *key)
 {
     json_t *all = json_object_get(manifest, key), *item;
     const char *name;
@@ -53,6 +54,7 @@ static void depend_on_members(struct package_contents *c, json_t *manifest, cons
             contents_depend_line(c, json_string_value(item));
         else
             contents_depend(c, text_of(item, "name"), text_of(item, "version"));
+    contents_facts(c, manifest);
     json_decref(manifest);
 }
 
@@ -60,7 +62,7 @@ static void depend_on_members(struct package_contents *c, json_t *manifest, cons
 
 void contents_from_json(struct package_contents *c, char *text, const char *key)
 {
-    depend_on_members(c, json_read_foreign(text, strlen(text), 0, NULL), key);
+    manifest_read(c, json_read_foreign(text, strlen(text), 0, NULL), key);
 }
 
 void contents_from_toml(struct package_contents *c, char *text, const char *key)
@@ -68,7 +70,7 @@ void contents_from_toml(struct package_contents *c, char *text, const char *key)
     json_t *manifest;
 
     if (toml_to_json(text, strlen(text), &manifest, &(struct why){ "" }) == OK)
-        depend_on_members(c, manifest, key);
+        manifest_read(c, manifest, key);
 }
 
 void contents_from_yaml(struct package_contents *c, char *text, const char *key)
@@ -76,7 +78,7 @@ void contents_from_yaml(struct package_contents *c, char *text, const char *key)
     json_t *manifest;
 
     if (yaml_to_json(text, strlen(text), &manifest, &(struct why){ "" }) == OK)
-        depend_on_members(c, manifest, key);
+        manifest_read(c, manifest, key);
 }
 
 /* The next line without its end; NULL after the last one. */
@@ -91,19 +93,22 @@ char *contents_line(char **text)
 
 /* --- files --- */
 
-static const struct contents_source *source_of(const char *format, const char *path)
+/* The next row after `s` (NULL: the first) that reads the file `path`, or NULL. */
+static const struct contents_source *source_next(const char *format, const char *path,
+                                                 const struct contents_source *s)
 {
     const struct format_clients *c = format_clients(format);
+    const struct contents_source *end = c->contents + sizeof c->contents / sizeof *c->contents;
 
-    for (size_t i = 0; i < sizeof c->contents / sizeof *c->contents && c->contents[i].file; i++)
-        if (fnmatch(c->contents[i].file, path, 0) == 0)
-            return &c->contents[i];
+    for (s = s ? s + 1 : c->contents; s < end && s->file; s++)
+        if (fnmatch(s->file, path, 0) == 0)
+            return s;
     return NULL;
 }
 
 bool format_has_contents(const char *format, const char *path)
 {
-    return source_of(format, path) != NULL;
+    return source_next(format, path, NULL) != NULL;
 }
 
 /* `arg`: a struct contents_member. */
@@ -116,12 +121,17 @@ static enum archive_step on_member(const struct archive_member *m, void *arg)
 {
     struct package_contents *c = arg;
     struct contents_member *wanted = is_named(m->path, &c->manifest) ? &c->manifest : &c->readme;
+    size_t length = strlen(m->path) + 1 - (wanted->joined ? strlen(basename(m->path)) : 0);
 
-    if (!m->file || !is_named(m->path, wanted) ||
-        (wanted->path_length && wanted->path_length <= strlen(m->path)))
+    if (!m->file || !is_named(m->path, wanted))
         return ARCHIVE_SKIP;
-    wanted->path_length = strlen(m->path);
-    buf_clear(&wanted->text);
+    if (wanted->joined && wanted->path_length == length)
+        (void)buf_puts(&wanted->text, "\n");
+    else if (wanted->path_length && wanted->path_length <= length)
+        return ARCHIVE_SKIP;
+    else
+        buf_clear(&wanted->text);
+    wanted->path_length = length;
     c->reading = wanted;
     return ARCHIVE_READ;
 }
@@ -152,26 +162,53 @@ static enum err members_read(struct package_contents *c, const struct contents_s
                                &(struct archive_place){ ARCHIVE_TAR, is_named, wanted }, &wanted->text, &why);
 }
 
+/* A name as its repository spells it. Only a colon is kept, because people write GROUP:ARTIFACT. */
+static json_t *dependencies_list(struct package_contents *c, const char *format)
+{
+    json_t *list = json_array(), *versions;
+    const char *name;
+
+    json_object_foreach (c->dependencies, name, versions)
+        json_array_append_new(list, json_pack("{s:s, s:O}", "name",
+                                              strchr(name, ':') ? name : package_key(&c->arena, format, name),
+                                              "versions", versions));
+    return list;
+}
+
+static void facts_move(struct package_contents *c, json_t *result)
+{
+    static const char *const texts[] = { "summary", "license" };
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        json_object_set(result, texts[i], json_object_get(c->facts, texts[i]));
+        json_object_del(c->facts, texts[i]);
+    }
+    if (json_object_size(c->facts))
+        json_object_set(result, "links", c->facts);
+}
+
 static json_t *contents_read(const char *format, const char *path, int fd)
 {
-    const struct contents_source *s = source_of(format, path);
-    struct package_contents c = { .manifest.pattern = s->manifest,
-                                  .readme.pattern = "[Rr][Ee][Aa][Dd][Mm][Ee].md" };
-    json_t *result = json_object(), *versions;
-    const char *name;
+    struct package_contents c = { .readme.pattern = "[Rr][Ee][Aa][Dd][Mm][Ee].md" };
+    json_t *result = json_object();
+    bool has_manifest = false;
 
     arena_init(&c.arena);
     buf_init(&c.manifest.text, CONTENTS_TEXT_MOST);
     buf_init(&c.readme.text, CONTENTS_TEXT_MOST);
     c.dependencies = json_in(&c.arena, json_object());
-    if (members_read(&c, s, fd) == OK && c.manifest.text.length) {
-        json_t *list = json_array();
+    c.facts = json_in(&c.arena, json_object());
+    for (const struct contents_source *s = NULL; (s = source_next(format, path, s));) {
+        buf_clear(&c.manifest.text);
+        c.manifest = (struct contents_member){ s->manifest, 0, s->joined, c.manifest.text };
+        if (members_read(&c, s, fd) != OK || !c.manifest.text.length)
+            continue;
         s->read(&c, arena_strndup(&c.arena, c.manifest.text.data, c.manifest.text.length), s->key);
-        json_object_foreach (c.dependencies, name, versions)
-            json_array_append_new(list, json_pack("{s:s, s:O}", "name", package_key(&c.arena, format, name),
-                                                  "versions", versions));
-        json_object_set_new(result, "dependencies", list);
+        has_manifest = true;
     }
+    if (has_manifest)
+        json_object_set_new(result, "dependencies", dependencies_list(&c, format));
+    facts_move(&c, result);
     if (c.readme.text.length)
         json_object_set_new(result, "readme", json_text_foreign(c.readme.text.data, c.readme.text.length));
     buf_free(&c.manifest.text);

@@ -103,8 +103,42 @@ const struct notation conan_notation = {
     .parent = conan_parent,
 };
 
+/* The next text in quotes, or NULL. It ends the text in place and moves *line behind it. */
+static char *quoted_next(char **line)
+{
+    char *begin = strpbrk(*line, "\"'"), *end = begin ? strchr(begin + 1, *begin) : NULL;
+
+    if (!end)
+        return NULL;
+    *end = 0;
+    *line = end + 1;
+    return begin + 1;
+}
+
+/* A recipe is a Python program, which is never run here. This reads the literal texts in lines such as
+ * `license = "MIT"`, `requires = "zlib/1.3"` and `self.requires("zlib/1.3")`. */
+static void from_recipe(struct package_contents *c, char *text, const char *key)
+{
+    for (char *line, *value; (line = contents_line(&text));) {
+        line += strspn(line, " \t");
+        bool is_call = strncmp(line, "self.", 5) == 0;
+        line += is_call ? 5 : 0;
+        size_t n = strcspn(line, " =(");
+        if (line[n + strspn(line + n, " ")] != (is_call ? '(' : '='))
+            continue;
+        const char *field = arena_strndup(&c->arena, line, n);
+        if (!is_call && strcmp(field, key) != 0) /* `url` is the address of the recipe itself */
+            contents_fact(c, strcmp(field, "url") == 0 ? "source" : field, quoted_next(&line));
+        while (strcmp(field, key) == 0 && (value = quoted_next(&line)) && strchr(value, '/')) {
+            const char *name = strsep(&value, "/");
+            contents_depend(c, name, value);
+        }
+    }
+}
+
 const struct format_clients conan_clients = {
     .index_path = "v2/conans/{name}/revisions",
     .coordinates = coordinates_of_folders,
+    .contents = { { "*/conanfile.py", NULL, NULL, from_recipe, "requires" } },
     .ecosystem = { "conan", "ConanCenter", "/", "" },
 };

@@ -22,6 +22,8 @@ const struct format_clients conda_clients = {
     .index_path = "noarch/repodata.json",
     .coordinates = read_conda,
     .contents = { { "*.conda", "info-*", "index.json", contents_from_json, "depends" },
-                  { "*.tar.bz2", NULL, "index.json", contents_from_json, "depends" } },
+                  { "*.conda", "info-*", "about.json", contents_from_json, "depends" },
+                  { "*.tar.bz2", NULL, "index.json", contents_from_json, "depends" },
+                  { "*.tar.bz2", NULL, "about.json", contents_from_json, "depends" } },
     .ecosystem = { "conda", "", "/", "" },
 };

@@ -28,13 +28,16 @@ static void read_deb(struct arena *a, const char *path, struct coordinates *ret)
     ret->version = arena_strndup(a, first + 1, (size_t)(second - first - 1));
 }
 
-/* Debian Policy, section 7.1: one field with commas. */
+/* Debian Policy, section 7.1: one field with commas. The first line of Description is the summary. */
 static void from_control(struct package_contents *c, char *text, const char *key)
 {
-    for (char *line; (line = contents_line(&text));)
+    for (char *line; (line = contents_line(&text));) {
+        contents_fact_line(c, line);
+        line += strncasecmp(line, "Pre-", 4) == 0 ? 4 : 0;
         if (strncasecmp(line, key, strlen(key)) == 0)
             for (line += strlen(key); line;)
                 contents_depend_line(c, strsep(&line, ","));
+    }
 }
 
 const struct format_clients deb_clients = {

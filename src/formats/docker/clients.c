@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "src/formats/common/clients.h"
+#include "src/formats/docker/image/image.h"
 
 /* In IMAGE:TAG@DIGEST the digest decides, as it does for a pull. */
 static struct written docker_split(struct arena *a, const char *text)
@@ -41,7 +42,25 @@ static void read_docker(struct arena *a, const char *path, struct coordinates *r
     ret->version = !at ? ":latest" : arena_printf(a, "%s%s", strchr(reference, ':') ? "@" : ":", reference);
 }
 
+/* Layers, and the folders with all layers or manifests, as long as the image has a manifest. A single
+ * manifest is no part, because deleting it also deletes its tags. */
+static bool is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
+{
+    const char *own = strstr(path, "/_"), *image;
+    struct registry_entry *entries;
+    struct oci_digest digest;
+    unsigned count;
+    bool more;
+
+    if (!own || strncmp(own, "/_tags", 6) == 0 || oci_manifest_at(a, path, &image, &digest))
+        return false;
+    const char *manifests = arena_printf(a, "%.*s/_manifests", (int)(own - path), path);
+    return !registry_list(r, a, repo, manifests, NULL, 1, &entries, &count, &more);
+}
+
 const struct format_clients docker_clients = {
+    .images = oci_images,
+    .is_part = is_part,
     .index_path = "/v2/{repo}/{name}/tags/list",
     .coordinates = read_docker,
     .ecosystem = { "docker", "", "/", "" },

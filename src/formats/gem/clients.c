@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How people, clients and security tools name the packages of gem, and what their files tell. */
+#include <string.h>
+
+#include "pantera/archive.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/config/yaml.h"
 #include "src/formats/common/clients.h"
 
 const struct notation gem_notation = {
@@ -18,9 +24,45 @@ static void read_gem(struct arena *a, const char *path, struct coordinates *ret)
     coordinates_of_stem(a, text_without_suffix(a, path_file_name(path), ".gem"), 0, ret);
 }
 
+/* {"requirements": [[">=", {"version": "1.0"}], ...]} as ">= 1.0, < 3". */
+static const char *requirement_of(struct arena *a, const json_t *dependency)
+{
+    struct strbuf text = strbuf_in(a);
+    json_t *one;
+    size_t i;
+
+    json_array_foreach (json_object_get(json_object_get(dependency, "requirement"), "requirements"), i, one)
+        if (json_is_string(json_array_get(one, 0)))
+            strbuf_printf(&text, "%s%s %.100s", text.length ? ", " : "",
+                          json_string_value(json_array_get(one, 0)),
+                          json_get_text(json_array_get(one, 1), "version"));
+    return text.text;
+}
+
+/* metadata.gz is the gem's specification as YAML. */
+static void from_specification(struct package_contents *c, char *text, const char *key)
+{
+    json_t *specification, *one;
+    struct buf yaml;
+    struct why why;
+    size_t i;
+
+    buf_init(&yaml, MIB(4));
+    if (!archive_unpack(c->manifest.text.data, c->manifest.text.length, &yaml, &why) &&
+        !yaml_to_json(yaml.data, yaml.length, &specification, &why)) {
+        json_array_foreach (json_object_get(specification, key), i, one)
+            if (strcmp(json_get_text(one, "type"), ":development") != 0)
+                contents_depend(c, json_get_text(one, "name"), requirement_of(&c->arena, one));
+        contents_facts(c, specification);
+        json_decref(specification);
+    }
+    buf_free(&yaml);
+}
+
 const struct format_clients gem_clients = {
     .index_path = "info/{name}",
     .coordinates = read_gem,
-    .contents = { { "*.gem", "data.tar.gz", "", NULL, NULL } },
+    .contents = { { "*.gem", NULL, "metadata.gz", from_specification, "dependencies" },
+                  { "*.gem", "data.tar.gz", "", NULL, NULL } },
     .ecosystem = { "gem", "RubyGems", "/", "" },
 };

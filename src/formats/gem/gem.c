@@ -211,6 +211,18 @@ static void on_yanked(struct http_request *req, enum err e, const struct why *wh
             req->method == HTTP_M_DELETE ? "Successfully yanked the gem" : "Successfully listed the gem");
 }
 
+/* For the management API: all platforms of the version. */
+static void gem_yank(struct http_request *req, const struct repo *repo, const char *name, const char *version,
+                     bool yanked, const char *reason, registry_done_cb *done)
+{
+    struct package_state s = { .package = name,
+                               .key = gem_version_key(&req->arena, version),
+                               .state = yanked ? RELEASE_YANKED : RELEASE_LISTED,
+                               .reason = reason };
+
+    package_set_state(req, repo, &s, done);
+}
+
 static void on_yank(struct http_request *req, char *data, size_t size, enum err e, void *arg)
 {
     struct arena *a = &req->arena;
@@ -392,6 +404,7 @@ const struct format gem_format = {
     .retention = &gem_retention,
     .account_routes = account_routes,
     .remove = package_remove,
+    .yank = gem_yank,
     .suite = &gem_suite,
     .import = gem_import,
     .import_places = true,

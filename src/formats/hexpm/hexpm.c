@@ -443,10 +443,30 @@ const struct notation hexpm_notation = {
     .signs = { { "~>", SIGN_PESSIMISTIC } },
 };
 
+/* metadata.config. A requirement is {Name, Facts}, or only the facts with the name among them. */
+static void from_terms(struct package_contents *c, char *text, const char *key)
+{
+    const json_t *metadata = json_in(&c->arena, terms_read(text));
+    json_t *one;
+    size_t i;
+
+    json_array_foreach ((json_t *)terms_get(metadata, key), i, one) {
+        bool is_pair = json_is_string(json_array_get(one, 0));
+        contents_depend(c, json_string_value(is_pair ? json_array_get(one, 0) : terms_get(one, "name")),
+                        json_string_value(terms_get(is_pair ? json_array_get(one, 1) : one, "requirement")));
+    }
+    contents_fact_json(c, "description", terms_get(metadata, "description"));
+    contents_fact_json(c, "licenses", terms_get(metadata, "licenses"));
+    json_array_foreach ((json_t *)terms_get(metadata, "links"), i, one)
+        if (json_is_string(json_array_get(one, 0)))
+            contents_fact_json(c, json_string_value(json_array_get(one, 0)), json_array_get(one, 1));
+}
+
 const struct format_clients hexpm_clients = {
     .index_path = "packages/{name}",
     .coordinates = coordinates_of_archive,
-    .contents = { { "*.tar", "contents.tar.gz", "", NULL, NULL } },
+    .contents = { { "*.tar", NULL, "metadata.config", from_terms, "requirements" },
+                  { "*.tar", "contents.tar.gz", "", NULL, NULL } },
     .ecosystem = { "hex", "Hex", NULL, "" },
 };
 

@@ -51,20 +51,53 @@ static void read_maven(struct arena *a, const char *path, struct coordinates *re
     *ret = (struct coordinates){ group, s[2], s[1] };
 }
 
+/* Replaces a value "${name}" by the property, if the file defines it before. */
+static const char *resolved(struct package_contents *c, const char *value)
+{
+    size_t n = strlen(value);
+
+    if (strncmp(value, "${", 2) != 0 || value[n - 1] != '}')
+        return value;
+    const char *defined = json_get_text(c->element, value);
+    return *defined ? defined : value;
+}
+
+/* Dependencies of tests do not reach the package's users. */
+static void dependency_close(struct package_contents *c)
+{
+    static const char *const fields[] = { "groupId", "artifactId", "version", "scope" };
+    const char *group = resolved(c, json_get_text(c->element, "groupId")),
+               *artifact = json_get_text(c->element, "artifactId");
+
+    if (*group && *artifact && strcmp(json_get_text(c->element, "scope"), "test") != 0)
+        contents_depend(c, arena_printf(&c->arena, "%s:%s", group, artifact),
+                        resolved(c, json_get_text(c->element, "version")));
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+        json_object_del(c->element, fields[i]);
+}
+
 static void pom_close(void *arg, const char *path, const char *text)
 {
     struct package_contents *c = arg;
-    const char *group = json_get_text(c->element, "groupId"),
-               *artifact = json_get_text(c->element, "artifactId");
+    const char *name = path_file_name(path);
 
-    if (fnmatch("project/dependencies/dependency/*", path, FNM_PATHNAME) == 0) {
-        json_object_set_new(c->element, strrchr(path, '/') + 1, json_string(text));
-    } else if (strcmp(path, "project/dependencies/dependency") == 0) {
-        if (*group && *artifact)
-            contents_depend(c, arena_printf(&c->arena, "%s:%s", group, artifact),
-                            json_get_text(c->element, "version"));
-        json_object_clear(c->element);
-    }
+    if (fnmatch("project/dependencies/dependency/*", path, FNM_PATHNAME) == 0)
+        json_object_set_new(c->element, name, json_string(text));
+    else if (strcmp(path, "project/dependencies/dependency") == 0)
+        dependency_close(c);
+    else if (fnmatch("project/properties/*", path, FNM_PATHNAME) == 0)
+        json_object_set_new(c->element, arena_printf(&c->arena, "${%s}", name), json_string(text));
+    else if (strcmp(path, "project/version") == 0 || strcmp(path, "project/groupId") == 0 ||
+             fnmatch("project/parent/*", path, FNM_PATHNAME) == 0)
+        json_object_set_new(c->element, arena_printf(&c->arena, "${project.%s}", name), json_string(text));
+    else if (strcmp(path, "project/licenses/license/name") == 0)
+        contents_fact(c, "license", text);
+    else if (strcmp(path, "project/scm/url") == 0)
+        contents_fact(c, "source", text);
+    else if (strcmp(path, "project/issueManagement/url") == 0)
+        contents_fact(c, "issues", text);
+    else if (fnmatch("project/*", path, FNM_PATHNAME) == 0)
+        contents_fact(c, name, text);
 }
 
 static void from_xml(struct package_contents *c, char *text, const char *key)

@@ -20,12 +20,20 @@ static void nuspec_open(void *c, const char *path, const char *const *attributes
 {
     if (fnmatch("package/metadata/dependencies*/dependency", path, 0) == 0)
         contents_depend(c, xml_attribute(attributes, "id"), xml_attribute(attributes, "version"));
+    else if (strcmp(path, "package/metadata/repository") == 0)
+        contents_fact(c, "repository", xml_attribute(attributes, "url"));
+}
+
+static void nuspec_close(void *c, const char *path, const char *text)
+{
+    if (fnmatch("package/metadata/*", path, FNM_PATHNAME) == 0)
+        contents_fact(c, path_file_name(path), text);
 }
 
 static void from_xml(struct package_contents *c, char *text, const char *key)
 {
-    (void)xml_read(text, strlen(text), &(struct xml_reader){ nuspec_open, NULL, c, CONTENTS_TEXT_MOST },
-                   NULL);
+    (void)xml_read(text, strlen(text),
+                   &(struct xml_reader){ nuspec_open, nuspec_close, c, CONTENTS_TEXT_MOST }, NULL);
 }
 
 const struct format_clients nuget_clients = {

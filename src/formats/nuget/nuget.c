@@ -96,21 +96,30 @@ static void on_unlisted(struct http_request *req, enum err e, const struct why *
 
 /* "package/ID/VERSION": a deleted version only leaves lists and searches, so that builds that use it go on.
  * */
+/* NuGet calls it unlisting. */
+static void nuget_yank(struct http_request *req, const struct repo *repo, const char *id, const char *version,
+                       bool yanked, const char *reason, registry_done_cb *done)
+{
+    const char *key = nuget_version_key(&req->arena, version);
+    struct package_state s = { .package = text_lower(&req->arena, id),
+                               .key = key ? key : version,
+                               .state = yanked ? RELEASE_YANKED : RELEASE_LISTED,
+                               .reason = reason,
+                               .amend = nuget_amend };
+
+    package_set_state(req, repo, &s, done);
+}
+
 static void listed_set(struct http_request *req, const struct repo *repo, const char *path, bool listed)
 {
     struct arena *a = &req->arena;
     const char *id = path + strlen("package/"), *slash = strchr(id, '/');
-    const char *key = slash ? nuget_version_key(a, slash + 1) : NULL;
 
-    if (!key) {
+    if (slash && nuget_version_key(a, slash + 1))
+        nuget_yank(req, repo, arena_strndup(a, id, (size_t)(slash - id)), slash + 1, !listed, NULL,
+                   on_unlisted);
+    else
         missing(req, path);
-        return;
-    }
-    struct package_state s = { .package = text_lower(a, arena_strndup(a, id, (size_t)(slash - id))),
-                               .key = key,
-                               .state = listed ? RELEASE_LISTED : RELEASE_YANKED,
-                               .amend = nuget_amend };
-    package_set_state(req, repo, &s, on_unlisted);
 }
 
 static void nuget_post(struct http_request *req, const struct repo *repo, const char *path)
@@ -223,6 +232,7 @@ const struct format nuget_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = nuget_handle,
     .remove = package_remove,
+    .yank = nuget_yank,
     .importable = nuget_importable,
     .import = nuget_import,
     .import_places = true,

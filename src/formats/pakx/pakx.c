@@ -615,10 +615,23 @@ static const struct account_route account_routes[] = {
 
 const struct notation pakx_notation = { NODE_SEMVER, .name_example = "team/skill@1.3.0" };
 
+/* SKILL.md begins with YAML between two lines "---". The text behind it serves if there is no readme. */
+static void from_front_matter(struct package_contents *c, char *text, const char *key)
+{
+    char *end = strncmp(text, "---", 3) == 0 ? strstr(text, "\n---") : NULL;
+
+    if (!c->readme.text.length)
+        (void)buf_puts(&c->readme.text, end ? end + 4 : text);
+    if (!end)
+        return;
+    *end = 0;
+    contents_from_yaml(c, text, key);
+}
+
 const struct format_clients pakx_clients = {
     .index_path = "api/v1/packages/{name}",
     .coordinates = coordinates_of_vendor,
-    .contents = { { "*gz", NULL, "", NULL, NULL } },
+    .contents = { { "*gz", NULL, "SKILL.md", from_front_matter, "dependencies" } },
 };
 
 const struct format pakx_format = {

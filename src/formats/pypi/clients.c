@@ -19,12 +19,24 @@ const struct notation pypi_notation = {
     .enclosures = "()",
 };
 
+/* The text behind `start` if the line begins with it, or NULL. */
+static const char *behind(const char *line, const char *start)
+{
+    return strncasecmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
+}
+
 /* Python's core metadata: a field for each dependency, and the description after the first empty line. */
 static void from_metadata(struct package_contents *c, char *text, const char *key)
 {
-    for (const char *line; (line = contents_line(&text)) && *line;)
-        if (strncasecmp(line, key, strlen(key)) == 0)
-            contents_depend_line(c, line + strlen(key));
+    for (const char *line, *value; (line = contents_line(&text)) && *line;)
+        if ((value = behind(line, key)))
+            contents_depend_line(c, value);
+        else if ((value = behind(line, "Project-URL:")) && strchr(value, ','))
+            contents_fact(c, arena_strndup(&c->arena, value, strcspn(value, ",")), strchr(value, ',') + 1);
+        else if (behind(line, "Classifier: License ::"))
+            contents_fact(c, "license", strrchr(line, ':') + 1);
+        else
+            contents_fact_line(c, line);
     if (text && *text) {
         buf_clear(&c->readme.text);
         (void)buf_puts(&c->readme.text, text);

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How people, clients and security tools name the packages of rpm, and what their files tell. */
+#include <string.h>
+
 #include "src/formats/common/clients.h"
+#include "src/formats/rpm/header.h"
 
 const struct notation rpm_notation = {
     .name_example = "curl@7.76.1-26.el9",
@@ -17,8 +20,50 @@ static void read_rpm(struct arena *a, const char *path, struct coordinates *ret)
     coordinates_of_stem(a, text_without_suffix(a, path_file_name(path), ".rpm"), '.', ret);
 }
 
+static const char *tag_text(const struct rpm_header *h, unsigned tag)
+{
+    struct rpm_values values = rpm_find(h, tag);
+
+    return rpm_next(&values);
+}
+
+static const char *range_of(struct arena *a, uint64_t flags, const char *version)
+{
+    enum { LESS = 2, GREATER = 4, EQUAL = 8 };
+
+    if (!version || !*version)
+        return "";
+    return arena_printf(a, "%s%s%s %s", flags & LESS ? "<" : "", flags & GREATER ? ">" : "",
+                        flags & EQUAL ? "=" : "", version);
+}
+
+/* Three lists describe the requirements. Those on rpm's own features are left out. */
+static void from_header(struct package_contents *c, char *text, const char *key)
+{
+    enum { SUMMARY = 1004, LICENSE = 1014, URL = 1020, FLAGS = 1048, NAMES, VERSIONS };
+    struct rpm_headers headers;
+    size_t need;
+
+    if (rpm_headers_read(c->manifest.text.data, c->manifest.text.length, &headers, &need,
+                         &(struct why){ "" }))
+        return;
+    const struct rpm_header *h = &headers.main;
+    struct rpm_values flags = rpm_find(h, FLAGS), names = rpm_find(h, NAMES),
+                      versions = rpm_find(h, VERSIONS);
+    const char *name;
+    for (unsigned i = 0; (name = rpm_next(&names)); i++) {
+        const char *range = range_of(&c->arena, rpm_number(&flags, i), rpm_next(&versions));
+        if (strncmp(name, "rpmlib(", 7) != 0)
+            contents_depend(c, name, range);
+    }
+    contents_fact(c, "summary", tag_text(h, SUMMARY));
+    contents_fact(c, "license", tag_text(h, LICENSE));
+    contents_fact(c, "url", tag_text(h, URL));
+}
+
 const struct format_clients rpm_clients = {
     .index_path = "repodata/repomd.xml",
     .coordinates = read_rpm,
+    .contents = { { "*.rpm", NULL, NULL, from_header, NULL } },
     .ecosystem = { "rpm", "", NULL, "" },
 };

@@ -24,7 +24,51 @@ const struct notation terraform_notation = {
     .signs = { { "~>", SIGN_PESSIMISTIC } },
 };
 
+/* The text of `NAME = "text"` in a line, or NULL. */
+static const char *attribute(struct arena *a, const char *line, const char *name)
+{
+    const char *at = strstr(line, name);
+
+    if (!at || (at > line && !strchr(" \t{,", at[-1])))
+        return NULL;
+    at += strlen(name);
+    at += strspn(at, " \t");
+    if (*at++ != '=')
+        return NULL;
+    at += strspn(at, " \t");
+    return *at == '"' ? arena_strndup(a, at + 1, strcspn(at + 1, "\"")) : NULL;
+}
+
+/* A module needs the providers in its required_providers and the modules that it calls. Each of them is a
+ * block with a source and perhaps a version. Modules in its own folders do not count. */
+static void from_configuration(struct package_contents *c, char *text, const char *key)
+{
+    const char *source = NULL, *version = NULL;
+    int depth = 0, wanted = 0; /* the depth of the attributes in this top-level block; 0: it has none */
+
+    for (const char *line; (line = contents_line(&text));) {
+        line += strspn(line, " \t");
+        if (*line == '#' || *line == '/')
+            continue;
+        if (!depth)
+            wanted = strncmp(line, "module ", 7) == 0 ? 1 : strncmp(line, "terraform ", 10) == 0 ? 3 : 0;
+        for (const char *at = line; *at; at++)
+            depth += *at == '{';
+        if (wanted && depth == wanted) {
+            source = source ? source : attribute(&c->arena, line, "source");
+            version = version ? version : attribute(&c->arena, line, "version");
+        }
+        for (const char *at = line; *at && depth; at++)
+            depth -= *at == '}';
+        if (depth >= wanted)
+            continue;
+        if (source && *source != '.')
+            contents_depend(c, source, version);
+        source = version = NULL;
+    }
+}
+
 const struct format_clients terraform_clients = {
     .index_path = "v1/{name}/versions",
-    .contents = { { "modules/*", NULL, "", NULL, NULL } },
+    .contents = { { "modules/*", NULL, "*.tf", from_configuration, NULL, .joined = true } },
 };

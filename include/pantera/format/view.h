@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the pages of packages ask a format, beside format_contents.
+ * Threads:   the worker's loop.
+ * Ownership: texts belong to the arena or to the arguments. */
+#ifndef PANTERA_FORMAT_VIEW_H
+#define PANTERA_FORMAT_VIEW_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+struct arena;
+struct http_request;
+struct registry;
+struct repo;
+
+/* The name that people know for the package `stored`, which has the file `path`: "org.example:lib" for
+ * "org.example.lib". Both spellings find the package. Any thread. */
+const char *format_title(struct arena *a, const char *format, const char *stored, const char *path);
+
+/* True if `path` is a file or folder that versions consist of, such as the layers of images. Deleting it
+ * would break versions that stay listed. */
+bool format_path_is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path);
+
+bool format_has_images(const char *format);
+/* Describes the stored images with the name `name`, newest first, as the schema Image in
+ * api/schemas/packages.json says. With a `reference`, which is a tag or a digest, it describes only that
+ * image, with its layers. `done` borrows the array. It runs once, but not if the request ends first. For a
+ * format without images it runs inside the call and gets NULL. */
+typedef void format_images_cb(struct http_request *req, json_t *images, void *arg);
+void format_images(struct http_request *req, const struct repo *repo, const char *name, const char *reference,
+                   format_images_cb *done, void *arg);
+
+#endif

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers the questions of pantera/format/view.h from each format's description of its clients. */
+#include <string.h>
+
+#include "pantera/format.h"
+#include "src/formats/common/clients.h"
+
+const char *format_title(struct arena *a, const char *format, const char *stored, const char *path)
+{
+    const struct format_clients *clients = format_clients(format);
+    struct coordinates c = { 0 };
+
+    if (clients->coordinates)
+        clients->coordinates(a, path, &c);
+    if (!c.group || !c.name)
+        return stored;
+    const char *title = arena_printf(a, "%s:%s", c.group, c.name);
+    return strcmp(package_key(a, format, title), package_key(a, format, stored)) == 0 ? title : stored;
+}
+
+bool format_path_is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
+{
+    const struct format_clients *clients = format_clients(repo->format);
+
+    return clients->is_part && clients->is_part(r, a, repo, path);
+}
+
+bool format_has_images(const char *format)
+{
+    return format_clients(format)->images != NULL;
+}
+
+void format_images(struct http_request *req, const struct repo *repo, const char *name, const char *reference,
+                   format_images_cb *done, void *arg)
+{
+    const struct format_clients *clients = format_clients(repo->format);
+
+    if (format_has_images(repo->format))
+        clients->images(req, repo, name, reference, done, arg);
+    else
+        done(req, NULL, arg);
+}

@@ -1,0 +1,261 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Turns manifests and configurations into what people want to know about an image: platforms, sizes, layers,
+ * labels, and the artifacts that refer to it (OCI image specification 1.1). Nothing here validates. Pure. */
+#include <string.h>
+
+#include "pantera/base/budget.h"
+#include "pantera/base/json.h"
+#include "src/formats/docker/image/image.h"
+
+enum { PLATFORMS_MOST = 64, LAYERS_MOST = 256, REFERRERS_MOST = 100 };
+#define SIZE_MOST (1ll << 40) /* so that no sum of claimed sizes overflows */
+
+struct describing {
+    struct image_files *f;
+    json_t *parts; /* the digests that are shown as a part or a referrer of another image */
+    bool waits;    /* it has marked a file as needed */
+};
+
+/* The parsed file, or NULL if it is not stored or not loaded yet. */
+static json_t *file_get(struct describing *d, const char *path)
+{
+    json_t *file = json_object_get(d->f->files, path);
+
+    if (!file) {
+        json_object_set_new(d->f->files, path, json_false());
+        d->waits = true;
+    } else if (json_is_string(file)) {
+        file = json_read_foreign(json_string_value(file), json_string_length(file), 0, NULL);
+        file = file ? file : json_null();
+        json_object_set_new(d->f->files, path, file);
+    }
+    return json_is_object(file) ? file : NULL;
+}
+
+typedef const char *path_of_digest(struct arena *a, const char *image, const struct oci_digest *digest);
+
+static json_t *file_of(struct describing *d, path_of_digest *path, const char *text)
+{
+    struct oci_digest digest;
+
+    return oci_digest_parse(text, &digest) ? file_get(d, path(&d->f->arena, d->f->name, &digest)) : NULL;
+}
+
+static json_int_t size_of(const json_t *descriptor)
+{
+    json_int_t size = json_integer_value(json_object_get(descriptor, "size"));
+
+    return size > 0 && size <= SIZE_MOST ? size : 0;
+}
+
+/* Copies a member if it has the expected type. */
+static void member_copy(json_t *to, const char *name, const json_t *from, const char *key, json_type type)
+{
+    json_t *value = json_object_get(from, key);
+
+    if (value && json_typeof(value) == type)
+        json_object_set(to, name, value);
+}
+
+/* --- one platform --- */
+
+/* "linux/arm64/v8", from a configuration or from the member `platform` in an index. */
+static json_t *platform_name(const json_t *platform)
+{
+    const char *os = json_get_text(platform, "os"), *variant = json_get_text(platform, "variant");
+
+    return *os ? json_sprintf("%s/%s%s%s", os, json_get_text(platform, "architecture"), *variant ? "/" : "",
+                              variant)
+               : NULL;
+}
+
+/* The history has an entry for each step of the build, also for steps that made no layer. */
+static json_t *layers_describe(const json_t *manifest, const json_t *history)
+{
+    json_t *list = json_array(), *layer;
+    size_t step = 0, i;
+
+    json_array_foreach (json_object_get(manifest, "layers"), i, layer) {
+        if (i == LAYERS_MOST)
+            break;
+        while (json_is_true(json_object_get(json_array_get(history, step), "empty_layer")))
+            step++;
+        json_t *item =
+            json_pack("{s:s, s:I}", "digest", json_get_text(layer, "digest"), "size", size_of(layer));
+        member_copy(item, "media_type", layer, "mediaType", JSON_STRING);
+        member_copy(item, "command", json_array_get(history, step++), "created_by", JSON_STRING);
+        member_copy(item, "title", json_object_get(layer, "annotations"), "org.opencontainers.image.title",
+                    JSON_STRING);
+        json_array_append_new(list, item);
+    }
+    return list;
+}
+
+static bool is_configuration(const char *type)
+{
+    return strcmp(type, TYPE_OCI_CONFIG) == 0 || strcmp(type, TYPE_DOCKER_CONFIG) == 0;
+}
+
+/* `manifest` NULL: it is not stored. `named`: the platform as an index names it, or NULL. */
+static json_t *platform_describe(struct describing *d, const char *digest, const json_t *manifest,
+                                 const json_t *named)
+{
+    const json_t *descriptor = json_object_get(manifest, "config"), *config = NULL;
+    json_t *item = json_pack("{s:s}", "digest", digest), *layer;
+    json_int_t size = size_of(descriptor);
+    size_t i;
+
+    if (is_configuration(json_get_text(descriptor, "mediaType")) && (d->f->detailed || !named))
+        config = file_of(d, blob_path, json_get_text(descriptor, "digest"));
+    json_object_set_new(item, "platform", platform_name(named ? named : config));
+    if (!manifest)
+        return item;
+    json_array_foreach (json_object_get(manifest, "layers"), i, layer)
+        size += i < REFERENCES_LIMIT ? size_of(layer) : 0;
+    json_object_set_new(item, "size", json_integer(size));
+    if (!d->f->detailed)
+        return item;
+    const json_t *run = json_object_get(config, "config");
+    json_object_set_new(item, "layers", layers_describe(manifest, json_object_get(config, "history")));
+    member_copy(item, "created", config, "created", JSON_STRING);
+    member_copy(item, "labels", run, "Labels", JSON_OBJECT);
+    member_copy(item, "entrypoint", run, "Entrypoint", JSON_ARRAY);
+    member_copy(item, "command", run, "Cmd", JSON_ARRAY);
+    member_copy(item, "user", run, "User", JSON_STRING);
+    return item;
+}
+
+/* --- referrers --- */
+
+static const char *kind_of(const char *type)
+{
+    static const struct {
+        const char *word, *kind;
+    } kinds[] = { { "spdx", "sbom" },           { "cyclonedx", "sbom" },   { "sbom", "sbom" },
+                  { "in-toto", "attestation" }, { "dsse", "attestation" }, { "sigstore", "signature" },
+                  { "signature", "signature" }, { "cosign", "signature" } };
+
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+        if (strstr(type, kinds[i].word))
+            return kinds[i].kind;
+    return "other";
+}
+
+/* `type` "": the referrer has no artifact type. */
+static void referrer_add(struct describing *d, json_t *list, const char *digest, const char *kind,
+                         const char *type)
+{
+    json_object_set_new(d->parts, digest, json_true());
+    if (json_array_size(list) < REFERRERS_MOST)
+        json_array_append_new(list, json_pack("{s:s, s:s, s:s*}", "digest", digest, "kind", kind,
+                                              "artifact_type", *type ? type : NULL));
+}
+
+/* Referrers have a subject, or they have one of cosign's tags "ALGORITHM-HEX.SUFFIX". */
+static void referrers_find(struct describing *d, const char *digest, json_t *list)
+{
+    static const char *const suffixes[][2] = { { "sig", "signature" },
+                                               { "att", "attestation" },
+                                               { "sbom", "sbom" } };
+    json_t *one;
+    size_t i;
+
+    json_array_foreach (json_object_get(file_of(d, referrers_path, digest), "manifests"), i, one) {
+        const char *type = json_get_text(one, "artifactType");
+        referrer_add(d, list, json_get_text(one, "digest"), kind_of(type), type);
+    }
+    for (i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+        char *tag = arena_printf(&d->f->arena, "%s.%s", digest, suffixes[i][0]);
+        tag[strcspn(tag, ":")] = '-';
+        if (json_object_get(d->f->tagged, tag))
+            referrer_add(d, list, json_get_text(d->f->tagged, tag), suffixes[i][1], "");
+    }
+}
+
+/* --- images --- */
+
+/* BuildKit puts its attestations into the index, with an annotation that marks them. */
+static void index_describe(struct describing *d, const json_t *index, json_t *platforms, json_t *referrers)
+{
+    json_t *one;
+    size_t i;
+
+    json_array_foreach (json_object_get(index, "manifests"), i, one) {
+        const char *digest = json_get_text(one, "digest");
+        json_object_set_new(d->parts, digest, json_true());
+        if (*json_get_text(json_object_get(one, "annotations"), "vnd.docker.reference.type"))
+            referrer_add(d, referrers, digest, "attestation", "");
+        else if (json_array_size(platforms) < PLATFORMS_MOST && !budget_spent())
+            json_array_append_new(platforms, platform_describe(d, digest, file_of(d, manifest_path, digest),
+                                                               json_object_get(one, "platform")));
+    }
+}
+
+static void manifest_describe(struct describing *d, json_t *image, const json_t *manifest)
+{
+    const char *digest = json_get_text(image, "digest");
+    const json_t *config = json_object_get(manifest, "config");
+    json_t *platforms = json_array(), *referrers = json_array(), *platform;
+    json_int_t size = 0;
+    size_t i;
+
+    if (json_object_get(manifest, "manifests"))
+        index_describe(d, manifest, platforms, referrers);
+    else
+        json_array_append_new(platforms, platform_describe(d, digest, manifest, NULL));
+    referrers_find(d, digest, referrers);
+    json_array_foreach (platforms, i, platform)
+        size += json_integer_value(json_object_get(platform, "size"));
+    json_object_set_new(image, "size", json_integer(size));
+    json_object_set_new(image, "platforms", platforms);
+    json_object_set_new(image, "referrers", referrers);
+    member_copy(image, "media_type", manifest, "mediaType", JSON_STRING);
+    if (!is_configuration(json_get_text(config, "mediaType")))
+        member_copy(image, "artifact_type", config, "mediaType", JSON_STRING);
+    member_copy(image, "artifact_type", manifest, "artifactType", JSON_STRING);
+    member_copy(image, "subject", json_object_get(manifest, "subject"), "digest", JSON_STRING);
+    if (d->f->detailed)
+        member_copy(image, "annotations", manifest, "annotations", JSON_OBJECT);
+}
+
+/* A part or referrer is listed by itself only if a person has tagged it. */
+static bool is_listed(const struct describing *d, const json_t *image)
+{
+    json_t *tags = json_object_get(image, "tags"), *tag;
+    size_t i;
+
+    if (d->f->detailed)
+        return true;
+    if (!json_object_get(d->parts, json_get_text(image, "digest")))
+        return json_array_size(tags) || json_object_get(image, "platforms");
+    json_array_foreach (tags, i, tag)
+        if (strncmp(json_string_value(tag), "sha256-", 7) != 0)
+            return true;
+    return false;
+}
+
+json_t *images_describe(struct image_files *f)
+{
+    struct describing d = { f, json_object(), false };
+    json_t *all = json_array(), *listed = json_array(), *entry;
+    size_t i;
+
+    json_array_foreach (f->entries, i, entry) {
+        json_t *image = json_copy(entry);
+        const json_t *manifest =
+            i < f->opened && !budget_spent() ? file_get(&d, json_get_text(entry, "path")) : NULL;
+        json_object_del(image, "path");
+        if (manifest)
+            manifest_describe(&d, image, manifest);
+        json_array_append_new(all, image);
+    }
+    json_array_foreach (all, i, entry)
+        if (is_listed(&d, entry))
+            json_array_append(listed, entry);
+    json_decref(all);
+    json_decref(d.parts);
+    if (!d.waits)
+        return listed;
+    json_decref(listed);
+    return NULL;
+}
