@@ -30,6 +30,16 @@ static const char *type_of(const struct user *u)
     return strcmp(u->provider, "local") == 0 ? "plain" : u->provider;
 }
 
+static json_t *roles_of(struct http_request *req, const char *user)
+{
+    unsigned count;
+    const char **roles = user_roles(worker_of(req)->reader, &req->arena, user, &count);
+    json_t *list = json_array();
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(list, json_string(roles[i]));
+    return list;
+}
+
 void users_list(struct http_request *req)
 {
     struct page page;
@@ -40,6 +50,7 @@ void users_list(struct http_request *req)
     const char *sort = page.sort ? page.sort : "username";
     struct user_query query = {
         .q = page.q,
+        .role = query_get(&req->arena, req->query, "role"),
         .sort = strcmp(sort, "email") == 0           ? USER_BY_EMAIL
                 : strcmp(sort, "enabled") == 0       ? USER_BY_ENABLED
                 : strcmp(sort, "auth_provider") == 0 ? USER_BY_PROVIDER
@@ -54,6 +65,7 @@ void users_list(struct http_request *req)
         json_t *item = json_pack("{s:s, s:s, s:b}", "name", users[i].name, "type", type_of(&users[i]),
                                  "enabled", users[i].enabled);
         put_text(item, "email", users[i].email);
+        json_object_set_new(item, "roles", roles_of(req, users[i].name));
         json_array_append_new(items, item);
     }
     reply_json(req, 200, api_page_json(&page, items, total));
@@ -64,16 +76,12 @@ void users_get(struct http_request *req)
     struct meta_reader *r = worker_of(req)->reader;
     struct user user;
     struct why why = { "" };
-    unsigned count;
     enum err e = user_get(r, &req->arena, req->params[0], &user, &why);
     if (e) {
         reply_refuse(req, e, &why);
         return;
     }
-    const char **roles = user_roles(r, &req->arena, user.name, &count);
-    json_t *list = json_array();
-    for (unsigned i = 0; i < count; i++)
-        json_array_append_new(list, json_string(roles[i]));
+    json_t *list = roles_of(req, user.name);
     json_t *body =
         json_pack("{s:s, s:o, s:b}", "type", type_of(&user), "roles", list, "enabled", user.enabled);
     put_text(body, "email", user.email);

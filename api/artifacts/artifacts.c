@@ -12,6 +12,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/format/view.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/registry/document.h"
 
@@ -111,13 +112,17 @@ static unsigned tree_limit(struct http_request *req)
     return n < 1 || n > TREE_LIMIT ? TREE_LIMIT : (unsigned)n;
 }
 
-static json_t *tree_item(struct arena *a, const char *folder, const struct registry_entry *e)
+static json_t *tree_item(struct http_request *req, const struct repo *repo, const char *folder,
+                         const struct registry_entry *e)
 {
+    struct arena *a = &req->arena;
     const char *path = *folder ? arena_printf(a, "%s/%s", folder, e->name) : e->name;
     char time[32];
     json_t *item = json_pack("{s:s, s:s, s:s}", "name", e->name, "path", path, "type",
                              e->directory ? "directory" : "file");
 
+    if (format_path_is_part(worker_of(req)->registry, a, repo, path))
+        json_object_set_new(item, "internal", json_true());
     if (!e->directory) {
         json_object_set_new(item, "size", json_integer(e->size));
         json_object_set_new(item, "modified", json_string(clock_rfc3339(e->modified_ms, time)));
@@ -145,7 +150,7 @@ void artifacts_tree(struct http_request *req)
     items = json_array();
     for (unsigned i = 0; i < count; i++)
         if (!entries[i].hidden)
-            json_array_append_new(items, tree_item(a, folder, &entries[i]));
+            json_array_append_new(items, tree_item(req, repo, folder, &entries[i]));
     if (more) {
         const struct registry_entry *last = &entries[count - 1];
         marker = arena_printf(a, "%s%s", last->name, last->directory ? "/" : "");
@@ -229,13 +234,52 @@ void artifacts_pull(struct http_request *req)
 
 /* --- deletion --- */
 
+/* A hidden file, or a folder such as ".index" whose first file is hidden. */
+static bool is_hidden(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    const char *folder = arena_printf(&req->arena, "%s/", path);
+    struct artifact_file first;
+    struct artifact_row row;
+
+    if (*path == '.' && artifact_files(r, &req->arena, repo->id, folder, 1, &first) &&
+        strncmp(first.path, folder, strlen(folder)) == 0)
+        path = first.path;
+    return !artifact_get(r, &req->arena, repo->id, path, &row) && row.hidden;
+}
+
+/* Refuses to delete what the packages of a hosted repository depend on. A proxy fetches such files again. */
+static enum err internal_check(struct http_request *req, const struct repo *repo, const char *path,
+                               struct why *why)
+{
+    if (repository_kind(repo) != REPO_LOCAL ||
+        !(is_hidden(req, repo, path) ||
+          format_path_is_part(worker_of(req)->registry, &req->arena, repo, path)))
+        return OK;
+    if (*path == '.') /* no list shows the server's own folders */
+        return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
+    return fail(why, ERR_CONFLICT,
+                "'%.100s' is internal, and packages would break without it: delete the version instead, or "
+                "send \"force\": true",
+                path);
+}
+
 static void delete_body(struct http_request *req, json_t *body, bool tree)
 {
     const struct repo *repo = artifacts_repo(req, REPO_DELETE);
     bool bad = false;
     const char *text = api_string(body, "path", &bad), *path;
+    const json_t *force = json_object_get(body, "force");
+    struct why why;
+    enum err e;
 
-    if (repo && (path = artifacts_path(req, bad ? NULL : text, tree ? PATH_ANY : PATH_FILE)))
+    if (!repo || !(path = artifacts_path(req, bad ? NULL : text, tree ? PATH_ANY : PATH_FILE)))
+        return;
+    if (force && !json_is_boolean(force))
+        reply_fail_text(req, ERR_BAD_REQUEST, "'force' must be true or false");
+    else if (!json_is_true(force) && (e = internal_check(req, repo, path, &why)))
+        reply_refuse(req, e, &why);
+    else
         format_remove(req, repo, path, tree, reply_changed);
 }
 

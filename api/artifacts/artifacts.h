@@ -25,4 +25,8 @@ json_t *artifacts_checksums(const struct digest_values *d);
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version);
 
+/* search.c: makes the job's query from `text`, ?repo= and ?type=. It sends no response, but sets j->err. */
+struct search_job;
+enum err search_query_read(struct http_request *req, struct search_job *j, const char *text);
+
 #endif

@@ -14,6 +14,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/format/view.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
@@ -52,9 +53,10 @@ static int by_name(const void *a, const void *b)
 }
 
 /* A page of each member, merged: a name counts once, with the latest version and date of all members. */
-static json_t *list_merge(const struct meta_format *rules, struct package_row *rows, unsigned count,
+static json_t *list_merge(struct arena *a, const struct repo *repo, struct package_row *rows, unsigned count,
                           unsigned limit, bool *ret_more)
 {
+    const struct meta_format *rules = format_rules(repo->type);
     json_t *items = json_array();
     unsigned i = 0;
 
@@ -68,6 +70,7 @@ static json_t *list_merge(const struct meta_format *rules, struct package_row *r
             row.updated_ms = rows[i].updated_ms > row.updated_ms ? rows[i].updated_ms : row.updated_ms;
         }
         json_t *item = json_pack("{s:s}", "name", row.name);
+        set_text(item, "title", format_title(a, repo->format, row.name, row.path));
         set_text(item, "latest", row.latest);
         set_date(item, "updated", row.updated_ms);
         json_array_append_new(items, item);
@@ -98,7 +101,7 @@ void packages_list(struct http_request *req)
     for (; *member; member++)
         count += package_list(worker_of(req)->reader, a, (*member)->id, prefix ? prefix : "",
                               after && *after ? after : NULL, (unsigned)limit + 1, rows + count);
-    json_t *items = list_merge(format_rules(repo->type), rows, count, (unsigned)limit, &more);
+    json_t *items = list_merge(a, repo, rows, count, (unsigned)limit, &more);
     reply_json(req, 200, json_pack("{s:o, s:b}", "items", items, "hasMore", more));
 }
 
@@ -111,6 +114,8 @@ struct view {
     struct package_file_row *files;
     unsigned file_count;
     bool has_more;    /* there are older files than `files` */
+    bool brief;       /* the caller wants only the summary */
+    json_t *images;   /* of a format that has images, or NULL */
     json_t *versions; /* by name */
     json_t *released; /* by version: the time that upstream gives, in ms; the cooldown judges by it */
 };
@@ -158,7 +163,7 @@ static void upstream_dates_add(struct http_request *req, const struct repo *memb
 /* The oldest file tells who published a version, and when: files are sorted by date, newest first. */
 static void files_add(struct http_request *req, const struct repo *asked, const struct view *v)
 {
-    bool versioned = has_versions(v);
+    bool versioned = has_versions(v) || json_array_size(v->images); /* a proxy's layers have no version */
 
     for (unsigned i = 0; i < v->file_count; i++) {
         const struct package_file_row *f = &v->files[i];
@@ -179,6 +184,35 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
                          (json_int_t)f->size, "checksums", artifacts_checksums(&f->digests));
         set_date(file, "published", f->created_ms);
         json_array_append_new(list, file);
+    }
+}
+
+/* The file of a tag is only its manifest, so the size comes from the image. A proxy has no file for a tag. */
+static void image_version_add(struct http_request *req, const struct repo *asked, const struct view *v,
+                              const json_t *image, const char *version)
+{
+    const char *url_path = arena_printf(&req->arena, "%s/manifests/%s", v->package, version);
+    json_t *item = version_of(v, version);
+
+    if (!item)
+        return;
+    json_object_set(item, "digest", json_object_get(image, "digest"));
+    json_object_set(item, "size", json_object_get(image, "size"));
+    if (!json_object_get(item, "published"))
+        json_object_set(item, "published", json_object_get(image, "pushed"));
+    if (v->version && !json_object_get(item, "install"))
+        json_object_set_new(item, "install", artifacts_install(req, asked, url_path, NULL, NULL));
+}
+
+static void images_add(struct http_request *req, const struct repo *asked, const struct view *v)
+{
+    json_t *image, *tag;
+    size_t i, n;
+
+    json_array_foreach (v->images, i, image) {
+        json_array_foreach (json_object_get(image, "tags"), n, tag)
+            image_version_add(req, asked, v, image, json_string_value(tag));
+        image_version_add(req, asked, v, image, json_get_text(image, "digest"));
     }
 }
 
@@ -277,6 +311,58 @@ static void tags_add(const struct view *v, json_t *tags)
     }
 }
 
+/* A higher rank has the better claim to be the latest, whatever the order of the versions says. */
+static int latest_rank(const json_t *item)
+{
+    const char *version = json_get_text(item, "version");
+    bool is_chosen = strcmp(version, "latest") == 0;
+    json_t *tag;
+    size_t i;
+
+    json_array_foreach (json_object_get(item, "tags"), i, tag)
+        is_chosen = is_chosen || strcmp(json_string_value(tag), "latest") == 0;
+    if (strncmp(version, "sha256", 6) == 0) /* a digest, or cosign's tag for one */
+        return 0;
+    if (json_object_get(item, "blocked"))
+        return 1;
+    if (strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0)
+        return 2;
+    return is_chosen ? 4 : 3;
+}
+
+/* The version that a client gets if it names no version. `sorted` is not empty. */
+static const char *latest_of(const struct meta_format *rules, const json_t *sorted)
+{
+    json_t *best = json_array_get(sorted, 0), *item;
+    size_t i;
+
+    json_array_foreach (sorted, i, item) {
+        int order = latest_rank(item) - latest_rank(best);
+        if (!order && rules->version_compare)
+            order =
+                version_latest_compare(rules, json_get_text(item, "version"), json_get_text(best, "version"));
+        best = order > 0 ? item : best;
+    }
+    return json_get_text(best, "version");
+}
+
+/* What the caller may do with the versions in `member`. Each route checks its permission again. */
+static json_t *actions_of(const struct principal *p, const struct repo *member)
+{
+    const struct format *format = format_find(member->format);
+    json_t *actions = json_array();
+
+    if (format && format->yank && repository_kind(member) == REPO_LOCAL &&
+        may_repo(p, member->name, REPO_WRITE))
+        json_array_append_new(actions, json_string("yank"));
+    if (repository_kind(member) == REPO_LOCAL && may(p, PERM_REPO_REMOVE) &&
+        may_repo(p, member->name, REPO_DELETE))
+        json_array_append_new(actions, json_string("delete"));
+    if (may(p, PERM_COOLDOWN_WRITE) && may_repo_any(p, REPO_READ))
+        json_array_append_new(actions, json_string("block"));
+    return actions;
+}
+
 /* --- one version also has the readme and the dependencies that are in its file --- */
 
 struct opening {
@@ -284,6 +370,7 @@ struct opening {
     struct work work;
     const char *format; /* static */
     json_t *body, *contents;
+    bool brief;
     int fd;
     char path[];
 };
@@ -300,6 +387,8 @@ static void open_done(struct work *work)
 {
     struct opening *o = container_of(work, struct opening, work);
 
+    if (o->brief)
+        json_object_del(o->contents, "readme");
     json_object_update_new(json_array_get(json_object_get(o->body, "versions"), 0), o->contents);
     if (o->req)
         reply_json(o->req, 200, o->body);
@@ -325,7 +414,9 @@ static void on_file(enum err e, const struct why *why, int fd, int64_t size, voi
 static void reply_with_contents(struct http_request *req, const struct repo *member, const struct view *v,
                                 json_t *body)
 {
-    for (unsigned i = 0; v->version && i < v->file_count; i++) {
+    bool is_enough = v->brief && json_object_get(body, "summary");
+
+    for (unsigned i = 0; v->version && !is_enough && i < v->file_count; i++) {
         const char *path = v->files[i].path;
         if (!format_has_contents(member->format, path) || v->files[i].size > (int64_t)OPENED_MOST)
             continue;
@@ -333,6 +424,7 @@ static void reply_with_contents(struct http_request *req, const struct repo *mem
         memcpy(o->path, path, strlen(path) + 1);
         o->format = format_find(member->format)->name;
         o->body = body;
+        o->brief = v->brief;
         tether_tie(o, req, &o->req);
         registry_fd(worker_of(req), member, o->path, OPENED_MOST, on_file, o);
         return;
@@ -353,6 +445,7 @@ static void on_about(struct http_request *req, const struct package_about *about
     v->versions = json_object();
     v->released = json_in(&req->arena, json_object());
     files_add(req, asked, v);
+    images_add(req, asked, v);
     upstream_dates_add(req, member, v);
     releases_show(req, asked, v, &about->releases);
     tags_add(v, about->tags);
@@ -363,6 +456,12 @@ static void on_about(struct http_request *req, const struct package_about *about
             json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository", holder,
                       "versions", versions_sort(&req->arena, v->rules, v->versions));
         json_object_set_new(body, "hasMore", json_boolean(v->has_more));
+        json_object_set_new(body, "actions", actions_of(principal_of(req), member));
+        json_object_set(body, "images", v->images);
+        set_text(body, "title",
+                 v->file_count ? format_title(&req->arena, member->format, v->package, v->files->path)
+                               : v->package);
+        set_text(body, "latest", v->version ? NULL : latest_of(v->rules, json_object_get(body, "versions")));
         set_text(body, "summary", about->summary);
         set_text(body, "readme", v->version ? NULL : about->readme);
         reply_with_contents(req, member, v, body);
@@ -370,6 +469,19 @@ static void on_about(struct http_request *req, const struct package_about *about
         artifacts_missing(req, v->package);
     }
     json_decref(v->versions);
+}
+
+static void on_images(struct http_request *req, json_t *images, void *arg)
+{
+    struct view *v = arg;
+    const struct repo *member = repo_ref_get(worker_of(req)->registry, &v->member);
+    const struct format *format = member ? format_find(member->format) : NULL;
+
+    v->images = json_in(&req->arena, json_incref(images));
+    if (!member || (v->brief && repository_kind(member) == REPO_PROXY)) /* upstream's index can be huge */
+        on_about(req, &(struct package_about){ 0 }, v);
+    else
+        package_about(req, member, v->package, format ? format->about : NULL, on_about, v);
 }
 
 static void note_any(const struct cooldown_row_of *row, void *arg)
@@ -411,7 +523,7 @@ void packages_get(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_READ), *member;
     struct view *v = arena_alloc(&req->arena, sizeof *v);
-    const struct format *format;
+    const char *brief = query_get(&req->arena, req->query, "brief");
 
     if (!repo)
         return;
@@ -429,6 +541,6 @@ void packages_get(struct http_request *req)
     v->rules = format_rules(member->type);
     v->asked = repo_ref_of(repo);
     v->member = repo_ref_of(member);
-    format = format_find(member->format);
-    package_about(req, member, v->package, format ? format->about : NULL, on_about, v);
+    v->brief = brief && strcmp(brief, "true") == 0;
+    format_images(req, member, v->package, v->version, on_images, v);
 }

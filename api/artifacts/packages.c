@@ -18,7 +18,8 @@ static const struct format *format_asked(struct http_request *req, const struct 
     *ret_repo = repo;
     if (!repo)
         return NULL;
-    if (format && strcmp(format->name, req->params[0]) == 0 && format->yank && format->set_status)
+    bool able = format && (req->method == HTTP_M_PUT ? format->set_status != NULL : format->yank != NULL);
+    if (able && strcmp(format->name, req->params[0]) == 0)
         return format;
     reply_refuse(req,
                  fail(&why, ERR_BAD_REQUEST, "'%.100s' is of type '%.40s', which can't do this", repo->name,

@@ -180,6 +180,13 @@ static void search_done(struct search_job *j)
     reply_json(j->req, 200, body);
 }
 
+enum err search_query_read(struct http_request *req, struct search_job *j, const char *text)
+{
+    if (!(j->err = search_parse(&j->arena, text, &j->query.root, &j->why)))
+        j->query.root = narrowed(req, &j->arena, with_spellings(j, j->query.root));
+    return j->err;
+}
+
 void search_get(struct http_request *req)
 {
     const char *facets = query_get(&req->arena, req->query, "facets");
@@ -201,15 +208,13 @@ void search_get(struct http_request *req)
         return;
     j->arg = arena_memdup(&j->arena, &page, sizeof page);
     sort_read(req, &j->query, &page);
-    j->err = search_parse(&j->arena, page.q, &j->query.root, &j->why);
-    if (!j->err)
+    if (!search_query_read(req, j, page.q))
         j->err = marker_read(j, query_get(&req->arena, req->query, "marker"));
     if (j->err) {
         reply_fail(req, j->err, &j->why);
         search_job_free(j);
         return;
     }
-    j->query.root = narrowed(req, &j->arena, with_spellings(j, j->query.root));
     j->query.facets = page.page == 0 && !j->query.after.doc && !(facets && strcmp(facets, "false") == 0);
     j->query.offset = page.page * page.size;
     j->query.limit = page.size;

@@ -322,6 +322,15 @@ bool may_see(const struct principal *p, const char *repo)
     return false;
 }
 
+bool grants_name_images(const struct grants *g, const char *repo)
+{
+    for (size_t i = 0; i < g->count; i++)
+        if (g->list[i].kind == IMAGE &&
+            (strcmp(g->list[i].repo, repo) == 0 || strcmp(g->list[i].repo, "*") == 0))
+            return true;
+    return false;
+}
+
 bool may_catalog(const struct principal *p, const char *repo)
 {
     if (!p || (p->scope && !scope_covers(p->scope, "registry", "catalog", "*")))

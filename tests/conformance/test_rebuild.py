@@ -361,7 +361,7 @@ def test_a_deb_package_without_a_mark_is_never_promoted(site, suites, found):
     for version, suite in enumerate(suites):
         assert site.admin.repo("PUT", f"/{repo}/?suite={suite}", small_deb("lib", version)).status == 201
     mark = f"lib/{version}/lib_{version}_all.deb.{suite}%main.place"
-    site.admin.must("DELETE", f"/repositories/{repo}/artifacts", {"path": mark})
+    site.admin.must("DELETE", f"/repositories/{repo}/artifacts", {"path": mark, "force": True})
     site.harm(lose, repo)
     notes = site.repair()
     assert deb_packages(site.admin, found, repo=repo) == [("lib", str(version))]

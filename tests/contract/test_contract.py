@@ -9,6 +9,7 @@ import pytest
 import cases_identity  # noqa: F401  (registers its cases)
 import cases_jobs  # noqa: F401
 import cases_operation  # noqa: F401
+import cases_pages  # noqa: F401
 import cases_pypi  # noqa: F401
 import cases_quickstart  # noqa: F401
 import cases_resources  # noqa: F401

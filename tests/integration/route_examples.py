@@ -366,7 +366,9 @@ PARAMETERS = {
 CONSTANTS = {":format": "pypi", ":version": "1.0.0", ":type": "file", ":section": "http_client"}
 REPOSITORY_TYPES = {
     **dict.fromkeys(
-        ("packages_get", "packages_yank_post", "packages_unyank_post", "packages_status_put"), "pypi"
+        ("packages_get", "packages_version_delete", "packages_yank_post", "packages_unyank_post",
+         "packages_status_put"),
+        "pypi",
     ),
     **dict.fromkeys(("signing_keys_list", "signing_keys_post", "signing_keys_delete"), "deb"),
 }
@@ -466,12 +468,14 @@ EXAMPLES = {
     "artifacts_download_direct": lambda s: Example(query=f"token={s.proof(lambda: s.download_token)}"),
     "artifacts_delete": Example({"path": "dir/f"}),
     "packages_delete": Example({"path": "dir"}),
+    "packages_version_delete": Example(query="version=1.0.0"),
     "cache_delete": lambda s: Example(last=s.proxy),
     "packages_yank_post": Example(REASON),
     "packages_status_put": Example({"status": "quarantined", **REASON}),
     "explain_get": Example(query="url=/hidden-file/dir/f"),
     "markdown_post": Example(body={"text": "# A readme"}),
     "search_get": Example(query="q=dir"),
+    "search_packages_get": Example(query="q=dir"),
     "search_locate_get": FILE,
     "storages_put": lambda s: Example(s.storage_config, last=s.new),
     "repo_storages_put": lambda s: Example(s.storage_config, last=s.new),

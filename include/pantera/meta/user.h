@@ -38,7 +38,8 @@ const char **user_roles(struct meta_reader *r, struct arena *a, const char *name
 
 enum user_sort { USER_BY_NAME, USER_BY_EMAIL, USER_BY_ENABLED, USER_BY_PROVIDER };
 struct user_query {
-    const char *q; /* substring of name or email, any case; NULL: all */
+    const char *q;    /* substring of name or email, any case; NULL: all */
+    const char *role; /* only the users who have it; NULL: all */
     enum user_sort sort;
     bool descending;
     int64_t offset, limit;

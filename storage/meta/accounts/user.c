@@ -9,6 +9,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/role.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/artifacts/objects.h"
@@ -83,8 +84,12 @@ const char **user_roles(struct meta_reader *r, struct arena *a, const char *name
     return names;
 }
 
-#define LISTED " FROM user WHERE name LIKE ?1 ESCAPE '\\' OR ifnull(email, '') LIKE ?1 ESCAPE '\\'"
-#define PAGE(order) "SELECT " COLUMNS LISTED " ORDER BY " order " LIMIT ?2 OFFSET ?3"
+/* A user also has the role of the provider and the role for everybody, as in role_list_of_user. */
+#define LISTED                                                                                               \
+    " FROM user WHERE (name LIKE ?1 ESCAPE '\\' OR ifnull(email, '') LIKE ?1 ESCAPE '\\')"                   \
+    " AND (?2 IS NULL OR ?2 = 'default/' || provider OR " ROLE_IS_EVERYBODYS(                                \
+        "?2") " OR name IN (SELECT user FROM user_role WHERE role = ?2))"
+#define PAGE(order) "SELECT " COLUMNS LISTED " ORDER BY " order " LIMIT ?3 OFFSET ?4"
 
 static struct sql *list_statement(struct meta_reader *r, const struct user_query *u)
 {
@@ -111,11 +116,11 @@ void user_list(struct meta_reader *r, struct arena *a, const struct user_query *
     struct user *users = arena_alloc(a, (size_t)(query->limit + 1) * sizeof *users);
     sql_snapshot_begin(r);
     struct sql *q = sql_read(r, "SELECT count(*)" LISTED);
-    sql_bind(q, "s", like);
+    sql_bind(q, "ss", like, query->role);
     *ret_total = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
     q = list_statement(r, query);
-    sql_bind(q, "sii", like, query->limit, query->offset);
+    sql_bind(q, "ssii", like, query->role, query->limit, query->offset);
     while (n < query->limit && sql_row(q))
         user_of_row(q, a, &users[n++]);
     sql_end(q);

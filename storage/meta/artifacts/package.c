@@ -41,6 +41,22 @@ static void latest_find(struct sql *q, struct arena *a, const struct meta_format
     }
 }
 
+/* A tag that people chose, unlike the digest of a manifest and cosign's "sha256-DIGEST.sig". */
+static bool is_tag(struct sql *q, const struct meta_format *rules)
+{
+    return strstr(sql_str(q, 3, NULL), rules->versions) && strncmp(sql_str(q, 1, NULL), "sha256-", 7) != 0;
+}
+
+/* For formats whose versions are tags: the newest tag, or "". */
+static void tag_find(struct sql *q, struct arena *a, const struct meta_format *rules, struct package_row *row)
+{
+    row->latest = "";
+    do
+        if (is_tag(q, rules))
+            row->latest = sql_str(q, 1, a);
+    while (!*row->latest && sql_row(q) && strcmp(sql_str(q, 0, NULL), row->name) == 0);
+}
+
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                       const char *after, unsigned limit, struct package_row *ret)
 {
@@ -51,14 +67,17 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     const struct meta_format *rules = rules_of(r, repo_id);
     while (n < limit) {
         struct sql *q =
-            sql_read(r, "SELECT name, version, created_ms" NAMED "WHERE repo_id = ? AND name >= ? "
+            sql_read(r, "SELECT name, version, created_ms, path" NAMED "WHERE repo_id = ? AND name >= ? "
                         "AND doc IS NOT NULL ORDER BY name, created_ms DESC LIMIT ?");
         sql_bind(q, "isi", repo_id, from, (int64_t)LATEST_ROWS);
         bool found = sql_row(q);
         if (found)
-            ret[n] = (struct package_row){ sql_str(q, 0, a), sql_str(q, 1, a), sql_int(q, 2) };
+            ret[n] =
+                (struct package_row){ sql_str(q, 0, a), sql_str(q, 1, a), sql_int(q, 2), sql_str(q, 3, a) };
         if (found && rules && rules->version_compare)
             latest_find(q, a, rules, &ret[n]);
+        else if (found && rules && rules->versions)
+            tag_find(q, a, rules, &ret[n]);
         sql_end(q);
         if (!found || strncmp(ret[n].name, prefix, strlen(prefix)) != 0)
             break;

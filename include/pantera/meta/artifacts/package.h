@@ -14,6 +14,7 @@
 struct package_row {
     const char *name, *latest; /* the highest release of its newest files; "": none */
     int64_t updated_ms;        /* when its newest file was stored */
+    const char *path;          /* of that file */
 };
 /* Lists at most `limit` packages whose names begin with `prefix`, in byte order. `after`: the last name of
  * the previous page; NULL: from the start. Needs one seek for each package, and reads at most

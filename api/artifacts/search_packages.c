@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* /api/v1/search/packages: the search of search.c with one result for each package. The index has files, so
+ * the best matches are grouped by format and name, on the thread pool. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/format/view.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/notation.h"
+#include "pantera/registry/search_job.h"
+
+enum { FILES_GROUPED = 5000 };
+
+struct place { /* a repository that has the package */
+    const struct search_repo *repo;
+    const struct search_hit *hit; /* its best match */
+};
+
+struct found {
+    struct place *places;
+    unsigned place_count;
+    size_t position;     /* in the order of the search */
+    unsigned closeness;  /* of its name to the query */
+    const char *format;  /* of the first place */
+    const char *version; /* the one that the query names, or NULL */
+};
+
+struct grouping {
+    struct page page;
+    struct found *list;
+    size_t count;
+    json_t *items, *repo_counts, *type_counts;
+};
+
+static void count_add(json_t *counts, const char *key)
+{
+    json_object_set_new(counts, key, json_integer(json_integer_value(json_object_get(counts, key)) + 1));
+}
+
+static const struct search_repo *repo_of(const struct search_job *j, const struct search_hit *hit)
+{
+    for (unsigned i = 0; i < j->repo_count; i++)
+        if (j->repos[i].id == hit->repo_id)
+            return &j->repos[i];
+    return NULL;
+}
+
+/* The package with exactly the name in the query comes first, then those whose names begin with it. */
+static struct found found_new(struct search_job *j, const struct search_repo *repo, const char *key)
+{
+    const struct grouping *g = j->arg;
+    struct arena *a = &j->arena;
+    struct written asked = package_split(a, repo->type, g->page.q);
+    const char *wanted = package_key(a, repo->type, asked.name);
+
+    return (struct found){
+        .position = g->count,
+        .closeness = strncmp(key, wanted, strlen(wanted)) != 0 ? 0
+                     : key[strlen(wanted)]                     ? 1
+                                                               : 2,
+        .format = arena_strndup(a, repo->type, type_format_length(repo->type)),
+        .version = asked.versions ? version_single(a, format_rules(repo->type), asked.versions) : NULL,
+    };
+}
+
+static void hit_add(struct search_job *j, json_t *positions, const struct search_hit *hit)
+{
+    struct grouping *g = j->arg;
+    struct arena *a = &j->arena;
+    const struct search_repo *repo = repo_of(j, hit);
+
+    if (!repo || !hit->name || !format_rules(repo->type))
+        return;
+    const char *key = package_key(a, repo->type, hit->name);
+    const char *id = arena_printf(a, "%s %s", type_family(a, repo->type), key);
+    if (!json_object_get(positions, id)) {
+        json_object_set_new(positions, id, json_integer((json_int_t)g->count));
+        g->list[g->count] = found_new(j, repo, key);
+        count_add(g->type_counts, g->list[g->count++].format);
+    }
+    struct found *f = &g->list[json_integer_value(json_object_get(positions, id))];
+    for (unsigned i = 0; i < f->place_count; i++)
+        if (f->places[i].repo == repo)
+            return;
+    f->places = arena_grow(a, f->places, f->place_count, sizeof *f->places);
+    f->places[f->place_count++] = (struct place){ repo, hit };
+    count_add(g->repo_counts, repo->name);
+}
+
+static int closest_first(const void *left, const void *right)
+{
+    const struct found *a = left, *b = right;
+
+    return a->closeness != b->closeness ? (a->closeness < b->closeness ? 1 : -1)
+           : a->position < b->position  ? -1
+                                        : 1;
+}
+
+/* The latest version is that of the whole package, also if only older versions match. */
+static json_t *found_describe(struct arena *a, struct meta_reader *r, const struct found *f)
+{
+    const struct place *best = NULL;
+    struct package_row latest = { 0 }, row;
+    json_t *repositories = json_array();
+    char time[32];
+
+    for (const struct place *p = f->places; p < f->places + f->place_count; p++) {
+        const struct meta_format *rules = format_rules(p->repo->type);
+        if (!package_list(r, a, p->repo->id, p->hit->name, NULL, 1, &row) ||
+            strcmp(row.name, p->hit->name) != 0)
+            row = (struct package_row){ p->hit->name, "", p->hit->created_ms, p->hit->path };
+        json_array_append_new(repositories, json_string(p->repo->name));
+        if (!best ||
+            (rules->version_compare && version_latest_compare(rules, row.latest, latest.latest) > 0)) {
+            best = p;
+            latest = row;
+        }
+    }
+    check(best != NULL);
+    bool is_named = f->version && best->hit->version &&
+                    version_is(format_rules(best->repo->type), best->hit->version, f->version);
+    return json_pack("{s:s, s:s, s:s, s:o, s:s*, s:s*, s:s}", "name",
+                     format_title(a, f->format, latest.name, latest.path), "format", f->format, "repository",
+                     best->repo->name, "repositories", repositories, "latest",
+                     *latest.latest ? latest.latest : NULL, "version", is_named ? best->hit->version : NULL,
+                     "updated", clock_rfc3339(latest.updated_ms, time));
+}
+
+static void packages_find(struct search_job *j, struct meta_reader *r)
+{
+    struct grouping *g = j->arg;
+    json_t *positions = json_in(&j->arena, json_object());
+
+    if ((j->err = search_run(r, &j->arena, &j->query, &j->result, &j->why)))
+        return;
+    g->list = arena_alloc(&j->arena, (j->result.count + 1) * sizeof *g->list);
+    for (unsigned i = 0; i < j->result.count; i++)
+        hit_add(j, positions, &j->result.hits[i]);
+    qsort(g->list, g->count, sizeof *g->list, closest_first);
+    size_t first = (size_t)(g->page.page * g->page.size);
+    for (size_t i = first; i < g->count && i < first + (size_t)g->page.size; i++)
+        json_array_append_new(g->items, found_describe(&j->arena, r, &g->list[i]));
+}
+
+static void packages_found(struct search_job *j)
+{
+    const struct grouping *g = j->arg;
+    json_t *body = api_page_json(&g->page, json_incref(g->items), (int64_t)g->count);
+
+    json_object_set_new(body, "total_exact", json_boolean(!j->result.more));
+    json_object_set(body, "repo_counts", g->repo_counts);
+    json_object_set(body, "type_counts", g->type_counts);
+    reply_json(j->req, 200, body);
+}
+
+void search_packages_get(struct http_request *req)
+{
+    struct search_job *j;
+    struct page page;
+
+    api_page(req, 20, &page);
+    if (!page.q || !*page.q) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'q' is required: the words to search for");
+        return;
+    }
+    if (!(j = search_job_new(req, NULL)))
+        return;
+    if (search_query_read(req, j, page.q)) {
+        reply_fail(req, j->err, &j->why);
+        search_job_free(j);
+        return;
+    }
+    struct grouping *g = j->arg = arena_alloc(&j->arena, sizeof *g);
+    g->page = page;
+    g->page.q = arena_strdup(&j->arena, page.q);
+    g->items = json_in(&j->arena, json_array());
+    g->repo_counts = json_in(&j->arena, json_object());
+    g->type_counts = json_in(&j->arena, json_object());
+    j->query.limit = FILES_GROUPED;
+    search_job_start(j, req, packages_find, packages_found);
+}

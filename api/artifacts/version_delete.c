@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Deletes one version of a hosted package. Its files go one after the other through format_remove, so the
+ * format's indexes are right after each step, and a repeated request completes an interrupted one. */
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/notation.h"
+#include "pantera/registry/document.h"
+
+struct removal {
+    const char *path; /* NULL: the version has no file */
+    bool tree;
+};
+
+/* Each step reads the request again, because formats use req->context while they delete. */
+static struct removal removal_next(struct http_request *req, const struct repo *repo)
+{
+    struct arena *a = &req->arena;
+    const char *name = req->rest, *version = query_get(a, req->query, "version");
+    const struct notation *notation = format_rules(repo->type)->notation;
+    struct package_file_row file;
+
+    package_respell(worker_of(req)->reader, a, repo->id, repo->type, &name, &version);
+    if (!package_files(worker_of(req)->reader, a, repo->id, name, version, 1, &file))
+        return (struct removal){ 0 };
+    if (notation && notation->parent) /* the packages inside the version go with it */
+        return (struct removal){ arena_printf(a, "%s/%s", name, version), true };
+    return (struct removal){ file.path, false };
+}
+
+static void on_removed(struct http_request *req, enum err e, const struct why *why)
+{
+    const struct repo *repo = e ? NULL : artifacts_repo(req, REPO_DELETE);
+
+    if (e)
+        reply_changed(req, e, why);
+    if (!repo)
+        return;
+    struct removal next = removal_next(req, repo);
+    if (next.path)
+        format_remove(req, repo, next.path, next.tree, on_removed);
+    else
+        reply_changed(req, OK, NULL);
+}
+
+void packages_version_delete(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_DELETE);
+    const char *version = query_get(&req->arena, req->query, "version");
+    struct removal first;
+    struct why why;
+
+    if (!repo)
+        return;
+    if (!version)
+        reply_fail_text(req, ERR_BAD_REQUEST, "'version' is required: the version to delete");
+    else if (repository_kind(repo) != REPO_LOCAL)
+        reply_refuse(req, fail(&why, ERR_BAD_REQUEST, "'%.200s' is not a hosted repository", repo->name),
+                     &why);
+    else if (!(first = removal_next(req, repo)).path)
+        artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));
+    else
+        format_remove(req, repo, first.path, first.tree, on_removed);
+}

@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Who can use a repository: the enabled roles that allow something in it, and their users. Reading a group
+ * needs no right on its members, so the readers of groups are listed too. */
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/auth/access.h"
+#include "pantera/base/json.h"
+#include "pantera/format/view.h"
+#include "pantera/meta/user.h"
+#include "pantera/registry/document.h"
+
+enum { ROLES_MOST = 1000, USERS_SHOWN = 20 };
+
+static void group_note(const char *name, const char *type, void *groups)
+{
+    if (strcmp(type + type_format_length(type), "-group") == 0)
+        json_array_append_new(groups, json_string(name));
+}
+
+/* The names of the groups that serve the files of `repo`; the arena's. */
+static json_t *groups_of(struct http_request *req, const struct repo *repo)
+{
+    struct registry *r = worker_of(req)->registry;
+    json_t *all = json_in(&req->arena, json_array()), *found = json_in(&req->arena, json_array()), *name;
+    size_t i;
+
+    registry_each(r, group_note, all);
+    json_array_foreach (all, i, name) {
+        const struct repo *group = registry_repo(r, json_string_value(name));
+        for (const struct repo **m = group ? registry_members(r, &req->arena, group, REPO_GROUP) : NULL;
+             m && *m; m++)
+            if ((*m)->id == repo->id)
+                json_array_append(found, name);
+    }
+    return found;
+}
+
+static bool has_word(const json_t *words, const char *word, size_t *ret_index)
+{
+    for (*ret_index = 0; *ret_index < json_array_size(words); ++*ret_index)
+        if (strcmp(json_string_value(json_array_get(words, *ret_index)), word) == 0)
+            return true;
+    return false;
+}
+
+/* The groups through which the role reads. A group that the caller may not see is null. */
+static json_t *groups_read(struct http_request *req, const struct role *role, const json_t *groups)
+{
+    json_t *through = json_array(), *name;
+    size_t i, at;
+
+    json_array_foreach (groups, i, name) {
+        json_t *actions = role_actions(role, json_string_value(name));
+        if (has_word(actions, "read", &at))
+            json_array_append(through,
+                              may_see(principal_of(req), json_string_value(name)) ? name : json_null());
+        json_decref(actions);
+    }
+    return through;
+}
+
+static void users_add(struct http_request *req, json_t *item, const char *role)
+{
+    json_t *names = json_array();
+    struct user *users;
+    unsigned count;
+    int64_t total;
+
+    user_list(worker_of(req)->reader, &req->arena, &(struct user_query){ .role = role, .limit = USERS_SHOWN },
+              &users, &count, &total);
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(names,
+                              json_pack("{s:s, s:b}", "name", users[i].name, "enabled", users[i].enabled));
+    json_object_set_new(item, "users", names);
+    json_object_set_new(item, "user_count", json_integer(total));
+}
+
+/* NULL: the role allows nothing in the repository. */
+static json_t *role_describe(struct http_request *req, const struct role *role, const struct repo *repo,
+                             const json_t *groups)
+{
+    json_t *actions = json_in(&req->arena, role_actions(role, repo->name));
+    size_t at;
+
+    if (!format_has_images(repo->format) && has_word(actions, "images", &at))
+        json_array_remove(actions, at);
+    json_t *through =
+        json_in(&req->arena, groups_read(req, role, has_word(actions, "read", &at) ? NULL : groups));
+    if (!json_array_size(actions) && !json_array_size(through))
+        return NULL;
+    json_t *item = json_pack("{s:s, s:O, s:O, s:b}", "name", role->name, "actions", actions, "groups",
+                             through, "everybody", strcmp(role->name, ROLE_ANONYMOUS) == 0);
+    if (may(principal_of(req), PERM_USER_READ))
+        users_add(req, item, role->name);
+    return item;
+}
+
+void repositories_access(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    struct role *roles;
+    unsigned count;
+    int64_t total;
+
+    if (!repo)
+        return;
+    const json_t *groups = groups_of(req, repo);
+    json_t *list = json_array();
+    role_list(worker_of(req)->reader, &req->arena, &(struct role_query){ .limit = ROLES_MOST }, &roles,
+              &count, &total);
+    for (unsigned i = 0; i < count; i++)
+        if (roles[i].enabled)
+            json_array_append_new(list, role_describe(req, &roles[i], repo, groups));
+    reply_json(req, 200, json_pack("{s:o, s:b}", "roles", list, "hasMore", total > count));
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Asks the guard's rules what a user with only one role could do in a repository. */
+#include "pantera/auth/access.h"
+
+#include <string.h>
+
+#include "src/auth/internal.h"
+
+json_t *role_actions(const struct role *role, const char *repo)
+{
+    static const struct {
+        enum repo_action action;
+        const char *word;
+    } words[] = { { REPO_READ, "read" }, { REPO_WRITE, "write" }, { REPO_DELETE, "delete" } };
+    struct grants *grants = grants_new();
+    const struct principal holder = { .name = "", .grants = grants };
+    json_t *actions = json_array();
+
+    (strcmp(role->name, ROLE_ANONYMOUS) != 0 ? grants_add : grants_add_reading)(grants, role->permissions);
+    grants_seal(grants);
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+        if (may_repo(&holder, repo, words[i].action))
+            json_array_append_new(actions, json_string(words[i].word));
+    if (grants_name_images(grants, repo))
+        json_array_append_new(actions, json_string("images"));
+    grants_unref(grants);
+    return actions;
+}

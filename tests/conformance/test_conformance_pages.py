@@ -1,0 +1,270 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The page of a package tells the same things in every format, and its actions work in every format."""
+
+import io
+import json
+import tarfile
+from dataclasses import dataclass
+from urllib.parse import quote, urlencode
+
+import pytest
+
+import drivers as d
+from conftest import Place
+from pantera import Node, wait_until
+
+HOME = "https://lib.example/home"
+ABOUT = {"summary": "Pads texts", "license": "MIT", "homepage": HOME}
+KINDS = {kind.name: kind for kind in d.FORMATS}
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("pages")
+    node = Node(str(folder / "node"))
+    node.start()
+    yield Place([node], folder)
+    node.stop()
+
+
+def packed(files, mode="w:gz"):
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode=mode) as t:
+        for path, text in files.items():
+            member = tarfile.TarInfo(path)
+            member.size = len(text.encode())
+            t.addfile(member, io.BytesIO(text.encode()))
+    return out.getvalue()
+
+
+@dataclass
+class Sample:
+    """Version 1.0.0 of a package whose manifest says all that its format can."""
+
+    package: str
+    data: bytes
+    dependencies: dict
+    about: tuple = tuple(ABOUT)  # which of ABOUT it has
+    file: str = ""  # if the manifest is not in the driver's file: its path in the repository
+
+
+POM = f"""<project><groupId>org.example</groupId><artifactId>lib</artifactId><version>1.0.0</version>
+<description>Pads
+  texts</description><url>{HOME}</url><licenses><license><name>MIT</name><url>x</url></license></licenses>
+<properties><dep.version>2.1</dep.version></properties><dependencies>
+<dependency><groupId>${{project.groupId}}</groupId><artifactId>dep</artifactId>
+<version>${{dep.version}}</version></dependency>
+<dependency><groupId>junit</groupId><artifactId>junit</artifactId><scope>test</scope></dependency>
+</dependencies></project>"""
+RECIPE = f"""class Lib(ConanFile):
+    description = "Pads texts"
+    license = "MIT"
+    homepage = "{HOME}"
+    requires = "dep/2.1", "other/[>=1 <2]"
+    def requirements(self):
+        self.requires('third/3.0', transitive_headers=True)
+        self.tool_requires("cmake/3.30")
+"""
+MODULE = {
+    "main.tf": 'module "a" {\n  source  = "acme/dep/aws"\n  version = "2.1"\n}\n'
+    'module "b" {\n  source = "./b"\n}\n'
+    'resource "x" "y" {\n  source = "a file"\n}\n',
+    "b/main.tf": 'module "c" {\n  source = "not/at/top"\n}\n',
+    "versions.tf": 'terraform {\n  required_version = ">= 1"\n  required_providers {\n'
+    '    aws = { source = "hashicorp/aws", version = "~> 5.0" }\n  }\n}\n',
+}
+GEM = f"""name: lib
+version: {{version: 1.0.0}}
+description: A longer text
+summary: Pads texts
+licenses: [MIT]
+homepage: {HOME}
+dependencies:
+- {{name: dep, type: ':runtime', requirement: {{requirements: [['>=', {{version: '2.1'}}]]}}}}
+- {{name: rake, type: ':development', requirement: {{requirements: [['>=', {{version: '0'}}]]}}}}
+"""
+CARGO = (
+    '[package]\nname = "lib"\nversion = "1.0.0"\ndescription = "Pads texts"\n'
+    f'license = "MIT"\nhomepage = "{HOME}"\n'
+    '[dependencies.dep]\nversion = "2.1"\n'
+)
+PKG_INFO = (
+    "Metadata-Version: 2.1\nName: lib\nVersion: 1.0.0\nSummary: Pads texts\nLicense: UNKNOWN\n"
+    f"Classifier: License :: OSI Approved :: MIT\nProject-URL: Homepage, {HOME}\nRequires-Dist: dep>=2.1\n"
+)
+# The terms follow the value of "requirements", which the driver's package ends with "}.".
+HEX = (
+    '[{<<"dep">>,[{<<"requirement">>,<<"~> 2.1">>}]}]}.\n{<<"licenses">>,[<<"MIT">>]}.\n'
+    f'{{<<"links">>,[{{<<"Homepage">>,<<"{HOME}">>}}]'
+)
+NUSPEC = (
+    f'<license type="expression">MIT</license><projectUrl>{HOME}</projectUrl>'
+    '<dependencies><group><dependency id="dep" version="2.1"/></group></dependencies>'
+)
+CONDA = {
+    "info/index.json": json.dumps(
+        {"name": "lib", "version": "1.0.0", "build": "0", "build_number": 0, "subdir": "noarch"}
+        | {"depends": ["dep >=2.1"], "license": "MIT"}
+    ),
+    "info/about.json": json.dumps({"home": HOME, "description": "A longer text", "summary": "Pads texts"}),
+}
+RPM = {"t1014": b"MIT", "t1020": HOME.encode(), "t1048": [12, 8]}
+RPM |= {"t1049": [b"dep", b"rpmlib(FileDigests)"], "t1050": [b"2.1", b"4.6"]}
+MANIFEST = {"description": "Pads texts", "license": "MIT", "homepage": HOME}
+CHART = f"description: Pads texts\nhome: {HOME}\ndependencies:\n- name: dep\n  version: '2.1'\n"
+SKILL = "---\nname: lib\ndescription: Pads texts\nlicense: MIT\ndependencies: {team/dep: ^2.1}\n---\n# Lib\n"
+GO = "module example.com/lib\nrequire example.com/dep v1.1.0\n"
+MAVEN = Sample(
+    "org.example:lib", POM.encode(), {"org.example:dep": "2.1"}, file="org/example/lib/1.0.0/lib-1.0.0.pom"
+)
+SAMPLES = {
+    "cargo": Sample("lib", d.crate("lib", "1.0.0", {"Cargo.toml": CARGO}), {"dep": "2.1"}),
+    "conan": Sample("lib/1.0/_/_", RECIPE.encode(), {"dep": "2.1", "other": "[>=1 <2]", "third": "3.0"}),
+    "conda": Sample("lib", packed(CONDA, "w:bz2"), {"dep": ">=2.1"}),
+    "deb": Sample(
+        "lib",
+        d.small_deb("lib", "1.0.0", more=f"Homepage: {HOME}\nPre-Depends: early\nDepends: dep (>= 2.1)\n"),
+        {"early": "", "dep": "(>= 2.1)"},
+        ("homepage",),
+    ),
+    "gem": Sample("lib", d.gem("lib", "1.0.0", **{"metadata.gz": GEM}), {"dep": ">= 2.1"}),
+    "go": Sample(
+        "example.com/lib",
+        d.module_zip("example.com/lib", "v1.0.0", mod=GO),
+        {"example.com/dep": "v1.1.0"},
+        (),
+    ),
+    "gradle": MAVEN,
+    "helm": Sample("lib", d.chart("lib", "1.0.0", CHART), {"dep": "2.1"}, ("summary", "homepage")),
+    "hexpm": Sample(
+        "lib", d.hex_package("lib", "1.0.0", requirements=HEX), {"dep": "~> 2.1"}, ("license", "homepage")
+    ),
+    "maven": MAVEN,
+    "npm": Sample("lib", d.tgz("lib", "1.0.0", dependencies={"dep": "^2.1"}, **MANIFEST), {"dep": "^2.1"}),
+    "nuget": Sample("lib", d.nupkg("lib", "1.0.0", more=NUSPEC), {"dep": "2.1"}, ("license", "homepage")),
+    "pakx": Sample("team/lib", d.bundle({"SKILL.md": SKILL}), {"team/dep": "^2.1"}, ("summary", "license")),
+    "php": Sample(
+        "acme/lib",
+        d.composer_package("acme/lib", "1.0.0", require={"acme/dep": "^2.1"}, **MANIFEST),
+        {"acme/dep": "^2.1"},
+    ),
+    "pypi": Sample("lib", packed({"lib-1.0.0/PKG-INFO": PKG_INFO}), {"dep": ">=2.1"}),
+    "rpm": Sample("lib", d.small_rpm("lib", "1.0.0", "Pads texts", **RPM), {"dep": ">= 2.1"}),
+    "terraform": Sample(
+        "modules/acme/lib/aws", packed(MODULE), {"acme/dep/aws": "2.1", "hashicorp/aws": "~> 5.0"}, ()
+    ),
+}
+WITHOUT_DEPENDENCIES = {"docker", "file"}  # an image contains what it needs, and a file has no manifest
+
+
+def page(client, repo, package, method="GET", **query):
+    return client.api(method, f"/repositories/{repo}/packages/{quote(package)}?{urlencode(query)}")
+
+
+def latest_of(client, repo, package):
+    whole = page(client, repo, package)
+    assert whole.status == 200, whole
+    return page(client, repo, package, version=whole.json()["latest"]).json()["versions"][0]
+
+
+def publish(kind, client, repo, sample):
+    if kind.name == "conan":
+        for name, data in ("conanfile.py", sample.data), ("conanmanifest.txt", b"1"):
+            published = client.repo("PUT", kind.url(repo, sample.package, "1.0.0", name), data)
+    elif sample.file:
+        published = client.repo("PUT", f"/{repo}/{sample.file}", sample.data)
+    else:
+        published = kind.publish_file(client, repo, sample.package, "1.0.0", sample.data)
+    assert published.status < 300, published
+
+
+def test_every_format_has_a_sample():
+    assert set(SAMPLES) | WITHOUT_DEPENDENCIES == set(KINDS)
+
+
+@pytest.mark.parametrize("kind", [KINDS[name] for name in SAMPLES], ids=str)
+def test_a_version_has_dependencies_licence_and_links(site, kind):
+    sample, repo = SAMPLES[kind.name], site.repository(kind)
+    publish(kind, site.admin, repo, sample)
+    version = latest_of(site.admin, repo, sample.package)
+    assert {one["name"]: one["versions"] for one in version["dependencies"]} == sample.dependencies
+    told = version | version.get("links", {})
+    assert {key: told.get(key) for key in sample.about} == {key: ABOUT[key] for key in sample.about}
+
+
+@pytest.mark.parametrize(
+    "manifest, told",
+    [
+        ({"homepage": "javascript:alert(1)", "bugs": {"url": HOME}}, {"links": {"issues": HOME}}),
+        ({"repository": {"type": "git", "url": f"git+{HOME}.git"}}, {"links": {"source": HOME}}),
+        ({"licenses": [{"type": "MIT", "url": HOME}, {"type": "ISC"}]}, {"license": "MIT, ISC"}),
+        ({"description": "x" + "ü" * 300}, {"summary": "x" + "ü" * 199 + "…"}),
+        ({"description": 7, "license": [], "repository": [[]], "homepage": None}, {}),
+    ],
+    ids=["script", "git", "licences", "long", "nonsense"],
+)
+def test_fields_as_publishers_write_them(site, manifest, told):
+    repo = site.repository(KINDS["npm"])
+    publish(KINDS["npm"], site.admin, repo, Sample("lib", d.tgz("lib", "1.0.0", **manifest), {}))
+    version = latest_of(site.admin, repo, "lib")
+    assert {key: version[key] for key in ("summary", "license", "links") if key in version} == told
+
+
+def with_versions(site, kind, *versions):
+    repo = site.repository(kind)
+    for version in versions:
+        assert kind.publish(site.admin, repo, kind.packages[0], version).status < 300
+    return repo, kind.packages[0]
+
+
+@pytest.mark.parametrize("kind", [kind for kind in d.FORMATS if kind.has_versions], ids=str)
+def test_page_list_and_search_agree_on_the_latest_and_a_version_can_be_deleted(site, kind):
+    # Versions of docker and conan have no order, and npm's client moves the tag "latest" to each upload.
+    ordered = kind.name not in ("docker", "conan", "npm")
+    repo, package = with_versions(site, kind, *(("1.10.0", "1.9.0") if ordered else ("1.9.0", "1.10.0")))
+    shown = page(site.admin, repo, package).json()
+    assert "1.10.0" in shown["latest"] and shown["title"] == package and "delete" in shown["actions"]
+    [listed] = site.admin.must("GET", f"/repositories/{repo}/packages")["items"]
+    [found] = site.admin.must("GET", f"/search/packages?q={kind.word(package)}&repo={repo}")["items"]
+    assert (
+        (listed["title"], listed["latest"]) == (found["name"], found["latest"]) == (package, shown["latest"])
+    )
+
+    assert page(site.admin, repo, package, "DELETE", version=shown["latest"]).status == 204
+    assert page(site.admin, repo, package, "DELETE", version=shown["latest"]).status == 404
+    assert "1.9.0" in page(site.admin, repo, package).json()["latest"]
+    assert kind.download(site.admin, repo, package, "1.10.0").status == 404
+    assert kind.download(site.admin, repo, package, "1.9.0").status == 200
+    wait_until("the index has one version", lambda: kind.versions(site.admin, repo, package) == {"1.9.0"})
+
+
+@pytest.mark.parametrize("kind", [KINDS[name] for name in ("cargo", "gem", "nuget", "pypi")], ids=str)
+def test_a_yanked_version_is_not_the_latest(site, kind):
+    repo, package = with_versions(site, kind, "1.0.0", "2.0.0")
+    assert "yank" in page(site.admin, repo, package).json()["actions"]
+    site.admin.must("POST", f"/{kind}/{repo}/{package}/2.0.0/yank", {"reason": "it crashes"})
+    shown = page(site.admin, repo, package).json()
+    assert shown["latest"] == "1.0.0" and shown["versions"][0]["reason"] == "it crashes"
+    site.admin.must("POST", f"/{kind}/{repo}/{package}/2.0.0/unyank")
+    assert page(site.admin, repo, package).json()["latest"] == "2.0.0"
+
+
+def test_a_package_in_two_repositories_is_one_result(site):
+    kind = KINDS["npm"]
+    old, new = site.repository(kind), site.repository(kind)
+    for repo, package, version in (
+        (old, "once", "1.0.0"), (old, "once", "1.1.0"), (new, "once", "2.0.0"), (new, "once", "3.0.0-rc.1"),
+        (new, "not-once", "1.0.0"),
+    ):  # fmt: skip
+        assert kind.publish(site.admin, repo, package, version).status < 300
+    found = site.admin.must("GET", "/search/packages?q=once")
+    assert [item["name"] for item in found["items"]] == ["once", "not-once"]
+    first = found["items"][0]
+    assert (first["latest"], first["repository"], sorted(first["repositories"])) == (
+        "2.0.0",
+        new,
+        sorted([old, new]),
+    )
+    assert found["type_counts"] == {"npm": 2} and found["repo_counts"] == {old: 1, new: 2}
+    [named] = site.admin.must("GET", "/search/packages?q=once@1.1.0")["items"]
+    assert (named["version"], named["repository"]) == ("1.1.0", old)

@@ -1,0 +1,49 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Cases for what the pages of packages and of access use."""
+
+import hashlib
+
+from cases_resources import no_right_on_it
+from suite import TIME, case
+
+
+@case("DELETE /repositories/:name/packages/*package", "204, 400, 404, permission on the repository")
+def _(s):
+    repo = s.repo()
+    s.upload(repo, "x/lib/1.0/lib-1.0.jar", b"t")
+    url = f"/repositories/{repo}/packages/lib"
+    s.expect((403, 404), "DELETE", url + "?version=1.0", as_=no_right_on_it(s, repo))
+    s.expect(400, "DELETE", url)
+    s.expect(204, "DELETE", url + "?version=1.0", None, "")
+    s.expect(404, "DELETE", url + "?version=1.0")
+
+
+@case("DELETE /repositories/:name/artifacts", "409 for a part of an image")
+@case("DELETE /repositories/:name/packages", "409 for a part of an image")
+def _(s):
+    repo, digest = s.name("repo"), hashlib.sha256(b"{}").hexdigest()
+    s.expect(200, "PUT", f"/repositories/{repo}", {"repo": {"type": "docker", "storage": "default"}})
+    url, head = (
+        f"/v2/{repo}/app/blobs/uploads/?digest=sha256:{digest}",
+        {"Authorization": "Bearer " + s.admin},
+    )
+    assert s.raw("repo", "POST", url, b"{}", head).status == 201
+    for route in "artifacts", "packages":
+        s.expect(409, "DELETE", f"/repositories/{repo}/{route}", {"path": f"app/_blobs/sha256/{digest}"})
+
+
+@case("GET /repositories/:name/access", "200, 404")
+def _(s):
+    role = {"name": str, "actions": [str], "everybody": bool, "user_count": int}
+    s.expect(200, "GET", f"/repositories/{s.repo()}/access", shape={"roles": [role], "hasMore": bool})
+    s.expect(404, "GET", "/repositories/nonexistent/access")
+
+
+@case("GET /search/packages", "200 with one result for two versions, 400")
+def _(s):
+    repo = s.repo()
+    for version in "1.0", "2.0":
+        s.upload(repo, f"x/lib/{version}/lib-{version}.jar", b"t")
+    item = {"name": "lib", "format": "file", "repository": repo, "latest": str, "updated": TIME}
+    s.expect(200, "GET", f"/search/packages?q=lib&repo={repo}", shape={"items": [item], "total": 1})
+    s.expect(400, "GET", "/search/packages")
