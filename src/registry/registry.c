@@ -79,6 +79,7 @@ void registry_free(struct registry *r)
     if (!r)
         return;
     r->closing = true;
+    refreshes_stop(r);
     flights_stop(r);
     for (unsigned i = 0; i < REPO_BUCKETS; i++)
         while (r->repos[i]) {

@@ -1,14 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """A proxy's cache looks after itself: quotas, eviction, refreshes in the background, and checks of tags."""
 
+import email.utils
 import json
 import os
 import threading
+import time
 
 import pytest
 
 from oci import OCI_MANIFEST, make_proxy, manifest, sha
 from pantera import Node, figure_of, wait_until
+from test_clock import Clock
 from upstream import Upstream
 
 SIZE = 100_000
@@ -252,6 +255,33 @@ def test_an_expired_index_is_served_while_it_is_refreshed(admin, up):
     wait_until("the new version", lambda: versions(admin, "grace") == ["1.0", "2.0"])
 
 
+@pytest.mark.long
+def test_the_default_grace_follows_the_lifetime(make_node, up, tmp_path):
+    """After 700 seconds only the index with the default lifetime of 10 minutes is within its grace period."""
+    clock = Clock(tmp_path)
+    admin = make_node(env=clock.env).admin()
+    publish(up, "1.0")
+    lifetimes = {"usual": {}, "later": {}, "short": {"ttl": "30s"}, "middle": {"ttl": "5m"}}
+    for name, metadata in lifetimes.items():
+        put_proxy(admin, name, up, "pypi-proxy", cache={"metadata": metadata})
+        assert versions(admin, name) == ["1.0"]
+    publish(up, "1.0", "2.0")
+
+    def count_after(seconds, name):
+        clock.set(f"+{seconds}")
+        wait_until("the node's clock", lambda: clock_of(admin) - time.time() > seconds - 5)
+        return len(versions(admin, name))
+
+    assert count_after(40, "short") == 2
+    assert count_after(700, "usual") == 1
+    assert count_after(700, "middle") == 2
+    assert count_after(1300, "later") == 2
+
+
+def clock_of(client):
+    return email.utils.parsedate_to_datetime(client.repo("GET", "/.ready").headers["Date"]).timestamp()
+
+
 def test_a_file_is_looked_up_in_a_current_index(admin, up):
     """A lock file can name a version that the expired index lacks."""
     put_proxy(admin, "locked", up, "pypi-proxy", cache={"metadata": {"ttl": "0s", "grace": "1h"}})
@@ -335,3 +365,22 @@ def test_an_image_is_whole_after_a_part_was_evicted(admin, up):
             lambda n=evictions: figure(admin, "evicted_bytes", "images") >= (n + 1) * SIZE,
         )
     assert up.count(f"v2/{layer}") == 2
+
+
+# --- stopping ---
+
+
+def test_a_node_stops_while_it_asks_upstream_in_the_background(make_node, up):
+    node = make_node(OFTEN)
+    admin = node.admin()
+    publish(up, "1.0")
+    put_proxy(admin, "py", up, "pypi-proxy", cache={"metadata": {"ttl": "0s", "grace": "1h"}})
+    put_proxy(admin, "files", up)
+    fetch(admin, "files", up, "abcdefgh")
+    assert versions(admin, "py") == ["1.0"]
+    up.gate = threading.Event()
+    assert versions(admin, "py") == ["1.0"]
+    put_proxy(admin, "files", up, quota=1, cache={"keep_vanished": True})
+    wait_until("a refresh and a check", lambda: up.count("tool/") == 2 and up.count("a") == 2)
+    assert node.stop(10) == 0
+    up.gate.set()

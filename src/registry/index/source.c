@@ -434,7 +434,22 @@ static struct source *source_new(struct worker *w, const struct repo *repo, cons
 
 static void on_refreshed(struct source *s, void *arg)
 {
+    *s->prev = s->next;
+    if (s->next)
+        s->next->prev = s->prev;
     source_free(s);
+}
+
+/* A loop that stops runs no more tasks, so no flight will wake these sources. */
+void refreshes_stop(struct registry *r)
+{
+    for (struct source *s = r->refreshes, *next; s; s = next) {
+        next = s->next;
+        if (s->chase) {
+            flight_leave(&s->chase->follower);
+            on_refreshed(s, NULL);
+        }
+    }
 }
 
 /* Opens the document once more, with a source that waits for upstream and outlives the request. */
@@ -446,6 +461,11 @@ static void refresh_begin(const struct source *expired, const struct repo *repo)
     struct document copy = document_copy(&s->arena, expired->document);
     s->document = arena_memdup(&s->arena, &copy, sizeof copy);
     s->background = true;
+    s->prev = &s->worker->registry->refreshes;
+    s->next = *s->prev;
+    if (s->next)
+        s->next->prev = &s->next;
+    *s->prev = s;
     open_proxy(s, repo);
 }
 

@@ -29,14 +29,15 @@ struct source {
     const struct document *document; /* outlives the source */
     char *data;
     struct source_chase *chase;
-    struct parts *parts;      /* parts.h; or NULL */
-    const char *path;         /* of a proxy's copy */
-    const char *only_remote;  /* the URL of the one remote to ask; NULL: all */
-    struct remote_urls *urls; /* NULL: each remote has the document at its url_path */
-    bool takes_expired;       /* a copy within its grace period will do */
-    bool background;          /* it only refreshes the copy */
-    bool reading;             /* source_read has been called */
-    unsigned evictions;       /* how often the copy was gone before it was read */
+    struct parts *parts;         /* parts.h; or NULL */
+    const char *path;            /* of a proxy's copy */
+    const char *only_remote;     /* the URL of the one remote to ask; NULL: all */
+    struct remote_urls *urls;    /* NULL: each remote has the document at its url_path */
+    bool takes_expired;          /* a copy within its grace period will do */
+    bool background;             /* it only refreshes the copy */
+    bool reading;                /* source_read has been called */
+    unsigned evictions;          /* how often the copy was gone before it was read */
+    struct source *next, **prev; /* in registry->refreshes */
     source_cb *done;
     void *arg;
 };

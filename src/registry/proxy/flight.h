@@ -86,6 +86,7 @@ void flight_leave(struct follower *f);
 
 void flights_start(struct registry *r);
 void flights_stop(struct registry *r);
+void refreshes_stop(struct registry *r); /* index/source.c; before flights_stop */
 unsigned flights_count(void);
 bool flight_is_running(int64_t repo_id, const char *path); /* in this process */
 
