@@ -98,6 +98,8 @@ void cli_say(const char *fmt, ...) PRINTF_LIKE(1, 2); /* to standard error, afte
 
 /* --- signing in: session.c --- */
 int cli_sign_in(struct cli *cli); /* by password, PANTERA_TOKEN or the stored session */
+/* The same, but without any credentials it asks a person for the password, as `pantera login` does. */
+int cli_sign_in_or_ask(struct cli *cli);
 int cli_session_keep(struct cli *cli, const json_t *answer); /* replaces the stored session */
 void cli_folders_make(struct cli *cli, const char *path);    /* those above `path`, with mode 0700 */
 /* Reads a password: with --pass-stdin a line of standard input, otherwise the environment variable

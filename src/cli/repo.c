@@ -30,49 +30,6 @@ int cli_repo_types(struct cli *cli, int argc, char **argv)
                 : cli_get(cli, "/repository-types", "types", NULL);
 }
 
-/* The configuration from --file ({"repo": {...}} or only the inner object), changed by the other
- * options. */
-static json_t *repo_of(const struct cli *cli, const char *type)
-{
-    const char *file = cli_option(cli, "file"), *storage = cli_option(cli, "storage");
-    const char *description = cli_option(cli, "description");
-    json_error_t at;
-    size_t i;
-    json_t *repo, *url, *members = cli_option_list(cli, "member"), *urls = cli_option_list(cli, "remote");
-    if (file) {
-        json_t *all = json_load_file(file, JSON_REJECT_DUPLICATES, &at);
-        if (!json_is_object(all))
-            cli_say("%s:%d: %s", file, at.line, all ? "expected an object" : at.text);
-        json_t *inner = json_object_get(all, "repo");
-        repo = json_is_object(all) ? json_incref(inner ? inner : all) : NULL;
-        json_decref(all);
-    } else {
-        repo = json_object();
-    }
-    if (repo) {
-        json_object_set_new(repo, "type", json_string(type));
-        if (storage || (!members && !json_object_get(repo, "storage") && !json_object_get(repo, "members")))
-            json_object_set_new(repo, "storage", json_string(storage ? storage : "default"));
-        if (description)
-            json_object_set_new(repo, "description", json_string(description));
-        if (members)
-            json_object_set(repo, "members", members);
-        if (urls)
-            json_object_set_new(repo, "remotes", json_array());
-        json_array_foreach (urls, i, url)
-            json_array_append_new(json_object_get(repo, "remotes"), json_pack("{s:O}", "url", url));
-    }
-    json_decref(members);
-    json_decref(urls);
-    return repo;
-}
-
-int cli_repo_create(struct cli *cli, int argc, char **argv)
-{
-    json_t *repo = repo_of(cli, argv[1]);
-    return repo ? cli_do(cli, "PUT", path_of(cli, argv[0]), json_pack("{s:o}", "repo", repo)) : CLI_USAGE;
-}
-
 int cli_repo_delete(struct cli *cli, int argc, char **argv)
 {
     return cli_do(cli, "DELETE", path_of(cli, argv[0]), NULL);

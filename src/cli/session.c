@@ -290,6 +290,19 @@ int cli_login(struct cli *cli, int argc, char **argv)
     return code;
 }
 
+int cli_sign_in_or_ask(struct cli *cli)
+{
+    const char *token = getenv("PANTERA_TOKEN"), *given_url = cli->url;
+    json_t *store = store_read(store_path(cli));
+    api_choose(cli, store);
+    bool has_session = json_object_get(json_object_get(store, "servers"), cli->url) != NULL;
+    json_decref(store);
+    cli->url = given_url;
+    if (has_session || cli->pass || (token && *token) || !(cli->pass_stdin || isatty(STDIN_FILENO)))
+        return cli_sign_in(cli);
+    return cli_login(cli, 0, NULL);
+}
+
 int cli_logout(struct cli *cli, int argc, char **argv)
 {
     const char *path = store_path(cli);

@@ -44,6 +44,7 @@ def test_an_upload_to_a_group_needs_the_right_on_the_member_and_lands_there(plac
     method, path, body, headers = kind.requests(place.admin, r.group, package, "2.0.0")[-1]
     refused = outsider.repo(method, path, body, headers)
     assert refused.status == 403 and r.target.encode() not in refused.body, refused
+    assert b"this token does not allow" in refused.body, refused
     assert kind.versions(place.admin, r.group, package) == {"1.0.0"}
 
 

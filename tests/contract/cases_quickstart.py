@@ -5,8 +5,8 @@ from pantera import PASSWORD
 from suite import case
 
 ONLY_NEW = {"If-None-Match": "*"}
-NOWHERE = "http://127.0.0.1:9"
-PRESET = {"format": "npm", "url": NOWHERE}
+UNUSED = "https://upstream.example"  # no request goes there
+PRESET = {"format": "npm", "url": UNUSED}
 
 
 def only_new(route, path_of, body_of):
@@ -44,7 +44,7 @@ def _(s):
 
 @case("POST /remotes/test", "404")
 def _(s):
-    s.expect(404, "POST", "/remotes/test", {"remotes": [{"url": NOWHERE}], "repository": "none"})
+    s.expect(404, "POST", "/remotes/test", {"remotes": [{"url": UNUSED}], "repository": "none"})
 
 
 @case("GET /quickstart", "200")
@@ -55,7 +55,8 @@ def _(s):
 @case("POST /quickstart", "200, 400, 409")
 def _(s):
     name = s.name("quick")
-    body = {"format": "npm", "name": name, "remotes": [{"url": NOWHERE}]}
+    locked = f"http://127.0.0.1:{s.target.clients[0].node.port}/locked"  # a node wants credentials
+    body = {"format": "npm", "name": name, "remotes": [{"url": locked}]}
     s.expect(400, "POST", "/quickstart", body)
     s.expect(200, "POST", "/quickstart", body | {"force": True},
              {"group": name, "hosted": f"{name}-hosted", "proxy": f"{name}-proxy", "created": [str]})
@@ -66,7 +67,7 @@ def _(s):
 def _(s):
     path = f"/presets/{s.name('preset')}"
     for bad in ({}, {"format": "npm"}, PRESET | {"format": "none"}, PRESET | {"token": "x"},
-                PRESET | {"url": "http://user:secret@127.0.0.1:9"}, PRESET | {"description": 5}):
+                PRESET | {"url": "http://user:secret@upstream.example"}, PRESET | {"description": 5}):
         s.expect(400, "PUT", path, bad)
     s.expect(200, "PUT", path, PRESET, "")
     s.expect(200, "DELETE", path)
@@ -75,7 +76,7 @@ def _(s):
 @case("GET /presets", "200")
 def _(s):
     name = s.name("preset")
-    s.expect(200, "PUT", f"/presets/{name}", {"format": "NPM", "url": f" {NOWHERE}/\n"})
+    s.expect(200, "PUT", f"/presets/{name}", {"format": "NPM", "url": f" {UNUSED}/\n"})
     assert PRESET | {"name": name} in s.expect(200, "GET", "/presets").json()["presets"]
     s.expect(200, "DELETE", f"/presets/{name}")
 

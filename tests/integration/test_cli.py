@@ -29,6 +29,7 @@ ELSEWHERE = {"setup": "test_setup.py", "explain": "test_setup.py",
              "repo relocate": "test_relocate.py", "webhook": "test_webhooks.py",
              "provider test": "test_ldap.py", "provider link": "test_ldap.py",
              "provider unlink": "test_ldap.py",
+             "repo quickstart": "test_quickstart.py", "preset": "test_quickstart.py",
              "cluster resize": "test_membership.py", "cluster recover": "test_restore.py",
              "cluster rotate-key": "test_rotate_key.py", "token rotate-key": "test_rotate_key.py"}
 driven = set()

@@ -1,0 +1,175 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera repo create`: creates a repository, or changes only the given keys of one that exists. */
+#include <string.h>
+#include <strings.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "src/cli/create/remotes.h"
+
+/* --- the keys that the user gives --- */
+
+/* `key` may name a member of an object: "cache.negative.ttl". Takes `value`. */
+static void key_set(struct arena *a, json_t *object, const char *key, json_t *value)
+{
+    for (const char *dot; (dot = strchr(key, '.')); key = dot + 1) {
+        const char *outer = arena_strndup(a, key, (size_t)(dot - key));
+        if (!json_is_object(json_object_get(object, outer)))
+            json_object_set_new(object, outer, json_object());
+        object = json_object_get(object, outer);
+    }
+    json_object_set_new(object, key, value);
+}
+
+/* --set KEY=VALUE, where VALUE is JSON or else a text, and --unset KEY, which becomes null. */
+static bool keys_set(struct cli *cli, json_t *repo)
+{
+    struct arena *a = &cli->arena;
+
+    for (unsigned i = 0; i < cli->option_count; i++) {
+        const char *name = cli->options[i].name, *text = cli->options[i].value, *equal = strchr(text, '=');
+        if (strcmp(name, "set") != 0 && strcmp(name, "unset") != 0)
+            continue;
+        bool sets = strcmp(name, "set") == 0;
+        if (!utf8_valid(text, strlen(text)) || !*text || equal == text || sets != (equal != NULL)) {
+            cli_say("expected --set KEY=VALUE or --unset KEY; `pantera repo types TYPE` lists the keys");
+            return false;
+        }
+        json_t *value = sets ? json_loads(equal + 1, JSON_DECODE_ANY, NULL) : json_null();
+        key_set(a, repo, arena_strndup(a, text, strcspn(text, "=")), value ? value : json_string(equal + 1));
+    }
+    return true;
+}
+
+/* The keys of --file ({"repo": {...}} or only the inner object), changed by the other options. NULL: the
+ * error was printed. */
+static json_t *keys_given(struct cli *cli, const char *type)
+{
+    static const char *const texts[][2] = { { "storage", "storage" },
+                                            { "description", "description" },
+                                            { "upload-to", "upload_to" } };
+    const char *file = cli_option(cli, "file");
+    json_t *all = file ? cli_file_object(cli, file) : json_in(&cli->arena, json_object());
+    json_t *repo = json_is_object(json_object_get(all, "repo")) ? json_object_get(all, "repo") : all,
+           *remotes;
+
+    if (!repo || !remotes_from_options(cli, &remotes))
+        return NULL;
+    json_object_set_new(repo, "type", json_string(type));
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (cli_option(cli, texts[i][0]))
+            json_object_set_new(repo, texts[i][1], json_string(cli_option(cli, texts[i][0])));
+    if (cli_option(cli, "member"))
+        json_object_set_new(repo, "members", cli_option_list(cli, "member"));
+    if (remotes)
+        json_object_set(repo, "remotes", remotes);
+    return keys_set(cli, repo) ? repo : NULL;
+}
+
+/* A whole configuration has no key to remove. */
+static void nulls_drop(json_t *object)
+{
+    const char *key;
+    json_t *value;
+    void *next;
+
+    json_object_foreach_safe (object, next, key, value)
+        if (json_is_null(value))
+            json_object_del(object, key);
+        else
+            nulls_drop(value);
+}
+
+/* --- upstreams --- */
+
+static bool url_same(const char *left, const char *right)
+{
+    size_t length = strlen(left) - text_has_suffix(left, "/");
+
+    return length == strlen(right) - text_has_suffix(right, "/") && strncmp(left, right, length) == 0;
+}
+
+/* The list of remotes is replaced as a whole. So a remote that is named again gets its other stored keys
+ * back, with the masks of its secrets, but no old credentials beside new ones. */
+static void remotes_complete(json_t *remotes, const json_t *stored)
+{
+    json_t *remote, *old, *value;
+    const char *key;
+    size_t i, k;
+
+    json_array_foreach (remotes, i, remote)
+        json_array_foreach (json_object_get(stored, "remotes"), k, old) {
+            if (!url_same(json_get_text(remote, "url"), json_get_text(old, "url")))
+                continue;
+            bool has_credentials = json_object_get(remote, "username") || json_object_get(remote, "token");
+            json_object_foreach (old, key, value)
+                if (!has_credentials || (strcmp(key, "username") != 0 && strcmp(key, "password") != 0 &&
+                                         strcmp(key, "token") != 0))
+                    json_object_set(remote, key, value);
+        }
+}
+
+/* Prints what is wrong, and takes the corrections that were verified. False: the server has not tested them,
+ * for example because the user may only change repositories. */
+static bool remotes_test(struct cli *cli, json_t *repo, const char *existing)
+{
+    json_t *remotes = json_object_get(repo, "remotes"), *result;
+    json_t *body = json_pack("{s:O, s:O?, s:s*}", "remotes", remotes, "type", json_object_get(repo, "type"),
+                             "repository", existing);
+    int status;
+    size_t i;
+    const json_t *report = json_in(&cli->arena, cli_call(cli, "POST", "/remotes/test", body, &status));
+
+    cli_warn(report);
+    json_array_foreach (json_object_get(report, "remotes"), i, result)
+        if (strcmp(json_get_text(result, "status"), "ok") == 0 &&
+            !url_same(json_get_text(result, "url"), json_get_text(json_array_get(remotes, i), "url")))
+            json_object_set(json_array_get(remotes, i), "url", json_object_get(result, "url"));
+    return status == 200;
+}
+
+/* --- the command --- */
+
+/* After a test, the warnings of saving would only repeat it. */
+static int save(struct cli *cli, struct cli_request request, json_t *repo, bool tested)
+{
+    json_t *body = json_pack("{s:O}", "repo", repo);
+
+    if (!tested && !request.header)
+        return cli_do(cli, request.method, request.path, body);
+    request.text = json_text(&cli->arena, body);
+    return cli_transfer(cli, request);
+}
+
+int cli_repo_create(struct cli *cli, int argc, char **argv)
+{
+    struct cli_request request = { .method = "PUT", .path = cli_path(cli, "repositories", argv[0], "") };
+    json_t *repo = keys_given(cli, argv[1]);
+    bool replaces = cli_option(cli, "replace") != NULL;
+    int status;
+
+    if (!repo)
+        return CLI_USAGE;
+    const json_t *stored =
+        json_object_get(json_in(&cli->arena, cli_call(cli, "GET", request.path, NULL, &status)), "repo");
+    if (!status)
+        return CLI_UNAVAILABLE;
+    if (stored && !replaces) {
+        if (strcasecmp(json_get_text(stored, "type"), argv[1]) != 0) {
+            cli_say("'%s' exists and is of type %s; --replace replaces its whole configuration", argv[0],
+                    json_get_text(stored, "type"));
+            return CLI_FAILED;
+        }
+        request.method = "PATCH";
+        if (cli_option(cli, "remote"))
+            remotes_complete(json_object_get(repo, "remotes"), stored);
+    } else {
+        request.header = replaces ? NULL : "If-None-Match: *";
+        nulls_drop(repo);
+        if (!json_object_get(repo, "storage") && !json_object_get(repo, "members"))
+            json_object_set_new(repo, "storage", json_string("default"));
+    }
+    bool tested = json_is_array(json_object_get(repo, "remotes")) && !cli_option(cli, "no-test") &&
+                  remotes_test(cli, repo, stored ? argv[0] : NULL);
+    return save(cli, request, repo, tested);
+}

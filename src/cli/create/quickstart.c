@@ -1,0 +1,156 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera repo quickstart` and `pantera preset`. The server creates the repositories; this file finds the
+ * upstream, and then runs `pantera setup`. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/format/upstream.h"
+#include "src/cli/create/remotes.h"
+
+/* --- the upstream --- */
+
+static bool proxy_exists(struct cli *cli, const char *name)
+{
+    int status;
+
+    json_decref(cli_call(cli, "GET", cli_path(cli, "repositories", name, "-proxy"), NULL, &status));
+    return status == 200;
+}
+
+static void presets_suggest(struct cli *cli, const char *format)
+{
+    int status;
+    const json_t *answer = json_in(&cli->arena, cli_call(cli, "GET", "/presets", NULL, &status)), *preset;
+    size_t i;
+
+    json_array_foreach (json_object_get(answer, "presets"), i, preset)
+        if (strcmp(json_get_text(preset, "format"), format) == 0)
+            cli_say("or use --preset '%s' for %s", json_get_text(preset, "name"),
+                    json_get_text(preset, "url"));
+}
+
+/* Adds the upstream that the local client uses. False: there is none; the error was printed. */
+static bool upstream_find(struct cli *cli, const struct format_upstream *upstream, json_t *body)
+{
+    json_t *remotes = upstream->command ? remotes_from_command(cli, upstream->command) : NULL;
+
+    if (remotes) {
+        cli_say("the upstream is %s, as in this machine's configuration",
+                json_get_text(json_array_get(remotes, 0), "url"));
+        json_object_set(body, "remotes", remotes);
+        return true;
+    }
+    if (upstream->command)
+        cli_say("this command prints no address here: %s", upstream->command);
+    cli_say("name the upstream with --remote URL");
+    presets_suggest(cli, upstream->format);
+    return false;
+}
+
+/* The body of POST /quickstart. NULL: the error was printed. */
+static json_t *request_of(struct cli *cli, const char *format)
+{
+    const struct format_upstream *upstream = format_upstream(format);
+    const char *name = cli_option(cli, "name"), *preset = cli_option(cli, "preset");
+    json_t *remotes, *body;
+
+    if (!remotes_from_options(cli, &remotes))
+        return NULL;
+    body = json_in(&cli->arena, json_pack("{s:s, s:s*, s:s*, s:s*, s:O*, s:b}", "format", format, "name",
+                                          name, "preset", preset, "storage", cli_option(cli, "storage"),
+                                          "remotes", remotes, "force", cli_option(cli, "force") != NULL));
+    if (!body) {
+        cli_say("the arguments must be UTF-8");
+        return NULL;
+    }
+    /* The server names the formats if it does not know this one. After a first run, the local client uses the
+     * group, so a second run must not ask it again. */
+    if (remotes || preset || !upstream || proxy_exists(cli, name ? name : format))
+        return body;
+    return upstream_find(cli, upstream, body) ? body : NULL;
+}
+
+/* --- afterwards --- */
+
+static void repositories_print(const json_t *answer)
+{
+    static const char *const kinds[][2] = { { "hosted", "keeps your own packages" },
+                                            { "proxy", "caches the upstream" },
+                                            { "group", "combines both, and takes uploads" } };
+    const json_t *created;
+    size_t k;
+
+    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+        const char *name = json_get_text(answer, kinds[i][0]), *done = "found";
+        json_array_foreach (json_object_get(answer, "created"), k, created)
+            if (json_equal(created, json_object_get(answer, kinds[i][0])))
+                done = "created";
+        printf("%s %s, which %s\n", done, name, kinds[i][1]);
+    }
+    fflush(stdout);
+}
+
+/* Runs `pantera setup` for --client, or for the format's usual client. */
+static int client_set_up(struct cli *cli, const char *group)
+{
+    struct arena *a = &cli->arena;
+    const char *client = cli_option(cli, "client");
+    int code;
+
+    if (!client) {
+        const json_t *setup =
+            json_in(a, cli_must(cli, "GET", cli_path(cli, "repositories", group, "/setup"), NULL, &code));
+        if (!setup)
+            return code;
+        client = json_get_text(json_array_get(json_object_get(setup, "clients"), 0), "name");
+    }
+    char *words[] = { arena_strdup(a, client), arena_strdup(a, group) };
+    return cli_setup(cli, 2, words);
+}
+
+int cli_repo_quickstart(struct cli *cli, int argc, char **argv)
+{
+    int code = cli_sign_in_or_ask(cli);
+    json_t *body = code ? NULL : request_of(cli, text_lower(&cli->arena, argv[0]));
+
+    if (!body)
+        return code ? code : CLI_USAGE;
+    const json_t *answer =
+        json_in(&cli->arena, cli_must(cli, "POST", "/quickstart", json_incref(body), &code));
+    if (!answer) {
+        if (code == CLI_FAILED)
+            cli_say("nothing was created; `pantera help repo` shows how to give another name, upstream or "
+                    "credentials");
+        return code;
+    }
+    cli_warn(answer);
+    if (cli->json) {
+        cli_print_json(answer);
+        return CLI_OK;
+    }
+    repositories_print(answer);
+    return cli_option(cli, "no-setup") ? CLI_OK : client_set_up(cli, json_get_text(answer, "group"));
+}
+
+/* --- presets --- */
+
+int cli_preset_list(struct cli *cli, int argc, char **argv)
+{
+    static const char *const columns[] = { "NAME:name", "FORMAT:format", "URL:url", "DESCRIPTION:description",
+                                           NULL };
+
+    return cli_get(cli, "/presets", "presets", columns);
+}
+
+int cli_preset_put(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "PUT", cli_path(cli, "presets", argv[0], ""),
+                  json_pack("{s:s, s:s, s:s*}", "format", argv[1], "url", argv[2], "description",
+                            cli_option(cli, "description")));
+}
+
+int cli_preset_delete(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", cli_path(cli, "presets", argv[0], ""), NULL);
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads upstreams from the command line, or asks a local package client which registry it uses. */
+#include "src/cli/create/remotes.h"
+
+#include <fcntl.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "pantera/base/buf.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+
+/* --- "https://user:password@host/path" --- */
+
+static json_t *decoded(struct arena *a, const char *text, size_t length)
+{
+    char *plain = arena_alloc(a, length + 1);
+    size_t size;
+
+    return percent_decode(text, length, plain, &size) ? json_text_foreign(plain, size)
+                                                      : json_text_foreign(text, length);
+}
+
+/* A new remote. Credentials in the URL become keys of their own, which the server stores encrypted. */
+static json_t *remote_of(struct arena *a, const char *url)
+{
+    const char *scheme_end = strstr(url, "://"), *start = scheme_end ? scheme_end + strlen("://") : url;
+    const char *at = memrchr(start, '@', strcspn(start, "/")),
+               *colon = at ? memchr(start, ':', (size_t)(at - start)) : NULL;
+    const char *bare = at ? arena_printf(a, "%.*s%s", (int)(start - url), url, at + 1) : url;
+    json_t *remote = json_pack("{s:o}", "url", json_text_foreign(bare, strlen(bare)));
+
+    if (at)
+        json_object_set_new(remote, "username", decoded(a, start, (size_t)((colon ? colon : at) - start)));
+    if (colon)
+        json_object_set_new(remote, "password", decoded(a, colon + 1, (size_t)(at - colon - 1)));
+    return remote;
+}
+
+/* --- options --- */
+
+static bool credentials_add(struct cli *cli, json_t *remotes)
+{
+    const char *user = cli_option(cli, "remote-user"), *secret;
+    bool has_token = cli_option(cli, "remote-token") != NULL;
+    json_t *remote = json_array_get(remotes, 0);
+
+    if (!user && !has_token)
+        return true;
+    if (json_array_size(remotes) != 1 || (user && has_token)) {
+        cli_say("give --remote-user or --remote-token, with exactly one --remote");
+        return false;
+    }
+    secret = user ? cli_password(cli, "Password at the upstream", "PANTERA_REMOTE_PASS", false)
+                  : cli_password(cli, "Token of the upstream", "PANTERA_REMOTE_TOKEN", false);
+    if (!secret)
+        return false;
+    if (user)
+        json_object_set_new(remote, "username", json_text_foreign(user, strlen(user)));
+    json_object_set_new(remote, user ? "password" : "token", json_text_foreign(secret, strlen(secret)));
+    return true;
+}
+
+bool remotes_from_options(struct cli *cli, json_t **ret)
+{
+    const json_t *urls = json_in(&cli->arena, cli_option_list(cli, "remote")), *url;
+    size_t i;
+
+    *ret = urls ? json_in(&cli->arena, json_array()) : NULL;
+    json_array_foreach (urls, i, url)
+        json_array_append_new(*ret, remote_of(&cli->arena, json_string_value(url)));
+    return credentials_add(cli, *ret);
+}
+
+/* --- a local client --- */
+
+/* Starts the command with its output on `fd`, and without input or error messages. */
+static bool shell_start(struct arena *a, const char *command, int fd, pid_t *ret_child)
+{
+    char *const arguments[] = { arena_strdup(a, "sh"), arena_strdup(a, "-c"), arena_strdup(a, command),
+                                NULL };
+    posix_spawn_file_actions_t files;
+
+    posix_spawn_file_actions_init(&files);
+    posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    posix_spawn_file_actions_adddup2(&files, fd, STDOUT_FILENO);
+    posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+    bool started = posix_spawn(ret_child, "/bin/sh", &files, NULL, arguments, environ) == 0;
+    posix_spawn_file_actions_destroy(&files);
+    return started;
+}
+
+/* The beginning of the command's output. "" if it fails, because error messages contain links to manuals. */
+static const char *shell_output(struct arena *a, const char *command)
+{
+    char piece[4096];
+    int ends[2], status = -1;
+    struct buf output;
+    pid_t child;
+
+    if (pipe2(ends, O_CLOEXEC))
+        return "";
+    bool started = shell_start(a, command, ends[1], &child);
+    close(ends[1]);
+    buf_init(&output, MIB(1));
+    for (ssize_t size; (size = read(ends[0], piece, sizeof piece)) > 0;)
+        (void)buf_add(&output, piece, (size_t)size);
+    close(ends[0]);
+    if (started)
+        (void)waitpid(child, &status, 0);
+    const char *text = !status && output.length ? arena_strndup(a, output.data, output.length) : "";
+    buf_free(&output);
+    return text;
+}
+
+json_t *remotes_from_command(struct cli *cli, const char *command)
+{
+    struct arena *a = &cli->arena;
+    const char *at = shell_output(a, command);
+
+    while ((at = strstr(at, "http")) && strncmp(at, "http://", 7) != 0 && strncmp(at, "https://", 8) != 0)
+        at++;
+    if (!at)
+        return NULL;
+    char *url = arena_strndup(a, at, strcspn(at, " \t\r\n\"'<>),|\x1b"));
+    if (text_has_suffix(url, "]") && !strchr(url, '['))
+        url[strlen(url) - 1] = '\0'; /* the end of a list, not of an IPv6 address */
+    /* Everybody who reads the proxy would use these personal credentials, so they need an explicit option. */
+    const json_t *remote = json_in(a, remote_of(a, url));
+    return json_in(a, json_pack("[{s:O}]", "url", json_object_get(remote, "url")));
+}

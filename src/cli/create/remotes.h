@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The upstreams of a new proxy, as the key "remotes" of its configuration. The results are the arena's. */
+#ifndef SRC_CLI_REMOTES_H
+#define SRC_CLI_REMOTES_H
+
+#include "src/cli/cli.h"
+
+/* Reads --remote, --remote-user and --remote-token. *ret is NULL without --remote. False: the error was
+ * printed. */
+bool remotes_from_options(struct cli *cli, json_t **ret);
+/* Runs the shell command, and takes the first URL that it prints, without its credentials. NULL: the command
+ * fails or prints no URL. */
+json_t *remotes_from_command(struct cli *cli, const char *command);
+
+#endif
