@@ -104,7 +104,7 @@ static void test_body(struct http_request *req, json_t *body)
     const char *type = api_string(body, "type", &bad), *name = api_string(body, "name", &bad);
     const char *password = api_string(body, "password", &bad);
     const json_t *config = json_object_get(body, "config");
-    struct provider p;
+    struct provider p = { .type = "" };
     struct why why = { "" };
     enum err e;
     if (bad || !type || (name ? !*name || strlen(name) > LIMIT_NAME : password != NULL))

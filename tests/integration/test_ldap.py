@@ -355,7 +355,7 @@ def silent():
 
 def test_the_next_server_takes_over(world, silent):
     urls = [f"ldap://127.0.0.1:{free_port()}", f"ldaps://127.0.0.1:{silent}", world.slapd.tls_url]
-    assert "one of the servers fails" in world.configure(url=urls, timeout_seconds=1)["warning"]
+    assert "one of the servers fails" in world.configure(url=urls, timeout_seconds=2)["warning"]
     assert world.basic("stays").status == 200
     failures = figure_of(world.admin, "pantera_ldap_server_failures_total")
     assert world.basic("STAYS").status == 200

@@ -201,12 +201,12 @@ static enum err server_visit(struct connection *c, directory_talk *talk, void *a
 enum err directory_visit(struct connection *c, directory_talk *talk, void *arg, struct why *why)
 {
     const struct directory *d = c->directory;
-    const struct directory_server *order[DIRECTORY_LIST];
+    const struct directory_server *order[DIRECTORY_LIST] = { NULL };
     unsigned front = 0, back = d->server_count;
     enum err e = fail(why, ERR_UNAVAILABLE, "'url' names no server");
     for (unsigned i = 0; i < d->server_count; i++)
         order[!c->steps && clock_mono_ms() < *shunned_of(&d->servers[i]) ? --back : front++] = &d->servers[i];
-    for (unsigned i = 0; i < d->server_count && e == ERR_UNAVAILABLE; i++) {
+    for (unsigned i = 0; i < DIRECTORY_LIST && order[i] && e == ERR_UNAVAILABLE; i++) {
         c->server = order[i];
         e = server_visit(c, talk, arg, why);
         if (c->steps) /* a test of other settings must not change how sign-ins run */

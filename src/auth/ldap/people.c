@@ -213,7 +213,7 @@ enum err people_visible(struct connection *c, struct why *why)
     struct finding f = { 0 };
     struct person again;
     enum err e = person_find(c, arena_printf(c->arena, "(%s=*)", d->name_attribute), 1, &f, why);
-    if (!e) /* a server may show ids but refuse to search by them */
+    if (!e && f.person.id) /* a server may show ids but refuse to search by them */
         e = person_by_id(c, f.person.id, &again, why);
     return e == ERR_NOT_FOUND || e == ERR_CONFLICT ? ERR_UPSTREAM : e;
 }

@@ -105,9 +105,8 @@ static inline void fx_worker_setup(struct loop *loop, void *arg)
     fx->listener = (struct http_listener_options){
         .host = "127.0.0.1", .on_request = fx_on_request, .on_refused = fx_on_refused, .context = w
     };
+    w->auth = auth_new(&(struct auth_options){ .loop = loop, .cluster = w->cluster, .reader = w->reader });
     if (fx->with_api) {
-        w->auth =
-            auth_new(&(struct auth_options){ .loop = loop, .cluster = w->cluster, .reader = w->reader });
         fx->listener.on_request = api_on_repository_request;
         fx->listener.on_refused = api_on_refused;
         fx->listener.error_form = api_repository_error;
