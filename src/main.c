@@ -608,5 +608,6 @@ int main(int argc, char **argv)
     }
     if ((replace_keys && !recover) || (prints_key && recover))
         return usage(stderr);
+    directory_prepare();
     return prints_key ? print_cluster_key(config_file) : run_server(config_file, recover, replace_keys);
 }

@@ -7,6 +7,7 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from itertools import count
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
@@ -394,6 +395,11 @@ def test_a_client_certificate(world, tmp_path):
         assert all(step["ok"] for step in world.steps(config))
     finally:
         strict.stop()
+
+
+def test_no_sasl_plugin_of_the_machine_is_loaded(world):
+    assert "warning" not in world.configure()
+    assert "/sasl2/" not in Path(f"/proc/{world.node.process.pid}/maps").read_text()
 
 
 # --- settings ---

@@ -10,6 +10,8 @@
 #include "pantera/auth/sso.h"
 #include "pantera/base/buf.h"
 
+void directory_prepare(void); /* call it before threads start */
+
 /* Tries the settings of `p` step by step, and changes nothing. Without `name` it stops before the search for
  * a user; without `password` it leaves out the bind as that user. `done` borrows `steps`, an array of
  * {"step", "ok", "detail"}. It may run inside the call, and does not run if the request has ended. */

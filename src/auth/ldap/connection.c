@@ -10,6 +10,7 @@
 #include <openldap.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -70,6 +71,13 @@ static int socket_connect(const struct addrinfo *address, unsigned timeout_s)
     close(fd);
     errno = error;
     return -1;
+}
+
+/* libldap would load all SASL plugins of the machine, which simple binds do not need. In the portable archive
+ * they would be built for another C library. */
+void directory_prepare(void)
+{
+    check(setenv("SASL_PATH", "/dev/null", 1) == 0);
 }
 
 /* The first call of libldap sets up its global state, without a lock. */
