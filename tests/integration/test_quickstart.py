@@ -2,6 +2,7 @@
 """`pantera repo quickstart`, presets, `pantera repo create` on what exists, and the test of an upstream."""
 
 import base64
+import gzip
 import json
 import os
 import pathlib
@@ -11,6 +12,7 @@ import subprocess
 
 import pytest
 
+from oci import OCI_MANIFEST, manifest, push_blob
 from pantera import PASSWORD, ROOT, USER, Node
 from test_cli import FAILED, USAGE, Cli
 from test_format_npm import document, tgz
@@ -314,3 +316,46 @@ def test_the_command_of_a_format_prints_the_registry_of_its_real_client(admin, t
         check=True,
     ).stdout
     assert re.search(r"https?://\S+", out)[0].startswith(CONFIGURED), out
+
+
+@pytest.mark.long
+def test_skopeo_pushes_a_layer_that_another_member_has_through_the_group(cli, admin, node):
+    cli("repo", "create", "base", "docker")
+    cli("repo", "create", "own", "docker")
+    cli(
+        "repo",
+        "create",
+        "images",
+        "docker-group",
+        "--member",
+        "base",
+        "--member",
+        "own",
+        "--upload-to",
+        "own",
+    )
+    settings = push_blob(admin, "base/app", b"{}") | {"mediaType": "application/vnd.oci.image.config.v1+json"}
+    image = manifest(settings, [push_blob(admin, "base/app", gzip.compress(b"layer"))])
+    assert admin.repo("PUT", "/v2/base/app/manifests/1", image, {"Content-Type": OCI_MANIFEST}).status == 201
+    registry, login = f"docker://127.0.0.1:{node.port}", f"{USER}:{PASSWORD}"
+    options = [
+        "--src-tls-verify=false",
+        "--dest-tls-verify=false",
+        "--src-creds",
+        login,
+        "--dest-creds",
+        login,
+    ]
+    subprocess.run(
+        [
+            "skopeo",
+            "--insecure-policy",
+            "copy",
+            *options,
+            f"{registry}/base/app:1",
+            f"{registry}/images/app:2",
+        ],
+        env=cli.environment({}),
+        check=True,
+    )
+    assert admin.repo("GET", "/v2/own/app/tags/list").json()["tags"] == ["2"]
