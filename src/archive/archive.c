@@ -3,7 +3,7 @@
  *
  *     compressed tar:  descriptor ─pread→ `packed`: decompresses ─→ `archive`: members
  *     all others:      descriptor ─pread→ `archive`: members
- *     compressed text: memory ─→ `packed`: decompresses ─→ buffer
+ *     compressed text: memory or descriptor ─→ `packed`: decompresses ─→ an input's window
  *
  * By itself, libarchive would remove up to 25 layers of compression before it reports the first
  * member. Therefore a separate reader decompresses a tar, and we check the limits for every
@@ -13,12 +13,15 @@
 #include <archive.h>
 #include <archive_entry.h>
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pantera/archive/stream.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/spool.h"
 #include "pantera/base/text.h"
 #include "src/archive/zip_name.h"
 
@@ -408,39 +411,62 @@ enum err archive_walk(int fd, unsigned kinds, const struct archive_limits *limit
 
 /* --- a compressed text --- */
 
-static enum err unpack_all(struct walk *w, struct buf *ret)
-{
-    const void *block = NULL;
-    size_t size;
-    enum err e;
+struct unpacker {
+    struct input_filter filter;
+    struct walk walk;
+};
 
-    while (!(e = unpack_block(w, &block, &size)) && size) {
-        if (buf_add(ret, block, size))
-            return fail(w->why, ERR_TOO_BIG, "unpacked, it is longer than %zu bytes", ret->limit);
-        budget_add_unpacked(size);
-    }
+static enum err unpacker_next(struct input_filter *f, const void **ret, size_t *ret_size)
+{
+    struct walk *w = &((struct unpacker *)f)->walk;
+    enum err e = unpack_block(w, ret, ret_size);
+
+    budget_add_unpacked(*ret_size);
     /* libarchive takes a broken gzip header for the end of the input. */
-    if (!e && archive_filter_bytes(w->packed, -1) == 0)
+    if (!e && !*ret_size && archive_filter_bytes(w->packed, -1) == 0)
         return fail(w->why, ERR_BAD_REQUEST, "the header of the compressed text is damaged");
-    return e ? e : buf_puts(ret, ""); /* even an empty text ends with a NUL */
+    return e;
+}
+
+static void unpacker_free(struct input_filter *f)
+{
+    archive_read_free(((struct unpacker *)f)->walk.packed);
+    free(f);
+}
+
+void archive_unpack_input(struct input *in)
+{
+    struct unpacker *u = calloc(1, sizeof *u);
+    const void *first;
+
+    check(u != NULL);
+    u->filter = (struct input_filter){ unpacker_next, unpacker_free };
+    in->filter = &u->filter;
+    struct walk *w = &u->walk;
+    w->fd = in->fd;
+    w->memory = in->data;
+    w->size = (int64_t)in->size;
+    w->limits = (struct archive_limits){ .unpacked_bytes = DEFAULT_UNPACKED, .ratio = DEFAULT_RATIO };
+    w->why = &in->why;
+    ssize_t n = input_next(w, &first);
+    int filter = n > 0 ? filter_of(first, (size_t)n) : 0;
+    in->err = n < 0    ? fail(w->why, ERR_IO, "a compressed text can't be read: %s", strerror(errno))
+              : filter ? open_packed(w, filter, w->why)
+                       : fail(w->why, ERR_BAD_REQUEST, "not packed with gzip, bzip2, xz or zstd");
 }
 
 enum err archive_unpack(const void *data, size_t size, struct buf *ret, struct why *why)
 {
-    struct walk w = { .memory = data,
-                      .size = (int64_t)size,
-                      .limits = { .unpacked_bytes = DEFAULT_UNPACKED, .ratio = DEFAULT_RATIO },
-                      .why = why };
-    int filter = filter_of(data, size);
+    struct input in;
+    enum err e = OK;
 
-    if (!filter)
-        return fail(why, ERR_BAD_REQUEST, "not packed with gzip, bzip2, xz or zstd");
     budget_begin(size);
-    enum err e = open_packed(&w, filter, why);
-    if (!e)
-        e = unpack_all(&w, ret);
-    archive_read_free(w.packed);
-    return budget_end(e, "the compressed text", why);
+    input_init(&in, data ? data : "", -1, size);
+    archive_unpack_input(&in);
+    spool_copy(NULL, ret, &in);
+    if (buf_err(ret))
+        e = fail(why, ERR_TOO_BIG, "unpacked, it is longer than %zu bytes", ret->limit);
+    return budget_end(input_end(&in, e, why), "the compressed text", why);
 }
 
 /* --- one member --- */

@@ -1,9 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/archive/stream.c: packs a text with zstd, in memory. */
+/* src/archive/stream.c: packs a text with zstd. */
+#include "pantera/archive/stream.h"
+
 #include <archive.h>
 #include <archive_entry.h>
+#include <stdlib.h>
 
 #include "pantera/archive.h"
+
+struct archive_packer {
+    struct archive *packed;
+    bool good;
+};
 
 static la_ssize_t on_write(struct archive *packed, void *arg, const void *data, size_t size)
 {
@@ -11,22 +19,43 @@ static la_ssize_t on_write(struct archive *packed, void *arg, const void *data, 
     return buf_add(arg, data, size) ? -1 : (la_ssize_t)size;
 }
 
-enum err archive_zstd(const void *data, size_t size, struct buf *ret)
+struct archive_packer *archive_packer_new(struct buf *ret)
 {
-    struct archive *packed = archive_write_new();
+    struct archive_packer *p = calloc(1, sizeof *p);
     struct archive_entry *entry = archive_entry_new();
 
-    check(packed != NULL && entry != NULL);
+    check(p != NULL && entry != NULL);
+    p->packed = archive_write_new();
+    check(p->packed != NULL);
     archive_entry_set_pathname(entry, "data");
     archive_entry_set_filetype(entry, AE_IFREG);
-    check(archive_write_set_format_raw(packed) == ARCHIVE_OK);
-    check(archive_write_add_filter_zstd(packed) == ARCHIVE_OK);
-    archive_write_set_bytes_per_block(packed, 0);
-    bool good = archive_write_open(packed, ret, NULL, on_write, NULL) == ARCHIVE_OK &&
-                archive_write_header(packed, entry) == ARCHIVE_OK &&
-                archive_write_data(packed, data, size) == (la_ssize_t)size &&
-                archive_write_close(packed) == ARCHIVE_OK;
+    check(archive_write_set_format_raw(p->packed) == ARCHIVE_OK);
+    check(archive_write_add_filter_zstd(p->packed) == ARCHIVE_OK);
+    archive_write_set_bytes_per_block(p->packed, 0);
+    p->good = archive_write_open(p->packed, ret, NULL, on_write, NULL) == ARCHIVE_OK &&
+              archive_write_header(p->packed, entry) == ARCHIVE_OK;
     archive_entry_free(entry);
-    archive_write_free(packed);
+    return p;
+}
+
+void archive_packer_add(struct archive_packer *p, const void *data, size_t size)
+{
+    p->good = p->good && archive_write_data(p->packed, data, size) == (la_ssize_t)size;
+}
+
+enum err archive_packer_end(struct archive_packer *p)
+{
+    bool good = p->good && archive_write_close(p->packed) == ARCHIVE_OK;
+
+    archive_write_free(p->packed);
+    free(p);
     return good ? OK : ERR_TOO_BIG;
+}
+
+enum err archive_zstd(const void *data, size_t size, struct buf *ret)
+{
+    struct archive_packer *p = archive_packer_new(ret);
+
+    archive_packer_add(p, data, size);
+    return archive_packer_end(p);
 }

@@ -7,10 +7,12 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "src/parse/span_first.h"
 
 struct reader {
     const char *at, *end;
-    unsigned depth;
+    char *mendable; /* the same text, if unpaired surrogates are to be replaced; or NULL */
+    unsigned depth, levels;
     bool object[SPAN_DEPTH]; /* per level: object or array */
 };
 
@@ -35,6 +37,14 @@ static int hex4(const char *s)
     return hex_decode(s, 4, two) ? two[0] << 8 | two[1] : -1;
 }
 
+/* `at` is after a surrogate that has no partner. A JSON parser may refuse it (RFC 8259 §8.2). */
+static bool mend_surrogate(struct reader *r)
+{
+    if (r->mendable)
+        memcpy(r->mendable + (r->at - r->mendable) - 4, "fffd", 4);
+    return r->mendable != NULL;
+}
+
 /* `at` is after the '\'. */
 static bool read_escape(struct reader *r)
 {
@@ -49,11 +59,17 @@ static bool read_escape(struct reader *r)
     r->at += 4;
     if (unit < 0xd800 || unit >= 0xe000)
         return true;
-    if (unit >= 0xdc00 || r->end - r->at < 6 || r->at[0] != '\\' || r->at[1] != 'u')
+    if (r->end - r->at < 2)
+        return false;
+    if (unit >= 0xdc00 || r->at[0] != '\\' || r->at[1] != 'u')
+        return mend_surrogate(r);
+    if (r->end - r->at < 6)
         return false;
     next = hex4(r->at + 2);
+    if (next < 0xdc00 || next >= 0xe000)
+        return mend_surrogate(r);
     r->at += 6;
-    return next >= 0xdc00 && next < 0xe000;
+    return true;
 }
 
 /* `at` is the opening quote. */
@@ -149,7 +165,7 @@ static bool read_open(struct reader *r, bool *ret_whole)
         r->at++;
         return true;
     }
-    if (r->depth == SPAN_DEPTH)
+    if (r->depth == r->levels)
         return false;
     r->object[r->depth++] = object;
     return object ? read_key(r) : r->at < r->end;
@@ -193,18 +209,38 @@ static bool read_value(struct reader *r, bool *ret_whole)
     }
 }
 
-bool span_read(const char *data, size_t size, struct span *ret)
+/* Leaves `object` as it is: clearing it would cost more than reading a short value. */
+static size_t read_first(const char *data, size_t size, unsigned levels, char *mendable)
 {
-    struct reader r = { .at = data, .end = data + size };
-    const char *from = r.at = skip_blanks(r.at, r.end);
+    struct reader r;
     bool over = false, whole;
 
+    r.at = data;
+    r.end = data + size;
+    r.mendable = mendable;
+    r.depth = 0;
+    r.levels = levels;
     while (!over) {
         if (r.at == r.end || !read_value(&r, &whole) || (whole && !read_after(&r, &over)))
-            return false;
+            return 0;
     }
-    *ret = (struct span){ from, (size_t)(r.at - from) };
-    return skip_blanks(r.at, r.end) == r.end;
+    return (size_t)(r.at - data);
+}
+
+size_t span_first(char *text, size_t size, unsigned levels, bool mend)
+{
+    return read_first(text, size, levels, mend ? text : NULL);
+}
+
+bool span_read(const char *data, size_t size, struct span *ret)
+{
+    const char *end = data + size, *from = skip_blanks(data, end);
+    size_t length = read_first(from, (size_t)(end - from), SPAN_DEPTH, NULL);
+
+    if (!length)
+        return false;
+    *ret = (struct span){ from, length };
+    return skip_blanks(from + length, end) == end;
 }
 
 /* --- walks over validated text --- */

@@ -166,8 +166,6 @@ static void put_places(struct buf *b)
 
 void registry_metrics(struct buf *b, bool names)
 {
-    uint64_t made;
-    size_t bytes;
 
     if (names)
         put_places(b);
@@ -180,13 +178,15 @@ void registry_metrics(struct buf *b, bool names)
                      "missing from its store.\n# TYPE pantera_store_missing_objects_total counter\n"
                      "pantera_store_missing_objects_total %llu\n",
                      (unsigned long long)objects_lost());
-    composed_figures(&made, &bytes);
+    struct composed_figures documents = composed_figures();
     (void)buf_printf(b,
                      "# HELP pantera_documents_made_total Indexes that were read and composed.\n"
                      "# TYPE pantera_documents_made_total counter\npantera_documents_made_total %llu\n"
                      "# HELP pantera_documents_kept_bytes Bytes of those that are kept in memory.\n"
-                     "# TYPE pantera_documents_kept_bytes gauge\npantera_documents_kept_bytes %zu\n",
-                     (unsigned long long)made, bytes);
+                     "# TYPE pantera_documents_kept_bytes gauge\npantera_documents_kept_bytes %zu\n"
+                     "# HELP pantera_documents_file_bytes Bytes of those that are kept in files.\n"
+                     "# TYPE pantera_documents_file_bytes gauge\npantera_documents_file_bytes %zu\n",
+                     (unsigned long long)documents.made, documents.bytes, documents.file_bytes);
 }
 
 /* --- for the replicated figures --- */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Content-Encoding, RFC 9110 §8.4: unpacks answers of upstreams that compress without being asked.
+/* Content-Encoding, RFC 9110 §8.4: unpacks compressed answers of upstreams, also if they were not asked for.
  * Input is decoded in pieces as it arrives. The receiver may pause; then the caller pushes the same
  * input again. decoder_whole detects a truncated answer. */
 #include <stdlib.h>
@@ -58,6 +58,11 @@ bool coding_is_the_files(const char *url, const char *content_type)
             return true;
     }
     return content_type && (strcasestr(content_type, "gzip") || strcasestr(content_type, "tgz"));
+}
+
+bool upstream_decodes(const char *url)
+{
+    return !coding_is_the_files(url, NULL);
 }
 
 /* --- decoding --- */

@@ -152,7 +152,7 @@ static void classify(struct upstream_private *p, int status)
     p->concealed = signin_conceals(p, p->bearer != NULL);
 }
 
-/* We ask for no encoding. An answer that has one is unpacked, or refused if it is unknown. */
+/* An answer that has an encoding is unpacked, or refused if the encoding is unknown. */
 static void encoding_read(struct upstream_private *p)
 {
     enum coding coding = CODING_NONE;

@@ -3,6 +3,7 @@
  * table has a row here: with the columns of its primary key that choose the bucket, or as UNCACHED. A change
  * of a table without a row invalidates all caches, which is slow but never wrong. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/gen.h"
@@ -84,6 +85,18 @@ static const char *text_of(sqlite3_value *value)
     return text ? text : "";
 }
 
+static void hold_folders(struct meta *m, int64_t repo_id, const char *path)
+{
+    char *folder = strdup(path);
+
+    check(folder != NULL);
+    for (char *slash; (slash = strrchr(folder, '/'));) {
+        *slash = 0;
+        gen_hold(&m->held, GEN_FOLDER, gen_artifact_hash(repo_id, folder));
+    }
+    free(folder);
+}
+
 static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter *change, int op)
 {
     uint64_t hash = 0;
@@ -99,6 +112,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         gen_hold(&m->held, w->kind, gen_block_hash(text_of(first), ""));
     }
     gen_hold(&m->held, w->kind, hash);
+    if (w->kind == GEN_ARTIFACT)
+        hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
     if (w->kind == GEN_COOLDOWN)
         gen_hold(&m->held, w->kind, gen_artifact_hash(sqlite3_value_int64(first), ""));
 }

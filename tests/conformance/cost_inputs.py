@@ -285,13 +285,13 @@ INPUTS = {
                     '"lib-1.0.#-0.conda":{"name":"lib","version":"1.0.#","timestamp":1}',
                     '{"packages.conda":{', ",", "}}"),
         too_large=lambda: conda_upload("1.0", license="x" * MIB),
-        index_limit=256, proxy={"cooldown": {"enabled": True}}),
+        index_limit=2048, proxy={"cooldown": {"enabled": True}}),
     "deb": Inputs(
         upload=lambda v, n: ("PUT", "/r/?suite=s",
                              small_deb("lib", v, more=f"Depends: {each(n, 'dependency-#', ', ')}\n"), {}),
         index=lambda n: deb_index(deb_packages(n)),
         too_large=lambda: ("PUT", "/r/?suite=s", small_deb("lib", "1", more=f"X: {'x' * MIB}\n"), {}),
-        index_limit=256, proxy=SIGNED),
+        index_limit=1024, proxy=SIGNED),
     "docker": Inputs(
         upload=lambda v, n: docker_upload(v, {f"key{i}": "x" for i in range(n)}),
         index=plain("v2/lib/tags/list?n=1000", '"1.0.#"', '{"name":"lib","tags":[', ",", "]}",
@@ -329,7 +329,7 @@ INPUTS = {
         upload=lambda v, n: npm_upload(v, dependencies={f"d{i}": "1" for i in range(n)}),
         index=plain("lib", '"1.0.#":{"dist":{"tarball":"/lib-1.0.#.tgz"}}', '{"versions":{', ",", "}}"),
         too_large=lambda: npm_upload("1.0.0", description="x" * 4 * MIB),
-        index_limit=64, dense=lambda: empty_objects('{"versions":{},"time":', "}")),
+        index_limit=1024, dense=lambda: empty_objects('{"versions":{},"time":', "}")),
     "nuget": Inputs(
         upload=lambda v, n: nuget_upload(
             v, f"""<dependencies>{each(n, '<dependency id="d#" version="1"/>')}</dependencies>"""),
@@ -357,7 +357,7 @@ INPUTS = {
         upload=lambda v, n: rpm_upload(v, [b"d%d" % i for i in range(n)]),
         index=lambda n: rpm_index(rpm_packages(n)),
         too_large=lambda: rpm_upload("1", [b""] * 1000001),
-        index_limit=256, proxy=SIGNED),
+        index_limit=1024, proxy=SIGNED),
     "terraform": Inputs(
         upload=lambda v, n: terraform_upload(v, bundle({"main.tf": "", **many_files(n)})),
         index=lambda n: terraform_index(

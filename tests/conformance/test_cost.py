@@ -177,9 +177,7 @@ def test_an_odd_upload_costs_little(hosted, case):
 @pytest.mark.parametrize("case", ODD_INDEXES)
 def test_an_odd_index_costs_little(proxy, upstream, case):
     name, index, statuses = ODD_INDEXES[case]
-    # With a cooldown, a proxy of conda offers no shards.
-    meter = proxy(name, cooldown={"enabled": False}) if name == "conda" else proxy(name)
-    assert_modest(read_index(meter, upstream, *index()), statuses)
+    assert_modest(read_index(proxy(name), upstream, *index()), statuses)
 
 
 def test_dense_records_of_conda_do_not_add_up(hosted):

@@ -26,6 +26,7 @@ enum gen_kind {
     GEN_COOLDOWN, /* gen_artifact_hash(repo, key)   blocks and decisions of a package; "": of any package */
     GEN_QUEUE,    /* the repository's id            packages that its indexes do not show yet */
     GEN_BLOCK,    /* gen_block_hash(kind, key)      blocks of a key; key "": of a whole kind */
+    GEN_FOLDER,   /* as GEN_ARTIFACT                any artifact below a folder, at any depth */
     GEN_KINDS
 };
 #define GEN_BUCKETS 4096

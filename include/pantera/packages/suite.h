@@ -121,6 +121,7 @@ struct suite_part {
     bool packed;
 };
 enum { SUITE_PARTS = 200 };
+#define SUITE_PART_MOST MIB(1024) /* as upstream sends it */
 struct suite_parts {
     struct suite_part list[SUITE_PARTS];
     unsigned count;
@@ -146,6 +147,7 @@ struct suite_entry {
 struct suite_joint {                /* static const */
     struct document_kind document;  /* { SUITE_JOINT(name) } */
     struct document_kind table;     /* { SUITE_TABLE(name) } */
+    struct document_kind blocks;    /* { SUITE_BLOCKS(name) } */
     struct document_kind empty;     /* { SUITE_EMPTY(name), .source = ... }: see suite_empty_get */
     const struct suite_kind *suite; /* `path`, `frame` and `render` */
     /* The suite whose root document is at `path`. */
@@ -157,7 +159,8 @@ struct suite_joint {                /* static const */
      * the document cannot be read, or it offers a wanted index in no form that we can read. */
     enum err (*parts)(const struct document_source *root, const char *path, const char *wanted,
                       struct arena *a, struct suite_parts *ret, struct why *why);
-    /* Reads the entry at *at and moves *at behind it. False: there is no further entry. */
+    /* Reads the entry at *at and moves *at behind it. False: there is no further entry. The text may be
+     * only a piece of the index: an entry that is cut off must reach to the end of the text. */
     bool (*next)(struct arena *a, const char *index, const char **at, struct suite_entry *ret);
     /* For an index without entries: adds a member's text to `ret`, which has that of earlier members.
      * Optional. UPSTREAM: the text cannot be read, and `ret` is unchanged. */
@@ -173,6 +176,12 @@ unsigned suite_joint_parts(const struct document_source *s, const struct documen
 enum err suite_joint_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer,
                              struct why *why);
+/* An upstream's index, prepared for suite_joint_compose. */
+#define SUITE_BLOCKS(its_name)                                                                               \
+    .name = (its_name), .limit = SUITE_PART_MOST, .streamed = true, .compose = suite_blocks_compose
+enum err suite_blocks_compose(const struct document_request *q, const struct document_source *sources,
+                              unsigned count, struct buf *ret, struct document_answer *answer,
+                              struct why *why);
 /* The member `undated` of the kind, if the indexes have no dates. */
 unsigned suite_joint_undated(const struct document_source *s, const struct document *d, struct arena *a,
                              struct document_date *ret, unsigned room);

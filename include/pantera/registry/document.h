@@ -20,7 +20,7 @@
 #ifndef PANTERA_DOCUMENT_H
 #define PANTERA_DOCUMENT_H
 
-#include "pantera/base/buf.h"
+#include "pantera/base/spool.h"
 #include "pantera/registry.h"
 
 /* Tells whether a hosted repository has a package. If so, groups do not ask upstream for the
@@ -71,6 +71,10 @@ struct policy_verdict_of policy_judge(const struct policy_view *v, const char *v
 /* For indexes without dates: refuses only versions that are already known to be blocked. The
  * others are checked when a client downloads them. Pure. */
 struct policy_verdict_of policy_known(const struct policy_view *v, const char *version);
+/* For indexes whose clients cache the entries of a package under a name that the server chooses. 0: the policy
+ * of a catalog allows every version of the package. Otherwise a number that changes with the rules and
+ * decisions about the package, and is the same on all nodes. Time alone does not change it. Pure. */
+uint64_t policy_fingerprint(const struct policy_view *v, const char *package);
 
 /* --- policy for container images, which have a tag and a digest --- */
 
@@ -138,8 +142,10 @@ enum { DOCUMENT_DATES = 64 }; /* for each source */
 struct document_source {
     const char *repo; /* the member's name */
     bool proxied;     /* bytes from upstream; false: from document_kind.source */
-    const char *data; /* never NULL */
+    const char *data; /* never NULL; "" if the bytes are in a file */
     size_t size;
+    bool in_file; /* only for kinds that are `streamed`: document_input reads both */
+    int fd;
     const char *content_type, *url;    /* of upstream's answer; `url`: after redirects */
     int64_t modified_ms;               /* Last-Modified of upstream's answer; 0: it had none */
     const struct policy_view *policy;  /* NULL: nothing can be blocked */
@@ -149,6 +155,11 @@ struct document_source {
     unsigned part_count;
     const struct document_kind *kind; /* of these bytes, which document_kind.instead may have chosen */
 };
+static inline void document_input(const struct document_source *s, struct input *ret)
+{
+    input_init(ret, s->in_file ? NULL : s->data, s->fd, s->size);
+}
+
 struct document_request {
     const struct document_kind *kind;
     const char *repo; /* the repository in the request's URL */
@@ -157,13 +168,15 @@ struct document_request {
     const char *variant;         /* document.variant */
     const struct signer *signer; /* the keys of `repo` (sign.h), if the kind is signed; or NULL */
     struct arena *arena;         /* for compose's own use */
+    /* `compose` may call spool_drain for its result, which then does not stay in memory; or NULL */
+    struct spool *spool;
 };
 /* A composed document can consist of several files that belong together, such as a signed text and the
  * indexes whose digests it contains. The document is their joined bytes; document.file chooses the one to
  * send. */
 struct document_file {
     const char *name, *content_type; /* static or the arena's */
-    size_t from, size;
+    size_t from, size;               /* `from` as spool_length counts */
 };
 /* Filled by compose; zeroed before. */
 struct document_answer {
@@ -178,6 +191,9 @@ struct document;
 struct document_kind { /* static const; one for each kind of index */
     const char *name;
     size_t limit; /* bytes of one source; TOO_BIG beyond */
+    /* The kind's functions read sources of upstreams with document_input, so large ones stay in their files.
+     * If the document is `composed`, its reader does the same. */
+    bool streamed;
     /* Clients that have its beginning ask for the rest, and check the whole: the ETag is the MD5 of the
      * content, Repr-Digest (RFC 9530) its SHA-256, and ranges are served. */
     bool resumed;
@@ -201,6 +217,9 @@ struct document_kind { /* static const; one for each kind of index */
     void (*source)(struct worker *w, const struct repo *repo, const char *path, const char *package,
                    void (*give)(enum err e, const struct why *why, const char *data, size_t size, void *arg),
                    void *arg);
+    /* For a costly `source`: a sum of generations (gen.h) that grows when its result changes. While the sum
+     * stays, a cached document needs no call of `source`. On the loop; or NULL. */
+    uint64_t (*generation)(struct arena *a, const struct repo *repo, const char *path);
     /* Merges the sources (at least one) without blocked versions into `ret`. NOT_FOUND: nothing is left.
      * ERR_UPSTREAM: a source cannot be parsed. Never leave it out silently: for a group with
      * `partial_indexes` the registry finds that source, warns, and calls again without it. */
@@ -253,7 +272,7 @@ struct document {
      * they get it while this node remembers it. */
     const char *file;
     package_owns *owns; /* NULL: the default, see package_owns */
-    bool composed;      /* `locate` reads the result of compose; false: upstream's bytes */
+    bool composed;      /* of a part, or an index for `locate`: the reader gets the result of compose */
     bool optional;      /* a part that the repository lacks is empty; false: it fails the whole source */
     bool per_remote;    /* as file_facts.next: it must come from the remote that gave the index before it */
     bool forever;       /* its bytes never change, so a cached copy is never revalidated */

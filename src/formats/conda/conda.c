@@ -48,9 +48,9 @@ static void package_get(struct http_request *req, const struct repo *repo, const
 /* What a channel says besides its records. Solvers do not use it, so a proxy passes it on unchanged. */
 static void extra_get(struct http_request *req, const struct repo *repo, const char *path)
 {
-    static const struct document_kind kind = { .name = "conda-extra",
-                                               .limit = CONDA_REPODATA_MOST,
-                                               .compose = document_pass };
+    static const struct document_kind kind = {
+        .name = "conda-extra", .limit = CONDA_REPODATA_MOST, .streamed = true, .compose = document_pass
+    };
     struct document d = { .kind = &kind,
                           .path = arena_printf(&req->arena, ".index/%s", path),
                           .url_path = percent_encode(&req->arena, path, true) };

@@ -40,6 +40,8 @@ enum err conda_record_read(struct span record, bool upload, struct conda_record 
 /* The same for a record in a shard. False: it has no valid name and version. */
 bool conda_record_unpack(struct cursor *c, struct conda_record *ret);
 
+extern const char *const conda_record_maps[]; /* the keys of the records in both forms; ends with NULL */
+
 /* package.c: describes an uploaded package. The entry of a release is a line `"FILE":RECORD,`. */
 extern const struct publish conda_publish;
 
@@ -51,7 +53,9 @@ extern const struct suite_kind conda_suite;
 #define CONDA_SHARD_SUFFIX ".msgpack.zst"
 #define CONDA_SHARD_LIST "repodata_shards" CONDA_SHARD_SUFFIX
 #define CONDA_LIST_MOST MIB(64)
-#define CONDA_REPODATA_MOST MIB(256)
+#define CONDA_SHARD_MOST MIB(128)
+#define CONDA_HOSTED_MOST MIB(256)    /* the records of one hosted subdir */
+#define CONDA_REPODATA_MOST MIB(2048) /* of an upstream, which is never in memory */
 const char *conda_shard_path(struct arena *a, const char *subdir, const char *sha256);
 
 /* sources.c: the indexes of a channel as sources of documents. Pure. */
@@ -62,6 +66,10 @@ const char *conda_folder_of(struct arena *a, const char *document_path);
 /* mamba ignores "no-cache": without max-age it uses its copy of an index for an hour. */
 #define CONDA_CACHE_CONTROL "no-cache, max-age=0"
 void conda_answer(struct document_answer *answer, const char *content_type); /* with that header */
+/* For document_kind.instead: the same document as `kind`, read from upstream's `file`. */
+struct document conda_other_form(const struct document *d, struct arena *a, const struct document_kind *kind,
+                                 const char *index, const char *file);
+#define CONDA_PACKED_REPODATA "repodata.json.zst"
 /* Members of the kind of such a document, so that the next two functions can read a hosted member. */
 #define CONDA_INDEX .hosted = suite_log_path, .parts = conda_index_parts
 unsigned conda_index_parts(const struct document_source *s, const struct document *d, struct arena *a,
@@ -93,8 +101,24 @@ struct shard_reader {
 };
 /* Reads the list of a hosted member or of an upstream. NOT_FOUND: the member has no such subdir. Pure. */
 enum err conda_shards_read(struct shard_reader *r, const struct document_source *s, struct why *why);
+/* Upstream's shard with the digest `hex`, in the folder `shards_url`. False: `hex` is no digest. */
+bool conda_shard_document(struct arena *a, const struct document_kind *kind, const char *folder,
+                          const char *shards_url, const char *hex, struct document *ret);
+/* A document that says where the shards of the list are. After an empty line it has the lines "PACKAGE_HASH
+ * <tab> DIGEST <tab> MEMBER" and "/MEMBER <tab> URL OF ITS SHARDS". On the loop. */
+struct document conda_shard_places(struct http_request *req, const struct repo *repo, const char *folder);
 /* The URL of a file in the folder `base`, which may lack its last slash. */
 const char *conda_url(struct arena *a, const char *base, const char *file);
+
+/* judged.c: shards without the builds that the policy refuses. */
+enum { CONDA_PACKAGE_HASH = 24 };
+void conda_package_hash(const char *package, char ret[CONDA_PACKAGE_HASH + 1]);
+/* The name of the package's shard in our list: `digest`, or an alias if the policy of `s` applies. Pure. */
+void conda_shard_name(const struct document_source *s, const char *package, const unsigned char digest[32],
+                      struct document_answer *answer, unsigned char ret[32]);
+/* Answers a GET of a shard. False: `name` is no alias, and nothing was sent. */
+bool conda_judged_shard_get(struct http_request *req, const struct repo *repo, const char *folder,
+                            const unsigned char name[32]);
 
 /* locate.c: finds the record of a proxy's file, for file_want. `passes`: conda_repodata_passes. Pure. */
 struct document conda_locate_index(struct arena *a, const char *folder, bool passes);

@@ -12,15 +12,13 @@
 #include <string.h>
 
 #include "pantera/archive.h"
-#include "pantera/base/budget.h"
-#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "src/formats/conda/conda.h"
 #include "src/formats/conda/msgpack.h"
+#include "src/formats/conda/text.h"
 
 static const struct document_kind shards_table, packed_table, plain_table;
 static const struct document_kind shard_kind = { .name = "conda-shard", .limit = CONDA_LIST_MOST };
-static const char *const record_maps[] = { "packages", "packages.conda", NULL };
 
 /* --- tables --- */
 
@@ -49,7 +47,7 @@ static enum err shards_tabulate(const struct document_source *s, struct arena *a
 {
     struct shard_lines lines = { .reader = { .each = shard_line, .arena = a } };
 
-    buf_init(&lines.text, CONDA_REPODATA_MOST);
+    buf_init(&lines.text, ret->limit);
     enum err e = conda_shards_read(&lines.reader, s, why);
     const char *shards = lines.reader.shards_base ? lines.reader.shards_base : "./shards/";
     url_line(ret, a, s, lines.reader.files_base);
@@ -59,14 +57,13 @@ static enum err shards_tabulate(const struct document_source *s, struct arena *a
     return e;
 }
 
-static void record_lines(struct span records, struct buf *ret)
+static void record_lines(struct span_stream *records, struct buf *ret, struct spool *spool)
 {
-    struct span_walk w = span_walk(records);
     struct conda_record r;
 
-    for (struct span file, record; !budget_spent() && span_next(&w, &file, &record);) {
+    for (struct span file; span_stream_key(records, &file);) {
         char hex[65] = "";
-        if (conda_record_read(record, false, &r, NULL))
+        if (conda_record_read(span_stream_value(records), false, &r, NULL))
             continue;
         if (r.digests.kinds == DIGEST_SHA256)
             hex_encode(r.digests.sha256, sizeof r.digests.sha256, hex);
@@ -74,39 +71,22 @@ static void record_lines(struct span records, struct buf *ret)
             hex_encode(r.digests.md5, sizeof r.digests.md5, hex);
         (void)buf_printf(ret, "%.*s\t%s\t%lld\t%lld\t%s\t%s\n", (int)file.size, file.at, hex,
                          (long long)r.size, (long long)r.released_ms, r.name, r.version);
+        spool_drain(spool, ret);
     }
 }
 
-static enum err repodata_tabulate(const struct document_source *s, const char *text, size_t size,
-                                  struct arena *a, struct buf *ret, struct why *why)
+static enum err repodata_tabulate(const struct document_request *q, const struct document_source *s,
+                                  struct buf *ret, struct why *why)
 {
-    struct span all;
+    struct repodata_reader r;
 
-    if (!span_read(text, size, &all) || !span_object(all))
-        return fail(why, ERR_UPSTREAM, "the repodata.json of '%.60s' is not a JSON object", s->repo);
-    struct span base = span_get(span_get(all, "info"), "base_url");
-    url_line(ret, a, s, base.at ? json_string_value(json_in(a, span_json(base))) : NULL);
+    repodata_open(&r, s);
+    url_line(ret, q->arena, s, repodata_base_url(&r, q->arena));
     (void)buf_puts(ret, "\n");
-    for (const char *const *map = record_maps; *map; map++)
-        record_lines(span_get(all, *map), ret);
-    return OK;
-}
-
-/* An index that is too large to be unpacked names no file. Clients can still read it, so their downloads must
- * not fail. */
-static enum err packed_tabulate(const struct document_source *s, struct arena *a, struct buf *ret,
-                                struct why *why)
-{
-    struct buf text;
-
-    buf_init(&text, CONDA_REPODATA_MOST);
-    enum err e = archive_unpack(s->data, s->size, &text, why);
-    if (!e)
-        e = repodata_tabulate(s, text.data, text.length, a, ret, why);
-    else if (buf_err(&text))
-        e = buf_puts(ret, "\n\n");
-    buf_free(&text);
-    return e;
+    for (const char *const *map = conda_record_maps; *map; map++)
+        if (repodata_find(&r, *map) && span_stream_enter(&r.json))
+            record_lines(&r.json, ret, q->spool);
+    return repodata_close(&r, OK, why);
 }
 
 static enum err table_compose(const struct document_request *q, const struct document_source *sources,
@@ -114,11 +94,8 @@ static enum err table_compose(const struct document_request *q, const struct doc
                               struct why *why)
 {
     (void)count, (void)answer;
-    if (sources->kind == &shards_table)
-        return shards_tabulate(sources, q->arena, ret, why);
-    if (sources->kind == &packed_table)
-        return packed_tabulate(sources, q->arena, ret, why);
-    return repodata_tabulate(sources, sources->data, sources->size, q->arena, ret, why);
+    return q->kind == &shards_table ? shards_tabulate(sources, q->arena, ret, why)
+                                    : repodata_tabulate(q, sources, ret, why);
 }
 
 /* --- the forms of the index. The variant is the name under which the proxy caches repodata.json --- */
@@ -126,10 +103,11 @@ static enum err table_compose(const struct document_request *q, const struct doc
 static struct document table_document(struct arena *a, const struct document_kind *kind, const char *folder,
                                       const char *variant)
 {
-    struct document d =
-        kind == &shards_table   ? conda_document(a, kind, folder, CONDA_SHARDS, CONDA_SHARD_LIST)
-        : kind == &packed_table ? conda_document(a, kind, folder, "repodata.json.zst", "repodata.json.zst")
-                                : conda_document(a, kind, folder, variant, "repodata.json");
+    struct document d = kind == &shards_table
+                            ? conda_document(a, kind, folder, CONDA_SHARDS, CONDA_SHARD_LIST)
+                        : kind == &packed_table
+                            ? conda_document(a, kind, folder, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA)
+                            : conda_document(a, kind, folder, variant, "repodata.json");
 
     d.variant = variant;
     d.composed = true;
@@ -146,12 +124,14 @@ static bool next_form(const struct document *d, struct arena *a, struct document
 static const struct document_kind shards_table = {
     .name = "conda-shards-table", .limit = CONDA_LIST_MOST, .compose = table_compose, .instead = next_form
 };
-static const struct document_kind packed_table = {
-    .name = "conda-packed-table", .limit = CONDA_REPODATA_MOST, .compose = table_compose, .instead = next_form
+static const struct document_kind packed_table = { .name = "conda-packed-table",
+                                                   .limit = CONDA_REPODATA_MOST,
+                                                   .streamed = true,
+                                                   .compose = table_compose,
+                                                   .instead = next_form };
+static const struct document_kind plain_table = {
+    .name = "conda-table", .limit = CONDA_REPODATA_MOST, .streamed = true, .compose = table_compose
 };
-static const struct document_kind plain_table = { .name = "conda-table",
-                                                  .limit = CONDA_REPODATA_MOST,
-                                                  .compose = table_compose };
 
 struct document conda_locate_index(struct arena *a, const char *folder, bool passes)
 {
@@ -174,20 +154,6 @@ static void facts_set(const struct conda_record *r, struct arena *a, struct file
     ret->released_ms = r->released_ms;
 }
 
-/* Moves the cursor from a map to the value of `key`. False: the map has no such key. */
-static bool map_enter(struct cursor *c, const char *key)
-{
-    struct msgpack_item map = msgpack_next(c);
-
-    for (uint32_t i = 0; map.type == MSGPACK_MAP && i < map.size && !c->bad; i++) {
-        struct msgpack_item name = msgpack_next(c);
-        if (msgpack_is(&name, key))
-            return true;
-        msgpack_skip(c);
-    }
-    return false;
-}
-
 static enum err shard_find(const struct document_source *shard, const struct file_want *want, struct arena *a,
                            struct file_facts *ret, struct why *why)
 {
@@ -195,12 +161,12 @@ static enum err shard_find(const struct document_source *shard, const struct fil
     struct buf text;
     bool found = false;
 
-    buf_init(&text, CONDA_REPODATA_MOST);
+    buf_init(&text, CONDA_SHARD_MOST);
     enum err e = archive_unpack(shard->data, shard->size, &text, why);
-    for (const char *const *map = record_maps; !e && !found && *map; map++) {
+    for (const char *const *map = conda_record_maps; !e && !found && *map; map++) {
         struct cursor c = cursor_of(text.data, text.length);
-        found =
-            map_enter(&c, *map) && map_enter(&c, path_file_name(want->path)) && conda_record_unpack(&c, &r);
+        found = msgpack_enter(&c, *map) && msgpack_enter(&c, path_file_name(want->path)) &&
+                conda_record_unpack(&c, &r);
     }
     buf_free(&text);
     if (found)
@@ -209,32 +175,34 @@ static enum err shard_find(const struct document_source *shard, const struct fil
 }
 
 /* A copy of what follows the key in its line, or NULL. */
-static char *table_find(const struct document_source *table, const char *key, struct arena *a)
+static char *table_find(struct input *table, const char *key, struct arena *a)
 {
-    const char *start = arena_printf(a, "\n%s\t", key);
-    const char *line = memmem(table->data, table->size, start, strlen(start));
+    size_t length = strlen(key);
 
-    return line ? arena_strndup(a, line + strlen(start), strcspn(line + strlen(start), "\n")) : NULL;
+    for (const char *line; (line = input_line(table));)
+        if (strncmp(line, key, length) == 0 && line[length] == '\t')
+            return arena_strdup(a, line + length + 1);
+    return NULL;
+}
+
+static const char *line_copy(struct input *table, struct arena *a)
+{
+    const char *line = input_line(table);
+
+    return line ? arena_strdup(a, line) : "";
 }
 
 /* The file's name suggests the shard. If that one lacks the file, only repodata.json can tell its package. */
-static void shard_choose(const struct document_source *table, const char *shards_url,
-                         const struct file_want *want, struct arena *a, struct file_facts *ret)
+static void shard_choose(struct input *table, const char *shards_url, const struct file_want *want,
+                         struct arena *a, struct file_facts *ret)
 {
     const char *folder = conda_folder_of(a, want->index->path);
     const char *hex = want->package ? table_find(table, want->package, a) : NULL;
     struct document *next = arena_alloc(a, 2 * sizeof *next);
-    struct digest_values digest = { .kinds = DIGEST_SHA256 };
     unsigned count = 0;
 
-    if (hex && strlen(hex) == 64 && hex_decode(hex, 64, digest.sha256))
-        next[count++] = (struct document){
-            .kind = &shard_kind,
-            .path = arena_printf(a, ".index/%s/shard/%s", folder, hex),
-            .url_path = arena_printf(a, "%s%s" CONDA_SHARD_SUFFIX, shards_url, hex),
-            .forever = true,
-            .expected = arena_memdup(a, &digest, sizeof digest),
-        };
+    if (hex && conda_shard_document(a, &shard_kind, folder, shards_url, hex, next))
+        count++;
     next[count++] = table_document(a, &packed_table, folder, want->index->variant);
     ret->next = next;
     ret->next_count = count;
@@ -263,19 +231,18 @@ enum err conda_locate(const struct document_source *index, const struct file_wan
                       struct file_facts *ret, struct why *why)
 {
     const char *file = path_file_name(want->path);
+    struct input table;
 
     if (want->index->kind == &shard_kind)
         return shard_find(index, want, a, ret, why);
-    const char *base = arena_strndup(a, index->data, strcspn(index->data, "\n"));
-    const char *second = index->data + strlen(base) + 1;
-    char *line = *second == '\n' ? table_find(index, file, a) : NULL;
+    document_input(index, &table);
+    const char *base = line_copy(&table, a), *shards_url = line_copy(&table, a);
+    char *line = *shards_url ? NULL : table_find(&table, file, a);
 
-    if (*second != '\n')
-        shard_choose(index, arena_strndup(a, second, strcspn(second, "\n")), want, a, ret);
+    if (*shards_url)
+        shard_choose(&table, shards_url, want, a, ret);
     else if (line)
         line_read(line, ret);
-    else
-        return not_listed(want, why);
     ret->url = *base ? conda_url(a, base, percent_encode(a, file, false)) : NULL;
-    return OK;
+    return input_end(&table, *shards_url || line ? OK : not_listed(want, why), why);
 }

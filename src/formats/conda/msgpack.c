@@ -20,6 +20,11 @@ void msgpack_map(struct buf *b, uint32_t count)
     number(b, 0xdf, count, 4);
 }
 
+void msgpack_array(struct buf *b, uint32_t count)
+{
+    number(b, 0xdd, count, 4);
+}
+
 void msgpack_text(struct buf *b, const char *text)
 {
     size_t size = strlen(text);
@@ -83,7 +88,7 @@ void msgpack_json(struct buf *b, const json_t *value, const char *const *hex)
     switch (json_typeof(value)) {
     case JSON_OBJECT: object(b, value, hex); break;
     case JSON_ARRAY:
-        number(b, 0xdd, json_array_size(value), 4);
+        msgpack_array(b, (uint32_t)json_array_size(value));
         json_array_foreach ((json_t *)value, i, item)
             msgpack_json(b, item, hex);
         break;
@@ -168,4 +173,17 @@ void msgpack_skip(struct cursor *c)
 bool msgpack_is(const struct msgpack_item *i, const char *text)
 {
     return i->type == MSGPACK_TEXT && i->size == strlen(text) && memcmp(i->data, text, i->size) == 0;
+}
+
+bool msgpack_enter(struct cursor *c, const char *key)
+{
+    struct msgpack_item map = msgpack_next(c);
+
+    for (uint32_t i = 0; map.type == MSGPACK_MAP && i < map.size && !c->bad; i++) {
+        struct msgpack_item name = msgpack_next(c);
+        if (msgpack_is(&name, key))
+            return true;
+        msgpack_skip(c);
+    }
+    return false;
 }

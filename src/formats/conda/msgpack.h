@@ -10,7 +10,8 @@
 
 /* --- writing --- */
 
-void msgpack_map(struct buf *b, uint32_t count); /* then `count` times a key and a value */
+void msgpack_map(struct buf *b, uint32_t count);   /* then `count` times a key and a value */
+void msgpack_array(struct buf *b, uint32_t count); /* then `count` values */
 void msgpack_text(struct buf *b, const char *text);
 void msgpack_bytes(struct buf *b, const void *data, size_t size); /* up to 255 */
 /* Any JSON value. `hex`: members of objects with these names are texts in hex, and become bytes;
@@ -30,5 +31,7 @@ struct msgpack_item {
 struct msgpack_item msgpack_next(struct cursor *c);
 void msgpack_skip(struct cursor *c); /* a whole value */
 bool msgpack_is(const struct msgpack_item *i, const char *text);
+/* Moves the cursor from a map to the value of `key`. False: the map has no such key. */
+bool msgpack_enter(struct cursor *c, const char *key);
 
 #endif

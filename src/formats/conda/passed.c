@@ -1,75 +1,49 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/conda/passed.c: upstream's repodata.json for a proxy that leaves nothing out. The bytes pass
  * unchanged, unless `base_url` (CEP 15) would send clients past the proxy for the packages. */
-#include <string.h>
-
-#include "pantera/archive.h"
 #include "pantera/base/text.h"
 #include "src/formats/conda/conda.h"
+#include "src/formats/conda/text.h"
 
-/* How much of a packed index is unpacked to look for base_url. Indexers write "info" first. */
-#define BEGINNING MIB(16)
-#define KEY "\"base_url\""
-
-/* Copies the object without base_url. Version 2 of repodata.json differs from version 1 only by that key. */
-static void copy_without_base(struct span object, bool top, struct buf *ret)
+/* Copies the object that was just entered, without the member `left_out` (or NULL). */
+static void object_copy(struct span_stream *json, const char *left_out, struct repodata_writer *w)
 {
-    struct span_walk w = span_walk(object);
-    const char *separator = "";
+    bool first = true;
 
-    (void)buf_puts(ret, "{");
-    for (struct span key, value; span_next(&w, &key, &value);) {
-        if (!top && span_is(key, "base_url"))
+    (void)buf_puts(w->text, "{");
+    for (struct span key; span_stream_key(json, &key);) {
+        struct span value = span_stream_value(json);
+        if (left_out && span_is(key, left_out))
             continue;
-        (void)buf_printf(ret, "%s\"%.*s\":", separator, (int)key.size, key.at);
-        separator = ",";
-        if (top && span_is(key, "info"))
-            copy_without_base(value, false, ret);
-        else if (top && span_is(key, "repodata_version"))
-            (void)buf_puts(ret, "1");
-        else
-            (void)buf_add(ret, value.at, value.size);
+        repodata_member(w, first, key, value);
+        first = false;
     }
-    (void)buf_puts(ret, "}");
+    (void)buf_puts(w->text, "}");
 }
 
-/* False: the text names no other server, so nothing was written. */
-static bool rewrite(const char *text, size_t size, struct buf *ret)
+/* Version 2 of repodata.json differs from version 1 only by base_url. */
+static enum err copy_without_base(const struct document_request *q, const struct document_source *s,
+                                  bool packed, struct buf *ret, struct why *why)
 {
-    struct span all;
+    struct repodata_reader r;
+    struct repodata_writer w;
+    bool first = true;
 
-    if (!memmem(text, size, KEY, strlen(KEY)) || !span_read(text, size, &all) ||
-        !span_get(span_get(all, "info"), "base_url").at)
-        return false;
-    copy_without_base(all, true, ret);
-    return true;
-}
-
-static bool begins_with_base(const struct document_source *s)
-{
-    struct buf text;
-    struct why why;
-
-    buf_init(&text, BEGINNING);
-    enum err e = archive_unpack(s->data, s->size, &text, &why);
-    bool found = (!e || e == ERR_TOO_BIG) && text.length && memmem(text.data, text.length, KEY, strlen(KEY));
-    buf_free(&text);
-    return found;
-}
-
-/* An index that is too large to be unpacked passes unchanged. */
-static bool rewrite_packed(const struct document_source *s, struct buf *ret)
-{
-    struct buf text, changed;
-    struct why why;
-
-    buf_init(&text, CONDA_REPODATA_MOST);
-    buf_init(&changed, CONDA_REPODATA_MOST);
-    bool done = begins_with_base(s) && !archive_unpack(s->data, s->size, &text, &why) &&
-                rewrite(text.data, text.length, &changed) && !archive_zstd(changed.data, changed.length, ret);
-    buf_free(&text);
-    buf_free(&changed);
-    return done;
+    repodata_open(&r, s);
+    repodata_begin(&w, packed, ret, q->spool);
+    (void)buf_puts(w.text, "{");
+    for (struct span key; repodata_next(&r, &key); first = false) {
+        bool info = span_is(key, "info"), version = span_is(key, "repodata_version");
+        repodata_member(&w, first, key, (struct span){ 0 });
+        if (span_stream_at_object(&r.json) && span_stream_enter(&r.json)) {
+            object_copy(&r.json, info ? "base_url" : NULL, &w);
+            continue;
+        }
+        struct span value = span_stream_value(&r.json);
+        (void)(version ? buf_puts(w.text, "1") : buf_add(w.text, value.at, value.size));
+    }
+    (void)buf_puts(w.text, "}");
+    return repodata_close(&r, repodata_end(&w), why);
 }
 
 static enum err passed_compose(const struct document_request *q, const struct document_source *sources,
@@ -77,14 +51,17 @@ static enum err passed_compose(const struct document_request *q, const struct do
                                struct why *why)
 {
     bool packed = text_has_suffix(q->path, ".zst");
+    struct repodata_reader r;
 
-    (void)count, (void)why;
+    repodata_open(&r, sources);
+    bool elsewhere = repodata_base_url(&r, q->arena) != NULL;
+    repodata_abandon(&r);
+    enum err e = elsewhere ? copy_without_base(q, sources, packed, ret, why)
+                           : document_pass(q, sources, count, ret, answer, why);
     conda_answer(answer, packed ? "application/zstd" : "application/json");
-    if (packed ? rewrite_packed(sources, ret) : rewrite(sources->data, sources->size, ret))
-        return OK;
-    return buf_add(ret, sources->data, sources->size);
+    return e;
 }
 
-const struct document_kind conda_passed_repodata = { .name = "conda-upstream",
-                                                     .limit = CONDA_REPODATA_MOST,
-                                                     .compose = passed_compose };
+const struct document_kind conda_passed_repodata = {
+    .name = "conda-upstream", .limit = CONDA_REPODATA_MOST, .streamed = true, .compose = passed_compose
+};

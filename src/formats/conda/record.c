@@ -14,6 +14,8 @@ enum { DEPTH_MOST = 32 }; /* some clients stop at 128 levels for the whole docum
 
 /* --- both forms --- */
 
+const char *const conda_record_maps[] = { "packages", "packages.conda", NULL };
+
 /* `indexed_timestamp` is when the channel got the package (CEP 47), so it counts before `timestamp`, which
  * the publisher chooses. Old records have seconds instead of milliseconds. */
 static int64_t release_date(int64_t indexed, int64_t built)

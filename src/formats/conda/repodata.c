@@ -3,21 +3,33 @@
  * somebody asks for it, and cached. A proxy passes upstream's on (passed.c), unless a policy applies. */
 #include <string.h>
 
-#include "pantera/archive.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
 #include "pantera/reply.h"
 #include "src/formats/conda/conda.h"
+#include "src/formats/conda/text.h"
+
+/* In a large channel some build outgrows the cooldown every minute. Such builds are added in batches. */
+enum { LARGE_RECORDS = 100000, LARGE_PERIOD_MS = 10 * 60 * 1000 };
+
+struct member {
+    const struct document_source *source;
+    struct buf lines;                /* hosted */
+    struct repodata_reader upstream; /* otherwise */
+};
 
 struct merge {
     const struct document_request *q;
     const char *rules; /* registry_name_rules */
     json_t *hosted;    /* conda_hosted_names */
-    json_t *owners;    /* by package: the number of the source whose records are used */
-    int source;
-    const struct document_source *from; /* that source */
+    json_t *owners;    /* by package: the number of the member whose records are used */
+    struct member *members;
+    int count, source;                  /* source: the number of the current member */
+    const struct document_source *from; /* its source */
     struct document_answer *answer;
-    struct buf packages, conda; /* records of .tar.bz2 and .conda files */
+    struct repodata_writer *out; /* NULL: only the owners are wanted */
+    bool first;                  /* the current map is still empty */
+    unsigned records;
 };
 
 /* All records of a package come from one member: clients would choose among all of them by version only, and
@@ -39,86 +51,108 @@ static void record_take(struct merge *m, struct span file, struct span record)
 {
     struct conda_record r;
 
-    if (conda_record_read(record, false, &r, NULL) || !is_taken(m, r.name) ||
+    if (conda_record_read(record, false, &r, NULL) || !is_taken(m, r.name) || !m->out ||
         !package_file_allowed(m->from, r.name, r.version, r.released_ms, m->answer))
         return;
-    bool old = file.size > 8 && memcmp(file.at + file.size - 8, ".tar.bz2", 8) == 0;
-    struct buf *b = old ? &m->packages : &m->conda;
-    (void)buf_printf(b, "%s\"%.*s\":", b->length ? ",\n" : "", (int)file.size, file.at);
-    (void)buf_add(b, record.at, record.size);
+    repodata_member(m->out, m->first, file, record);
+    m->first = false;
+    m->records++;
 }
 
-static void records_take(struct merge *m, struct span records)
+static void upstream_take(struct merge *m, struct repodata_reader *r, const char *map)
 {
-    struct span_walk w = span_walk(records);
-
-    for (struct span file, record; !budget_spent() && span_next(&w, &file, &record);)
-        record_take(m, file, record);
+    if (repodata_find(r, map) && span_stream_enter(&r->json))
+        for (struct span file; span_stream_key(&r->json, &file);)
+            record_take(m, file, span_stream_value(&r->json));
 }
 
-static enum err upstream_take(struct merge *m, struct why *why)
+static const char *map_of(struct span file)
 {
-    struct span all;
-
-    if (!span_read(m->from->data, m->from->size, &all) || !span_object(all))
-        return fail(why, ERR_UPSTREAM, "the repodata.json of '%.60s' is not a JSON object", m->from->repo);
-    records_take(m, span_get(all, "packages"));
-    records_take(m, span_get(all, "packages.conda"));
-    return OK;
+    return file.size > 8 && memcmp(file.at + file.size - 8, ".tar.bz2", 8) == 0 ? "packages"
+                                                                                : "packages.conda";
 }
 
 /* Lines `"FILE":RECORD,`. Each is checked alone, because earlier releases accepted unreadable records. */
-static enum err hosted_take(struct merge *m, struct why *why)
+static void hosted_take(struct merge *m, const char *line, const char *map)
 {
-    struct buf text;
-
-    buf_init(&text, CONDA_REPODATA_MOST);
-    enum err e = conda_hosted_read(m->from, m->q->arena, &text, why);
-    for (char *rest = text.data, *line; !e && !budget_spent() && (line = strsep(&rest, "\n")) && *line;) {
-        const char *colon = strchr(line, ':');
-        struct span record;
-        if (colon && span_read(colon + 1, strlen(colon + 1) - strlen(","), &record))
-            record_take(m, (struct span){ line + 1, (size_t)(colon - line) - 2 }, record);
+    for (const char *end; line && *line && !budget_spent(); line = end + (*end != 0)) {
+        end = strchrnul(line, '\n');
+        const char *colon = memchr(line, ':', (size_t)(end - line));
+        if (!colon || colon - line < 2 || end - colon < 2)
+            continue;
+        struct span file = { line + 1, (size_t)(colon - line) - 2 }, record;
+        if (strcmp(map_of(file), map) == 0 && span_read(colon + 1, (size_t)(end - colon) - 2, &record))
+            record_take(m, file, record);
     }
-    buf_free(&text);
-    return e;
+}
+
+static void member_take(struct merge *m, int number, const char *map)
+{
+    struct member *member = &m->members[number];
+
+    m->source = number;
+    m->from = member->source;
+    if (m->from->proxied)
+        upstream_take(m, &member->upstream, map);
+    else
+        hosted_take(m, member->lines.data, map);
 }
 
 /* Hosted members come first. NOT_FOUND: no member has the subdir. */
-static enum err members_take(struct merge *m, const struct document_source *sources, unsigned count,
+static enum err members_open(struct merge *m, const struct document_source *sources, unsigned count,
                              struct why *why)
 {
-    unsigned read = 0;
-
-    for (unsigned pass = 0; pass < 2; pass++)
-        for (m->source = 0; m->source < (int)count; m->source++) {
-            m->from = &sources[m->source];
-            if (m->from->proxied != (pass == 1))
-                continue;
-            enum err e = m->from->proxied ? upstream_take(m, why) : hosted_take(m, why);
-            if (e && e != ERR_NOT_FOUND)
-                return e;
-            read += !e;
+    m->members = arena_alloc(m->q->arena, count * sizeof *m->members);
+    for (const struct document_source *s = sources; s < sources + count; s++) {
+        struct member *member = &m->members[m->count];
+        if (s->proxied)
+            continue;
+        member->source = s;
+        buf_init(&member->lines, CONDA_HOSTED_MOST);
+        enum err e = conda_hosted_read(s, m->q->arena, &member->lines, why);
+        m->count += e != ERR_NOT_FOUND;
+        if (e && e != ERR_NOT_FOUND)
+            return e;
+    }
+    for (const struct document_source *s = sources; s < sources + count; s++)
+        if (s->proxied) {
+            m->members[m->count].source = s;
+            repodata_open(&m->members[m->count++].upstream, s);
         }
-    return read ? OK : ERR_NOT_FOUND;
+    return m->count ? OK : ERR_NOT_FOUND;
 }
 
-static enum err render(const char *folder, const struct buf *packages, const struct buf *conda, bool packed,
-                       struct buf *ret)
+static enum err members_close(struct merge *m, enum err e, struct why *why)
 {
-    struct buf all;
-
-    buf_init(&all, CONDA_REPODATA_MOST);
-    (void)buf_printf(&all, "{\"info\":{\"subdir\":\"%s\"},\"packages\":{", path_file_name(folder));
-    (void)buf_add(&all, packages->data, packages->length);
-    (void)buf_puts(&all, "},\n\"packages.conda\":{");
-    (void)buf_add(&all, conda->data, conda->length);
-    (void)buf_puts(&all, "},\n\"removed\":[],\"repodata_version\":1}\n");
-    enum err e = buf_err(packages) || buf_err(conda) ? ERR_TOO_BIG : buf_err(&all);
-    if (!e)
-        e = packed ? archive_zstd(all.data, all.length, ret) : buf_add(ret, all.data, all.length);
-    buf_free(&all);
+    for (struct member *member = m->members; m->count && member < m->members + m->count; member++)
+        if (member->source->proxied)
+            e = repodata_close(&member->upstream, e, why);
+        else
+            buf_free(&member->lines);
     return e;
+}
+
+/* Writes both maps. A package can be in either map of a member, so the names of all members but the last are
+ * read first. */
+static enum err render(struct merge *m, const char *folder, bool packed, struct buf *ret, struct spool *spool)
+{
+    struct repodata_writer out;
+
+    for (int i = 0; i < m->count - 1; i++)
+        for (const char *const *map = conda_record_maps; *map; map++)
+            member_take(m, i, *map);
+    repodata_begin(m->out = &out, packed, ret, spool);
+    (void)buf_printf(out.text, "{\"info\":{\"subdir\":\"%s\"},", path_file_name(folder));
+    for (const char *const *map = conda_record_maps; *map; map++) {
+        (void)buf_printf(out.text, "\"%s\":{", *map);
+        m->first = true;
+        for (int i = 0; i < m->count; i++)
+            member_take(m, i, *map);
+        (void)buf_puts(out.text, "},\n");
+    }
+    (void)buf_puts(out.text, "\"removed\":[],\"repodata_version\":1}\n");
+    m->out = NULL;
+    return repodata_end(&out);
 }
 
 static const char *content_type(bool packed)
@@ -136,25 +170,31 @@ static enum err repodata_compose(const struct document_request *q, const struct 
     };
     bool packed = strncmp(q->variant, "zst", 3) == 0;
 
-    buf_init(&m.packages, CONDA_REPODATA_MOST);
-    buf_init(&m.conda, CONDA_REPODATA_MOST);
     enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
     if (!e)
-        e = members_take(&m, sources, count, why);
-    if (!e && (e = render(conda_folder_of(q->arena, q->path), &m.packages, &m.conda, packed, ret)))
+        e = members_open(&m, sources, count, why);
+    if (!e && (e = render(&m, conda_folder_of(q->arena, q->path), packed, ret, q->spool)))
         fail(why, e, "the channel is too large for one document; use a client that reads shards");
+    if (m.records >= LARGE_RECORDS && answer->valid_until_ms)
+        answer->valid_until_ms += LARGE_PERIOD_MS - answer->valid_until_ms % LARGE_PERIOD_MS;
     conda_answer(answer, content_type(packed));
-    buf_free(&m.packages);
-    buf_free(&m.conda);
     json_decref(m.owners);
-    return e;
+    return members_close(&m, e, why);
 }
 
-static const struct document_kind repodata_kind = { .name = "conda-repodata",
-                                                    .limit = CONDA_REPODATA_MOST,
-                                                    CONDA_INDEX,
-                                                    .catalog = true,
-                                                    .compose = repodata_compose };
+#define REPODATA(its_name)                                                                                   \
+    .name = (its_name), .limit = CONDA_REPODATA_MOST, .streamed = true, CONDA_INDEX, .catalog = true,        \
+    .compose = repodata_compose
+
+static bool plain_instead(const struct document *d, struct arena *a, struct document *ret)
+{
+    static const struct document_kind kind = { REPODATA("conda-plain-repodata") };
+
+    *ret = conda_other_form(d, a, &kind, CONDA_RECORDS, "repodata.json");
+    return true;
+}
+
+static const struct document_kind repodata_kind = { REPODATA("conda-repodata"), .instead = plain_instead };
 
 struct asked {
     const char *subdir;
@@ -165,12 +205,12 @@ struct asked {
 static void empty_or_fail(struct http_request *req, enum err e, const struct why *why)
 {
     const struct asked *asked = req->context;
-    const struct buf none = { 0 };
+    struct merge none = { 0 };
     struct buf empty;
 
     buf_init(&empty, KIB(256));
     http_set_header(req, "Cache-Control", CONDA_CACHE_CONTROL);
-    if (e == ERR_NOT_FOUND && !render(asked->subdir, &none, &none, asked->packed, &empty))
+    if (e == ERR_NOT_FOUND && !render(&none, asked->subdir, asked->packed, &empty, NULL))
         http_reply(req, 200, content_type(asked->packed), arena_memdup(&req->arena, empty.data, empty.length),
                    empty.length);
     else
@@ -191,7 +231,7 @@ void conda_repodata_get(struct http_request *req, const struct repo *repo, const
     struct document d = conda_document(a, &conda_passed_repodata, folder, file, file);
 
     if (!conda_repodata_passes(req, repo)) {
-        d = conda_document(a, &repodata_kind, folder, CONDA_RECORDS, "repodata.json");
+        d = conda_document(a, &repodata_kind, folder, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA);
         d.variant = arena_printf(a, "%s\n%s", asked.packed ? "zst" : "json",
                                  registry_name_rules(worker_of(req)->registry, a, repo));
     }

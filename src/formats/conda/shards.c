@@ -101,7 +101,8 @@ struct merge {
     const char *rules; /* registry_name_rules */
     json_t *hosted;    /* conda_hosted_names */
     json_t *seen;
-    bool proxied;
+    const struct document_source *from;
+    struct document_answer *answer; /* NULL: `shards` gets the lines of conda_shard_places */
     uint32_t count;
     struct buf shards;
 };
@@ -110,14 +111,38 @@ struct merge {
 static void merge_each(struct shard_reader *r, const char *package, const unsigned char digest[32])
 {
     struct merge *m = container_of(r, struct merge, reader);
+    char hash[CONDA_PACKAGE_HASH + 1], hex[65];
+    unsigned char name[32];
 
     if (json_object_get(m->seen, package) ||
-        (m->proxied && !name_rules_allow(m->rules, package, json_object_get(m->hosted, package) != NULL)))
+        (m->from->proxied &&
+         !name_rules_allow(m->rules, package, json_object_get(m->hosted, package) != NULL)))
         return;
     json_object_set_new(m->seen, package, json_true());
-    msgpack_text(&m->shards, package);
-    msgpack_bytes(&m->shards, digest, 32);
     m->count++;
+    if (m->answer) {
+        conda_shard_name(m->from, package, digest, m->answer, name);
+        msgpack_text(&m->shards, package);
+        msgpack_bytes(&m->shards, name, sizeof name);
+    } else {
+        conda_package_hash(package, hash);
+        hex_encode(digest, 32, hex);
+        (void)buf_printf(&m->shards, "\n%s\t%s\t%s", hash, hex, m->from->repo);
+    }
+}
+
+static enum err member_merge(struct merge *m, const struct document_source *s, struct why *why)
+{
+    struct shard_reader *r = &m->reader;
+
+    m->from = s;
+    r->shards_base = NULL;
+    enum err e = conda_shards_read(r, s, why);
+    const char *folder = conda_url(r->arena, r->shards_base ? r->shards_base : "./shards/", "");
+    const char *url = s->url ? url_resolve(r->arena, s->url, *folder ? folder : "./") : "";
+    if (!m->answer)
+        (void)buf_printf(&m->shards, "\n/%s\t%.*s", s->repo, (int)strcspn(url, "\n"), url);
+    return e;
 }
 
 static enum err render(const struct merge *m, const char *subdir, struct buf *ret)
@@ -144,9 +169,20 @@ static enum err render(const struct merge *m, const char *subdir, struct buf *re
     return e;
 }
 
-/* The source of a member whose upstream has the subdir, but no shards. */
+/* The sources of a member whose upstream has the subdir, but no shards. */
 static const struct document_kind unsharded_kind = { .name = "conda-unsharded",
-                                                     .limit = CONDA_REPODATA_MOST };
+                                                     .limit = CONDA_REPODATA_MOST,
+                                                     .streamed = true };
+
+static bool plain_instead(const struct document *d, struct arena *a, struct document *ret)
+{
+    *ret = conda_other_form(d, a, &unsharded_kind, CONDA_RECORDS, "repodata.json");
+    return true;
+}
+
+static const struct document_kind packed_unsharded_kind = {
+    .name = "conda-packed-unsharded", .limit = CONDA_REPODATA_MOST, .streamed = true, .instead = plain_instead
+};
 
 /* Hosted members come first. NOT_FOUND: no member has the subdir, or one has no shards. Clients then read
  * repodata.json, which has all members. */
@@ -157,12 +193,12 @@ static enum err members_merge(struct merge *m, const struct document_source *sou
 
     for (unsigned pass = 0; pass < 2; pass++)
         for (const struct document_source *s = sources; s < sources + count; s++) {
-            if (s->kind == &unsharded_kind)
+            if (s->kind == &unsharded_kind || s->kind == &packed_unsharded_kind)
                 return fail(why, ERR_NOT_FOUND,
                             "'%.60s', a member, has no shards, so clients read repodata.json", s->repo);
-            if ((m->proxied = s->proxied) != (pass == 1))
+            if (s->proxied != (pass == 1))
                 continue;
-            enum err e = conda_shards_read(&m->reader, s, why);
+            enum err e = member_merge(m, s, why);
             if (e && e != ERR_NOT_FOUND)
                 return e;
             read += !e;
@@ -170,19 +206,24 @@ static enum err members_merge(struct merge *m, const struct document_source *sou
     return read ? OK : ERR_NOT_FOUND;
 }
 
+static const struct document_kind places_kind;
+
 /* The variant: registry_name_rules. */
 static enum err list_compose(const struct document_request *q, const struct document_source *sources,
                              unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
     struct merge m = { .reader = { .each = merge_each, .arena = q->arena },
                        .rules = q->variant,
-                       .seen = json_object() };
+                       .seen = json_object(),
+                       .answer = q->kind == &places_kind ? NULL : answer };
 
     buf_init(&m.shards, CONDA_LIST_MOST);
     enum err e = conda_hosted_names(sources, count, q->arena, &m.hosted, why);
     if (!e)
         e = members_merge(&m, sources, count, why);
-    if (!e)
+    if (!e && !m.answer)
+        e = buf_err(&m.shards) ? ERR_TOO_BIG : buf_add(ret, m.shards.data, m.shards.length);
+    else if (!e)
         e = render(&m, path_file_name(conda_folder_of(q->arena, q->path)), ret);
     buf_free(&m.shards);
     json_decref(m.seen);
@@ -192,18 +233,23 @@ static enum err list_compose(const struct document_request *q, const struct docu
 
 static bool repodata_instead(const struct document *d, struct arena *a, struct document *ret)
 {
-    *ret = conda_document(a, &unsharded_kind, conda_folder_of(a, d->path), CONDA_RECORDS, "repodata.json");
+    *ret = conda_other_form(d, a, &packed_unsharded_kind, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA);
     return true;
 }
 
-static const struct document_kind list_kind = {
-    .name = "conda-shards", .limit = CONDA_LIST_MOST, CONDA_INDEX, .compose = list_compose
-};
-static const struct document_kind group_list_kind = { .name = "conda-group-shards",
-                                                      .limit = CONDA_LIST_MOST,
-                                                      CONDA_INDEX,
-                                                      .compose = list_compose,
+#define LIST(its_name) .name = (its_name), .limit = CONDA_LIST_MOST, CONDA_INDEX, .compose = list_compose
+static const struct document_kind list_kind = { LIST("conda-shards"), .catalog = true };
+static const struct document_kind group_list_kind = { LIST("conda-group-shards"), .catalog = true,
                                                       .instead = repodata_instead };
+static const struct document_kind places_kind = { LIST("conda-shard-places") };
+
+struct document conda_shard_places(struct http_request *req, const struct repo *repo, const char *folder)
+{
+    struct document d = conda_document(&req->arena, &places_kind, folder, CONDA_SHARDS, CONDA_SHARD_LIST);
+
+    d.variant = registry_name_rules(worker_of(req)->registry, &req->arena, repo);
+    return d;
+}
 
 void conda_shards_get(struct http_request *req, const struct repo *repo, const char *folder)
 {
@@ -211,13 +257,6 @@ void conda_shards_get(struct http_request *req, const struct repo *repo, const c
     struct document d = conda_document(a, repository_kind(repo) == REPO_GROUP ? &group_list_kind : &list_kind,
                                        folder, CONDA_SHARDS, CONDA_SHARD_LIST);
 
-    /* A shard without the blocked versions would have another digest, so the list would need every shard. */
-    if (registry_judges(worker_of(req), repo, NULL, NULL)) {
-        reply_fail_text(req, ERR_NOT_FOUND,
-                        "a block or a cooldown applies to '%.60s', so its clients read repodata.json",
-                        repo->name);
-        return;
-    }
     d.variant = registry_name_rules(worker_of(req)->registry, a, repo);
     registry_document(req, repo, &d, reply_fail);
 }
@@ -227,6 +266,21 @@ void conda_shards_get(struct http_request *req, const struct repo *repo, const c
 const char *conda_url(struct arena *a, const char *base, const char *file)
 {
     return arena_printf(a, "%s%s%s", base, !*base || base[strlen(base) - 1] == '/' ? "" : "/", file);
+}
+
+bool conda_shard_document(struct arena *a, const struct document_kind *kind, const char *folder,
+                          const char *shards_url, const char *hex, struct document *ret)
+{
+    struct digest_values digest = { .kinds = DIGEST_SHA256 };
+
+    if (strlen(hex) != 64 || !hex_decode(hex, 64, digest.sha256))
+        return false;
+    *ret = (struct document){ .kind = kind,
+                              .path = arena_printf(a, ".index/%s/shard/%s", folder, hex),
+                              .url_path = arena_printf(a, "%s%s" CONDA_SHARD_SUFFIX, shards_url, hex),
+                              .forever = true,
+                              .expected = arena_memdup(a, &digest, sizeof digest) };
+    return true;
 }
 
 /* Upstream's list says where the shards are, perhaps on another server. */
@@ -255,6 +309,8 @@ void conda_shard_get(struct http_request *req, const struct repo *repo, const ch
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", file);
         return;
     }
+    if (conda_judged_shard_get(req, repo, folder, want.expected.sha256))
+        return;
     http_set_header(req, "Cache-Control", "public, max-age=31536000, immutable");
     registry_file(req, repo, &want, reply_fail);
 }

@@ -21,6 +21,15 @@ struct document conda_document(struct arena *a, const struct document_kind *kind
                               .url_path = percent_encode(a, arena_printf(a, "%s/%s", folder, file), true) };
 }
 
+struct document conda_other_form(const struct document *d, struct arena *a, const struct document_kind *kind,
+                                 const char *index, const char *file)
+{
+    struct document other = conda_document(a, kind, conda_folder_of(a, d->path), index, file);
+
+    other.variant = d->variant;
+    return other;
+}
+
 const char *conda_folder_of(struct arena *a, const char *document_path)
 {
     const char *folder = document_path + strlen(INDEXES);
@@ -48,11 +57,12 @@ static struct document index_part(struct arena *a, const char *subdir, const cha
 unsigned conda_index_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
 {
+    const char *index = text_has_suffix(d->path, "/" CONDA_SHARDS) ? CONDA_SHARDS : CONDA_RECORDS;
     unsigned count = 0;
 
     if (s->proxied)
         return 0;
-    ret[count++] = index_part(a, conda_folder_of(a, d->path), path_file_name(d->path));
+    ret[count++] = index_part(a, conda_folder_of(a, d->path), index);
     for (const char **subdir = suites_with(s, CONDA_SHARDS, a); *subdir && count < room; subdir++)
         ret[count++] = index_part(a, *subdir, CONDA_SHARDS);
     return count;

@@ -76,6 +76,7 @@ const struct document_kind maven_metadata_kind = {
     .name = "maven-metadata",
     .limit = MAVEN_METADATA_LIMIT,
     .source = maven_rows,
+    .generation = maven_rows_generation,
     .compose = metadata_compose,
     .undated = maven_undated,
 };

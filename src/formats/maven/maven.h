@@ -36,6 +36,7 @@ void maven_document_get(struct http_request *req, const struct repo *repo, const
 typedef void maven_give(enum err e, const struct why *why, const char *data, size_t size, void *arg);
 void maven_rows(struct worker *w, const struct repo *repo, const char *path, const char *package,
                 maven_give *give, void *arg);
+uint64_t maven_rows_generation(struct arena *a, const struct repo *repo, const char *path);
 /* struct document's `owns` */
 bool maven_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package);
 /* The path of the document about a group's plugins. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/maven/rows.c: computes maven-metadata.xml of a hosted repository from the folder's
- * rows at each request. There is no stored document in which two deploys could overwrite each
+ * rows whenever they have changed. There is no stored document in which two deploys could overwrite each
  * other, and no value depends on the clock. It works in steps, so that a folder with ten thousand
  * versions does not block other requests. */
 #include <ctype.h>
@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/gen.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/stage.h"
@@ -247,4 +248,13 @@ void maven_rows(struct worker *w, const struct repo *repo, const char *path, con
     if (r->snapshot)
         r->artifact = path_file_name(maven_parent(&r->arena, p.folder));
     registry_load(w, repo, maven_plugins_path(&r->arena, p.folder), MAVEN_METADATA_LIMIT, on_plugins, r);
+}
+
+uint64_t maven_rows_generation(struct arena *a, const struct repo *repo, const char *path)
+{
+    struct maven_path p;
+
+    maven_path_parse(a, arena_strdup(a, path), &p);
+    return gen_get(GEN_FOLDER, gen_artifact_hash(repo->id, p.folder)) +
+           gen_get(GEN_ARTIFACT, gen_artifact_hash(repo->id, maven_plugins_path(a, p.folder)));
 }

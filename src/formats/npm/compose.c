@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/npm/compose.c: merges documents. For each version, tag and time the first source that
  * has it wins (hosted members come first). Tarball URLs are replaced by URLs of this repository, so
- * that downloads pass its policy. All other text is copied unparsed, because a document can have
- * tens of megabytes. */
+ * that downloads pass its policy. All other text is copied unparsed.
+ *
+ * A document can have a hundred megabytes, and its times come after its versions. So a first pass notes where
+ * each version is, and the allowed ones are then read again and written one by one. */
 #include "src/formats/npm/compose.h"
 
 #include <jansson.h>
@@ -13,27 +15,31 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/parse/span.h"
+#include "pantera/parse/span_stream.h"
 #include "src/formats/npm/doc.h"
 #include "src/formats/npm/names.h"
 
-struct text {                         /* the parsed text of a source */
-    struct span doc;                  /* an object with "versions", or empty */
-    struct span versions, time, tags; /* members of `doc` */
-    char *mended;                     /* a copy with mended surrogates, or NULL */
+struct text { /* a source, and what the first pass has found in it */
+    struct input in;
+    json_t *places; /* version → the offset of its manifest; NULL: there is no object "versions" */
+    json_t *times, *tags;
 };
 struct version_of {
     const char *name;
-    struct span manifest, dist;
+    struct text *text;
+    size_t offset;
+};
+struct manifest {
+    const char *version;
+    struct span all, dist;
 };
 struct composing {
     const struct document_request *q;
-    const struct text *first; /* the first document */
-    json_t *doc, *versions;   /* versions: name → index in `list` */
+    struct buf own;         /* the other members of the first document, each after a comma */
+    json_t *doc, *versions; /* versions: name → index in `list` */
     json_t *times, *tags;
     struct version_of *list;
     size_t count, capacity;
-    bool joined;      /* made of several sources */
     int64_t until_ms; /* when the first block ends; 0: no block ends */
     unsigned blocked;
     const char *reason;        /* why a version is blocked */
@@ -42,59 +48,102 @@ struct composing {
 
 /* --- reading --- */
 
-static int hex4(const char *s)
+/* A README can contain unpaired surrogates. */
+static struct span_stream stream_of(struct input *in)
 {
-    unsigned char two[2];
+    struct span_stream s = span_stream_of(in);
 
-    return hex_decode(s, 4, two) ? two[0] << 8 | two[1] : -1;
+    s.mend = true;
+    return s;
 }
 
-/* Replaces unpaired surrogates, which a README can contain, by U+FFFD, in place. A JSON parser may
- * refuse them (RFC 8259 §8.2). */
-static void mend_surrogates(char *s, size_t n)
+static void json_replace(json_t **place, json_t *value)
 {
-    for (size_t i = 0; i + 5 < n; i++) {
-        int unit, next;
-        if (s[i] != '\\')
+    json_decref(*place);
+    *place = value;
+}
+
+static bool is_one_of(struct span key, const char *const *names)
+{
+    while (*names && !span_is(key, *names))
+        names++;
+    return *names != NULL;
+}
+
+static void put_pair(struct buf *b, struct span key, struct span value)
+{
+    (void)buf_puts(b, "\"");
+    (void)buf_add(b, key.at, key.size);
+    (void)buf_puts(b, "\":");
+    (void)buf_add(b, value.at, value.size);
+}
+
+/* Leaves out versions that are invalid or have no `dist`. */
+static json_t *places_read(struct span_stream *s)
+{
+    char version[NPM_VERSION_MAX + 1];
+
+    if (!span_stream_enter(s))
+        return NULL;
+    json_t *places = json_object();
+    for (struct span key; span_stream_key(s, &key);) {
+        struct span manifest = span_stream_value(s);
+        if (key.size > NPM_VERSION_MAX)
             continue;
-        if (s[i + 1] != 'u' || (unit = hex4(s + i + 2)) < 0) {
-            i++;
+        memcpy(version, key.at, key.size);
+        version[key.size] = 0;
+        if (npm_version_valid(version) && !json_object_get(places, version) &&
+            span_object(span_get(manifest, "dist")))
+            json_object_set_new(places, version,
+                                json_integer((json_int_t)(input_tell(s->in) - manifest.size)));
+    }
+    return places;
+}
+
+/* The first pass. `own` (or NULL) gets the members that we do not write ourselves. "_moved" is internal
+ * (moved.c). "_rev" is left out if several documents are merged, because it would match none of them. */
+static bool text_read(struct text *t, const struct document_source *source, bool joined, struct buf *own)
+{
+    static const char *const ours[] = { "name", "_moved", NULL };
+
+    document_input(source, &t->in);
+    struct span_stream s = stream_of(&t->in);
+    bool object = span_stream_enter(&s);
+    for (struct span key; object && span_stream_key(&s, &key);) {
+        if (span_is(key, "versions")) {
+            json_replace(&t->places, places_read(&s));
             continue;
         }
-        next = i + 11 < n && s[i + 6] == '\\' && s[i + 7] == 'u' ? hex4(s + i + 8) : -1;
-        if (unit >= 0xd800 && unit < 0xdc00 && next >= 0xdc00 && next < 0xe000)
-            i += 11;
-        else if (unit >= 0xd800 && unit < 0xe000)
-            memcpy(s + i + 2, "fffd", 4), i += 5;
-        else
-            i += 5;
+        struct span value = span_stream_value(&s);
+        if (span_is(key, "time")) {
+            json_replace(&t->times, span_json(value));
+        } else if (span_is(key, "dist-tags")) {
+            json_replace(&t->tags, span_json(value));
+        } else if (own && !is_one_of(key, ours) && !(joined && span_is(key, "_rev"))) {
+            (void)buf_puts(own, ",");
+            put_pair(own, key, value);
+        }
     }
+    return span_stream_end(&s) && t->places;
 }
 
-static bool document_read(const char *data, size_t size, struct text *ret)
+static enum err text_end(struct text *t, enum err e, struct why *why)
 {
-    struct span key, value;
-    struct span_walk w;
+    json_decref(t->places);
+    json_decref(t->times);
+    json_decref(t->tags);
+    return input_end(&t->in, e, why);
+}
 
-    *ret = (struct text){ 0 };
-    if (!span_read(data, size, &ret->doc)) {
-        ret->mended = malloc(size ? size : 1);
-        check(ret->mended != NULL);
-        memcpy(ret->mended, data, size);
-        mend_surrogates(ret->mended, size);
-        if (!span_read(ret->mended, size, &ret->doc))
-            return false;
-    }
-    w = span_walk(ret->doc);
-    while (span_next(&w, &key, &value)) {
-        if (span_is(key, "versions"))
-            ret->versions = value;
-        else if (span_is(key, "time"))
-            ret->time = value;
-        else if (span_is(key, "dist-tags"))
-            ret->tags = value;
-    }
-    return span_object(ret->versions);
+/* The second pass. The manifest is valid until the text is read again. */
+static struct manifest manifest_read(const struct version_of *v)
+{
+    input_seek(&v->text->in, v->offset);
+    struct span_stream s = stream_of(&v->text->in);
+    struct span all = span_stream_value(&s);
+
+    span_stream_release(&s);
+    return (struct manifest){ v->name, all, span_get(all, "dist") };
 }
 
 static int64_t released_ms(const json_t *times, const char *version)
@@ -132,48 +181,31 @@ static bool allowed(struct composing *c, const struct document_source *s, const 
 
 /* --- joining --- */
 
-static void version_add(struct composing *c, const char *version, struct span manifest)
+static void version_add(struct composing *c, struct version_of v)
 {
-    struct span dist = span_get(manifest, "dist");
-
-    if (!span_object(dist))
-        return;
     if (c->count == c->capacity) {
         c->capacity = c->capacity ? 2 * c->capacity : 64;
         c->list = realloc(c->list, c->capacity * sizeof *c->list);
         check(c->list != NULL);
     }
-    json_object_set_new(c->versions, version, json_integer((json_int_t)c->count));
-    c->list[c->count++] = (struct version_of){ version, manifest, dist };
+    json_object_set_new(c->versions, v.name, json_integer((json_int_t)c->count));
+    c->list[c->count++] = v;
 }
 
-/* The key as text; NULL: not a valid version. */
-static const char *version_read(struct composing *c, struct span key)
+static void versions_join(struct composing *c, const struct document_source *s, struct text *text)
 {
     const char *version;
+    json_t *offset;
 
-    if (key.size > NPM_VERSION_MAX)
-        return NULL;
-    version = arena_strndup(c->q->arena, key.at, key.size);
-    return npm_version_valid(version) ? version : NULL;
-}
-
-static void versions_join(struct composing *c, const struct document_source *s, const struct text *text,
-                          const json_t *times)
-{
-    struct span_walk w = span_walk(text->versions);
-    struct span key, manifest;
-    const char *version;
-    json_t *time;
-
-    while (!budget_spent() && span_next(&w, &key, &manifest)) {
-        version = version_read(c, key);
-        if (!version || json_object_get(c->versions, version) ||
-            !allowed(c, s, version, released_ms(times, version)))
+    json_object_foreach (text->places, version, offset) {
+        if (budget_spent())
+            return;
+        if (json_object_get(c->versions, version) ||
+            !allowed(c, s, version, released_ms(text->times, version)))
             continue;
-        version_add(c, version, manifest);
-        time = json_object_get(times, version);
-        if (json_is_string(time) && json_object_get(c->versions, version))
+        version_add(c, (struct version_of){ version, text, (size_t)json_integer_value(offset) });
+        json_t *time = json_object_get(text->times, version);
+        if (json_is_string(time))
             json_object_set(c->times, version, time);
     }
 }
@@ -196,25 +228,23 @@ static void tags_join(struct composing *c, const json_t *theirs, bool blocked)
 }
 
 /* Adds what this source has and the sources before it do not have. */
-static void join(struct composing *c, const struct document_source *s, const struct text *text)
+static void join(struct composing *c, const struct document_source *s, struct text *text)
 {
     static const char *const names[] = { "modified", "created" };
-    json_t *times = span_json(text->time), *tags = span_json(text->tags), *value;
     unsigned blocked = c->blocked;
 
-    versions_join(c, s, text, times);
-    tags_join(c, tags, c->blocked > blocked);
+    versions_join(c, s, text);
+    tags_join(c, text->tags, c->blocked > blocked);
     for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
-        value = json_object_get(times, names[i]);
+        json_t *value = json_object_get(text->times, names[i]);
         if (json_is_string(value) && !json_object_get(c->times, names[i]))
             json_object_set(c->times, names[i], value);
     }
-    json_decref(tags);
-    json_decref(times);
 }
 
 static void composing_begin(struct composing *c)
 {
+    buf_init(&c->own, NPM_DOCUMENT_LIMIT);
     c->versions = json_object();
     c->times = json_object();
     c->tags = json_object();
@@ -227,6 +257,7 @@ static void composing_end(struct composing *c)
     json_decref(c->times);
     json_decref(c->tags);
     free(c->list);
+    buf_free(&c->own);
 }
 
 /* --- writing: errors are kept in the buffer (buf_err) --- */
@@ -251,23 +282,6 @@ static void put_key(struct buf *b, const char *key)
     (void)buf_printf(b, "\"%s\":", key);
 }
 
-/* Copies a member unparsed. */
-static void put_member(struct buf *b, struct span key, struct span value)
-{
-    put_comma(b);
-    (void)buf_puts(b, "\"");
-    (void)buf_add(b, key.at, key.size);
-    (void)buf_puts(b, "\":");
-    (void)buf_add(b, value.at, value.size);
-}
-
-static bool is_one_of(struct span key, const char *const *names)
-{
-    while (*names && !span_is(key, *names))
-        names++;
-    return *names != NULL;
-}
-
 /* Copies an object's members: only those in `names`, or all others. `known`: one of its values, or
  * empty (see span_walk). */
 static void put_members(struct buf *b, struct span object, struct span known, const char *const *names,
@@ -278,12 +292,14 @@ static void put_members(struct buf *b, struct span object, struct span known, co
 
     w.known = known;
     while (span_next(&w, &key, &value))
-        if (is_one_of(key, names) == only)
-            put_member(b, key, value);
+        if (is_one_of(key, names) == only) {
+            put_comma(b);
+            put_pair(b, key, value);
+        }
 }
 
 /* Writes `dist` with our own URLs. */
-static void put_dist(const struct composing *c, struct buf *b, const struct version_of *v)
+static void put_dist(const struct composing *c, struct buf *b, const struct manifest *v)
 {
     static const char *const ours[] = { "tarball", "attestations", NULL }, *const all[] = { "tarball", NULL };
     const struct document_request *q = c->q;
@@ -295,19 +311,19 @@ static void put_dist(const struct composing *c, struct buf *b, const struct vers
     if (theirs) {
         json_object_set_new(theirs, "url",
                             json_string(arena_printf(q->arena, "%s/-/npm/v1/attestations/%s@%s", q->base,
-                                                     q->package, v->name)));
+                                                     q->package, v->version)));
         put_key(b, "attestations");
         (void)json_write(b, theirs, 0);
         json_decref(theirs);
     }
     put_key(b, "tarball");
-    put_text(b, arena_printf(q->arena, "%s/%s", q->base, npm_tarball_path(q->arena, q->package, v->name)));
+    put_text(b, arena_printf(q->arena, "%s/%s", q->base, npm_tarball_path(q->arena, q->package, v->version)));
     (void)buf_puts(b, "}");
 }
 
 /* `brief`: writes only the fields that an installation needs (npm's page on package metadata,
  * "abbreviated"). */
-static void put_manifest(const struct composing *c, struct buf *b, const struct version_of *v, bool brief)
+static void put_manifest(const struct composing *c, struct buf *b, const struct manifest *v, bool brief)
 {
     static const char *const needed[] = { "name",
                                           "version",
@@ -333,7 +349,7 @@ static void put_manifest(const struct composing *c, struct buf *b, const struct 
     static const char *const ours[] = { "dist", NULL };
 
     (void)buf_puts(b, "{");
-    put_members(b, v->manifest, v->dist, brief ? needed : ours, brief);
+    put_members(b, v->all, v->dist, brief ? needed : ours, brief);
     put_key(b, "dist");
     put_dist(c, b, v);
     (void)buf_puts(b, "}");
@@ -343,15 +359,11 @@ static void put_manifest(const struct composing *c, struct buf *b, const struct 
  * too, because some clients wait a few days before they install new versions. */
 static void put_document(const struct composing *c, struct buf *b, bool brief)
 {
-    /* "_moved" is internal (moved.c). "_rev" is left out if several documents are merged, because
-     * it would match none of them. */
-    static const char *const ours[] = { "name", "dist-tags", "versions", "time", "_moved", "_rev", NULL };
-    static const char *const one[] = { "name", "dist-tags", "versions", "time", "_moved", NULL };
     const json_t *modified = json_object_get(c->times, "modified");
 
     (void)buf_puts(b, "{");
-    if (!brief)
-        put_members(b, c->first->doc, c->first->versions, c->joined ? ours : one, false);
+    if (c->own.length)
+        (void)buf_add(b, c->own.data + strlen(","), c->own.length - strlen(","));
     put_key(b, "name");
     put_text(b, c->q->package);
     if (brief && modified) {
@@ -363,8 +375,10 @@ static void put_document(const struct composing *c, struct buf *b, bool brief)
     put_key(b, "versions");
     (void)buf_puts(b, "{");
     for (size_t i = 0; i < c->count && !buf_err(b); i++) {
-        put_key(b, c->list[i].name);
-        put_manifest(c, b, &c->list[i], brief);
+        struct manifest manifest = manifest_read(&c->list[i]);
+        put_key(b, manifest.version);
+        spool_drain(c->q->spool, b); /* here, because put_comma looks at the last byte */
+        put_manifest(c, b, &manifest, brief);
     }
     (void)buf_puts(b, "}");
     put_key(b, "time");
@@ -382,7 +396,8 @@ static enum err put_one(const struct composing *c, struct buf *b, const char *wa
                     c->wanted_reason);
     if (!place)
         return fail(why, ERR_NOT_FOUND, "version not found: %.100s", wanted);
-    put_manifest(c, b, &c->list[json_integer_value(place)], false);
+    struct manifest manifest = manifest_read(&c->list[json_integer_value(place)]);
+    put_manifest(c, b, &manifest, false);
     return OK;
 }
 
@@ -405,7 +420,7 @@ static enum err answer_write(const struct composing *c, struct buf *ret, struct 
         e = put_one(c, ret, wanted_of(c->q), why);
     else
         put_document(c, ret, brief);
-    if (!e && buf_err(ret))
+    if (!e && (buf_err(ret) || buf_err(&c->own)))
         e = fail(why, ERR_TOO_BIG, "the document of '%.100s' is too large", c->q->package);
     return e;
 }
@@ -413,20 +428,18 @@ static enum err answer_write(const struct composing *c, struct buf *ret, struct 
 enum err npm_compose(const struct document_request *q, const struct document_source *sources, unsigned count,
                      struct buf *ret, struct document_answer *answer, struct why *why)
 {
-    struct composing c = { .q = q, .joined = count > 1 };
+    struct composing c = { .q = q };
+    bool full = !q->variant || strcmp(q->variant, NPM_FULL) == 0;
     struct text *texts = arena_alloc(q->arena, (count + 1) * sizeof *texts);
     const struct document_source *unread = NULL;
     enum err e;
 
     composing_begin(&c);
     for (unsigned i = 0; i < count; i++) {
-        if (!document_read(sources[i].data, sources[i].size, &texts[i])) {
+        if (text_read(&texts[i], &sources[i], count > 1, full && i == 0 ? &c.own : NULL))
+            join(&c, &sources[i], &texts[i]);
+        else
             unread = &sources[i];
-            continue;
-        }
-        if (!c.first)
-            c.first = &texts[i];
-        join(&c, &sources[i], &texts[i]);
     }
     if (unread)
         e = fail(why, ERR_UPSTREAM, "what '%.60s' gives about '%.100s' is no package document", unread->repo,
@@ -437,7 +450,7 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
     answer->headers[0][0] = "Vary";
     answer->headers[0][1] = "Accept";
     for (unsigned i = 0; i < count; i++)
-        free(texts[i].mended);
+        e = text_end(&texts[i], e, why);
     composing_end(&c);
     return e;
 }
@@ -464,10 +477,11 @@ static bool digests_read(struct arena *a, const json_t *dist, struct digest_valu
 enum err npm_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                     struct file_facts *ret, struct why *why)
 {
-    struct text text;
-    bool good = document_read(index->data, index->size, &text);
-    json_t *dist = good ? span_json(span_get(span_get(text.versions, want->version), "dist")) : NULL;
-    json_t *time = good ? span_json(span_get(text.time, want->version)) : NULL;
+    struct text text = { 0 };
+    bool good = text_read(&text, index, false, NULL);
+    const json_t *place = good ? json_object_get(text.places, want->version) : NULL;
+    const struct version_of version = { want->version, &text, (size_t)json_integer_value(place) };
+    json_t *dist = place ? span_json(manifest_read(&version).dist) : NULL;
     const char *url = json_string_value(json_object_get(dist, "tarball"));
     enum err e = OK;
 
@@ -478,11 +492,9 @@ enum err npm_locate(const struct document_source *index, const struct file_want 
         e = fail(why, ERR_NOT_FOUND, "version not found: %.100s@%.100s", want->package, want->version);
     } else {
         ret->url = arena_strdup(a, url);
-        ret->released_ms = rfc3339_ms(json_string_value(time));
+        ret->released_ms = released_ms(text.times, want->version);
         (void)digests_read(a, dist, &ret->digests);
     }
-    json_decref(time);
     json_decref(dist);
-    free(text.mended);
-    return e;
+    return text_end(&text, e, why);
 }

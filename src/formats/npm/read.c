@@ -11,7 +11,8 @@
 
 static const struct document_kind packument = {
     .name = "packument",
-    .limit = NPM_DOCUMENT_LIMIT,
+    .limit = MIB(1024),
+    .streamed = true,
     .compose = npm_compose,
 };
 static const struct document_kind keys = { .name = "npm-keys", .limit = MIB(1), .compose = document_pass };

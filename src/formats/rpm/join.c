@@ -144,6 +144,7 @@ void rpm_empty_get(struct http_request *req, const struct repo *repo, const char
 const struct suite_joint rpm_joint = {
     .document = { SUITE_JOINT("rpm-repodata") },
     .table = { SUITE_TABLE("rpm-table") },
+    .blocks = { SUITE_BLOCKS("rpm-blocks") },
     .empty = { SUITE_EMPTY("rpm-empty"), .source = empty_source },
     .suite = &rpm_suite,
     .name = joint_name,

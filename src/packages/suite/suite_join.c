@@ -14,13 +14,12 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
-#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/format.h"
 #include "pantera/packages/gzip.h"
-#include "pantera/reply.h"
+#include "src/packages/suite/suite_blocks.h"
 #include "src/packages/suite/suite_build.h"
-#include "src/packages/suite/suite_member.h"
+
+#define PACK_FROM MIB(1)
 
 static const struct suite_joint *joint_of(const struct document_kind *kind)
 {
@@ -40,8 +39,8 @@ static char *variant_line(struct arena *a, const char *variant, enum variant_lin
 unsigned suite_joint_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
 {
-    return suite_member_documents(joint_of(d->kind), s, d->path, variant_line(a, d->variant, WANTED), a, ret,
-                                  room);
+    return suite_member_documents(joint_of(d->kind), s, d->path, variant_line(a, d->variant, WANTED), true, a,
+                                  ret, room);
 }
 
 /* --- merging --- */
@@ -64,13 +63,53 @@ struct join {
     struct document_answer *answer;
 };
 
-static bool has_entries(const struct join *j, const char *index)
-{
-    const char *before = "x", *after;
+/* The index that is being written: a series of gzip members. */
+struct index_file {
+    struct join *join;
+    struct buf pending; /* text that is not packed yet */
+    struct digester *text, *packed;
+    size_t size, packed_size;
+};
 
-    if (j->kind->suite->frame)
-        j->kind->suite->frame(index, &before, &after);
-    return *before != 0;
+static void packed_add(struct index_file *f, const char *packed, size_t size)
+{
+    digester_update(f->packed, packed, size);
+    f->packed_size += size;
+    (void)buf_add(f->join->out, packed, size);
+    spool_drain(f->join->q->spool, f->join->out);
+}
+
+static void pending_pack(struct index_file *f)
+{
+    struct buf packed;
+
+    buf_init(&packed, 2 * f->pending.limit);
+    (void)gzip_pack(f->pending.data, f->pending.length, &packed);
+    packed_add(f, packed.data, packed.length);
+    buf_free(&packed);
+    buf_clear(&f->pending);
+}
+
+static void text_add(struct index_file *f, const char *text, size_t size)
+{
+    digester_update(f->text, text, size);
+    f->size += size;
+    (void)buf_add(&f->pending, text, size);
+    if (f->pending.length >= PACK_FROM)
+        pending_pack(f);
+}
+
+static void block_add(struct index_file *f, const struct suite_block *block)
+{
+    if (!block->packed_size) {
+        text_add(f, block->text, block->size);
+        return;
+    }
+    if (f->pending.length)
+        pending_pack(f);
+    digester_update(f->text, block->text, block->size);
+    f->size += block->size;
+    packed_add(f, block->packed, block->packed_size);
 }
 
 /* The date that `undated` has asked for; NULL: none. */
@@ -104,26 +143,52 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
     return false;
 }
 
-static void take_entries(struct join *j, const struct document_source *s, const char *index, const char *at,
-                         struct buf *ret)
+/* Copies the whole block, unless an entry is left out. */
+static void take_block(struct index_file *f, const struct document_source *s, struct suite_block *block)
 {
-    unsigned damaged = 0;
-    struct suite_entry e;
-    struct why first;
+    const char *taken = block->text; /* the entries from here on are taken, but not added yet */
+    struct suite_download download;
     struct arena a;
 
     arena_init(&a);
-    while (!budget_spent() && j->kind->next(&a, index, &at, &e)) {
-        if (e.damage && !damaged++)
-            (void)fail(&first, ERR_UPSTREAM, "%s", e.damage);
-        if (!e.damage && is_taken(j, s, &e, &a))
-            (void)buf_add(ret, e.text, e.size);
-        arena_reset(&a);
-    }
+    for (struct suite_entry e; suite_block_entry(block, &e, &download); arena_reset(&a))
+        if (!is_taken(f->join, s, &e, &a)) {
+            text_add(f, taken, (size_t)(e.text - taken));
+            taken = e.text + e.size;
+        }
     arena_release(&a);
-    if (damaged)
+    if (taken == block->text)
+        block_add(f, block);
+    else
+        text_add(f, taken, (size_t)(block->text + block->size - taken));
+}
+
+static enum err take_entries(struct index_file *f, const struct suite_member *m, unsigned part,
+                             struct why *why)
+{
+    struct suite_blocks blocks;
+
+    suite_blocks_open(&blocks, f->join->kind, m, part);
+    for (struct suite_block block; suite_blocks_next(&blocks, &block);)
+        take_block(f, m->source, &block);
+    if (blocks.damaged)
         log_warn("packages", "'%s' leaves out %u unreadable entries of the index '%s' of '%s'; the first: %s",
-                 j->q->repo, damaged, index, s->repo, first.text);
+                 f->join->q->repo, blocks.damaged, m->parts.list[part].index, m->source->repo,
+                 blocks.damage.text);
+    return suite_blocks_close(&blocks, why);
+}
+
+static enum err take_text(struct join *j, const struct suite_member *m, unsigned part, struct buf *merged,
+                          struct why *why)
+{
+    struct buf text;
+
+    buf_init(&text, SUITE_TEXT_MOST);
+    enum err e = suite_member_text(m, part, j->q->arena, &text, why);
+    if (!e)
+        e = j->kind->merge(m->parts.list[part].index, text.data, text.length, merged, why);
+    buf_free(&text);
+    return e;
 }
 
 /* Adds the member's name to the reason why it cannot be read. */
@@ -134,76 +199,81 @@ static enum err member_failed(const struct suite_member *m, enum err e, struct w
     return fail(why, e, "the index of '%.60s' cannot be read: %.170s", m->source->repo, reason.text);
 }
 
-/* Adds what a member has in an index. */
-static enum err take_member(struct join *j, const struct suite_member *m, const char *index, struct buf *ret,
-                            struct why *why)
+/* Adds what a member has in an index: its entries to `f`, or its text to `merged`. */
+static enum err take_member(struct index_file *f, const struct suite_member *m, const char *index,
+                            struct buf *merged, struct why *why)
 {
     enum err e = OK;
 
-    for (unsigned i = 0; i < m->parts.count && !e; i++) {
-        struct buf text;
-        if (strcmp(m->parts.list[i].index, index) != 0)
-            continue;
-        buf_init(&text, SUITE_TEXT_MOST);
-        e = suite_member_text(m, i, j->q->arena, &text, why);
-        if (!e && has_entries(j, index))
-            take_entries(j, m->source, index, text.data, ret);
-        else if (!e)
-            e = j->kind->merge(index, text.data, text.length, ret, why);
-        buf_free(&text);
-    }
+    for (unsigned i = 0; i < m->parts.count && !e; i++)
+        if (strcmp(m->parts.list[i].index, index) == 0)
+            e = suite_has_entries(f->join->kind, index) ? take_entries(f, m, i, why)
+                                                        : take_text(f->join, m, i, merged, why);
     return e ? member_failed(m, e, why) : OK;
 }
 
-static void file_add(struct join *j, const char *name, const char *content_type, size_t from)
+static void file_add(struct join *j, const char *name, const char *content_type, size_t size)
 {
+    size_t end = spool_length(j->q->spool, j->out);
+
     j->files = arena_grow(j->q->arena, j->files, j->file_count, sizeof *j->files);
-    j->files[j->file_count++] = (struct document_file){ name, content_type, from, j->out->length - from };
+    j->files[j->file_count++] = (struct document_file){ name, content_type, end - size, size };
 }
 
-/* Packs the text and describes it for the root documents. */
-static void index_store(struct join *j, const char *name, const struct buf *text)
+static void digest_take(struct digester *d, unsigned char ret[32])
 {
+    digester_sha256_so_far(d, ret);
+    digester_free(d);
+}
+
+/* Ends the file and describes it for the root documents. */
+static void index_end(struct index_file *f, const char *name)
+{
+    struct join *j = f->join;
     struct suite_index *x = &j->indexes[j->index_count++];
     const struct suite_kind *suite = j->kind->suite;
-    size_t from = j->out->length;
     char hex[65];
 
-    (void)gzip_pack(text->data, text->length, j->out);
-    *x = (struct suite_index){ .name = name,
-                               .entries = text->length > 0,
-                               .size = (int64_t)text->length,
-                               .packed_size = (int64_t)(j->out->length - from) };
-    sha256(text->data, text->length, x->sha256);
-    sha256(j->out->data + from, j->out->length - from, x->packed_sha256);
+    if (f->pending.length || !f->packed_size)
+        pending_pack(f);
+    buf_free(&f->pending);
+    *x = (struct suite_index){
+        .name = name, .entries = f->size > 0, .size = (int64_t)f->size, .packed_size = (int64_t)f->packed_size
+    };
+    digest_take(f->text, x->sha256);
+    digest_take(f->packed, x->packed_sha256);
     hex_encode(x->packed_sha256, 32, hex);
     const char *plain = suite->path(j->q->arena, j->suite, name, NULL);
-    file_add(j, suite->path(j->q->arena, j->suite, name, hex), "application/gzip", from);
+    file_add(j, suite->path(j->q->arena, j->suite, name, hex), "application/gzip", f->packed_size);
     if (plain)
-        file_add(j, plain, "application/gzip", from);
+        file_add(j, plain, "application/gzip", f->packed_size);
 }
 
 static enum err join_index(struct join *j, const char *name, struct why *why)
 {
+    struct index_file f = { .join = j,
+                            .text = digester_new(DIGEST_SHA256),
+                            .packed = digester_new(DIGEST_SHA256) };
     const char *before = "", *after = "";
-    struct buf text;
+    struct buf merged;
     enum err e = OK;
 
-    buf_init(&text, SUITE_TEXT_MOST);
+    buf_init(&merged, SUITE_TEXT_MOST);
+    buf_init(&f.pending, SUITE_TEXT_MOST + PACK_FROM);
     if (j->kind->suite->frame)
         j->kind->suite->frame(name, &before, &after);
-    (void)buf_puts(&text, before);
+    text_add(&f, before, strlen(before));
     json_object_clear(j->seen);
     for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
         for (unsigned i = 0; i < j->count && !e; i++)
             if (j->members[i].source->proxied == (pass == 1))
-                e = take_member(j, &j->members[i], name, &text, why);
-    (void)buf_puts(&text, after);
-    if (!e && buf_err(&text))
+                e = take_member(&f, &j->members[i], name, &merged, why);
+    text_add(&f, merged.data, merged.length);
+    text_add(&f, after, strlen(after));
+    index_end(&f, name);
+    if (!e && (buf_err(&merged) || buf_err(j->out)))
         e = fail(why, ERR_TOO_BIG, "the index '%.100s' is too large", name);
-    if (!e)
-        index_store(j, name, &text);
-    buf_free(&text);
+    buf_free(&merged);
     return e;
 }
 
@@ -221,10 +291,9 @@ static void document_add(struct suite_documents *d, const char *path, const char
                          const void *data, size_t size)
 {
     struct join *j = container_of(d, struct join, documents);
-    size_t from = j->out->length;
 
     (void)buf_add(j->out, data, size);
-    file_add(j, path, content_type, from);
+    file_add(j, path, content_type, size);
 }
 
 static int by_name(const void *a, const void *b)
@@ -408,9 +477,9 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
 {
     struct look l = { .kind = joint_of(d->kind), .source = s, .arena = a, .places = json_object() };
     struct suite_member *m = arena_alloc(a, sizeof *m);
-    struct suite_entry entry;
+    struct suite_download download;
+    struct suite_blocks blocks;
     struct arena scratch;
-    struct buf text;
     struct why why;
 
     arena_init(&scratch);
@@ -418,92 +487,13 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
     /* suite_joint_compose reports a member that cannot be read. */
     (void)suite_member_read(l.kind, s, d->path, variant_line(a, d->variant, WANTED), a, m, &why);
     for (unsigned i = 0; i < m->parts.count; i++) {
-        buf_init(&text, SUITE_TEXT_MOST);
-        const char *at = suite_member_text(m, i, a, &text, &why) ? "" : text.data;
-        while (!budget_spent() && l.kind->next(&scratch, m->parts.list[i].index, &at, &entry)) {
-            if (!entry.damage)
-                look_at(&l, &entry, &scratch);
-            arena_reset(&scratch);
-        }
-        buf_free(&text);
+        suite_blocks_open(&blocks, l.kind, m, i);
+        for (struct suite_block block; suite_blocks_next(&blocks, &block);)
+            for (struct suite_entry e; suite_block_entry(&block, &e, &download); arena_reset(&scratch))
+                look_at(&l, &e, &scratch);
+        (void)suite_blocks_close(&blocks, &why);
     }
     arena_release(&scratch);
     json_decref(l.places);
     return choose(&l, ret, room);
-}
-
-/* --- requests --- */
-
-bool suite_signs(const struct repo *repo)
-{
-    const json_t *config = json_object_get(repo->config, "repo"),
-                 *cooldown = json_object_get(config, "cooldown");
-    const char *signature = json_string_value(json_object_get(config, "signature"));
-
-    if (signature)
-        return strcmp(signature, "own") == 0;
-    return repository_kind(repo) == REPO_GROUP ||
-           (json_object_size(cooldown) && !json_is_false(json_object_get(cooldown, "enabled")));
-}
-
-/* Adds the members' names as the configuration lists them, each once and before a tab. */
-static void order_add(struct registry *r, const struct repo *repo, json_t *seen, struct strbuf *ret)
-{
-    const json_t *members = json_object_get(json_object_get(repo->config, "repo"), "members"), *name;
-    size_t i;
-
-    if (json_object_get(seen, repo->name))
-        return;
-    json_object_set_new_nocheck(seen, repo->name, json_true());
-    strbuf_printf(ret, "%s\t", repo->name);
-    json_array_foreach ((json_t *)members, i, name) {
-        const struct repo *member = json_is_string(name) ? registry_repo(r, json_string_value(name)) : NULL;
-        if (member)
-            order_add(r, member, seen, ret);
-    }
-}
-
-/* Adds the names of a hosted repository's packages, each before a tab. They count in every suite, because the
- * group refuses to download upstream's packages of these names wherever they are listed. */
-static void hosted_names_add(struct registry *r, const struct repo *repo, struct strbuf *ret)
-{
-    enum { PAGE = 256 };
-    struct registry_file files[PAGE];
-    struct arena *a = ret->arena;
-    const char *after = ".packages/";
-
-    for (unsigned count = PAGE; count == PAGE;) {
-        count = registry_files(r, a, repo, after, PAGE, files);
-        for (unsigned i = 0; i < count; i++) {
-            const char *package = releases_package(a, after = files[i].path);
-            if (!package)
-                return;
-            strbuf_printf(ret, "%s\t", package_key(a, repo->type, package));
-        }
-    }
-}
-
-void suite_joint_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
-                     const char *root, const char *wanted, const char *file, registry_fail_cb *failed)
-{
-    struct arena *a = &req->arena;
-    struct registry *r = worker_of(req)->registry;
-    struct strbuf variant = strbuf_in(a);
-
-    strbuf_printf(&variant, "%s\n", wanted);
-    order_add(r, repo, json_in(a, json_object()), &variant);
-    strbuf_puts(&variant, "\n");
-    for (const struct repo **hosted = registry_members(r, a, repo, REPO_LOCAL); *hosted; hosted++)
-        hosted_names_add(r, *hosted, &variant);
-    strbuf_printf(&variant, "\n%s", registry_name_rules(r, a, repo));
-    struct document d = { .kind = &j->document, .path = root, .variant = variant.text, .file = file };
-    registry_document(req, repo, &d, failed);
-}
-
-void suite_empty_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
-                     const char *root, const char *indexes, const char *file)
-{
-    struct document d = { .kind = &j->empty, .path = root, .variant = indexes, .file = file };
-
-    registry_document(req, repo, &d, reply_fail);
 }

@@ -4,7 +4,8 @@
 
 #include <string.h>
 
-#include "pantera/archive.h"
+#include "pantera/archive/stream.h"
+#include "pantera/base/budget.h"
 #include "pantera/base/text.h"
 
 bool suite_digest_read(const char *hex, size_t length, struct digest_values *ret)
@@ -39,13 +40,22 @@ const char *suite_unpacked_name(struct arena *a, const char *name)
     return name;
 }
 
-unsigned suite_member_documents(const struct suite_joint *j, const struct document_source *root,
-                                const char *path, const char *wanted, struct arena *a, struct document *ret,
-                                unsigned room)
+bool suite_has_entries(const struct suite_joint *j, const char *index)
 {
-    static const struct document_kind kind = { .name = "suite-part",
-                                               .limit = MIB(256),
-                                               .parts = suite_index_parts };
+    const char *before = "x", *after;
+
+    if (j->suite->frame)
+        j->suite->frame(index, &before, &after);
+    return *before != 0;
+}
+
+unsigned suite_member_documents(const struct suite_joint *j, const struct document_source *root,
+                                const char *path, const char *wanted, bool as_blocks, struct arena *a,
+                                struct document *ret, unsigned room)
+{
+    static const struct document_kind kind = {
+        .name = "suite-part", .limit = SUITE_PART_MOST, .streamed = true, .parts = suite_index_parts
+    };
     struct suite_parts *parts = arena_alloc(a, sizeof *parts);
     struct why why;
 
@@ -58,6 +68,11 @@ unsigned suite_member_documents(const struct suite_joint *j, const struct docume
                                     .url_path = root->proxied ? url_resolve(a, root->url, part->url) : NULL,
                                     .forever = true,
                                     .expected = &part->digest };
+        if (as_blocks && root->proxied && suite_has_entries(j, part->index)) {
+            ret[i].kind = &j->blocks;
+            ret[i].variant = arena_printf(a, "%s %s", part->packed ? "packed" : "plain", part->index);
+            ret[i].composed = true;
+        }
     }
     return parts->count;
 }
@@ -75,26 +90,79 @@ enum err suite_member_read(const struct suite_joint *j, const struct document_so
     return e;
 }
 
-enum err suite_upstream_text(const struct document_source *s, bool packed, struct buf *ret, struct why *why)
+/* A NUL would hide all later entries from the parsers. Another control byte spoils only its own entry. */
+static void replace_nuls(char *at, const char *end)
 {
-    enum err e = packed ? archive_unpack(s->data, s->size, ret, why) : buf_add(ret, s->data, s->size);
-
-    if (e || (e = buf_puts(ret, ""))) /* even an empty text ends with a NUL */
-        return e;
-    /* A NUL would hide all later entries from the parsers. Another control byte spoils only its own entry. */
-    char *end = ret->data + ret->length;
-    for (char *at = ret->data; (at = memchr(at, 0, (size_t)(end - at)));)
+    while ((at = memchr(at, 0, (size_t)(end - at))))
         *at = '\x01';
-    return OK;
+}
+
+static void upstream_open(struct input *in, const struct document_source *s, bool packed)
+{
+    document_input(s, in);
+    if (packed)
+        archive_unpack_input(in);
 }
 
 enum err suite_member_text(const struct suite_member *m, unsigned part, struct arena *a, struct buf *ret,
                            struct why *why)
 {
     const struct document_source *s = &m->source->parts[part];
+    struct input in;
 
-    if (s->proxied)
-        return suite_upstream_text(s, m->parts.list[part].packed, ret, why);
-    enum err e = suite_index_read(s, a, ret, why);
-    return e ? e : buf_puts(ret, "");
+    if (!s->proxied) {
+        enum err e = suite_index_read(s, a, ret, why);
+        return e ? e : buf_puts(ret, "");
+    }
+    upstream_open(&in, s, m->parts.list[part].packed);
+    spool_copy(NULL, ret, &in);
+    replace_nuls(ret->data, ret->data + ret->length);
+    return input_end(&in, buf_err(ret), why);
+}
+
+/* --- entries --- */
+
+void suite_reader_open(struct suite_reader *r, const struct suite_joint *j, const struct document_source *s,
+                       const char *index, bool packed)
+{
+    struct why why = { "" };
+
+    *r = (struct suite_reader){ .kind = j, .index = index };
+    arena_init(&r->arena);
+    buf_init(&r->hosted, SUITE_TEXT_MOST);
+    if (s->proxied) {
+        upstream_open(&r->in, s, packed);
+        return;
+    }
+    enum err e = suite_index_read(s, &r->arena, &r->hosted, &why);
+    input_init(&r->in, r->hosted.data ? r->hosted.data : "", -1, r->hosted.length);
+    r->in.err = e;
+    r->in.why = why;
+}
+
+/* An entry that ends close to the end of the window may be cut off, so it is read again with more text. */
+bool suite_reader_next(struct suite_reader *r, struct suite_entry *ret)
+{
+    enum { MARGIN = 16 };
+    struct input *in = &r->in;
+
+    while (!in->err && !budget_spent()) {
+        const char *behind = in->at;
+        arena_reset(&r->arena);
+        bool found = r->kind->next(&r->arena, r->index, &behind, ret);
+        if (in->ended || (found && in->end - behind > MARGIN)) {
+            in->at += behind - in->at;
+            return found;
+        }
+        (void)input_more(in);
+        replace_nuls(in->at, in->end);
+    }
+    return false;
+}
+
+enum err suite_reader_close(struct suite_reader *r, struct why *why)
+{
+    arena_release(&r->arena);
+    buf_free(&r->hosted);
+    return input_end(&r->in, OK, why);
 }

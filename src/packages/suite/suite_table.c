@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/budget.h"
 #include "pantera/base/text.h"
 #include "src/packages/suite/suite_member.h"
 
@@ -53,7 +52,8 @@ struct document suite_table(const struct suite_joint *j, const char *path, const
 unsigned suite_table_parts(const struct document_source *s, const struct document *d, struct arena *a,
                            struct document *ret, unsigned room)
 {
-    return d->variant ? suite_member_documents(joint_of(d->kind), s, d->path, d->variant, a, ret, room) : 0;
+    return d->variant ? suite_member_documents(joint_of(d->kind), s, d->path, d->variant, false, a, ret, room)
+                      : 0;
 }
 
 static void entry_add(const struct suite_entry *e, struct buf *records, struct buf *slots)
@@ -74,24 +74,18 @@ static enum err index_add(const struct document_request *q, const struct documen
                           const struct suite_member *m, unsigned part, struct buf *records, struct buf *slots,
                           struct why *why)
 {
-    const char *index = m ? m->parts.list[part].index : "";
-    struct suite_entry entry;
-    struct buf text;
-    struct arena a;
+    struct suite_reader r;
 
-    arena_init(&a);
-    buf_init(&text, SUITE_TEXT_MOST);
-    enum err e = m ? suite_member_text(m, part, &a, &text, why)
-                   : suite_upstream_text(source, suite_unpacked_name(&a, q->path) != q->path, &text, why);
-    for (const char *at = text.data;
-         !e && !budget_spent() && joint_of(q->kind)->next(&a, index, &at, &entry);) {
+    if (m)
+        suite_reader_open(&r, joint_of(q->kind), &source->parts[part], m->parts.list[part].index,
+                          m->parts.list[part].packed);
+    else
+        suite_reader_open(&r, joint_of(q->kind), source, "",
+                          suite_unpacked_name(q->arena, q->path) != q->path);
+    for (struct suite_entry entry; suite_reader_next(&r, &entry);)
         if (!entry.damage)
             entry_add(&entry, records, slots);
-        arena_reset(&a);
-    }
-    buf_free(&text);
-    arena_release(&a);
-    return e;
+    return suite_reader_close(&r, why);
 }
 
 enum err suite_table_compose(const struct document_request *q, const struct document_source *sources,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
@@ -13,19 +14,22 @@
 #include "pantera/base/text.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
+#include "src/registry/index/result_file.h"
 
-enum { BUCKETS = 1024, ENTRIES = 8192 };
+enum { BUCKETS = 1024, ENTRIES = 8192, FILES = 128 };
 #define CACHE_BYTES MIB(64)
-#define DOCUMENT_MOST MIB(256)
-#define TRIM_FROM MIB(2) /* after parsing so many bytes, give memory back to the system */
+#define CACHE_FILE_BYTES ((uint64_t)4 << 30)
+#define DOCUMENT_MOST MIB(256) /* in memory */
+#define SPOOL_SOURCES KIB(32)  /* smaller sources get no file for their result */
+#define TRIM_FROM MIB(2)       /* after parsing so many bytes, give memory back to the system */
 
 /* The lock guards the cache, and all fields of an entry that can still change. */
 static uv_once_t once = UV_ONCE_INIT;
 static uv_mutex_t lock;
 static struct compose_cache {
     struct composed *buckets[BUCKETS], *newest, *oldest;
-    unsigned count, users;
-    size_t bytes;
+    unsigned count, files, users;
+    size_t bytes, file_bytes;
     uint64_t made;
 } cache;
 
@@ -42,6 +46,8 @@ struct composing {
     struct strbuf omitted; /* their names */
     struct arena arena;    /* of the request */
     struct buf out;
+    int fd; /* for a large result; or -1 */
+    struct spool spool;
     struct document_answer answer;
     enum err err;
     struct why why;
@@ -64,6 +70,7 @@ void composed_release(struct composed *c)
     if (atomic_fetch_sub(&c->refs, 1) > 1)
         return;
     free(c->data);
+    result_file_close(c->fd);
     signer_free(c->signer);
     arena_release(&c->arena);
     free(c);
@@ -93,7 +100,10 @@ static void evict(struct composed *c)
     *at = c->next;
     order_remove(c);
     cache.count--;
-    cache.bytes -= c->ready ? c->size : 0;
+    if (c->ready) {
+        *(c->fd < 0 ? &cache.bytes : &cache.file_bytes) -= c->size;
+        cache.files -= c->fd >= 0;
+    }
     c->kept = false;
     composed_release(c);
 }
@@ -111,12 +121,33 @@ static struct composed *cache_get(const unsigned char key[32])
     return c;
 }
 
+static bool is_surplus(const struct composed *c)
+{
+    if (cache.count > ENTRIES)
+        return true;
+    return c->fd < 0 ? cache.bytes > CACHE_BYTES : cache.file_bytes > CACHE_FILE_BYTES || cache.files > FILES;
+}
+
 static void cache_trim(void)
 {
-    for (struct composed *c = cache.oldest, *newer; c && (cache.bytes > CACHE_BYTES || cache.count > ENTRIES);
+    for (struct composed *c = cache.oldest, *newer;
+         c && (cache.count > ENTRIES || cache.bytes > CACHE_BYTES || cache.file_bytes > CACHE_FILE_BYTES ||
+               cache.files > FILES);
          c = newer) {
         newer = c->newer;
-        if (c->ready)
+        if (c->ready && is_surplus(c))
+            evict(c);
+    }
+}
+
+/* Drops the files that `made` replaces, or all files if there was no room for it. Documents that consist of
+ * several files stay, because clients can still ask for those. */
+static void cache_drop_files(const struct composed *made)
+{
+    for (struct composed *c = cache.oldest, *newer; c; c = newer) {
+        newer = c->newer;
+        if (c != made && c->ready && c->fd >= 0 &&
+            (made->err == ERR_NO_SPACE || (c->subject == made->subject && !c->answer.file_count)))
             evict(c);
     }
 }
@@ -138,13 +169,13 @@ void composed_close(void)
     uv_mutex_unlock(&lock);
 }
 
-void composed_figures(uint64_t *ret_made, size_t *ret_bytes)
+struct composed_figures composed_figures(void)
 {
     uv_once(&once, init);
     uv_mutex_lock(&lock);
-    *ret_made = cache.made;
-    *ret_bytes = cache.bytes;
+    struct composed_figures figures = { cache.made, cache.bytes, cache.file_bytes };
     uv_mutex_unlock(&lock);
+    return figures;
 }
 
 const struct composed_file *composed_file(const struct composed *c, const char *name)
@@ -177,6 +208,7 @@ static struct composed *begin(const unsigned char key[32])
     check(c != NULL);
     arena_init(&c->arena);
     memcpy(c->key, key, 32);
+    c->fd = -1;
     c->refs = 2; /* of the cache and of the maker */
     c->kept = true;
     c->next = *bucket;
@@ -222,8 +254,11 @@ static void finish(struct composed *c)
 {
     uv_mutex_lock(&lock);
     c->ready = true;
+    if (c->fd >= 0 || c->err == ERR_NO_SPACE)
+        cache_drop_files(c);
     if (c->kept) {
-        cache.bytes += c->size;
+        *(c->fd < 0 ? &cache.bytes : &cache.file_bytes) += c->size;
+        cache.files += c->fd >= 0;
         if (c->err && c->err != ERR_NOT_FOUND) /* the error may be temporary */
             evict(c);
         else
@@ -254,10 +289,10 @@ void composed_fail(struct composed *c, enum err e, const struct why *why)
 
 /* --- making --- */
 
-static void name_files(struct composing *m)
+static void name_files(struct composing *m, struct input *result)
 {
     struct composed *c = m->composed;
-    unsigned char digest[32];
+    struct digest_values digests;
     char hex[65];
 
     c->files = arena_alloc(&c->arena, (m->answer.file_count + 1) * sizeof *c->files);
@@ -266,23 +301,22 @@ static void name_files(struct composing *m)
         c->files[i].pub =
             (struct document_file){ arena_strdup(&c->arena, f->name),
                                     arena_strdup(&c->arena, f->content_type), f->from, f->size };
-        sha256(m->out.data + f->from, f->size, digest);
-        hex_encode(digest, 32, hex);
+        if (!i || f->from != f[-1].from || f->size != f[-1].size) { /* a file can have several names */
+            input_seek(result, f->from);
+            input_digest(result, f->size, DIGEST_SHA256, &digests);
+        }
+        hex_encode(digests.sha256, 32, hex);
         snprintf(c->files[i].etag, sizeof c->files[i].etag, "\"%s\"", hex);
     }
 }
 
-static void name_result(struct composing *m)
+static void name_whole(struct composing *m, struct input *result)
 {
-    const char *data = m->out.data ? m->out.data : "";
     bool resumed = m->document.kind->resumed;
-    struct digester *d = digester_new(DIGEST_SHA256 | (resumed ? DIGEST_MD5 : 0));
     struct digest_values digests;
     char hex[65];
 
-    digester_update(d, data, m->out.length);
-    digester_final(d, &digests);
-    digester_free(d);
+    input_digest(result, result->size, DIGEST_SHA256 | (resumed ? DIGEST_MD5 : 0), &digests);
     hex_encode(resumed ? digests.md5 : digests.sha256, resumed ? 16 : 32, hex);
     snprintf(m->composed->etag, sizeof m->composed->etag, "\"%s\"", hex);
     if (resumed)
@@ -290,16 +324,42 @@ static void name_result(struct composing *m)
             arena_printf(&m->composed->arena, "sha-256=:%s:", base64_encode(&m->arena, digests.sha256, 32));
 }
 
+static enum err name_result(struct composing *m)
+{
+    const char *data = m->spool.size ? NULL : m->out.data ? m->out.data : "";
+    struct input result;
+
+    input_init(&result, data, m->fd, spool_length(&m->spool, &m->out));
+    name_whole(m, &result);
+    name_files(m, &result);
+    return input_end(&result, OK, &m->why);
+}
+
+/* Ends the result of a `compose` that returned `e`. An error of the file explains any other error. */
+static enum err result_finish(struct composing *m, enum err e)
+{
+    if (!e)
+        spool_finish(&m->spool, &m->out);
+    if (m->spool.err && m->spool.err != ERR_TOO_BIG)
+        return fail(&m->why, m->spool.err, "the index cannot be written into the cache folder: %s",
+                    m->spool.err == ERR_NO_SPACE ? "its volume is nearly full" : "an error of the disk");
+    if (m->spool.err || (!e && buf_err(&m->out)))
+        return fail(&m->why, ERR_TOO_BIG, "the document would be larger than %zu MiB",
+                    (m->spool.err ? SPOOL_MOST : DOCUMENT_MOST) >> 20);
+    return e;
+}
+
 static enum err compose_these(struct composing *m, const struct document_source *parts, unsigned count)
 {
     buf_free(&m->out);
     buf_init(&m->out, DOCUMENT_MOST);
+    m->spool = (struct spool){ .fd = m->fd < 0 || ftruncate(m->fd, 0) ? -1 : m->fd };
     m->answer = (struct document_answer){ 0 };
     budget_begin(0);
     for (unsigned i = 0; i < count; i++)
         source_add_to_budget(&parts[i]);
     enum err e = m->document.kind->compose(&m->request, parts, count, &m->out, &m->answer, &m->why);
-    e = budget_end(e, "the index", &m->why);
+    e = result_finish(m, budget_end(e, "the index", &m->why));
     for (unsigned i = 0; i < count; i++)
         e = source_blame(&parts[i], e);
     return e;
@@ -328,19 +388,21 @@ static void compose_run(struct work *work)
     struct composing *m = container_of(work, struct composing, work);
     size_t read = 0;
 
+    for (unsigned i = 0; i < m->count; i++)
+        read += source_size(&m->parts[i]);
+    if (!m->composed->in_memory && read >= SPOOL_SOURCES)
+        m->fd = result_file_open(m->worker->config->cache_dir);
     m->err = compose_these(m, m->parts, m->count);
     if (m->err == ERR_UPSTREAM && m->may_omit && m->count > 1)
         m->err = compose_readable(m);
-    if (!m->err && buf_err(&m->out))
-        m->err = fail(&m->why, ERR_TOO_BIG, "the document would be larger than %zu MiB", DOCUMENT_MOST >> 20);
     if (!m->err)
-        name_result(m);
-    if (!m->err)
-        name_files(m);
-    for (unsigned i = 0; i < m->count; i++) {
-        read += m->parts[i].size;
-        m->err = source_blame(&m->parts[i], m->err); /* also for a result that is too large */
+        m->err = name_result(m);
+    if (m->fd >= 0 && (m->err || !m->spool.size)) {
+        close(m->fd);
+        m->fd = -1;
     }
+    if (m->fd >= 0)
+        buf_free(&m->out);
     if (read >= TRIM_FROM)
         malloc_trim(0);
 }
@@ -372,14 +434,15 @@ static void take_answer(struct composed *c, struct composing *m)
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)
         for (unsigned j = 0; j < 2; j++)
             c->answer.headers[i][j] = kept(c, m->answer.headers[i][j]);
-    if (!m->err)
+    c->fd = m->fd;
+    if (c->fd >= 0)
+        c->size = m->spool.size;
+    else if (!m->err)
         c->data = buf_detach(&m->out, &c->size);
 }
 
 static void composing_free(struct composing *m)
 {
-    for (unsigned i = 0; i < m->count; i++)
-        source_free(m->sources[i]);
     buf_free(&m->out);
     free(m->sources);
     free(m->parts);
@@ -412,7 +475,10 @@ static void copy_names(struct composing *m, const struct document *d, const char
         .package = d->package ? arena_strdup(a, d->package) : NULL,
         .variant = d->variant ? arena_strdup(a, d->variant) : NULL,
         .arena = a,
+        .spool = &m->spool,
     };
+    m->composed->subject = hash_text(arena_printf(a, "%s\n%s\n%s\n%s\n%.200s", d->kind->name, repo, base,
+                                                  d->path, d->variant ? d->variant : ""));
 }
 
 void composed_make(struct composed *c, struct worker *w, const unsigned char key[32],
@@ -428,6 +494,7 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
     uv_mutex_unlock(&lock);
     arena_init(&m->arena);
     buf_init(&m->out, DOCUMENT_MOST);
+    m->fd = -1;
     m->worker = w;
     m->composed = c;
     c->kind = d->kind;

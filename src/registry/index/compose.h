@@ -2,6 +2,7 @@
 /* A cache of composed documents, shared by all workers. A document is made
  * once for the same sources and kept while there is room. Its key is a digest of its sources. A
  * changed source gives a new key, so entries need no invalidation. They expire when a block ends.
+ * Large documents are files without a name in the cache folder, so the system frees them after a crash.
  * Threads: any worker's loop; a result is immutable once it is `ready`. */
 #ifndef REGISTRY_COMPOSE_H
 #define REGISTRY_COMPOSE_H
@@ -24,14 +25,17 @@ struct composed {
     enum err err;
     struct why why;
     char *data;
+    int fd; /* has the bytes instead of `data`; or -1 */
     size_t size;
+    uint64_t subject; /* a hash of the request: a newer document with the same one replaces this */
     char etag[67];
     const char *digest; /* Repr-Digest; NULL: the kind is not `resumed` */
     struct arena arena;
     struct document_answer answer; /* strings are the arena's */
     struct composed_file *files;   /* answer.files */
     const struct document_kind *kind;
-    int64_t repo_id;       /* of the request's URL; set by the maker, like the next two */
+    int64_t repo_id;       /* of the request's URL; set by the maker, like the next three */
+    bool in_memory;        /* its readers need `data` */
     const char *partial;   /* names of unreadable members, or NULL */
     struct signer *signer; /* for the maker; NULL: the document is not signed */
     int64_t made_ms;
@@ -52,8 +56,8 @@ void composed_close(void);
  * *ret_make is set, the caller must call composed_make or composed_fail once. */
 struct composed *composed_join(const unsigned char key[32], struct compose_wait *wait, struct loop *home,
                                struct composed **ret_make);
-/* Makes the document on the pool. Takes the sources, which must have been read. If their `key`
- * has changed since composed_join, the waiting requests get the newer document, but the cache
+/* Makes the document on the pool. Borrows the sources, which must have been read, until the maker's
+ * own wait->done runs. If their `key` has changed since composed_join, the waiting requests get the newer document, but the cache
  * drops it. */
 void composed_make(struct composed *c, struct worker *w, const unsigned char key[32],
                    const struct document *d, const char *repo, const char *base, bool whole,
@@ -64,6 +68,10 @@ const struct composed_file *composed_file(const struct composed *c, const char *
 /* A cached document of the repository that has the file, with a reference, or NULL. */
 struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, const char *file);
 void composed_release(struct composed *c);
-void composed_figures(uint64_t *ret_made, size_t *ret_bytes);
+struct composed_figures {
+    uint64_t made;
+    size_t bytes, file_bytes;
+};
+struct composed_figures composed_figures(void);
 
 #endif

@@ -102,6 +102,8 @@ static void send_part(struct http_request *req, struct composed *c, const struct
                      (int64_t)size);
     if (req->method == HTTP_M_HEAD || !size)
         http_reply_end(req);
+    else if (c->fd >= 0)
+        http_reply_file(req, c->fd, (int64_t)file->from + part.first, (int64_t)size, on_sent, NULL);
     else
         http_reply_write(req, c->data + file->from + part.first, size, on_sent, NULL);
 }
@@ -207,8 +209,9 @@ static void gather_key(struct gather *g)
     struct buf b;
 
     buf_init(&b, (1 << 20) + (d->variant ? strlen(d->variant) : 0));
-    (void)buf_printf(&b, "%s\n%s\n%s\n%s\n%s\n%s\n%d\n", d->kind->name, g->repo_name, d->path,
-                     d->package ? d->package : "", d->variant ? d->variant : "", g->base, g->strict);
+    (void)buf_printf(&b, "%s\n%s\n%s\n%s\n%s\n%s\n%d %d\n", d->kind->name, g->repo_name, d->path,
+                     d->package ? d->package : "", d->variant ? d->variant : "", g->base, g->strict,
+                     g->done != NULL);
     for (unsigned i = 0; i < g->count; i++) {
         const struct source *s = g->sources[i];
         (void)buf_printf(&b, "%s %d %s %llu\n", s->pub.repo, s->pub.proxied, s->pub.url ? s->pub.url : "",
@@ -278,23 +281,21 @@ static void gather_make(struct gather *g)
     struct why why = { "" };
     struct buf lost;
     enum err e;
-    unsigned count;
 
     buf_init(&lost, LEFT_OUT_MOST);
     e = g->sign_err ? g->sign_err : gather_sift(g, &lost, &why);
-    count = g->count;
     g->making = NULL;
     if (e) {
         composed_fail(making, e, g->sign_err ? &g->sign_why : &why);
     } else {
         making->repo_id = g->repo_id;
+        making->in_memory = g->done != NULL;
         making->signer = g->signer;
         g->signer = NULL;
         making->partial = lost.length ? arena_strdup(&making->arena, lost.data) : NULL;
         gather_key(g); /* again: parts may have changed since they were opened */
-        g->count = 0;  /* composed_make takes the sources */
         composed_make(making, g->worker, g->key, &g->document, g->repo_name, g->base, g->strict, g->sources,
-                      count);
+                      g->count);
     }
     buf_free(&lost);
 }
@@ -424,10 +425,13 @@ const char *registry_base(struct http_request *req, const struct repo *repo)
 enum err document_pass(const struct document_request *q, const struct document_source *sources,
                        unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
 {
+    struct input in;
+
     (void)count;
     answer->content_type = sources->content_type ? arena_strdup(q->arena, sources->content_type) : NULL;
-    return buf_add(ret, sources->data, sources->size) ? fail(why, ERR_TOO_BIG, "the document is too large")
-                                                      : OK;
+    document_input(sources, &in);
+    spool_copy(q->spool, ret, &in);
+    return input_end(&in, buf_err(ret) ? fail(why, ERR_TOO_BIG, "the document is too large") : OK, why);
 }
 
 enum err document_json(json_t *json, struct buf *ret, struct document_answer *answer)

@@ -9,7 +9,7 @@
 #include "pantera/base/limits.h"
 
 enum { AT_ONCE = 6 };
-#define UPSTREAM_MOST MIB(512) /* of all parts together, because they are in memory at the same time */
+#define UPSTREAM_MOST MIB(512) /* of all parts that are in memory at the same time */
 
 struct parts {
     struct work work;
@@ -51,7 +51,7 @@ static void on_read(struct source *part, void *arg)
         p->err = part->err == ERR_NOT_FOUND ? ERR_UPSTREAM : part->err;
         p->why = part->why;
     }
-    p->bytes += part->pub.size;
+    p->bytes += part->pub.in_file ? 0 : part->pub.size;
     if (!p->err && part->pub.proxied && p->bytes > UPSTREAM_MOST)
         p->err = fail(&p->why, ERR_UPSTREAM, "the parts of upstream's index have more than %zu MiB",
                       UPSTREAM_MOST >> 20);

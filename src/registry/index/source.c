@@ -7,17 +7,21 @@
  *            upstream does not answer, the cached bytes are served as stale. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/index/derived.h"
+#include "src/registry/index/memo.h"
 #include "src/registry/index/parts.h"
 #include "src/registry/proxy/dates.h"
 #include "src/registry/write/staging.h"
 
-#define STALE_MS 15000 /* pause after a failed request */
+#define STALE_MS 15000       /* pause after a failed request */
+#define STREAMED_FROM MIB(1) /* a smaller source is loaded, which saves a descriptor */
 
 struct source_chase {
     struct follower follower;
@@ -76,19 +80,9 @@ static void on_parts(struct source *s)
 
 static void source_evicted(struct source *s);
 
-/* Takes the bytes: registry_load_keep. */
-static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
-                      const struct digest_values *digests, void *arg)
+static void on_bytes(struct source *s, enum err e, const struct why *why)
 {
-    struct source *s = arg;
-
-    if (!e) {
-        s->data = (char *)(uintptr_t)data;
-        s->pub.data = data ? data : "";
-        s->pub.size = size;
-        s->read = true;
-        memcpy(s->sha256, digests->sha256, 32); /* may have changed since source_open */
-    }
+    s->read = !e;
     if (e == ERR_NOT_FOUND && s->pub.proxied)
         source_evicted(s);
     else if (e)
@@ -99,19 +93,89 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         on_parts(s);
 }
 
-void source_read(struct source *s, source_cb *done, void *arg)
+/* Takes the bytes: registry_load_keep. */
+static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
+                      const struct digest_values *digests, void *arg)
 {
+    struct source *s = arg;
+
+    if (!e) {
+        s->data = (char *)(uintptr_t)data;
+        s->pub.data = data ? data : "";
+        s->pub.size = size;
+        memcpy(s->sha256, digests->sha256, 32); /* may have changed since source_open */
+    }
+    on_bytes(s, e, why);
+}
+
+static void on_file(enum err e, const struct why *why, int fd, int64_t size, void *arg)
+{
+    struct source *s = arg;
+
+    s->pub.in_file = !e;
+    s->pub.fd = fd;
+    s->pub.size = e ? 0 : (size_t)size;
+    on_bytes(s, e, why);
+}
+
+static void on_given(enum err e, const struct why *why, const char *data, size_t size, void *arg)
+{
+    struct source *s = arg;
+
+    if (!e) {
+        take_bytes(s, data, size);
+        sha256(s->data, size, s->sha256);
+    }
+    if (!e && s->document->kind->generation)
+        memo_put(s->memo_key, s->sha256);
+    source_done(s, e, why);
+}
+
+void source_read_stored(struct source *s, source_cb *done, void *arg)
+{
+    const struct document *d = s->document;
     const struct repo *repo = source_repo(s);
+    struct registry_stat row;
 
     s->done = done;
     s->arg = arg;
     s->reading = true;
-    if (s->err || s->read)
+    if (s->err || s->read) {
         s->done(s, s->arg);
-    else if (!repo)
+    } else if (!repo) {
         source_done(s, ERR_NOT_FOUND, NULL);
+    } else if (!s->pub.proxied && d->kind->source) {
+        memo_key(&s->arena, repo, d, s->memo_key);
+        d->kind->source(s->worker, repo, d->path, d->package, on_given, s);
+    } else if (s->pub.proxied && d->kind->streamed &&
+               !registry_stat(s->worker->registry, &s->arena, repo, s->path, &row) &&
+               row.size >= (int64_t)STREAMED_FROM) {
+        memcpy(s->sha256, row.digests.sha256, 32); /* may have changed since source_open */
+        registry_fd_verified(s->worker, repo, s->path, (int64_t)d->kind->limit, on_file, s);
+    } else {
+        registry_load_keep(s->worker, repo, path_of(s), d->kind->limit, on_loaded, s);
+    }
+}
+
+void source_read(struct source *s, source_cb *done, void *arg)
+{
+    if (s->document->composed && !s->err)
+        derived_read(s, done, arg);
     else
-        registry_load_keep(s->worker, repo, path_of(s), s->document->kind->limit, on_loaded, s);
+        source_read_stored(s, done, arg);
+}
+
+void source_drop_stored(struct source *s)
+{
+    parts_free(s->parts);
+    free(s->data);
+    if (s->pub.in_file)
+        close(s->pub.fd);
+    s->parts = NULL;
+    s->data = NULL;
+    s->pub.data = "";
+    s->pub.size = s->pub.part_count = 0;
+    s->pub.in_file = false;
 }
 
 /* --- artifacts --- */
@@ -156,15 +220,17 @@ static void open_policy(struct source *s, const struct repo *repo)
     s->pub.policy = s->policy;
 }
 
-static void on_given(enum err e, const struct why *why, const char *data, size_t size, void *arg)
+/* Asks the format for the index of a hosted repository, unless its digest is known. */
+static void open_given(struct source *s, const struct repo *repo)
 {
-    struct source *s = arg;
+    const struct document *d = s->document;
 
-    if (!e) {
-        take_bytes(s, data, size);
-        sha256(s->data, size, s->sha256);
-    }
-    source_done(s, e, why);
+    if (d->kind->generation)
+        memo_key(&s->arena, repo, d, s->memo_key);
+    if (d->kind->generation && memo_get(s->memo_key, s->sha256))
+        source_done(s, OK, NULL);
+    else
+        d->kind->source(s->worker, repo, d->path, d->package, on_given, s);
 }
 
 /* --- upstream --- */
@@ -195,7 +261,7 @@ static void open_cached(struct source *s, const struct repo *repo)
         open_policy(s, repo);
     }
     if (!e && s->reading)
-        source_read(s, s->done, s->arg);
+        source_read_stored(s, s->done, s->arg);
     else
         source_done(s, e, &why);
 }
@@ -505,7 +571,7 @@ static struct source *source_begin(struct source *s, const struct repo *repo)
     }
     open_policy(s, repo);
     if (d->kind->source)
-        d->kind->source(s->worker, repo, d->path, d->package, on_given, s);
+        open_given(s, repo);
     else
         source_done(s, open_artifact(s, repo, &why), &why);
     return s;
@@ -530,6 +596,15 @@ struct source *source_open_at(struct worker *w, const struct repo *repo, const s
     return source_begin(s, repo);
 }
 
+size_t source_size(const struct document_source *s)
+{
+    size_t size = s->size;
+
+    for (unsigned i = 0; i < s->part_count; i++)
+        size += source_size(&s->parts[i]);
+    return size;
+}
+
 void source_add_to_budget(const struct document_source *s)
 {
     budget_add_input(s->size);
@@ -546,10 +621,10 @@ void source_free(struct source *s)
 {
     if (!s)
         return;
-    parts_free(s->parts);
+    derived_free(s);
+    source_drop_stored(s);
     policy_view_flush(s->worker, s->policy);
     policy_view_release(s->policy);
-    free(s->data);
     arena_release(&s->arena);
     free(s);
 }

@@ -28,6 +28,8 @@ struct source {
     struct repo_ref repo;
     const struct document *document; /* outlives the source */
     char *data;
+    struct derived *derived;    /* derived.h; or NULL */
+    unsigned char memo_key[32]; /* of document_kind.generation */
     struct source_chase *chase;
     struct parts *parts;         /* parts.h; or NULL */
     const char *path;            /* of a proxy's copy */
@@ -35,7 +37,7 @@ struct source {
     struct remote_urls *urls;    /* NULL: each remote has the document at its url_path */
     bool takes_expired;          /* a copy within its grace period will do */
     bool background;             /* it only refreshes the copy */
-    bool reading;                /* source_read has been called */
+    bool reading;                /* source_read_stored has been called */
     unsigned evictions;          /* how often the copy was gone before it was read */
     struct source *next, **prev; /* in registry->refreshes */
     source_cb *done;
@@ -51,9 +53,13 @@ struct source *source_open(struct worker *w, const struct repo *repo, const stru
  * an old index lacks may exist. */
 struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
                               const char *remote, source_cb *done, void *arg);
-/* Loads the bytes of an open source. `done` runs once, maybe inside the call. */
+/* Loads the bytes of an open source, or opens their file. For a document that is `composed`, these are the
+ * result of its `compose`. `done` runs once, maybe inside the call. */
 void source_read(struct source *s, source_cb *done, void *arg);
 void source_free(struct source *s); /* not while a `done` is still to run */
+/* For derived.c: the same for the bytes as they are stored, and frees them. */
+void source_read_stored(struct source *s, source_cb *done, void *arg);
+void source_drop_stored(struct source *s);
 
 /* The next page's URL from a Link header (or NULL) of the response from `base`; NULL: there is
  * none. */
@@ -62,6 +68,7 @@ const char *url_next(struct arena *a, const char *base, const char *link);
 /* A copy whose strings are the arena's (locate.c). */
 struct document document_copy(struct arena *a, const struct document *d);
 
+size_t source_size(const struct document_source *s); /* with its parts */
 /* Adds the bytes of a source and its parts to the budget of a format's function that reads them. */
 void source_add_to_budget(const struct document_source *s);
 /* The error for the client if a format cannot read the source: bad bytes of an upstream are not its fault. */

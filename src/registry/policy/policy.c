@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/notation.h"
 #include "src/registry/policy/policy_view.h"
 
@@ -196,6 +197,33 @@ struct policy_verdict_of policy_known(const struct policy_view *v, const char *v
     if (!ret.allowed && strcmp(ret.reason, "UNKNOWN_AGE") == 0)
         ret.allowed = true;
     return ret;
+}
+
+static uint64_t mix(uint64_t hash, uint64_t value)
+{
+    return (hash ^ value) * 0x100000001b3u + (hash >> 32) + 1;
+}
+
+uint64_t policy_fingerprint(const struct policy_view *v, const char *package)
+{
+    uint64_t hash = 0;
+    struct arena a;
+
+    arena_init(&a);
+    const char *key = package_key(&a, v->type, package), *prefix = arena_printf(&a, "%s ", key);
+    if (v->rule.enabled)
+        hash = mix(mix(mix(1, (uint64_t)v->rule.age_ms), v->rule.unknown), (uint64_t)v->rule.frozen_ms);
+    for (unsigned i = 0; i < v->exemption_count; i++)
+        hash =
+            mix(mix(hash, hash_text(v->exemptions[i].what.key)), hash_text(v->exemptions[i].what.versions));
+    for (unsigned i = blocks_from(v, key); i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++)
+        hash = mix(mix(hash, hash_text(v->blocks[i].versions)), (uint64_t)v->blocks[i].until_ms);
+    for (const struct policy_row *row = v->count ? v->rows + policy_rows_from(v, prefix) : NULL;
+         row && row < v->rows + v->count && strncmp(row->version, prefix, strlen(prefix)) == 0; row++)
+        if (!row->by_age)
+            hash = mix(mix(mix(hash, hash_text(row->version)), row->allowed), (uint64_t)row->until_ms);
+    arena_release(&a);
+    return hash;
 }
 
 void cooldown_decide(struct registry *r, struct arena *a, const struct repo *repo, const char *package,

@@ -657,6 +657,15 @@ static const char *url_at_remote(const struct flight *f)
     return f->order.urls ? f->order.urls->list[f->remote] : f->order.url_path;
 }
 
+/* Indexes that can be large shrink to a tenth. But digests and ranges are about the unencoded bytes. */
+static bool wants_gzip(const struct flight *f)
+{
+    const struct flight_order *o = &f->order;
+
+    return o->document && o->limit >= MIB(64) && !o->expected.kinds && !o->digest_header && !o->resumed &&
+           upstream_decodes(url_at_remote(f));
+}
+
 void flight_next(struct flight *f)
 {
     const struct repo *repo = flight_repo(f);
@@ -682,7 +691,7 @@ void flight_next(struct flight *f)
     f->comparing = may_compare(f);
     if (f->order.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);
-    headers[n++] = "Accept-Encoding: identity"; /* digests are of the unencoded bytes */
+    headers[n++] = wants_gzip(f) ? "Accept-Encoding: gzip" : "Accept-Encoding: identity";
     if (!f->page)
         conditions_add(f, headers, &n);
     f->request = (struct upstream_request){

@@ -10,7 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
-#include "src/registry/index/compose.h"
+#include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 
 static void change_until(struct flight *f, void *arg)
@@ -70,10 +70,6 @@ struct locating {
     bool concealed;              /* source->concealed */
     struct document_source part; /* what `locate` reads */
     bool stale;                  /* upstream does not answer and may have a newer index */
-    unsigned char key[32];
-    struct compose_wait wait;
-    struct composed *making;   /* set if we have to make the composed index */
-    struct composed *composed; /* the composed index; NULL: `source` has the bytes */
     struct file_facts facts;
     enum err err, failure; /* of this document; of the search, if no other document names the file */
     struct why why, failure_why;
@@ -83,10 +79,7 @@ struct locating {
 
 static void index_close(struct locating *l)
 {
-    if (l->composed)
-        composed_release(l->composed);
     source_free(l->source);
-    l->composed = NULL;
     l->source = NULL;
 }
 
@@ -183,76 +176,12 @@ static void locate_none(struct locating *l, enum err e, const struct why *why)
         locate_failed(l, e, why);
 }
 
-/* --- a composed index --- */
-
-/* Takes the reference to `c`. */
-static void locate_in(struct locating *l, struct composed *c)
-{
-    l->composed = c;
-    l->part.data = c->data ? c->data : "";
-    l->part.size = c->size;
-    if (c->err)
-        locate_none(l, c->err, &c->why);
-    else
-        work_submit(&l->work, &l->worker->loop, locate_run, on_located);
-}
-
-static void on_made(struct compose_wait *wait, struct composed *c)
-{
-    locate_in(container_of(wait, struct locating, wait), c);
-}
-
-/* The key of a composed index is a digest of its source. */
-static void locating_key(struct locating *l)
-{
-    const struct document *d = &l->index;
-    struct buf b;
-
-    buf_init(&b, 1 << 20);
-    (void)buf_printf(&b, "locate\n%s\n%s\n%s\n%s\n", d->kind->name, l->part.repo, d->path,
-                     d->variant ? d->variant : "");
-    (void)buf_add(&b, l->source->sha256, 32);
-    sha256(b.data, b.length, l->key);
-    buf_free(&b);
-}
-
-/* Keeps what `locate` needs, because composed_make takes the source. */
-static void part_keep(struct locating *l)
-{
-    l->stale = l->source->stale;
-    l->part = (struct document_source){
-        .repo = arena_strdup(&l->arena, l->source->pub.repo),
-        .proxied = l->source->pub.proxied,
-        .url = l->source->pub.url ? arena_strdup(&l->arena, l->source->pub.url) : NULL,
-        .data = "",
-    };
-}
-
-static void locating_make(struct locating *l)
-{
-    struct composed *making = l->making;
-    struct source *s = l->source;
-
-    l->making = NULL;
-    if (s->err) {
-        composed_fail(making, s->err, &s->why);
-        return;
-    }
-    locating_key(l); /* again: the source may have changed */
-    l->source = NULL;
-    composed_make(making, l->worker, l->key, &l->index, l->part.repo, "", false, &s, 1);
-}
-
-/* --- the index as upstream sent it --- */
-
 static void on_index_read(struct source *s, void *arg)
 {
     struct locating *l = arg;
 
     l->source = s;
-    if (l->making) {
-        locating_make(l);
-    } else if (s->err) {
+    if (s->err) {
         locate_none(l, s->err, &s->why);
     } else {
         l->part = s->pub;
@@ -264,7 +193,6 @@ static void on_index_read(struct source *s, void *arg)
 static void on_index_opened(struct source *s, void *arg)
 {
     struct locating *l = arg;
-    struct composed *c = NULL;
     unsigned depth = l->trail.count - 1;
 
     l->source = s;
@@ -274,18 +202,7 @@ static void on_index_opened(struct source *s, void *arg)
     l->concealed = s->concealed;
     l->trail.hashes[depth] = gen_artifact_hash(l->repo.id, s->path);
     l->trail.stamps[depth] = gen_get(GEN_ARTIFACT, l->trail.hashes[depth]);
-    if (!s->err && l->index.composed) {
-        part_keep(l);
-        locating_key(l);
-        l->wait.done = on_made;
-        c = composed_join(l->key, &l->wait, &l->worker->loop, &l->making);
-        if (!c && !l->making)
-            return; /* another request makes it */
-    }
-    if (c)
-        locate_in(l, c);
-    else
-        source_read(s, on_index_read, l);
+    source_read(s, on_index_read, l);
 }
 
 struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts)

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "pantera/base/input.h"
 #include "pantera/base/limits.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/write/staging.h"
@@ -41,6 +42,7 @@ struct load {
     int64_t copy_of;          /* the proxy's id, if this is a proxy's copy; or 0 */
     bool open, want_fd, keep; /* keep: the bytes become the caller's */
     bool hidden;              /* an index: its digest is compared, so that damage does not spread */
+    bool verify_fd;           /* the same for a descriptor */
     bool tells_lost;          /* a lost object gives DIGEST_MISMATCH */
     struct digest_values digests;
     int64_t size;
@@ -66,10 +68,16 @@ static void load_give(struct load *l, enum err e, const struct why *why)
     l->done(e, why, data, size, &l->digests, l->arg);
 }
 
+static void verify_file(struct load *l);
+
 static void load_end(struct load *l, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
+    if (!e && l->verify_fd && l->hidden) {
+        verify_file(l);
+        return;
+    }
     if (l->open)
         blob_get_close(&l->get);
     if (l->store)
@@ -106,12 +114,15 @@ static void load_end_later(struct load *l, enum err e)
 static void digest_compare(struct work *work)
 {
     struct load *l = container_of(work, struct load, work);
-    unsigned char digest[32];
+    struct digest_values got;
+    struct input in;
 
     if (!l->hidden)
         return;
-    sha256(l->data.data, l->data.length, digest);
-    if (memcmp(digest, l->digests.sha256, sizeof digest) == 0)
+    input_init(&in, l->want_fd ? NULL : l->data.data, l->fd, l->want_fd ? (size_t)l->size : l->data.length);
+    input_digest(&in, in.size, DIGEST_SHA256, &got);
+    l->err = input_end(&in, OK, &l->why);
+    if (l->err || memcmp(got.sha256, l->digests.sha256, sizeof got.sha256) == 0)
         return;
     object_note_damaged(l->key);
     l->err = fail(&l->why, ERR_NOT_FOUND, "its bytes have another digest");
@@ -145,10 +156,17 @@ static void on_read(struct work *work)
     struct load *l = container_of(work, struct load, work);
     struct why text;
 
-    if (l->fd >= 0)
+    if (!l->want_fd && l->fd >= 0) {
         close(l->fd);
-    l->fd = -1;
+        l->fd = -1;
+    }
     load_end(l, load_judge(l, l->err, &l->why, &text), &text);
+}
+
+static void verify_file(struct load *l)
+{
+    l->verify_fd = false;
+    work_submit(&l->work, &l->worker->loop, digest_compare, on_read);
 }
 
 static void write_piece(struct work *work)
@@ -341,6 +359,16 @@ void registry_fd(struct worker *w, const struct repo *repo, const char *path, in
     struct load *l = load_new(w, arg);
 
     l->want_fd = true;
+    l->done_fd = done;
+    load_path(l, repo, path, limit);
+}
+
+void registry_fd_verified(struct worker *w, const struct repo *repo, const char *path, int64_t limit,
+                          registry_fd_cb *done, void *arg)
+{
+    struct load *l = load_new(w, arg);
+
+    l->verify_fd = l->want_fd = true;
     l->done_fd = done;
     load_path(l, repo, path, limit);
 }

@@ -34,6 +34,24 @@ static enum err url_find(struct reading r, const struct document *d, const char 
     return e;
 }
 
+/* Replaces the source by what the kind's `compose` makes of it. */
+static enum err derive(struct reading r, const struct document *d, struct document_source *s)
+{
+    struct document_request q = {
+        .kind = d->kind, .repo = s->repo, .base = "", .path = d->path, .variant = d->variant, .arena = r.arena
+    };
+    struct buf out;
+
+    buf_init(&out, SIZE_MAX / 2);
+    budget_begin(s->size);
+    enum err e = d->kind->compose(&q, s, 1, &out, &(struct document_answer){ 0 }, r.why);
+    const struct packed *result = packed_new(r.arena, d->path, out.data, out.length);
+    s->data = result->data;
+    s->size = result->size;
+    buf_free(&out);
+    return budget_end(e, "the index", r.why);
+}
+
 static enum err parts_read(struct reading r, const struct document *d, struct document_source *s)
 {
     struct document *documents = arena_alloc(r.arena, PARTS_MOST * sizeof *documents);
@@ -42,7 +60,8 @@ static enum err parts_read(struct reading r, const struct document *d, struct do
 
     check(count <= PARTS_MOST && ++r.depth <= PART_DEPTH_MOST);
     for (unsigned i = 0; i < count; i++)
-        if (document_read(r, &documents[i], &parts[i]))
+        if (document_read(r, &documents[i], &parts[i]) ||
+            (documents[i].composed && derive(r, &documents[i], &parts[i])))
             return ERR_UPSTREAM;
     s->parts = parts;
     s->part_count = count;
@@ -67,7 +86,10 @@ static enum err document_read(struct reading r, const struct document *d, struct
     const struct document_kind *kind = d->kind;
     const char *path = !r.proxied && kind->hosted ? kind->hosted(r.arena, d->path, d->package) : d->path;
     const struct packed *file = path ? node_find(path, r.proxied) : NULL;
+    struct document other;
 
+    if (!file && r.proxied && kind->instead && kind->instead(d, r.arena, &other))
+        return document_read(r, &other, ret);
     if (!file)
         return fail(r.why, ERR_NOT_FOUND, "the input has no file for '%.150s'", d->path);
     *ret = (struct document_source){ .repo = node.repo.name,
@@ -75,6 +97,7 @@ static enum err document_read(struct reading r, const struct document *d, struct
                                      .data = file->data,
                                      .size = file->size,
                                      .content_type = file->content_type,
+                                     .kind = kind,
                                      .policy = r.judged ? (const struct policy_view *)&node : NULL };
     enum err e = r.proxied ? url_find(r, d, &ret->url) : OK;
     if (!e && kind->parts)

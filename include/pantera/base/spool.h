@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lets a text that is being written continue in a file when it gets large.
+ * What:    the writer appends to a buffer and calls spool_drain from time to time. The text is then the
+ *          `size` bytes of the file, followed by the buffer. A short text never touches the file.
+ * Errors:  if the file takes no byte at all, the text stays in the buffer. A later error stays in `err`, and
+ *          makes the buffer fail too, so that the writer stops.
+ * Threads: writing blocks, so use a pool thread. */
+#ifndef PANTERA_SPOOL_H
+#define PANTERA_SPOOL_H
+
+#include "pantera/base/input.h"
+
+#define SPOOL_FROM MIB(4)    /* a text of this size goes to the file */
+#define SPOOL_MOST MIB(2048) /* TOO_BIG beyond */
+
+struct spool {
+    int fd; /* an empty file, borrowed; -1: there is none */
+    size_t size;
+    enum err err;
+};
+
+/* Wherever a function takes a spool, NULL means that the text stays in the buffer. */
+void spool_drain(struct spool *s, struct buf *b);
+/* Afterwards the whole text is either in the file, if `size` is not 0, or in the buffer. */
+void spool_finish(struct spool *s, struct buf *b);
+size_t spool_length(const struct spool *s, const struct buf *b); /* of the whole text */
+/* Appends the rest of an input. */
+void spool_copy(struct spool *s, struct buf *b, struct input *in);
+
+#endif

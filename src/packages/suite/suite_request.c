@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers requests for the suites of proxies and groups: collects what suite_join.c needs besides the
+ * members' indexes, as the lines of the document's variant. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/gen.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/meta/format.h"
+#include "pantera/reply.h"
+#include "src/packages/suite/suite_build.h"
+
+#define PACKAGES ".packages" /* the folder with a document for each package: releases_package */
+
+bool suite_signs(const struct repo *repo)
+{
+    const json_t *config = json_object_get(repo->config, "repo"),
+                 *cooldown = json_object_get(config, "cooldown");
+    const char *signature = json_string_value(json_object_get(config, "signature"));
+
+    if (signature)
+        return strcmp(signature, "own") == 0;
+    return repository_kind(repo) == REPO_GROUP ||
+           (json_object_size(cooldown) && !json_is_false(json_object_get(cooldown, "enabled")));
+}
+
+/* --- the names of a hosted repository's packages, each before a tab --- */
+
+struct listing {
+    struct task task;
+    struct worker *worker;
+    struct repo_ref repo;
+    struct arena arena;
+    struct strbuf names;
+    const char *after;
+    void (*give)(enum err e, const struct why *why, const char *data, size_t size, void *arg);
+    void *arg;
+};
+
+/* Lists one page in each turn of the loop. */
+static void listing_step(struct task *task)
+{
+    enum { PAGE = 256 };
+    struct listing *l = container_of(task, struct listing, task);
+    const struct repo *repo = repo_ref_get(l->worker->registry, &l->repo);
+    struct registry_file files[PAGE];
+    const char *package;
+    struct arena step;
+    unsigned i = 0;
+
+    arena_init(&step);
+    unsigned count = repo ? registry_files(l->worker->registry, &step, repo, l->after, PAGE, files) : 0;
+    for (; i < count && (package = releases_package(&step, files[i].path)); i++)
+        strbuf_printf(&l->names, "%s\t", package_key(&step, repo->type, package));
+    if (i == PAGE)
+        l->after = arena_strdup(&l->arena, files[PAGE - 1].path);
+    arena_release(&step);
+    if (i == PAGE) {
+        loop_post(&l->worker->loop, task);
+        return;
+    }
+    l->give(OK, NULL, l->names.text, l->names.length, l->arg);
+    arena_release(&l->arena);
+    free(l);
+}
+
+static void names_source(struct worker *w, const struct repo *repo, const char *path, const char *package,
+                         void (*give)(enum err e, const struct why *why, const char *data, size_t size,
+                                      void *arg),
+                         void *arg)
+{
+    struct listing *l = calloc(1, sizeof *l);
+
+    (void)path, (void)package;
+    check(l != NULL);
+    *l = (struct listing){ .task.run = listing_step,
+                           .worker = w,
+                           .repo = repo_ref_of(repo),
+                           .after = PACKAGES "/",
+                           .give = give,
+                           .arg = arg };
+    arena_init(&l->arena);
+    l->names = strbuf_in(&l->arena);
+    listing_step(&l->task);
+}
+
+static uint64_t names_generation(struct arena *a, const struct repo *repo, const char *path)
+{
+    (void)a;
+    return gen_get(GEN_FOLDER, gen_artifact_hash(repo->id, path));
+}
+
+static const struct document_kind names_kind = {
+    .name = "suite-names", .source = names_source, .generation = names_generation, .compose = document_pass
+};
+
+/* --- requests --- */
+
+struct asking {                    /* the request's memory */
+    struct repo_ref repo, *hosted; /* the members whose names are still missing */
+    unsigned hosted_count;
+    struct strbuf variant;
+    struct document document;
+    registry_fail_cb *failed;
+};
+
+/* Adds the members' names as the configuration lists them, each once and before a tab. */
+static void order_add(struct registry *r, const struct repo *repo, json_t *seen, struct strbuf *ret)
+{
+    const json_t *members = json_object_get(json_object_get(repo->config, "repo"), "members"), *name;
+    size_t i;
+
+    if (json_object_get(seen, repo->name))
+        return;
+    json_object_set_new_nocheck(seen, repo->name, json_true());
+    strbuf_printf(ret, "%s\t", repo->name);
+    json_array_foreach ((json_t *)members, i, name) {
+        const struct repo *member = json_is_string(name) ? registry_repo(r, json_string_value(name)) : NULL;
+        if (member)
+            order_add(r, member, seen, ret);
+    }
+}
+
+/* Adds the names of one hosted member, and asks the next. The names count in every suite, because the group
+ * refuses to download upstream's packages of these names wherever they are listed. */
+static void on_names(struct http_request *req, enum err e, const struct why *why, const char *names,
+                     size_t size, void *arg)
+{
+    struct asking *k = arg;
+    struct registry *r = worker_of(req)->registry;
+    const struct repo *repo = repo_ref_get(r, k->hosted_count ? &k->hosted[k->hosted_count - 1] : &k->repo);
+
+    if ((e && e != ERR_NOT_FOUND) || !repo) {
+        k->failed(req, e ? e : ERR_NOT_FOUND, why);
+        return;
+    }
+    strbuf_add(&k->variant, e ? "" : names, size);
+    if (k->hosted_count) {
+        k->hosted_count--;
+        registry_document_read(req, repo, &(struct document){ .kind = &names_kind, .path = PACKAGES },
+                               on_names, k);
+        return;
+    }
+    strbuf_printf(&k->variant, "\n%s", registry_name_rules(r, &req->arena, repo));
+    k->document.variant = k->variant.text;
+    registry_document(req, repo, &k->document, k->failed);
+}
+
+void suite_joint_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
+                     const char *root, const char *wanted, const char *file, registry_fail_cb *failed)
+{
+    struct arena *a = &req->arena;
+    struct registry *r = worker_of(req)->registry;
+    struct asking *k = arena_alloc(a, sizeof *k);
+
+    *k = (struct asking){
+        .repo = repo_ref_of(repo),
+        .variant = strbuf_in(a),
+        .document = { .kind = &j->document,
+                      .path = arena_strdup(a, root),
+                      .file = arena_strdup_or_null(a, file) },
+        .failed = failed,
+    };
+    strbuf_printf(&k->variant, "%s\n", wanted);
+    order_add(r, repo, json_in(a, json_object()), &k->variant);
+    strbuf_puts(&k->variant, "\n");
+    for (const struct repo **hosted = registry_members(r, a, repo, REPO_LOCAL); *hosted; hosted++) {
+        k->hosted = arena_grow(a, k->hosted, k->hosted_count, sizeof *k->hosted);
+        k->hosted[k->hosted_count++] = repo_ref_of(*hosted);
+    }
+    on_names(req, OK, &(struct why){ "" }, "", 0, k);
+}
+
+void suite_empty_get(struct http_request *req, const struct repo *repo, const struct suite_joint *j,
+                     const char *root, const char *indexes, const char *file)
+{
+    struct document d = { .kind = &j->empty, .path = root, .variant = indexes, .file = file };
+
+    registry_document(req, repo, &d, reply_fail);
+}

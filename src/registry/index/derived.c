@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Takes a derived source from the cache of composed documents. The stored bytes are read only if the cache
+ * lacks it. It depends on nothing but these bytes, so its `compose` must not ask the policy. */
+#include "src/registry/index/derived.h"
+
+#include "pantera/base/digest.h"
+#include "src/registry/index/compose.h"
+
+struct derived {
+    struct source *source;
+    unsigned char key[32];
+    struct compose_wait wait;
+    struct composed *making; /* set if we have to make it */
+    struct composed *result;
+    source_cb *done;
+    void *arg;
+};
+
+static void derived_key(struct derived *x)
+{
+    struct source *s = x->source;
+    const struct document *d = s->document;
+    const char *names = arena_printf(&s->arena, "derived\n%s\n%s\n%s\n%s\n", d->kind->name, s->pub.repo,
+                                     d->path, d->variant ? d->variant : "");
+    struct buf b;
+
+    buf_init(&b, MIB(1));
+    (void)buf_puts(&b, names);
+    (void)buf_add(&b, s->sha256, sizeof s->sha256);
+    sha256(b.data, b.length, x->key);
+    buf_free(&b);
+}
+
+/* Takes the reference to `c`. */
+static void on_made(struct compose_wait *wait, struct composed *c)
+{
+    struct derived *x = container_of(wait, struct derived, wait);
+    struct source *s = x->source;
+
+    source_drop_stored(s);
+    x->result = c;
+    s->read = true;
+    s->err = c->err;
+    s->why = c->why;
+    s->pub.data = c->data ? c->data : "";
+    s->pub.size = c->size;
+    s->pub.in_file = c->fd >= 0;
+    s->pub.fd = c->fd;
+    x->done(s, x->arg);
+}
+
+static void on_stored(struct source *s, void *arg)
+{
+    struct derived *x = arg;
+
+    if (s->err) {
+        composed_fail(x->making, s->err, &s->why);
+        return;
+    }
+    derived_key(x); /* again: the bytes may have changed */
+    x->making->in_memory = !s->document->kind->streamed;
+    composed_make(x->making, s->worker, x->key, s->document, s->pub.repo, "", false, &s, 1);
+}
+
+void derived_read(struct source *s, source_cb *done, void *arg)
+{
+    struct derived *x = s->derived = arena_alloc(&s->arena, sizeof *x);
+
+    *x = (struct derived){ .source = s, .wait.done = on_made, .done = done, .arg = arg };
+    derived_key(x);
+    struct composed *cached = composed_join(x->key, &x->wait, &s->worker->loop, &x->making);
+    if (cached)
+        on_made(&x->wait, cached);
+    else if (x->making)
+        source_read_stored(s, on_stored, x);
+}
+
+void derived_free(struct source *s)
+{
+    if (!s->derived || !s->derived->result)
+        return;
+    s->pub.in_file = false; /* the descriptor belongs to the result */
+    composed_release(s->derived->result);
+}

@@ -1,0 +1,129 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Indexes at the size of the public registries: the server's processor time and its peak memory."""
+
+import gzip
+import lzma
+import os
+
+import large_indexes
+from condas import package as conda_package
+from condas import zstd
+from formats import Session, in_threads, put_repo
+from load import DIR, QUICK, say, wanted
+from pantera import Node, figure_of
+from test_format_deb import small_deb
+from upstream import Upstream
+
+CLIENTS = 20
+SHARE = 10 if QUICK else 1
+
+
+def cpu_seconds(node):
+    with open(f"/proc/{node.process.pid}/stat", encoding="ascii") as f:
+        return sum(map(int, f.read().split()[13:15])) / os.sysconf("SC_CLK_TCK")
+
+
+def download(node, path, headers):
+    connection = Session(node.port).connection
+    connection.timeout = 900
+    connection.request("GET", path, headers=headers)
+    answer = connection.getresponse()
+    if answer.status != 200:
+        raise SystemExit(f"scripts/bench: {path}: {answer.status} {answer.read()[:300]}")
+    while answer.read(1 << 20):
+        pass
+
+
+def measure(node, path, clients=1):
+    """What it costs when so many clients ask for the path at once."""
+    admin = node.admin()
+    made = figure_of(admin, "pantera_documents_made_total")
+    admin.must("GET", "/repositories")  # checking the password is not part of the measurement
+    node.reset_peak()
+    before = cpu_seconds(node)
+    in_threads(clients, lambda _: download(node, path, {"Authorization": admin.authorization}))
+    return {
+        "cpu_s": round(cpu_seconds(node) - before, 2),
+        "peak_mib": node.memory("VmHWM") >> 20,
+        "composed": int(figure_of(admin, "pantera_documents_made_total") - made),
+    }
+
+
+def put_group(node, kind, up, **proxy):
+    put_repo(node, "hosted", type=kind)
+    put_repo(node, "proxy", type=f"{kind}-proxy", remotes=[{"url": up.url}], **proxy)
+    group = {"type": f"{kind}-group", "members": ["hosted", "proxy"]}
+    node.admin().must("PUT", "/repositories/group", {"repo": group})
+
+
+def upload(node, path, data):
+    answer = node.admin().repo("PUT", path, data)
+    if answer.status != 201:
+        raise SystemExit(f"scripts/bench: {path}: {answer}")
+
+
+def size_npm(node, up):
+    text = large_indexes.packument(22000 // SHARE, up.url)
+    up.files["big"], up.headers["big"] = gzip.compress(text, 1), {"Content-Encoding": "gzip"}
+    put_group(node, "npm", up, cooldown={"duration": "P7D"})
+    name = f"npm, {len(text) // 10**6} MB"
+    yield f"{name}, {CLIENTS} clients, empty cache", measure(node, "/group/big", CLIENTS)
+    yield f"{name}, one more request", measure(node, "/group/big")
+
+
+def size_conda(node, up):
+    text = large_indexes.repodata(930000 // SHARE)
+    up.files["noarch/repodata.json.zst"] = zstd(text)
+    put_group(node, "conda", up, cooldown={"duration": "P7D"})
+    upload(node, "/hosted/noarch/ours-1-0.tar.bz2", conda_package("ours", "1"))
+    for file in "repodata.json.zst", "repodata.json":
+        name, path = f"conda, {len(text) // 10**6} MB, as {file}", f"/group/noarch/{file}"
+        yield f"{name}, {CLIENTS} clients", measure(node, path, CLIENTS)
+        yield f"{name}, one more request", measure(node, path)
+
+
+def size_deb(node, up):
+    count = 63000 // SHARE
+    text = "".join(map(large_indexes.stanza, range(count))).encode()
+    up.files.update(large_indexes.suite(lzma.compress(text, preset=0), ".xz"))
+    put_group(node, "deb", up)
+    name, path = f"deb, {count} packages, {len(text) // 10**6} MB", "/group/dists/stable/InRelease"
+    yield f"{name}, empty cache", measure(node, path)
+    upload(node, "/hosted/ours_1_all.deb;deb.distribution=stable;deb.component=main", small_deb("ours", "1"))
+    yield f"{name}, after an upload", measure(node, path)
+    yield f"{name}, one more request", measure(node, path)
+
+
+def size_maven(node, _):
+    put_repo(node, "hosted", type="maven")
+    headers, done = {"Authorization": node.admin().authorization}, 0
+
+    def deploy(numbers):
+        session = Session(node.port, headers)
+        for n in numbers:
+            session.ask("PUT", f"/hosted/org/example/big/1.{n}/big-1.{n}.jar", b"x")
+
+    for count in 1000 // SHARE, 10000 // SHARE:
+        in_threads(16, lambda thread, first=done, end=count: deploy(range(first + thread, end, 16)))
+        done = count
+        for when in "after an upload", "one more request":
+            yield f"maven, {count} versions, {when}", measure(node, "/hosted/org/example/big/maven-metadata.xml")
+
+
+def sizes():
+    result = {}
+    for part in (p for p in (size_npm, size_conda, size_deb, size_maven) if wanted(p.__name__)):
+        node, up = Node(os.path.join(DIR, part.__name__), config={"log": {"access": False}}).start(), Upstream()
+        try:
+            for name, figures in part(node, up):
+                say(f"{name}: {figures}")
+                result[name] = figures
+        finally:
+            up.close()
+            node.stop()
+    return {"sizes": result}
+
+
+def print_sizes(result):
+    for name, r in result.items():
+        print(f"{name:60}{r['cpu_s']:>7.2f} s CPU{r['peak_mib']:>6} MiB{r['composed']:>3} composed")

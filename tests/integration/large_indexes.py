@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Indexes of any size, with entries like those of the public registries. Digests keep them from packing
+better than real ones. Every hundredth entry was released an hour ago, the others long before."""
+
+import base64
+import hashlib
+import time
+
+YOUNG_EVERY = 100
+
+
+def _digest(number, name="sha256"):
+    return hashlib.new(name, str(number).encode()).hexdigest()
+
+
+def _released(number):
+    return int(time.time()) - 3600 if number % YOUNG_EVERY == 0 else 1600000000 + number
+
+
+def _dependencies(number, count):
+    return [f"lib{(number // 40 * 31 + n * 977) % 5000}" for n in range(count)]
+
+
+def packument(versions, base):
+    """About 5 KB for each version of the package "big". The times come last, as at npm."""
+    manifests, times = [], []
+    for n in range(versions):
+        needs = ",".join(f'"@scope/{name}-plugin":"^{n // 40}.1.0"' for name in _dependencies(n, 125))
+        signature = base64.b64encode(bytes.fromhex(_digest(n, "sha512") + _digest(n))).decode()
+        manifests.append(
+            f'"1.0.{n}":{{"name":"big","version":"1.0.{n}","description":"caf\\u00e9 \\ud83d\\ude00",'
+            f'"gitHead":"{_digest(n, "sha1")}","dependencies":{{{needs}}},"dist":{{"tarball":'
+            f'"{base}/big-1.0.{n}.tgz","signatures":[{{"sig":"{signature}"}}]}}}}'
+        )
+        times.append(f'"1.0.{n}":"{time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(_released(n)))}"')
+    return (
+        f'{{"name":"big","dist-tags":{{"latest":"1.0.{versions - 1}"}},"versions":{{{",".join(manifests)}}},'
+        f'"time":{{{",".join(times)}}},"readme":"the end"}}'
+    ).encode()
+
+
+def conda_file(number):
+    return f"p{number // 40}-1.{number % 40}-0" + (".tar.bz2" if number % 2 else ".conda")
+
+
+def _record(n):
+    needs = ",".join(f'"{name} >=1.{n % 40},<2.0a0"' for name in _dependencies(n, 8))
+    return (
+        f'"{conda_file(n)}":{{"build":"0","build_number":0,"depends":[{needs}],"license":"BSD-3-Clause",'
+        f'"license_family":"BSD","md5":"{_digest(n, "md5")}","name":"p{n // 40}","sha256":"{_digest(n)}",'
+        f'"size":{len(str(n))},"subdir":"noarch","timestamp":{_released(n)}000,"version":"1.{n % 40}"}}'
+    )
+
+
+def repodata(records):
+    """About 500 bytes for each record. The file of record N has N as its content."""
+    old, new = (",".join(map(_record, range(first, records, 2))).encode() for first in (1, 0))
+    return b'{"info":{"subdir":"noarch"},"packages":{%s},"packages.conda":{%s},"removed":[]}' % (old, new)
+
+
+def stanza(n):
+    needs = ", ".join(f"{name} (>= 2.{n % 40})" for name in _dependencies(n, 12))
+    return (
+        f"Package: p{n}\nVersion: 1.{n % 40}-1\nInstalled-Size: {n}\nMaintainer: Team {n % 900} "
+        f"<team{n % 900}@lists.example>\nArchitecture: amd64\nDepends: {needs}\nDescription: package number "
+        f"{n} of a large suite\nHomepage: https://p{n}.example/\nDescription-md5: {_digest(-n, 'md5')}\n"
+        f"Tag: devel::library, role::shared-lib\nSection: libs\nPriority: optional\n"
+        f"Filename: pool/main/p/p{n}/p{n}_1.{n % 40}-1_amd64.deb\nSize: {len(str(n))}\n"
+        f"MD5sum: {_digest(n, 'md5')}\nSHA256: {_digest(n)}\n\n"
+    )
+
+
+def suite(packed, suffix):
+    """The files of the suite "stable" with this compressed Packages."""
+    path = f"main/binary-amd64/Packages{suffix}"
+    release = (
+        "Suite: stable\nCodename: stable\nDate: Sat, 10 Jan 2026 09:00:00 UTC\nArchitectures: amd64\n"
+        f"Components: main\nSHA256:\n {hashlib.sha256(packed).hexdigest()} {len(packed)} {path}\n"
+    )
+    return {"dists/stable/Release": release.encode(), f"dists/stable/{path}": packed}
