@@ -161,7 +161,7 @@ export function action(label, work, {name = null, kind = ''} = {}) {
         type: 'button',
         class: kind,
         'aria-label': name,
-        title: typeof label !== 'string' && name,
+        title: label instanceof Element && name,
         onclick: () => attempt(button, work)
       },
       label,

@@ -52,7 +52,8 @@ function choice(field, value) {
           h(
               'option',
               {value: ''},
-              field.default === undefined ? t('default') : t('default is', {value: valueText(field.default)}),
+              field.default === undefined ? field.none ?? t('default') :
+                                            t('default is', {value: valueText(field.default)}),
               ),
       field.values.map((v) => h('option', {value: v, selected: v === String(given)}, valueText(v))),
   );
@@ -114,49 +115,6 @@ function json(field, value) {
   return {element, read: () => (element.value.trim() ? JSON.parse(element.value) : undefined)};
 }
 
-// A list of objects, each with the same fields.
-function items(field, value = [{}]) {
-  const list = h('div');
-  const parts = new Set();
-  const add = (item) => {
-    const part = fieldset(field.fields, item);
-    const element = h(
-        'fieldset',
-        {class: 'item'},
-        h('legend', null, field.one),
-        part.elements,
-        h(
-            'div',
-            {class: 'buttons'},
-            field.extra?.(part.read),
-            h(
-                'button',
-                {
-                  type: 'button',
-                  class: 'quiet',
-                  onclick: () => {
-                    parts.delete(part);
-                    element.remove();
-                  },
-                },
-                t('remove'),
-                ),
-            ),
-    );
-    parts.add(part);
-    list.append(element);
-  };
-  value.forEach(add);
-  const element = h(
-      'fieldset',
-      null,
-      h('legend', null, labelOf(field)),
-      list,
-      h('button', {type: 'button', onclick: () => add({})}, t('add')),
-  );
-  return {element, group: true, read: () => [...parts].map((part) => part.read())};
-}
-
 const utc = {
   show: (value) => value &&
       new Date(new Date(value) - new Date(value).getTimezoneOffset() * 60000).toISOString().slice(0, 16),
@@ -174,7 +132,6 @@ const widgets = {
   switch: toggle,
   list: lines,
   checks,
-  items,
   object: json,
 };
 
@@ -204,6 +161,11 @@ export class FieldError extends Error {
   }
 }
 
+function forgetErrors(element) {
+  element.querySelectorAll('p.error').forEach((error) => error.replaceChildren());
+  element.querySelectorAll('[aria-invalid]').forEach((control) => control.removeAttribute('aria-invalid'));
+}
+
 // A widget with its label, its help and a place for its error.
 function labelled(field, value) {
   const {element, read, more, group} = (field.widget ?? widgets[field.type])(field, at(value, field.name));
@@ -221,10 +183,17 @@ function labelled(field, value) {
         help && h('small', {id: `${id}-help`}, help));
   const controls = () =>
       (group ? [...element.querySelectorAll('input, select, textarea, button')] : [element]);
-  function complain(text, control = controls()[0]) {
-    error.textContent = text;
+  // Inside a group, the error goes to the control that it names: "rule 2: 'older_than' is …".
+  function namedBy(text) {
+    const named = controls().filter(({name}) => name && text.includes(`'${name}'`));
+    return named[(text.match(/ (\d+): /)?.[1] ?? 1) - 1] ?? controls()[0];
+  }
+  box.addEventListener('input', () => forgetErrors(box));
+  function complain(text, control = namedBy(text)) {
+    (control.checkValidity() ? error : control.closest('.field').querySelector(':scope > .error'))
+        .textContent = text;
     if (control.localName !== 'button') control.ariaInvalid = 'true';
-    box.closest('details')?.setAttribute('open', '');
+    control.closest('details')?.setAttribute('open', '');
     control.focus();
   }
   return {field, read, box, controls, complain};
@@ -235,7 +204,8 @@ const folded = (field, boxes) =>
       h('summary', null, h('strong', null, field.label), field.hint && h('small', null, field.hint)),
       h('div', null, boxes));
 
-function fieldset(fields, value) {
+// The controls of `fields`, for a form or for a widget that has fields of its own.
+export function fieldset(fields, value) {
   const made = [];
   const place = (field) => {
     if (field.type === 'section') return field.fields.length > 0 && folded(field, field.fields.map(place));
@@ -293,8 +263,7 @@ export function form({fields, value = {}, label = t('save'), submit, buttons, in
   const general = h('p', {role: 'alert', class: 'error'});
   function onsubmit(event) {
     event.preventDefault();
-    element.querySelectorAll('p.error').forEach((error) => error.replaceChildren());
-    element.querySelectorAll('[aria-invalid]').forEach((control) => control.removeAttribute('aria-invalid'));
+    forgetErrors(element);
     if (!valid(part.made)) return;
     attempt(element, () => submit(part.read(), element), (text, error) => {
       if (!blame(part.made, error)) general.textContent = text;

@@ -3,26 +3,38 @@
 import {call, get} from './api.js';
 import {
   action,
-  buttons,
   carefully,
   endless,
   filtered,
   menuTabs,
   packageUrl,
-  page,
   repositoryUrl,
   row,
   rows,
-  section,
+  screen,
   tag,
   tell,
   time
 } from './components.js';
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
-import {reasonText} from './package.js';
-import {t} from './texts.js';
+import {t, translated} from './texts.js';
+import {formatBadge} from './ui/formats.js';
+import {icon} from './ui/icons.js';
+import {card, emptyState} from './ui/parts.js';
 
+// A tab of the policy: `about` is its sentence, `next` its main button.
+const policyScreen = (reader, about, next, ...content) =>
+    screen({title: t('policy'), lead: t(about), actions: next}, menuTabs('policy', reader), content);
+const adder = (text, work, reader) =>
+    mayChange(reader) && action([icon('plus'), t(text)], () => work(reader), {kind: 'first'});
+const badge = (format) =>
+    (format && format !== '*' ? formatBadge(format) : h('span', {class: 'symbol'}, icon('shield')));
+const subject = (title, version, ...note) =>
+    h('span', {class: 'stack grow'}, h('span', null, title, ' ', h('span', {class: 'version'}, version)),
+      h('small', null, note));
+const nothing = (filter, title, text) => emptyState(
+    filter ? {icon: 'search', title: t('none.results')} : {icon: 'shield', title: t(title), text: t(text)});
 const mayChange = (reader) => reader.may('api_cooldown_permissions', 'write');
 const until = (date) => date && !date.startsWith('9999') && [' · ', t('until'), ' ', time(date)];
 
@@ -34,9 +46,11 @@ const blockedUrl = (item) => item.repo === '*' ?
     packageUrl(item.repo, item.package_name, item.version);
 
 const blockedRow = (reader) => (item) =>
-    row(h('a', {href: blockedUrl(item)}, item.package_name), h('span', {class: 'version'}, item.version),
+    row(badge(item.repo_type),
+        subject(
+            h('a', {class: 'plain', href: blockedUrl(item)}, item.package_name), item.version,
+            translated(`reason.${item.reason}`) ?? item.reason, until(item.blocked_until)),
         tag(item.repo === '*' ? t('all repositories') : item.repo),
-        h('span', {class: 'quiet'}, reasonText(item.reason), until(item.blocked_until)),
         mayChange(reader) && item.repo !== '*' &&
             action(
                 t('release'),
@@ -46,13 +60,13 @@ const blockedRow = (reader) => (item) =>
                 {kind: 'quiet', name: `${t('release')}: ${item.package_name} ${item.version}`}));
 
 export async function blocked(_, query, reader) {
-  return page(
-      t('policy'), menuTabs('policy', reader),
+  return policyScreen(
+      reader, 'about blocked', null,
       await filtered(
           t('filter.blocked'),
           (text) => endless(
               (last, n) => get(`/cooldown/blocked?size=100&page=${n}&search=${encodeURIComponent(text)}`),
-              blockedRow(reader), t('none.blocked')),
+              blockedRow(reader), nothing(text, 'none.blocked', 'none.blocked.why')),
           ({type}) => /block|released/.test(type)));
 }
 
@@ -83,11 +97,13 @@ const blockRow = (reader) => (item) => {
   const name = item.package ?? item.digest ?? item.upstream;
   const remove = () => reader.send('DELETE', `/blocks/${item.id}`);
   return row(
-      h('strong', null, name), h('span', {class: 'version'}, item.versions), item.format && tag(item.format),
+      badge(item.format),
+      subject(
+          h('strong', null, name), item.versions, item.reason, ' · ', t('by', {name: item.created_by}),
+          until(item.expires)),
       !item.active && tag(t('expired'), 'warn'),
       item.problem ? tag(t('block.problem'), 'bad', item.problem) :
                      item.package && tag(t('block.matches', {n: item.matches})),
-      h('span', {class: 'quiet'}, item.reason, ' · ', t('by', {name: item.created_by}), until(item.expires)),
       mayChange(reader) &&
           carefully(
               t('unblock'), t('ask.unblock', {name}), remove,
@@ -97,10 +113,9 @@ const blockRow = (reader) => (item) => {
 export async function blocks(_, query, reader) {
   const list = (text) => endless(
       (last, n) => get(`/blocks?size=100&page=${n}&search=${encodeURIComponent(text)}`), blockRow(reader),
-      t('none.blocks'));
-  return page(
-      t('policy'), menuTabs('policy', reader), h('p', null, t('about blocks')),
-      mayChange(reader) && buttons(action(t('new block'), () => newBlock(reader))),
+      nothing(text, 'none.blocks', 'none.blocks.why'));
+  return policyScreen(
+      reader, 'about blocks', adder('new block', newBlock, reader),
       await filtered(t('filter.blocks'), list, ({type}) => type.startsWith('block')));
 }
 
@@ -118,10 +133,11 @@ const newExemption = async (reader) => formDialog(
     (value) => reader.send('POST', '/cooldown/exemptions', value));
 
 const exemptionRow = (reader) => (item) =>
-    row(h('strong', null, item.package), h('span', {class: 'version'}, item.version),
+    row(badge(),
+        subject(
+            h('strong', null, item.package), item.version, item.reason, ' · ',
+            t('by', {name: item.created_by ?? '?'}), until(item.expires)),
         tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
-        h('span', {class: 'quiet'}, item.reason, ' · ', t('by', {name: item.created_by ?? '?'}),
-          until(item.expires)),
         mayChange(reader) &&
             carefully(
                 t('delete'), t('ask.delete', {name: item.package}),
@@ -131,11 +147,9 @@ const exemptionRow = (reader) => (item) =>
 export async function exemptions(_, query, reader) {
   const list = endless(
       (last, n) => get(`/cooldown/exemptions?size=100&page=${n}`), exemptionRow(reader),
-      t('none.exemptions'));
+      nothing('', 'none.exemptions', 'none.exemptions.why'));
   await list.first;
-  return page(
-      t('policy'), menuTabs('policy', reader), h('p', null, t('about exemptions')),
-      mayChange(reader) && buttons(action(t('new exemption'), () => newExemption(reader))), list.element);
+  return policyScreen(reader, 'about exemptions', adder('new exemption', newExemption, reader), list.element);
 }
 
 // --- rules ---
@@ -150,21 +164,17 @@ const ruleFields = [
 
 export async function rules(_, query, reader) {
   const [config, {repos}] = await Promise.all([get('/cooldown/config'), get('/cooldown/overview')]);
-  return page(
-      t('policy'), menuTabs('policy', reader), h('p', null, t('about rules')),
-      mayChange(reader) && form({
-        fields: ruleFields,
-        value: config,
-        submit: (value) => reader.send(
-            'PUT', '/cooldown/config', {enabled: false, frozen_at: null, release_contact: null, ...value}),
-      }),
-      section(
-          t('repositories with rules'),
-          rows(
-              repos.map(
-                  (r) =>
-                      row(h('a', {href: `${repositoryUrl(r.name)}/settings`}, r.name), tag(r.type),
-                          h('span', null, r.cooldown),
-                          h('span', {class: 'quiet'}, t('n blocked', {n: r.active_blocks})))),
-              t('none.rules'))));
+  const submit = (value) => reader.send(
+      'PUT', '/cooldown/config', {enabled: false, frozen_at: null, release_contact: null, ...value});
+  const proxyRow = (r) =>
+      row(badge(r.type),
+          subject(
+              h('a', {class: 'plain', href: `${repositoryUrl(r.name)}/settings`}, r.name), '',
+              `${t('field.minimum_allowed_age')}: ${r.cooldown}`),
+          tag(t('n blocked', {n: r.active_blocks}), r.active_blocks ? 'warn' : ''));
+  return policyScreen(
+      reader, 'about rules', null,
+      h('div', {class: 'grid'},
+        mayChange(reader) && card(t('all repositories'), form({fields: ruleFields, value: config, submit})),
+        card(t('repositories with rules'), rows(repos.map(proxyRow), t('none.rules')))));
 }

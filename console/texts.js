@@ -58,3 +58,8 @@ export function size(bytes) {
 }
 
 export const number = (value) => new Intl.NumberFormat(locale).format(value);
+export const percent = (part) => new Intl.NumberFormat(locale, {style: 'percent'}).format(part);
+
+// A time on the axis of a chart: the hour, or the day.
+export const timeTick = (text, days) =>
+    new Date(text).toLocaleString(locale, days ? {month: 'short', day: 'numeric'} : {timeStyle: 'short'});

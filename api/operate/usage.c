@@ -102,6 +102,8 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
                              "artifact_count", (json_int_t)f->artifact_count, "package_count",
                              (json_int_t)(packages > PACKAGES_MOST ? PACKAGES_MOST : packages),
                              "more_packages", packages > PACKAGES_MOST);
+    if (json_object_get(repo, "order"))
+        json_object_set(item, "order", json_object_get(repo, "order"));
     if (json_object_get(repo, "remotes"))
         json_object_set_new(item, "upstream", upstream_json(worker_of(req)->reader, f->id));
     json_decref(config);

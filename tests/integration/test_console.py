@@ -10,6 +10,7 @@ from pathlib import Path
 from urllib.parse import quote
 
 import oidc
+import pytest
 from npm_clients import installed
 from pantera import PASSWORD, ROOT, USER, Client, wait_until
 from test_cli import Cli
@@ -205,6 +206,17 @@ def test_administrator(make_cluster, tmp_path):
     assert admin.must("GET", "/repositories/data-group")["repo"]["members"] == ["data", "data-proxy"]
 
 
+def test_first_hour(make_node, tmp_path):
+    """The quick start, an install through its proxy, and the screens that then show it."""
+    origin, node = make_node(), make_node()
+    admin = origin.admin()
+    admin.must("PUT", "/repositories/npm", {"repo": {"type": "npm", "storage": "default"}})
+    publish(admin, "pad", "1.0.0")
+    token = admin.must("POST", "/auth/token/generate", {"label": "upstream"})["token"]
+    use("first_hour", [node], tmp_path, upstream=f"http://127.0.0.1:{origin.port}/npm", token=token)
+    assert node.admin().must("GET", "/repositories/npm-proxy/packages")["items"][0]["name"] == "pad"
+
+
 def test_account(make_node, tmp_path):
     """Password, tokens, second factor and sessions."""
     node = make_node()
@@ -228,6 +240,7 @@ def test_provider(make_node, tmp_path):
         provider.close()
 
 
+@pytest.mark.long
 def test_long_list(make_node, tmp_path):
     """100,000 packages scroll smoothly."""
     node = make_node()

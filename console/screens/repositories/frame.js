@@ -1,13 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 // The heading and the tabs that all screens of one repository share.
-import {repositoryUrl, screen, tabs} from '../../components.js';
+import {get} from '../../api.js';
+import {repositoryUrl, screen, tabs, tag} from '../../components.js';
+import {h} from '../../dom.js';
 import {menuLinks} from '../../features.js';
 import {t} from '../../texts.js';
+import {copyField} from '../../ui/copy.js';
 import {formatBadge, kindOf, kindTag} from '../../ui/formats.js';
 import {emptyState} from '../../ui/parts.js';
 
 /** @param {string} name */
 export const repositoryApi = (name) => `/repositories/${encodeURIComponent(name)}`;
+
+/**
+ * The repository's URL, and a mark if it is read-only. The screen does not wait for them, and works without
+ * them.
+ * @param {string} name
+ * @param {Reader} reader
+ */
+function address(name, reader) {
+  const slot = h('div', {class: 'address-slot'});
+  Promise.all([get(`${repositoryApi(name)}/setup`), reader.me.anonymous ? {items: []} : get('/read-only')])
+      .then(([{url}, {items}]) => {
+        const order =
+            items.find((/** @type {Json} */ item) => [name, null].includes(item.repository ?? null));
+        slot.append(
+            ...(order ? [tag(t('read-only'), 'warn', order.reason)] : []),
+            copyField(url, t('url of', {name})));
+      }, () => slot.remove());
+  return slot;
+}
 
 /**
  * A tab of a repository. `repo`: the member of that name in the answer of GET /repositories/NAME.
@@ -25,6 +47,7 @@ export function repositoryScreen(name, repo, reader, ...content) {
     badge: formatBadge(repo.type, 'large'),
     beside: kindTag(repo.type),
     lead: repo.description,
+    actions: address(name, reader),
   };
   return screen(
       heading, tabs(name, ...links.map(({text, href, current}) => [t(text), href, current])), content);

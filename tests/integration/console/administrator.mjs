@@ -5,12 +5,16 @@ import { readFileSync } from 'node:fs';
 import { fill, follow, heading, home, inspect, order, page, press, run, see, signIn } from './browser.mjs';
 
 const confirm = (name) => page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+const unfold = (name) => page.locator('summary').getByText(name, { exact: true }).click();
 
 async function repositories() {
   await follow('Repositories');
   await follow('New repository');
   await heading('New repository');
   await fill('Name', 'team-files');
+  await page.getByRole('radio', { name: 'Files' }).check(); // the name stays
+  await page.waitForURL(/type=file/);
+  await unfold('Storage and limits');
   await fill('Quota', '10 zebras');
   await press('Create');
   await see("'10 zebras' is not a size like 10 GB");
@@ -19,6 +23,13 @@ async function repositories() {
   await heading('team-files');
   await follow('Settings');
   assert.equal(await page.getByLabel('Quota').inputValue(), '10 GB');
+
+  // "New" never overwrites, and says so at the name.
+  await page.goto(`${home}/console/new-repository?type=file`);
+  await fill('Name', 'team-files');
+  await press('Create');
+  await page.locator('[name=name][aria-invalid=true]').waitFor();
+  await page.goto(`${home}/console/repositories/team-files`);
 
   await follow('Files');
   await page.getByLabel('Upload files').setInputFiles([
@@ -35,13 +46,30 @@ async function repositories() {
   await page.getByRole('link', { name: 'one.txt' }).waitFor({ state: 'detached' });
   await inspect('upload');
 
+  // Rules are previewed before they are saved, and a wrong one is refused at the field.
+  await follow('Settings');
+  await unfold('Retention');
+  await press('Add a rule');
+  await fill('Older than', '6M');
+  await press('Save');
+  await page.locator('[name=older_than][aria-invalid=true]').waitFor();
+  await fill('Older than', '90 days');
+  await press('Preview');
+  await see('Versions that these rules would delete now: 0');
+  await inspect('retention');
+  await press('Save');
+  await see('Saved');
+  await page.reload();
+  assert.match(await page.getByLabel('Older than').inputValue(), /^90/);
+
   // The form of a proxy tests the upstream, and what it saves can be changed.
   await page.goto(`${home}/console/new-repository?type=npm-proxy`);
   await fill('Name', 'mirror');
   await fill('Address (URL)', order.upstream);
   await press('Test');
-  await page.locator(".messages p").first().waitFor();
+  await see('It does not work.');
   await inspect('new-proxy');
+  await unfold('Cooldown');
   await fill('Minimum age', '3d');
   await press('Create');
   await heading('mirror');
@@ -58,10 +86,14 @@ async function repositories() {
 async function teams() {
   for (const [team, format] of [['web', 'npm'], ['data', 'pypi']]) {
     for (const [kind, label, value] of [['', 'Description', 'Ours'], ['-proxy', 'Address (URL)', order.upstream],
-      ['-group', 'Members', `${team}\n${team}-proxy`]]) {
+      ['-group', 'Description', 'One address']]) {
       await page.goto(`${home}/console/new-repository?type=${format}${kind}`);
       await fill('Name', team + kind);
       await fill(label, value);
+      if (kind === '-group') {
+        for (const member of [`${team}-proxy`, team]) await page.getByLabel('Add a member').selectOption(member);
+        await press(`Move up: ${team}`);
+      }
       await press('Create');
       await heading(team + kind);
     }
@@ -133,7 +165,7 @@ async function policy() {
   await follow('left-pad');
   await press('Unblock: left-pad');
   await confirm('Unblock');
-  await see('There are no blocks.');
+  await see('Nothing matches.');
   await follow('Exemptions');
   await press('New exemption');
   await fill('Package', '@corp/*');
@@ -158,7 +190,8 @@ async function policy() {
 
 async function system() {
   await follow('Cluster');
-  await see('This node');
+  await see('of 3 nodes ready');
+  assert.doesNotMatch(await page.locator('.topology').textContent(), /NaN|undefined/);
   await inspect('cluster');
   await follow('Storages');
   await follow('default');
@@ -166,14 +199,27 @@ async function system() {
   await page.goto(`${home}/console/system/jobs`);
   await press('Check files');
   await press('Start');
-  await see('Check');
+  await see('100%');
   await inspect('jobs');
+  await follow('Backups');
+  await see('This storage has no backups.');
+  await press('Back up');
+  await press('Start');
+  await page.getByRole('button', { name: /^Verify: / }).waitFor();
+  await inspect('backups');
+  await follow('Server settings');
+  await fill('Minimum length', '12');
+  await press('Save: Passwords');
+  await see('Saved');
+  await page.reload();
+  assert.equal(await page.getByLabel('Minimum length').inputValue(), '12');
+  await inspect('settings');
   await follow('Audit log');
   await fill('Action', 'role.put');
   await press('Filter');
   await page.waitForURL(/action=role.put/);
-  await page.getByText('role.put').first().click();
-  await see('"before"');
+  await page.getByText('created the role').first().click();
+  await page.getByRole('columnheader', { name: 'After' }).waitFor();
   await press('Verify the log');
   await see(/Nobody has changed the log/);
   await inspect('audit');

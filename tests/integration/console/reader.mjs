@@ -21,7 +21,7 @@ await run(async () => {
   assert.ok(bytes > 10000 && bytes < 150000, `the first view has ${bytes} bytes`);
   assert.ok(!loaded.some(([name]) => name.includes('policy')), 'the first view loads other screens');
   assert.equal(await page.evaluate(() => document.cookie), '', 'scripts can read the session');
-  await see('Latest uploads');
+  await see('Cache hit rate');
   await inspect('home');
 
   // Only with the keyboard: search, and open the first result.
@@ -56,7 +56,7 @@ await run(async () => {
 
   await follow('npm');
   await follow('Set up');
-  await see('_authToken={token}');
+  await see('your token');
   await page.getByLabel('Also for uploads').check();
   await press('New token');
   await see(/_authToken=eyJ/);

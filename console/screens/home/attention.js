@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+// What needs attention: failing upstreams, and for operators also backups, certificates, disks and members.
+import {get} from '../../api.js';
+import {repositoryUrl, row, rows} from '../../components.js';
+import {h} from '../../dom.js';
+import {size, t, when} from '../../texts.js';
+import {icon} from '../../ui/icons.js';
+import {card, emptyState} from '../../ui/parts.js';
+import {readMetrics} from '../system/metrics.js';
+
+/** @typedef {{tone: Tone, icon: string, title: string, text: string, href?: string}} Problem */
+/** @typedef {import('../system/metrics.js').Metrics} Metrics */
+
+const DAY_SECONDS = 86400;
+const BACKUP_DAYS = 2;
+const CERTIFICATE_DAYS = 30;
+const LOW_DISK = 0.1;
+
+/** @param {number} seconds since 1970 */
+const daysUntil = (seconds) => (seconds - Date.now() / 1000) / DAY_SECONDS;
+
+/** @type {(all: Json[]) => Problem[]} */
+const upstreams = (all) => all.filter((r) => r.upstream?.state === 'failing')
+                               .map((r) => ({
+                                      tone: 'bad',
+                                      icon: 'cloud',
+                                      title: t('attention.upstream', {name: r.name}),
+                                      text: t('attention.upstream.why', {when: when(r.upstream.time)}),
+                                      href: repositoryUrl(r.name),
+                                    }));
+
+/** @type {(metrics: Metrics) => Problem[]} */
+function backups(metrics) {
+  const last = Math.max(...['backup', 'metadata_backup'].map(
+      (kind) => metrics.value('job_last_success_timestamp_seconds', {kind})));
+  if (last && daysUntil(last) > -BACKUP_DAYS) return [];
+  return [{
+    tone: 'warn',
+    icon: 'archive',
+    title: t(last ? 'attention.old backup' : 'attention.no backup'),
+    text: last ? t('attention.old backup.why', {when: when(last * 1000)}) : t('attention.no backup.why'),
+    href: '/console/system/backups',
+  }];
+}
+
+/** @type {(metrics: Metrics) => Problem[]} */
+const failedJobs = (metrics) =>
+    metrics.all('job_last_failed').filter(({value}) => value).map(({labels}) => ({
+                                                                    tone: 'bad',
+                                                                    icon: 'activity',
+                                                                    title: t('attention.job'),
+                                                                    text: t(`job.${labels.kind}`),
+                                                                    href: '/console/system/jobs',
+                                                                  }));
+
+/** @type {(metrics: Metrics) => Problem[]} */
+const certificates = (metrics) =>
+    metrics.all('certificate_expires_seconds')
+        .filter(({value}) => daysUntil(value) < CERTIFICATE_DAYS)
+        .map(({labels, value}) => ({
+               tone: daysUntil(value) < 7 ? 'bad' : 'warn',
+               icon: 'lock',
+               title: t(daysUntil(value) < 0 ? 'attention.expired' : 'attention.certificate'),
+               text: `${labels.file}: ${when(value * 1000)}`,
+             }));
+
+/** @type {(metrics: Metrics) => Problem[]} */
+const disks = (metrics) =>
+    metrics.all('disk_free_bytes')
+        .filter(({labels, value}) => value < LOW_DISK * metrics.value('disk_size_bytes', labels))
+        .map(({labels, value}) => ({
+               tone: 'warn',
+               icon: 'disk',
+               title: t('attention.disk', {name: labels.volume}),
+               text: t('attention.disk.why', {free: size(value)}),
+               href: '/console/system',
+             }));
+
+/** @type {(status: Json) => Problem[]} */
+const members = (status) => status.members.filter((/** @type {Json} */ m) => m.reachable === false)
+                                .map((/** @type {Json} */ m) => ({
+                                       tone: 'bad',
+                                       icon: 'server',
+                                       title: t('attention.member', {n: m.id}),
+                                       text: m.address,
+                                       href: '/console/system',
+                                     }));
+
+/** @type {(all: Json[], stats: Json, reader: Reader) => Promise<{count: number, card: HTMLElement}>} */
+export async function attention(all, stats, reader) {
+  const operator = reader.may('api_admin_permissions', 'admin');
+  const [metrics, status] = await Promise.all([operator && readMetrics(reader), operator && get('/cluster')]);
+  const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
+  const problems = [
+    ...upstreams(all), ...(status ? members(status) : []),
+    ...(metrics ? checks.flatMap((check) => check(metrics)) : [])
+  ];
+  const items = problems.map(
+      ({tone, icon: name, title, text, href}) =>
+          row(h('span', {class: `symbol ${tone}`}, icon(name)),
+              h('span', {class: 'stack grow'},
+                href ? h('a', {class: 'plain', href}, title) : h('strong', null, title),
+                h('small', null, text))));
+  return {
+    count: items.length,
+    card: card(t('attention'), rows(items, emptyState({icon: 'check', title: t('none.attention')})))
+  };
+}

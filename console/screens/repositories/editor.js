@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+// Creates one repository, and changes the settings of an existing one.
+import {call, create, get} from '../../api.js';
+import {action, carefully, repositoryUrl, row, rows, screen, tell} from '../../components.js';
+import {h} from '../../dom.js';
+import {form, formDialog} from '../../form.js';
+import {t} from '../../texts.js';
+import {formatOf, kindOf} from '../../ui/formats.js';
+import {card} from '../../ui/parts.js';
+
+import {fieldsOf} from './fields.js';
+import {repositoryApi, repositoryScreen} from './frame.js';
+import {formatTiles, kindTiles} from './tiles.js';
+
+/** @param {Json} answer */
+function confirm(answer) {
+  answer?.warnings?.forEach((/** @type {string} */ warning) => tell(warning, 'bad'));
+  tell(t('saved'));
+}
+
+/** @type {ScreenMaker} */
+export async function newRepository(_, query, reader) {
+  /** @type {string[]} */
+  const types = (await get('/repository-types')).types;
+  let type = types.find((one) => one === query.get('type')) ?? 'npm';
+  const place = h('div');
+  /** @param {Json} value */
+  async function submit({name, ...repo}) {
+    confirm(await create(repositoryApi(name), {repo}));
+    await reader.go(repositoryUrl(name));
+  }
+  /** @type {(format: string, kind: string) => Promise<void>} */
+  async function choose(format, kind) {
+    const wanted = kind === 'hosted' ? format : `${format}-${kind}`;
+    type = wanted;
+    place.ariaBusy = 'true';
+    const fields = await fieldsOf(wanted, undefined, reader);
+    if (type !== wanted) return;
+    const typed = (/** @type {string} */ name) => place.querySelector('form')?.elements.namedItem(name);
+    const [name, description] = ['name', 'description'].map(
+        (key) => /** @type {HTMLInputElement} */ (typed(key))?.value || undefined);
+    if (place.isConnected) history.replaceState(null, '', `?type=${type}`);
+    place.replaceChildren(form({
+      fields: [{name: 'name', type: 'text', required: true, hint: t('about name')}, ...fields],
+      value: {type, name, description},
+      label: t('create'),
+      submit
+    }));
+    place.ariaBusy = 'false';
+  }
+  await choose(formatOf(type), kindOf(type));
+  const editor = card(
+      null, formatTiles(types.map(formatOf), formatOf(type), (format) => choose(format, kindOf(type))),
+      kindTiles(kindOf(type), (kind) => choose(formatOf(type), kind)), place);
+  return screen(
+      {
+        title: t('new repository'),
+        above: [[t('repositories'), '/console/repositories']],
+        lead: [t('about new repository'), ' ', h('a', {href: '/console/quickstart'}, t('quickstart'))],
+      },
+      h('div', {class: 'narrow'}, editor));
+}
+
+/** @type {(name: string, readOnly: boolean, reader: Reader) => HTMLElement} */
+function management(name, readOnly, reader) {
+  const api = repositoryApi(name);
+  const freeze = () => formDialog(
+      t('make read-only'), [{name: 'reason', type: 'text'}],
+      (/** @type {Json} */ value) => reader.send('PUT', `${api}/read-only`, value), t('make read-only'));
+  const rename = () => formDialog(
+      t('rename'), [{name: 'new_name', type: 'text', required: true}], async (/** @type {Json} */ value) => {
+        await call('PUT', `${api}/move`, value);
+        await reader.go(`${repositoryUrl(value.new_name)}/settings`);
+      }, t('rename'));
+  const remove = async () => {
+    await call('DELETE', api);
+    await reader.go('/console/repositories');
+  };
+  /** @type {(text: string, button: Content) => HTMLElement} */
+  const line = (text, button) => row(h('span', {class: 'grow'}, t(text)), button);
+  return card(
+      t('manage'), rows([
+        line(
+            'about read-only',
+            readOnly ? action(t('allow changes'), () => reader.send('DELETE', `${api}/read-only`)) :
+                       action(t('make read-only'), freeze)),
+        reader.may('api_repository_permissions', 'move') && line('about rename', action(t('rename'), rename)),
+        reader.may('api_repository_permissions', 'delete') &&
+            line(
+                'about deleting',
+                carefully(t('delete repository'), t('ask.delete', {name}), remove, {kind: 'bad'})),
+      ]));
+}
+
+/** @type {ScreenMaker} */
+export async function settings([name], query, reader) {
+  const [{repo}, {items}] = await Promise.all([get(repositoryApi(name)), get('/read-only')]);
+  /** @param {Json} value */
+  async function submit(value) {
+    confirm(await call('PUT', repositoryApi(name), {repo: value}));
+    await reader.reload();
+  }
+  const editor = card(null, form({fields: await fieldsOf(repo.type, name, reader), value: repo, submit}));
+  const readOnly = items.some((/** @type {Json} */ item) => item.repository === name);
+  return repositoryScreen(
+      name, repo, reader, h('div', {class: 'narrow'}, editor, management(name, readOnly, reader)));
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+// The fields of a repository's form. The server describes them; this module adds today's choices, gives some
+// of them their own controls, and folds away all that a new repository does not need.
+import {get} from '../../api.js';
+import {t} from '../../texts.js';
+import {formatName, formatOf, kindOf} from '../../ui/formats.js';
+
+import {membersWidget} from './members.js';
+import {allRepositories, mayCreate} from './overview.js';
+import {remotesWidget} from './remotes.js';
+import {retentionWidget} from './retention.js';
+
+/** The first pattern that fits a field's name decides its section. */
+const SECTIONS = Object.entries({
+  main: /^(description|remotes|members|upload_to)$/,
+  storage: /^(storage|quota|content-length-max)$/,
+  cooldown: /^cooldown\./,
+  cache: /^cache\./,
+  cleanup: /^(retention|keep_deleted)$/,
+  resolving: /^(order|deny_upstream|allow_upstream|partial_indexes)$/,
+  format: /./,
+});
+
+/** @param {Field} field */
+const sectionOf = (field) =>
+    (field.required && field.default === undefined ?
+         'main' :
+         SECTIONS.find(([, names]) => names.test(field.name))?.[0]);
+
+/** @type {(type: string, repository: string|undefined, reader: Reader) => Promise<Record<string, object>>} */
+async function additions(type, repository, reader) {
+  const format = formatOf(type);
+  const [storages, all, saved] = await Promise.all([
+    reader.may('api_alias_permissions', 'read') ? get('/storages') : [],
+    kindOf(type) === 'group' ? allRepositories(reader) : [],
+    kindOf(type) === 'proxy' && !repository && mayCreate(reader) ? get('/presets') : {presets: []},
+  ]);
+  const candidates = all.filter((r) => formatOf(r.type) === format && r.name !== repository);
+  const presets = saved.presets.filter((/** @type {Json} */ preset) => preset.format === format);
+  return {
+    description: {hint: ''},
+    storage: storages.length ? {type: 'word', values: storages.map((/** @type {Json} */ s) => s.name)} :
+                               {type: 'text'},
+    members: {widget: membersWidget, candidates},
+    upload_to: {
+      type: 'word',
+      none: t('no uploads'),
+      values: candidates.filter((r) => r.type === format).map((r) => r.name)
+    },
+    remotes: {widget: remotesWidget, format, repository, presets},
+    retention: {widget: retentionWidget, repository, hint: t('about retention')},
+  };
+}
+
+/**
+ * `repository`: the name, if it exists.
+ * @type {(type: string, repository: string|undefined, reader: Reader) => Promise<Field[]>}
+ */
+export async function fieldsOf(type, repository, reader) {
+  const [described, added] =
+      await Promise.all([get(`/repository-types/${type}`), additions(type, repository, reader)]);
+  /** @type {Field[]} */
+  const all = described.fields.map((/** @type {Field} */ field) => ({...field, ...added[field.name]}));
+  return SECTIONS.flatMap(([name]) => {
+    const fields = all.filter((field) => sectionOf(field) === name);
+    if (name === 'main') return fields;
+    return [{
+      name,
+      type: 'section',
+      label: t(`section.${name}`, {format: formatName(type)}),
+      hint: t(`section.${name}.why`),
+      fields
+    }];
+  });
+}

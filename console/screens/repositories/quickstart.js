@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+// Creates a format's hosted repository, proxy and group in one step, and leads on to the set-up page.
+// Administrators also keep the presets of upstreams here.
+import {call, create, get} from '../../api.js';
+import {action, carefully, repositoryUrl, row, rows, screen, tell} from '../../components.js';
+import {h} from '../../dom.js';
+import {FieldError, form, formDialog} from '../../form.js';
+import {t} from '../../texts.js';
+import {copyField} from '../../ui/copy.js';
+import {formatBadge, KIND_ICONS} from '../../ui/formats.js';
+import {icon} from '../../ui/icons.js';
+import {card} from '../../ui/parts.js';
+
+import {remotesWidget} from './remotes.js';
+import {formatTiles} from './tiles.js';
+
+/** @param {string} name of the group */
+const plan = (name) => [['group', name], ['hosted', `${name}-hosted`], ['proxy', `${name}-proxy`]].map(
+    ([kind, repository]) =>
+        row(h('span', {class: 'symbol'}, icon(KIND_ICONS[kind])),
+            h('span', {class: 'stack grow'}, h('strong', null, repository),
+              h('small', null, t(`plan.${kind}`)))));
+
+/** @param {string} name */
+const presetApi = (name) => `/presets/${encodeURIComponent(name)}`;
+
+/** @type {(presets: Json[], formats: string[], reader: Reader) => HTMLElement} */
+function presetCard(presets, formats, reader) {
+  const fields = [
+    {name: 'name', type: 'text', required: true},
+    {name: 'format', label: t('format'), type: 'word', required: true, values: formats},
+    {name: 'url', type: 'text', required: true},
+  ];
+  const add = () => formDialog(t('new preset'), fields, async (/** @type {Json} */ {name, ...preset}) => {
+    await create(presetApi(name), preset);
+    await reader.reload();
+  });
+  const items = presets.map(
+      ({name, format, url}) =>
+          row(formatBadge(format, 'small'), h('span', {class: 'grow', title: url}, name),
+              carefully(
+                  t('delete'), t('ask.delete', {name}), () => reader.send('DELETE', presetApi(name)),
+                  {kind: 'quiet', name: `${t('delete')}: ${name}`})));
+  return card({title: t('presets'), actions: action(t('new preset'), add)}, rows(items, t('none.presets')));
+}
+
+/** @type {(about: Json, presets: Json[], name: string, reader: Reader) => HTMLElement} */
+function quickstartForm({format, upstream_command: command}, presets, name, reader) {
+  const own = presets.filter((preset) => preset.format === format);
+  const hint = command ? [t('upstream command'), ' ', copyField(command)] : t('about upstream');
+  const fields = [
+    {name: 'remotes', widget: remotesWidget, single: true, format, presets: own, hint},
+    {name: 'name', type: 'text', required: true, hint: t('about name')},
+    {name: 'force', type: 'switch', default: false},
+  ];
+  /** @param {Json} value */
+  async function submit(value) {
+    const made = await call('POST', '/quickstart', value).catch((error) => {
+      throw error.message.includes(value.remotes[0].url.replace(/\/+$/, '')) ?
+          new FieldError('remotes', error.message) :
+          error;
+    });
+    await reader.go(`${repositoryUrl(made.group)}/setup`);
+    tell([
+      made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'),
+      ...made.warnings
+    ].join('\n'));
+  }
+  return form(
+      {fields, value: {format, name, remotes: [{url: own[0]?.url}]}, label: t('create and set up'), submit});
+}
+
+/** @type {ScreenMaker} */
+export async function quickstart(_, query, reader) {
+  const {formats, presets} = await get('/quickstart');
+  /** @type {string[]} */
+  const names = formats.map((/** @type {Json} */ f) => f.format);
+  const planned = h('ul', {class: 'rows plan'});
+  const nameField = () => /** @type {HTMLInputElement|null} */ (place.querySelector('[name=name]'));
+  const showPlan = () => planned.replaceChildren(...plan(nameField()?.value.trim() || '…'));
+  const place = h('div', {oninput: showPlan});
+  let suggested = '';
+  /** @param {string} format */
+  function choose(format) {
+    const about = formats[names.indexOf(format)];
+    const typed = nameField()?.value;
+    place.replaceChildren(
+        quickstartForm(about, presets, typed && typed !== suggested ? typed : about.name, reader));
+    suggested = about.name;
+    if (place.isConnected) history.replaceState(null, '', `?format=${format}`);
+    showPlan();
+  }
+  const first = names.find((name) => name === query.get('format')) ?? 'npm';
+  choose(first);
+  return screen(
+      {
+        title: t('quickstart'),
+        above: [[t('repositories'), '/console/repositories']],
+        lead: t('about quickstart')
+      },
+      h('div', {class: 'columns'}, card(null, formatTiles(names, first, choose), place),
+        h('div', null, card(t('plan'), planned),
+          reader.may('api_admin_permissions', 'admin') && presetCard(presets, names, reader))));
+}

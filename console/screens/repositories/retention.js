@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+// The form's control for retention rules. Its preview asks the server what the rules would delete now.
+import {get} from '../../api.js';
+import {action, attempt, buttons, time} from '../../components.js';
+import {h} from '../../dom.js';
+import {fieldset} from '../../form.js';
+import {number, size, t} from '../../texts.js';
+import {icon} from '../../ui/icons.js';
+import {notice} from '../../ui/parts.js';
+import {sortableTable} from '../../ui/table.js';
+
+import {repositoryApi} from './frame.js';
+
+const SHOWN = 50;
+const RULE_FIELDS = [
+  {name: 'older_than', type: 'text', hint: t('rule.age example')},
+  {name: 'unused_for', type: 'text', hint: t('rule.age example')},
+  {name: 'keep_versions', type: 'number', hint: t('rule.keep hint'), attributes: {min: 1}},
+  {name: 'match', type: 'text', hint: t('rule.match example')},
+];
+
+/** @type {import('../../ui/table.js').Column[]} */
+const COLUMNS = [
+  {title: t('field.package'), cell: (v) => v.package},
+  {title: t('field.version'), cell: (v) => v.build ?? v.version},
+  {title: t('changed'), minor: true, cell: (v) => time(v.changed)},
+  {title: t('size'), numeric: true, cell: (v) => size(v.size)},
+];
+
+/** @type {(repository: string, rules: Json[]) => Promise<Content[]>} */
+async function preview(repository, rules) {
+  const query = new URLSearchParams({rules: JSON.stringify(rules)});
+  const {items, kept, hasMore} = await get(`${repositoryApi(repository)}/retention?${query}`);
+  const bytes = items.reduce((/** @type {number} */ sum, /** @type {Json} */ v) => sum + v.size, 0);
+  return [
+    notice(
+        items.length ? 'warn' : 'good',
+        t('preview.result', {n: number(items.length), size: size(bytes), kept: number(kept.length)}),
+        hasMore && ` ${t('preview.partial')}`),
+    items.length > 0 && sortableTable({label: t('preview'), columns: COLUMNS, items: items.slice(0, SHOWN)}),
+    items.length > SHOWN && h('p', {class: 'quiet'}, t('preview.more', {n: number(items.length - SHOWN)})),
+  ];
+}
+
+/**
+ * `field.repository`: the name, if the repository exists. A new one has nothing to preview.
+ * @type {(field: Field, value?: Json[]) => Widget}
+ */
+export function retentionWidget(field, value = []) {
+  const list = h('div', {oninput: () => result.replaceChildren()});
+  const result = h('div', {role: 'status'});
+  /** @type {Set<{read: () => Json}>} */
+  const parts = new Set();
+  const rules = () => [...parts].map((part) => part.read()).filter((rule) => Object.keys(rule).length);
+  /** @param {Json} rule */
+  function add(rule) {
+    const part = fieldset(RULE_FIELDS, rule);
+    const remove = () => {
+      parts.delete(part);
+      element.remove();
+      result.replaceChildren();
+      adder.focus();
+    };
+    const element = h(
+        'fieldset', {class: 'item rule'}, h('legend', null, t('rule.legend')), h('div', null, part.elements),
+        action(icon('trash'), remove, {kind: 'quiet', name: t('remove rule')}));
+    parts.add(part);
+    list.append(element);
+    return element;
+  }
+  const adder = action([icon('plus'), t('add rule')], () => add({}).querySelector('input')?.focus());
+  const show = async () => result.replaceChildren(h('div', null, await preview(field.repository, rules())));
+  const previewer =
+      h('button', {
+        type: 'button',
+        onclick: () => attempt(previewer, show, (text) => result.replaceChildren(notice('bad', text)))
+      },
+        t('preview'));
+  value.forEach(add);
+  const element =
+      h('fieldset', null, h('legend', null, t('field.retention')), list,
+        buttons(adder, field.repository && previewer), result);
+  return {element, group: true, read: () => (rules().length ? rules() : undefined)};
+}

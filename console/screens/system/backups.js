@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+// The backups in a storage, and the jobs that make and verify them: docs/operate/backup.md.
+import {call, get} from '../../api.js';
+import {action, screen, tabs, tag, tell} from '../../components.js';
+import {h} from '../../dom.js';
+import {formDialog} from '../../form.js';
+import {dateTime, t} from '../../texts.js';
+import {card, emptyState, linkButton} from '../../ui/parts.js';
+import {sortableTable} from '../../ui/table.js';
+
+import {jobList} from './jobs.js';
+
+/** @param {string} storage */
+const address = (storage) => `/console/system/backups?${new URLSearchParams({storage})}`;
+
+/** @param {Json} job */
+const concernsBackups = (job) => ['backup', 'verify', 'restore'].includes(job.kind);
+
+/** @type {(storage: string, reader: Reader) => import('../../ui/table.js').Column[]} */
+const columns = (storage, reader) =>
+    [{title: t('made'), sort: (b) => b.made ?? '', cell: (b) => (b.made ? dateTime(b.made) : b.name)},
+     {title: t('field.name'), minor: true, cell: (b) => h('code', null, b.name)},
+     {
+       title: t('backup.content'),
+       minor: true,
+       cell: (b) => t(b.metadata_only ? 'field.metadata_only' : 'backup.full')
+     },
+     {
+       title: t('state'),
+       cell: (b) =>
+           (b.complete === false ? tag(t('backup.damaged'), 'bad') : tag(t('backup.complete'), 'good'))
+     },
+     {
+       title: t('job.verify'),
+       unlabelled: true,
+       numeric: true,
+       cell: (b) => action(
+           t('backup.verify'), () => reader.send('POST', '/backups/verify', {storage, backup: b.name}),
+           {kind: 'quiet', name: `${t('backup.verify')}: ${b.name}`})
+     },
+];
+
+/** @type {(names: string[], storage: string, reader: Reader) => void} */
+function newBackup(names, storage, reader) {
+  const fields = [
+    {
+      name: 'storage',
+      type: 'word',
+      required: true,
+      values: names,
+      default: storage,
+      hint: t('about backup storage')
+    },
+    {name: 'metadata_only', type: 'switch', default: false},
+    {name: 'keep', type: 'number'},
+  ];
+  formDialog(t('new backup'), fields, async (/** @type {Json} */ value) => {
+    await call('POST', '/backups', value);
+    await reader.go(address(value.storage));
+    tell(t('backup.started'));
+  }, t('start'));
+}
+
+/** @type {ScreenMaker} */
+export async function backups(_, query, reader) {
+  const [storages, jobs] = await Promise.all([get('/storages'), get('/jobs')]);
+  /** @type {string[]} */
+  const names = storages.map((/** @type {Json} */ s) => s.name);
+  const wanted = query.get('storage') ?? jobs.items.find(concernsBackups)?.options?.storage;
+  const storage = names.find((name) => name === wanted) ?? names[0];
+  const place = h('div');
+  async function list() {
+    const {items} = await get(`/backups?${new URLSearchParams({storage})}`);
+    place.replaceChildren(
+        items.length ? sortableTable({
+          label: t('backups'),
+          columns: columns(storage, reader),
+          items,
+          order: {column: 0, descending: true}
+        }) :
+                       emptyState({
+                         icon: 'archive',
+                         title: t('none.backups'),
+                         text: t('about backup storage'),
+                         next: linkButton(t('storages'), '/console/system/storages')
+                       }));
+  }
+  const [recent] = await Promise.all([jobList(reader, concernsBackups, t('none.jobs'), list), list()]);
+  recent.className = 'flush';
+  return screen(
+      {
+        title: t('backups'),
+        lead: t('about backups'),
+        actions: action(t('new backup'), () => newBackup(names, storage, reader), {kind: 'first'})
+      },
+      names.length > 1 &&
+          tabs(t('storages'), ...names.map((name) => [name, address(name), name === storage])),
+      h('div', {class: 'spaced'}, place), card(t('jobs'), recent));
+}

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: Apache-2.0
+// The cluster as a picture of its nodes, and the figures of the node that answers.
+import {get} from '../../api.js';
+import {action, facts, row, rows, screen, tag, time} from '../../components.js';
+import {h} from '../../dom.js';
+import {number, size, t} from '../../texts.js';
+import {icon} from '../../ui/icons.js';
+import {card, grid, progressBar} from '../../ui/parts.js';
+
+import {readMetrics} from './metrics.js';
+
+/** @typedef {import('./metrics.js').Metrics} Metrics */
+
+const BREAKERS = [['closed', 'good'], ['half open', 'warn'], ['open', 'bad']];
+
+/** Only the leader's answer tells of leases and lag. @param {Json} member */
+const isReady = (member) => member.reachable && member.lease !== false;
+
+/** @type {(label: string, free: number, total: number) => HTMLElement} */
+function diskMeter(label, free, total) {
+  const used = total ? 1 - free / total : 0;
+  return h(
+      'span', {class: 'stack grow meter'}, h('span', null, label),
+      h('span', {class: 'quiet'}, t('free of', {free: size(free), size: size(total)})),
+      progressBar(
+          label, used,
+          used > 0.95    ? 'bad' :
+              used > 0.9 ? 'warn' :
+                           ''));
+}
+
+/** @type {(member: Json, status: Json, reader: Reader) => HTMLElement} */
+function node(member, status, reader) {
+  const [state, tone] = !member.reachable ? ['unreachable', 'bad'] :
+      isReady(member)                     ? ['ready', 'good'] :
+                                            ['behind', 'warn'];
+  const lead = () => reader.send('POST', '/cluster/transfer', {id: member.id});
+  const lag = 'applied' in member ? t('lag', {n: number(Math.max(status.applied - member.applied, 0))}) :
+                                    t('lag unknown');
+  return h(
+      'li', {class: `node ${member.leader ? 'leader' : ''} ${member.reachable ? '' : 'lost'}`},
+      h('div', null,
+        h('div', {class: 'line'},
+          h('span', {class: member.reachable ? 'symbol' : 'symbol bad'}, icon('server')),
+          h('span', {class: 'stack'}, h('strong', null, t('node', {n: member.id})),
+            h('small', null, member.address)),
+          tag(t(state), tone)),
+        h('div', {class: 'line'},
+          member.leader ? tag(t('leader'), 'info') :
+                          h('small', null, member.reachable ? lag : t(member.role)),
+          member.reachable && !member.leader &&
+              action(t('make leader'), lead, {kind: 'quiet', name: `${t('make leader')}: ${member.id}`})),
+        member.disk && diskMeter(t('disk'), member.disk.free, member.disk.size)));
+}
+
+/** @type {(status: Json, reader: Reader) => HTMLElement} */
+function picture(status, reader) {
+  /** @type {(leads: boolean) => HTMLElement[]} */
+  const nodes = (leads) => status.members.filter((/** @type {Json} */ m) => Boolean(m.leader) === leads)
+                               .map((/** @type {Json} */ m) => node(m, status, reader));
+  const followers = nodes(false);
+  return h(
+      'div', {class: 'card topology'}, h('ul', {'aria-label': t('leader')}, nodes(true)),
+      followers.length ? h('ul', {class: 'followers', 'aria-label': t('members')}, followers) :
+                         h('p', {class: 'quiet'}, t('single node')));
+}
+
+/** @param {Metrics} metrics */
+function disks(metrics) {
+  const items = metrics.all('disk_free_bytes')
+                    .map(
+                        ({labels, value}) =>
+                            row(diskMeter(labels.volume, value, metrics.value('disk_size_bytes', labels))));
+  return card(t('disks'), rows(items));
+}
+
+/** @param {Metrics} metrics */
+function upstreams(metrics) {
+  const items =
+      metrics.all('upstream_breaker_state')
+          .map(
+              ({labels, value}) => row(
+                  h('span', {class: 'grow'}, labels.remote), tag(t(BREAKERS[value][0]), BREAKERS[value][1])));
+  return card(t('upstreams'), rows(items, t('none.upstreams')));
+}
+
+/** @param {Metrics} metrics */
+const thisNode = (metrics) => card(
+    t('this node'),
+    facts(
+        [t('version'), metrics.all('build_info')[0].labels.version],
+        [t('started'), time(new Date(Date.now() - metrics.value('uptime_seconds') * 1000).toISOString())],
+        [t('metadata'), size(metrics.value('replica_bytes'))],
+        [t('garbage'), number(metrics.value('store_garbage_objects'))],
+        [t('missing objects'), number(metrics.value('store_missing_objects_total'))]));
+
+/** @type {ScreenMaker} */
+export async function cluster(_, query, reader) {
+  const [status, metrics] = await Promise.all([get('/cluster'), readMetrics(reader)]);
+  const ready = status.members.filter(isReady).length;
+  const all = status.members.length;
+  return screen(
+      {
+        title: t('cluster'),
+        beside: tag(t('nodes ready', {ready, all}), ready === all ? 'good' : 'warn'),
+        actions: action([icon('refresh'), t('refresh')], reader.reload)
+      },
+      picture(status, reader), metrics && [thisNode(metrics), grid(disks(metrics), upstreams(metrics))]);
+}

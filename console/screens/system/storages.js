@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+// The storages that keep the files: docs/guide/storage.md.
+import {call, create, get} from '../../api.js';
+import {carefully, row, rows, screen, tag, tell} from '../../components.js';
+import {h} from '../../dom.js';
+import {form} from '../../form.js';
+import {t} from '../../texts.js';
+import {icon} from '../../ui/icons.js';
+import {linkButton} from '../../ui/parts.js';
+
+const LIST = '/console/system/storages';
+
+/** @type {Record<string, Field[]>} */
+const FIELDS = {
+  fs: [{name: 'path', type: 'text', required: true}, {name: 'shared', type: 'switch', default: false}],
+  s3: [
+    {name: 'bucket', type: 'text', required: true},
+    {name: 'region', type: 'text'},
+    {name: 'endpoint', type: 'url'},
+    {name: 'path-style', type: 'switch', default: false},
+    {name: 'prefix', type: 'text'},
+    {
+      name: 'credentials.type',
+      type: 'word',
+      values: ['basic', 'profile', 'web-identity', 'imds'],
+      default: 'default'
+    },
+    {name: 'credentials.accessKeyId', type: 'text'},
+    {name: 'credentials.secretAccessKey', type: 'password'},
+  ],
+};
+
+/** @param {string} name */
+const storageApi = (name) => `/storages/${encodeURIComponent(name)}`;
+
+/** @param {Json} storage */
+const storageRow = ({name, config}) =>
+    row(h('span', {class: 'symbol'}, icon(config.type === 's3' ? 'cloud' : 'folder')),
+        h('span', {class: 'stack grow'},
+          h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
+          h('small', null, config.path ?? config.bucket)),
+        config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
+
+/** @type {ScreenMaker} */
+export async function storages(_, query, reader) {
+  const actions = reader.may('api_alias_permissions', 'create') &&
+      Object.keys(FIELDS).map(
+          (type) =>
+              linkButton(t(`storage.${type}`), `/console/system/new-storage?type=${type}`, {icon: 'plus'}));
+  return screen(
+      {title: t('storages'), lead: t('about storages'), actions},
+      rows((await get('/storages')).map(storageRow), t('none.storages')));
+}
+
+/** @type {ScreenMaker} */
+export async function storage([name], query, reader) {
+  const known = name && (await get('/storages')).find((/** @type {Json} */ s) => s.name === name);
+  const type = known?.config.type ?? (query.get('type') === 's3' ? 's3' : 'fs');
+  const nameField = {name: 'name', type: 'text', required: true, attributes: {autofocus: true}};
+  /** @param {Json} value */
+  async function submit({name: given, ...config}) {
+    const answer = await (known ? call('PUT', storageApi(name), config) : create(storageApi(given), config));
+    tell([t('saved'), ...answer?.warnings ?? []].join('\n'), answer?.warnings ? 'bad' : '');
+    await reader.go(LIST);
+  }
+  async function remove() {
+    await call('DELETE', storageApi(name));
+    await reader.go(LIST);
+  }
+  return screen(
+      {
+        title: known ? name : t('new storage'),
+        above: [[t('storages'), LIST]],
+        beside: tag(t(`storage.${type}`))
+      },
+      form({
+        fields: [...(known ? [] : [nameField]), ...FIELDS[type]],
+        value: known?.config ?? {type},
+        submit,
+        buttons: known && reader.may('api_alias_permissions', 'delete') &&
+            carefully(t('delete'), t('ask.delete', {name}), remove, {kind: 'bad'}),
+      }));
+}
