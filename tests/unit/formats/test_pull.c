@@ -48,7 +48,7 @@ static void every_format(void **state)
         { "php", "artifacts/monolog/monolog/3.5.0/monolog-3.5.0.zip",
 
           "composer require monolog/monolog:3.5.0" },
-        { "deb", "pool/main/h/hello_2.10-3_amd64.deb", "apt-get install hello=2.10-3", "" },
+        { "deb", "pool/main/h/hello_2.10-3_amd64.deb", "apt-get update", "apt-get install hello=2.10-3", "" },
         { "rpm", "Packages/hello-2.10-1.x86_64.rpm", "dnf install --enablerepo=r hello-2.10-1", "" },
         { "conda", "noarch/flask-3.0.0-pyhd8ed1ab_0.conda",
           "conda install -c https://art.example:8443/r flask=3.0.0", "" },
