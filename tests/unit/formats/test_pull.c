@@ -24,7 +24,8 @@ static void every_format(void **state)
           "mvn dependency:get -Dartifact=com.example:lib:1.0 -DremoteRepositories=r::default::"
           "https://art.example:8443/r",
           "" },
-        { "maven", "com/example/lib/maven-metadata.xml", CURL AT "com/example/lib/maven-metadata.xml", "" },
+        { "maven", "com/example/lib/maven-metadata.xml", CURL AT "com/example/lib/maven-metadata.xml",
+          "wget " AT "com/example/lib/maven-metadata.xml" },
         { "gradle", "g/n/2/n-2.pom",
           "mvn dependency:get -Dartifact=g:n:2 -DremoteRepositories=r::default::"
           "https://art.example:8443/r",
@@ -46,16 +47,13 @@ static void every_format(void **state)
           "dotnet add package newtonsoft.json --version 13.0.3 --source " AT "index.json", "" },
         { "gem", "gems/rails-7.1.0.gem", "gem install rails --version 7.1.0", "" },
         { "php", "artifacts/monolog/monolog/3.5.0/monolog-3.5.0.zip",
-
           "composer require monolog/monolog:3.5.0" },
         { "deb", "pool/main/h/hello_2.10-3_amd64.deb", "apt-get update", "apt-get install hello=2.10-3", "" },
         { "rpm", "Packages/hello-2.10-1.x86_64.rpm", "dnf install --enablerepo=r hello-2.10-1", "" },
         { "conda", "noarch/flask-3.0.0-pyhd8ed1ab_0.conda",
           "conda install -c https://art.example:8443/r flask=3.0.0", "" },
         { "conan", "zlib/1.3/_/_/export/conanfile.py", "conan install --requires=zlib/1.3 -r r" },
-        { "hexpm", "jason/1.4.1/jason-1.4.1.tar",
-
-          "mix hex.package fetch jason 1.4.1 --repo=r" },
+        { "hexpm", "jason/1.4.1/jason-1.4.1.tar", "mix hex.package fetch jason 1.4.1 --repo=r" },
         { "unheard-of", "x", CURL AT "x", "wget " AT "x" },
     };
     struct arena a;
