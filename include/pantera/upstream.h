@@ -118,7 +118,7 @@ void upstream_free(struct upstream *u);
 MUST_USE enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct why *why);
 void upstream_resume(struct upstream_request *r);
 void upstream_cancel(struct upstream_request *r); /* calls on_done later, and nothing else */
-/* False: the URL names a gzip file, so "Content-Encoding: gzip" would be taken as a remark about that file. */
+/* False: the URL names a gzip file, so "Content-Encoding: gzip" would be taken to describe that file. */
 bool upstream_decodes(const char *url);
 /* A header of the answer by lower-case name, or NULL; valid from on_head until on_done returns. */
 const char *upstream_header(const struct upstream_request *r, const char *name);

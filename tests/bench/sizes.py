@@ -89,7 +89,7 @@ def size_deb(node, up):
     put_group(node, "deb", up)
     name, path = f"deb, {count} packages, {len(text) // 10**6} MB", "/group/dists/stable/InRelease"
     yield f"{name}, empty cache", measure(node, path)
-    upload(node, "/hosted/ours_1_all.deb;deb.distribution=stable;deb.component=main", small_deb("ours", "1"))
+    upload(node, "/hosted/dists/stable/main/ours_1_all.deb", small_deb("ours", "1"))
     yield f"{name}, after an upload", measure(node, path)
     yield f"{name}, one more request", measure(node, path)
 
@@ -97,6 +97,7 @@ def size_deb(node, up):
 def size_maven(node, _):
     put_repo(node, "hosted", type="maven")
     headers, done = {"Authorization": node.admin().authorization}, 0
+    path = "/hosted/org/example/big/maven-metadata.xml"
 
     def deploy(numbers):
         session = Session(node.port, headers)
@@ -107,13 +108,14 @@ def size_maven(node, _):
         in_threads(16, lambda thread, first=done, end=count: deploy(range(first + thread, end, 16)))
         done = count
         for when in "after an upload", "one more request":
-            yield f"maven, {count} versions, {when}", measure(node, "/hosted/org/example/big/maven-metadata.xml")
+            yield f"maven, {count} versions, {when}", measure(node, path)
 
 
 def sizes():
     result = {}
     for part in (p for p in (size_npm, size_conda, size_deb, size_maven) if wanted(p.__name__)):
-        node, up = Node(os.path.join(DIR, part.__name__), config={"log": {"access": False}}).start(), Upstream()
+        node = Node(os.path.join(DIR, part.__name__), config={"log": {"access": False}}).start()
+        up = Upstream()
         try:
             for name, figures in part(node, up):
                 say(f"{name}: {figures}")

@@ -77,7 +77,8 @@ def test_a_cooldown_leaves_young_builds_out_of_shards(place):
 def test_each_member_judges_its_own_shards(place):
     second = place.name + "-second"
     publish(place.up, [build("tool", "1.0", 300), build("tool", "2.0", 1)], "shards")
-    publish(place.up, [build("tool", "9.0"), build("lib", "1.0", 1), build("lib", "0.1")], "shards", "b/noarch")
+    builds = [build("tool", "9.0"), build("lib", "1.0", 1), build("lib", "0.1")]
+    publish(place.up, builds, "shards", "b/noarch")
     place.configure_proxy(cooldown={"duration": "PT1H"})
     place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}], cooldown=WEEK)
     place.configure_group(members=[place.proxy, second])

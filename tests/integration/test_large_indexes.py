@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Indexes that are read as streams and kept in files, and what a second request costs."""
 
+import contextlib
 import gzip
 import hashlib
 import json
@@ -42,10 +43,8 @@ def nameless_bytes(node):
     """Of the deleted files in the cache folder that the node holds open."""
     folder, total = f"/proc/{node.process.pid}/fd", 0
     for link in (f"{folder}/{fd}" for fd in os.listdir(folder)):
-        try:
+        with contextlib.suppress(FileNotFoundError):
             total += os.stat(link).st_size if re.search(r"/cache/.* \(deleted\)$", os.readlink(link)) else 0
-        except FileNotFoundError:
-            pass
     return total
 
 
@@ -104,11 +103,13 @@ def test_damage_behind_the_entries_is_noticed(make_place, ending):
 def test_a_large_conda_index_is_read_in_its_packed_form(admin, make_place):
     place, count = make_place("conda"), 10000
     text = large.repodata(count)
-    place.up.files.update({"noarch/repodata.json.zst": zstd(text), f"noarch/{large.conda_file(9998)}": b"9998"})
+    place.up.files["noarch/repodata.json.zst"] = zstd(text)
+    place.up.files[f"noarch/{large.conda_file(9998)}"] = b"9998"
     place.configure_proxy(cooldown=WEEK)
     theirs, before = json.loads(text), figure_of(admin, IN_FILES)
     theirs = {**theirs["packages"], **theirs["packages.conda"]}
-    wanted = {file: theirs[file] for file in (large.conda_file(n) for n in range(count) if n % large.YOUNG_EVERY)}
+    old = (large.conda_file(n) for n in range(count) if n % large.YOUNG_EVERY)
+    wanted = {file: theirs[file] for file in old}
     for file in "repodata.json", "repodata.json.zst":
         assert records(admin, place.group, file=file) == wanted
     assert figure_of(admin, IN_FILES) > before and not place.up.count("noarch/repodata.json")
@@ -142,13 +143,17 @@ def test_an_upload_does_not_make_a_deb_group_parse_upstreams_index_again(admin, 
     place.up.files.update(large.suite(gzip.compress("".join(stanzas).encode(), 1), ".gz"))
     assert packages_of(place) == "".join(stanzas)
     made = figure_of(admin, MADE)
-    path = f"/{place.hosted}/p2000_9_all.deb;deb.distribution=other;deb.component=main"
+    path = f"/{place.hosted}/dists/other/main/p2000_9_all.deb"
     assert admin.repo("PUT", path, small_deb("p2000", "9")).status == 201
     assert packages_of(place) == "".join(stanzas[:2000] + stanzas[2001:])
     assert figure_of(admin, MADE) == made + 2, "the hosted names and the suite, but not upstream's blocks"
     place.block("p0", "1.0-1")
     place.block("p5999", "1.39-1")
     assert packages_of(place) == "".join(stanzas[1:2000] + stanzas[2001:-1])
+    path = f"/{place.hosted}/dists/stable/main/ours_1_all.deb"
+    assert admin.repo("PUT", path, small_deb("ours", "1")).status == 201
+    ours, theirs = packages_of(place).split("\n\n", 1)
+    assert "Package: ours\n" in ours and theirs == "".join(stanzas[1:2000] + stanzas[2001:-1])
 
 
 def test_maven_metadata_follows_every_change_of_its_folder(admin, make_place):
@@ -156,7 +161,8 @@ def test_maven_metadata_follows_every_change_of_its_folder(admin, make_place):
     folder = f"/{place.hosted}/org/example/lib"
 
     def listed():
-        answers = [place.get(repo, "org/example/lib/maven-metadata.xml") for repo in (place.hosted, place.group) * 2]
+        repos = (place.hosted, place.group) * 2
+        answers = [place.get(repo, "org/example/lib/maven-metadata.xml") for repo in repos]
         (text,) = {answer.body.decode() for answer in answers}
         return re.findall("<version>(.*)</version>", text)
 

@@ -71,8 +71,8 @@ struct policy_verdict_of policy_judge(const struct policy_view *v, const char *v
 /* For indexes without dates: refuses only versions that are already known to be blocked. The
  * others are checked when a client downloads them. Pure. */
 struct policy_verdict_of policy_known(const struct policy_view *v, const char *version);
-/* For indexes whose clients cache the entries of a package under a name that the server chooses. 0: the policy
- * of a catalog allows every version of the package. Otherwise a number that changes with the rules and
+/* For indexes whose clients cache the entries of a package under a name that the server chooses. 0: the
+ * policy of a catalog allows every version of the package. Otherwise a number that changes with the rules and
  * decisions about the package, and is the same on all nodes. Time alone does not change it. Pure. */
 uint64_t policy_fingerprint(const struct policy_view *v, const char *package);
 

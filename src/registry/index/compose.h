@@ -56,9 +56,9 @@ void composed_close(void);
  * *ret_make is set, the caller must call composed_make or composed_fail once. */
 struct composed *composed_join(const unsigned char key[32], struct compose_wait *wait, struct loop *home,
                                struct composed **ret_make);
-/* Makes the document on the pool. Borrows the sources, which must have been read, until the maker's
- * own wait->done runs. If their `key` has changed since composed_join, the waiting requests get the newer document, but the cache
- * drops it. */
+/* Makes the document on the pool. Borrows the sources, which must have been read, until the maker's own
+ * wait->done runs. If their `key` has changed since composed_join, the waiting requests get the newer
+ * document, but the cache drops it. */
 void composed_make(struct composed *c, struct worker *w, const unsigned char key[32],
                    const struct document *d, const char *repo, const char *base, bool whole,
                    struct source **sources, unsigned count);

@@ -6,11 +6,12 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <pthread.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include "pantera/base/err.h"
 
 /* For file systems without O_TMPFILE. */
 static int open_and_unlink(const char *folder)
@@ -35,7 +36,8 @@ int result_file_open(const char *folder)
 
 static void *close_main(void *fd)
 {
-    close((int)(intptr_t)fd);
+    close(*(int *)fd);
+    free(fd);
     return NULL;
 }
 
@@ -47,8 +49,11 @@ void result_file_close(int fd)
 
     if (fd < 0)
         return;
-    if (pthread_create(&thread, NULL, close_main, (void *)(intptr_t)fd) == 0)
+    int *copy = malloc(sizeof *copy);
+    check(copy != NULL);
+    *copy = fd;
+    if (pthread_create(&thread, NULL, close_main, copy) == 0)
         pthread_detach(thread);
     else
-        close(fd);
+        (void)close_main(copy);
 }

@@ -79,9 +79,9 @@ struct children {
     bool more;
 };
 
-/* Reads from `from` up to the first subfolder. Returns where to continue, or NULL at the end. The
- * paths in a folder end before its name followed by '0', the byte after '/'. Without `to` the bound is a blob,
- * which sorts after every text: with an OR, SQLite would scan to the end of the repository. */
+/* Reads from `from` up to the first subfolder. Returns where to continue, or NULL at the end. The paths in a
+ * folder end before its name followed by '0', the byte after '/'. Without `to` the bound is a blob, which
+ * sorts after every text: with an OR, SQLite would scan to the end of the repository. */
 static const char *children_run(struct children *c, const char *from, const char *to)
 {
     struct sql *q = sql_read(c->reader, "SELECT path, size, modified_ms, doc IS NULL FROM artifact "
