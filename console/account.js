@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // The reader's own account: password, tokens for clients, second factor, sessions. And signing in.
 import {call, get, signIn} from './api.js';
-import {action, buttons, carefully, facts, page, row, rows, section, tag, tell, time} from './components.js';
+import {action, buttons, facts, page, row, rows, screen, tag, tell, time} from './components.js';
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
+import {avatar} from './screens/access/links.js';
+import {newToken, tokenTable} from './screens/account/tokens.js';
 import {t} from './texts.js';
 import {command} from './ui/copy.js';
+import {card, grid} from './ui/parts.js';
 
 // --- signing in ---
 
@@ -95,40 +98,12 @@ const passwordForm = (name, done) => form({
 export const mustChange = ({name}, done) =>
     page(t('change password'), h('p', null, t('must change')), passwordForm(name, done));
 
-// --- tokens ---
-
-// `path`: where the API has the tokens of their user.
-export const tokenRows = (tokens, path, reader) => rows(
-    tokens.map(
-        (token) => row(
-            token.label,
-            token.expired && tag(t('expired'), 'warn'),
-            h('span', {class: 'quiet'},
-              token.expires_at ? [t('until'), ' ', time(token.expires_at)] : t('permanent')),
-            carefully(
-                t('revoke'), t('ask.revoke', {name: token.label}),
-                () => reader.send('DELETE', `${path}/${token.id}`),
-                {kind: 'quiet', name: `${t('revoke')}: ${token.label}`}),
-            )),
-    t('none.tokens'));
+// --- second factor: every change needs the password again ---
 
 const closing = (reader) => buttons(action(t('close'), () => {
   document.querySelector('dialog').close();
   return reader.reload();
 }));
-
-const newToken = (reader) => formDialog(
-    t('new token'),
-    [
-      {name: 'label', type: 'text', required: true},
-      {name: 'expiry_days', type: 'number', required: true, default: 30},
-    ],
-    async (value) => {
-      const {token} = await call('POST', '/auth/token/generate', value);
-      return [h('p', null, t('shown once')), command(token), closing(reader)];
-    });
-
-// --- second factor: every change needs the password again ---
 
 const again = passwordField('password', 'current-password');
 const backupCodes =
@@ -189,19 +164,20 @@ export async function account(_, query, reader) {
   const local = me.context === 'local';
   const [{tokens}, {sessions}, mfa] =
       await Promise.all([get('/auth/tokens'), get('/auth/sessions'), get('/auth/mfa')]);
-  return page(
-      me.name,
-      facts(
-          [t('field.email'), me.email], [t('roles'), me.roles.join(', ')],
-          [t('groups'), me.groups.join(', ')]),
-      section(
-          t('tokens'), h('p', {class: 'quiet'}, t('about tokens')), tokenRows(tokens, '/auth/tokens', reader),
-          buttons(action(t('new token'), () => newToken(reader)))),
-      local && section(t('second factor'), secondFactor(mfa, reader)),
-      section(
+  const create = action(t('new token'), () => newToken(reader), {kind: 'first'});
+  return screen(
+      {title: me.name, badge: avatar(me.name), beside: me.roles.map((name) => tag(name)), lead: me.email},
+      me.groups.length > 0 && facts([t('groups'), me.groups.join(', ')]),
+      card(
+          {title: t('tokens'), lead: t('about tokens'), actions: create},
+          tokenTable(tokens, '/auth/tokens', reader)),
+      local &&
+          grid(
+              card(t('change password'), passwordForm(me.name, reader.reload)),
+              card(t('second factor'), secondFactor(mfa, reader))),
+      card(
           t('sessions'),
-          rows(sessions.filter((s) => !s.expired).map((s) => sessionRow(s, reader)), t('none.sessions'))),
-      local && section(t('change password'), passwordForm(me.name, reader.reload)));
+          rows(sessions.filter((s) => !s.expired).map((s) => sessionRow(s, reader)), t('none.sessions'))));
 }
 
 // --- `pantera login --browser` leads here ---

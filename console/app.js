@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// Chooses the screen: each screen has an address. A user who is not signed in first sees the sign-in form.
-// The address stays, so that the form leads on to the screen that the user wanted.
+// Chooses the screen: each screen has an address. A visitor who is not signed in sees what the role
+// "anonymous" may read, and otherwise the sign-in form. The address stays, so that the form leads on to the
+// screen that the user wanted.
 import {call, get} from './api.js';
 import {tell} from './components.js';
 import {h} from './dom.js';
@@ -45,10 +46,33 @@ const failure = (title, message) => ({
   ],
 });
 
+const SIGN_IN = '/console/sign-in';
+let before = '/console/';  // where a visitor goes on after signing in
+
+// Without a session, the reader is a visitor if the role "anonymous" may read something. Otherwise 401.
+async function whoIsThere() {
+  try {
+    return await get('/auth/me');
+  } catch (e) {
+    if (e.status !== 401) throw e;
+    await get('/repositories?size=1');
+    return {anonymous: true, permissions: {}, repositories: {}};
+  }
+}
+
 async function screenHere() {
   if (location.pathname === '/console/callback')
     await (await account()).callback(new URLSearchParams(location.search));
-  reader.me ??= await get('/auth/me');
+  if (location.pathname === SIGN_IN) {
+    reader.me = null;
+    reader.me = await get('/auth/me');
+    history.replaceState(null, '', before);
+  }
+  before = location.pathname + location.search;
+  reader.me ??= await whoIsThere();
+  // The figures of the home screen are for users.
+  if (reader.me.anonymous && /^\/console\/?$/.test(location.pathname))
+    history.replaceState(null, '', '/console/repositories');
   if (reader.me.must_change_password) return (await account()).mustChange(reader.me, signedIn);
   return await screenOfAddress(reader) ?? failure(t('not found'), t('no screen'));
 }

@@ -50,5 +50,9 @@ async function follow(last, hear, signal) {
 // Calls `hear({type, data})` for every later event, until the reader leaves the screen.
 export async function listen(hear) {
   const {signal} = screen;
-  follow((await get('/events')).last, hear, signal);
+  try {
+    follow((await get('/events')).last, hear, signal);
+  } catch (error) {
+    if (error.status !== 401) throw error;  // a visitor without a session gets no events
+  }
 }

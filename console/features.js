@@ -35,6 +35,7 @@ export async function screenOfAddress(reader) {
  */
 export function menuLinks(menu, reader, subject = '') {
   return links.filter((link) => link.menu === menu && (link.needs ?? []).every((need) => reader.may(...need)))
+      .filter((link) => !(link.users && reader.me.anonymous))
       .map((link) => {
         const href = `/console${link.href.replace(':', () => encodeURIComponent(subject))}`;
         const related = link.also && new RegExp(`^/console(${link.also})(/|$)`).test(location.pathname);

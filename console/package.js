@@ -1,44 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
-// A package: how to install it, its versions and files, why a version is blocked, and its readme.
+// The page of a package: how to install it, its readme, versions, dependencies and files, and why a version
+// is blocked. An image has other parts, which are in screens/package/image.js.
 import {call, encodePath, get} from './api.js';
-import {
-  action,
-  downloadUrl,
-  packageUrl,
-  path,
-  repositoryUrl,
-  row,
-  rows,
-  section,
-  tag,
-  time,
-} from './components.js';
+import {action, downloadUrl, packageUrl, repositoryUrl, row, rows, screen, tag, time} from './components.js';
 import {h} from './dom.js';
 import {readme} from './readme.js';
+import {aboutCard, stateTag} from './screens/package/about.js';
+import {versionActions} from './screens/package/actions.js';
+import {imageFacts, imageParts, shortName} from './screens/package/image.js';
 import {dateTime, number, size, t, translated, when} from './texts.js';
-import {command} from './ui/copy.js';
+import {command, copyField} from './ui/copy.js';
+import {formatBadge, formatOf} from './ui/formats.js';
+import {icon} from './ui/icons.js';
+import {card, notice} from './ui/parts.js';
+
+const VERSIONS_AT_FIRST = 6;
 
 // Why a version is blocked, for people; a list's own reason stays as it is.
 export const reasonText = (code) => translated(`reason.${code}`) ?? code;
 
-const state = ({blocked, state: mark, reason}) =>
-    blocked ? tag(t('blocked'), 'bad', reasonText(blocked.reason)) : mark && tag(t(mark), 'warn', reason);
-
-function notice({blocked, state: mark, reason}, release) {
-  if (!blocked) return mark && h('p', {class: 'notice'}, h('strong', null, t(mark)), reason && `: ${reason}`);
-  return h(
-      'div',
-      {class: 'notice bad'},
-      h(
-          'p',
-          null,
-          h('strong', null, t('blocked')),
-          `: ${reasonText(blocked.reason)}. `,
-          blocked.until ? t('blocked.until', {when: when(blocked.until), date: dateTime(blocked.until)}) :
-                          t('blocked.forever'),
-          ),
-      release && action(t('release'), release),
-  );
+// `release` lets a version pass the cooldown. A block has a reason of its own, and ends on the page of
+// blocks.
+function warning({blocked, state, reason}, release) {
+  if (!blocked) return state && notice('warn', h('strong', null, t(state)), reason && `: ${reason}`);
+  return notice(
+      'bad',
+      h('p', null, h('strong', null, t('blocked')), `: ${reasonText(blocked.reason)}. `,
+        blocked.until ? t('blocked.until', {when: when(blocked.until), date: dateTime(blocked.until)}) :
+                        t('blocked.forever')),
+      release &&
+          (translated(`reason.${blocked.reason}`) ?
+               action(t('release'), release) :
+               h('a', {class: 'button', href: '/console/policy/blocks'}, t('package.to blocks'))));
 }
 
 const digests = (checksums) =>
@@ -46,99 +39,118 @@ const digests = (checksums) =>
         .sort(([a], [b]) => b.length - a.length || (a < b ? 1 : -1))
         .map(
             ([kind, value]) =>
-                h('div', {class: 'digest'}, h('dt', null, kind), h('dd', null, h('code', null, value))),
-        );
+                h('div', {class: 'digest'}, h('dt', null, kind), h('dd', null, copyField(value, kind))));
 
-const explainUrl = (repository, name) =>
-    `/console/explain?${new URLSearchParams({repository, package: name})}`;
+const fileRow = (repository, file) =>
+    row(h('details', null, h('summary', null, file.name, ' ', h('small', null, size(file.size))),
+          h('p', {class: 'quiet'}, file.path), h('dl', null, digests(file.checksums))),
+        h('a', {
+          class: 'button quiet',
+          href: downloadUrl(repository, file.path),
+          download: file.name,
+          'aria-label': `${t('download')}: ${file.name}`
+        },
+          icon('download')));
 
-const detail = (repository, version, release) =>
-    [notice(version, release),
-     !version.blocked && version.install?.length > 0 &&
-         section(t('install'), command(version.install.join('\n'))),
-     version.files &&
-         section(
-             t('files'),
-             version.files.map(
-                 (f) => h(
-                     'details',
-                     null,
-                     h('summary', null, f.name, ' ', h('span', {class: 'quiet'}, size(f.size))),
-                     h('p', null,
-                       h('a', {href: downloadUrl(repository, f.path), download: f.name}, t('download'))),
-                     h('dl', null, digests(f.checksums)),
-                     ),
-                 ),
-             ),
-];
+const filesCard = (repository, {files}) => card(
+    t('files'),
+    files ? h('ul', {class: 'rows files'}, files.map((file) => fileRow(repository, file))) :
+            h('p', {class: 'quiet'}, t('package.not cached')));
 
-const versionList = (repository, name, versions, shown) => section(
-    t('versions'),
-    h(
-        'ul',
-        {class: 'rows versions'},
-        versions.map(
-            (v) => row(
-                h(
-                    'a',
-                    {
-                      href: packageUrl(repository, name, v.version),
-                      'aria-current': v.version === shown && 'true'
-                    },
-                    v.version || t('no version'),
-                    ),
-                state(v),
-                v.tags?.map((text) => tag(text)),
-                h('span', {class: 'quiet'}, time(v.published), v.by && ` ${t('by', {name: v.by})}`,
-                  v.downloads > 0 && ` · ${t('n downloads', {n: number(v.downloads)})}`),
-                ),
-            ),
-        ),
-);
+const isStored = (version) => 'size' in version;
+
+// The page of a version that a proxy has not cached is almost empty, so a cached version goes first.
+function firstShown({versions, latest}) {
+  const usable = versions.filter((v) => isStored(v) && !v.blocked && v.state !== 'yanked');
+  const release = usable.find((v) => v.version === latest) ?? usable.find((v) => !v.version.includes('-'));
+  return release?.version ?? latest;
+}
+
+// The highest versions and the highest cached ones, and always the latest and the shown one. A button adds
+// the others.
+function versionsCard(repository, about, shown) {
+  const cached = about.versions.every(isStored) ? [] : about.versions.filter(isStored);
+  const line = (v) => row(
+      h('a',
+        {href: packageUrl(repository, about.title, v.version), 'aria-current': v.version === shown && 'true'},
+        shortName(v.version) || t('no version')),
+      v.version === about.latest && about.versions.length > 1 && tag(t('package.latest'), 'info'),
+      cached.length > 0 && isStored(v) && tag(t('package.cached'), 'good'),
+      v.tags?.filter((text) => text !== 'latest').map((text) => tag(text)), stateTag(v), time(v.published));
+  const always = [shown, about.latest, ...cached.slice(0, VERSIONS_AT_FIRST).map((v) => v.version)];
+  const first = about.versions.filter((v, i) => i < VERSIONS_AT_FIRST || always.includes(v.version));
+  const list = h('ul', {class: 'rows versions'}, first.map(line));
+  const all = first.length < about.versions.length && action(t('package.all versions'), () => {
+                list.replaceChildren(...about.versions.map(line));
+                all.remove();
+                list.querySelectorAll('a')[VERSIONS_AT_FIRST].focus();
+              }, {kind: 'quiet'});
+  return card(
+      {
+        title: [t('versions'), ' ', tag(number(about.versions.length))],
+        lead: about.hasMore && t('older versions'),
+        actions: all
+      },
+      list);
+}
 
 // A dependency may be in another repository, so the link searches for it.
-const dependencyRow = ({name, versions}) =>
-    row(h('a', {href: `/console/search?${new URLSearchParams({q: `"${name}"`})}`}, name),
-        h('span', {class: 'quiet'}, versions));
+function dependenciesCard(format, {dependencies}) {
+  const line = ({name, versions}) =>
+      row(h('a', {href: `/console/search?${new URLSearchParams({q: `"${name}"`, type: format})}`}, name),
+          h('span', {class: 'quiet'}, versions));
+  return dependencies &&
+      card({title: [t('dependencies'), ' ', tag(number(dependencies.length))]},
+           dependencies.length ? h('ul', {class: 'rows dependencies'}, dependencies.map(line)) :
+                                 rows([], t('none.dependencies')));
+}
+
+async function packageParts(repository, about, version) {
+  const markdown = version.readme ?? about.readme;
+  const lists = [dependenciesCard(formatOf(about.type), version), filesCard(about.repository, version)];
+  const versions = versionsCard(repository, about, version.version);
+  return markdown ? {main: card(null, await readme(markdown)), side: [versions, lists]} :
+                    {main: lists, side: versions};
+}
 
 export async function packagePage([repository, name], query, reader) {
   const base = `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}`;
-  const about = await get(base);
-  const usable = about.versions.filter((v) => !v.blocked && !v.state);
-  const allowed = usable.find((v) => v.tags?.includes('latest')) ?? usable[0] ?? about.versions[0];
-  const shown = query.get('version') ?? allowed.version;
-  const version = (await get(`${base}?version=${encodeURIComponent(shown)}`)).versions[0];
-  const markdown = version.readme ?? about.readme;
-  const article = markdown && await readme(markdown);
+  const about = {latest: '', ...await get(base)};  // files without a version have no latest one
+  const shown = query.get('version') ?? firstShown(about);
+  const {versions: [listed], images: [image] = []} =
+      await get(`${base}?version=${encodeURIComponent(shown)}`);
+  const version = {...listed, ...(image && imageFacts(image))};
   async function release() {
-    await call('POST', `/repositories/${encodeURIComponent(about.repository)}/cooldown/unblock`, {
-      artifact: name,
-      version: shown,
-    });
+    await call(
+        'POST', `/repositories/${encodeURIComponent(about.repository)}/cooldown/unblock`,
+        {artifact: name, version: shown});
     await reader.reload();
   }
-  return {
-    title: name,
-    content: [
-      path(t('path'), [t('repositories'), '/console/repositories'], [repository, repositoryUrl(repository)]),
-      h('h1', null, name, ' ', h('span', {class: 'version'}, shown), ' ', state(version)),
-      about.summary && h('p', {class: 'summary'}, about.summary),
-      h(
-          'div',
-          {class: 'columns'},
-          h(
-              'div',
-              null,
-              detail(about.repository, version, reader.may('api_cooldown_permissions', 'write') && release),
-              article,
-              ),
-          h('aside', null, versionList(repository, name, about.versions, shown),
-            about.hasMore && h('p', {class: 'quiet'}, t('older versions')),
-            version.dependencies &&
-                section(
-                    t('dependencies'), rows(version.dependencies.map(dependencyRow), t('none.dependencies'))),
-            h('p', null, h('a', {href: explainUrl(repository, name)}, t('explain link')))),
-          ),
-    ],
-  };
+  const {main, side} =
+      image ? imageParts(repository, about, image, query) : await packageParts(repository, about, version);
+  const explain = !reader.me.anonymous &&
+      h('a', {href: `/console/explain?${new URLSearchParams({repository, package: name})}`},
+        t('explain link'));
+  const newer = !image && about.latest && listed.version !== about.latest &&
+      h('a', {class: 'tag info', href: packageUrl(repository, about.title, about.latest)},
+        t('package.latest is', {version: shortName(about.latest)}));
+  return screen(
+      {
+        title: about.title,
+        above: [[t('repositories'), '/console/repositories'], [repository, repositoryUrl(repository)]],
+        badge: formatBadge(about.type, 'large'),
+        beside: [
+          h('span', {class: 'version shown'}, shortName(version.version)), stateTag(version),
+          about.latest && newer
+        ],
+        lead: version.summary ?? about.summary,
+        actions: versionActions(repository, about, version, reader),
+      },
+      warning(version, reader.may('api_cooldown_permissions', 'write') && release),
+      h('div', {class: 'columns package'},
+        !version.blocked && version.install?.length > 0 ?
+            card({title: t('install'), actions: explain}, command(version.install.join('\n'))) :
+            h('p', null, explain),
+        h('aside', {'aria-label': t('package.about')}, aboutCard(repository, about, version), side),
+        h('div', null, main)));
 }

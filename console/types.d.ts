@@ -9,7 +9,7 @@ type Json = any;
 
 /** The person in front of the screen. */
 interface Reader {
-  /** The answer of GET /auth/me; null before signing in. */
+  /** The answer of GET /auth/me; `{anonymous: true}` for a visitor; null on the sign-in screen. */
   me: Json;
   may(domain: string, action: string): boolean;
   mayRepo(repository: string, action: string): boolean;
@@ -40,6 +40,8 @@ interface MenuLink {
   also?: string;
   /** The reader needs each of these permissions: [domain, action]. */
   needs?: [string, string][];
+  /** Visitors who have not signed in do not get it. */
+  users?: boolean;
   /** A regular expression for the types of repositories that have this tab. */
   types?: string;
 }

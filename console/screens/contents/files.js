@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The tab with a repository's files: folders, downloads, uploads and deletion.
 import {call, get, upload} from '../../api.js';
-import {carefully, downloadUrl, endless, filesUrl, path, row, tell, time} from '../../components.js';
+import {carefully, downloadUrl, endless, filesUrl, path, row, tag, tell, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {size, t} from '../../texts.js';
 import {kindOf} from '../../ui/formats.js';
@@ -66,7 +66,10 @@ function remover(name, repo, reader) {
     return () => null;
   const cached = repo.type.endsWith('-proxy');
   const [label, question] = cached ? [t('forget'), 'ask.forget'] : [t('delete'), 'ask.delete'];
-  return (item) => carefully(
+  // Versions consist of internal files, so people delete those on the page of the package.
+  return (item) => item.internal && !cached ?
+      tag(t('internal'), '', t('about internal')) :
+      carefully(
              label,
              t(question, {name: item.path}),
              async () => {
@@ -79,7 +82,7 @@ function remover(name, repo, reader) {
                await reader.reload();
              },
              {kind: 'quiet', name: `${label}: ${item.name}`},
-         );
+      );
 }
 
 /** @type {ScreenMaker} */

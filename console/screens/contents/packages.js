@@ -4,7 +4,18 @@ import {get} from '../../api.js';
 import {endless, filtered, packageUrl, row, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {t} from '../../texts.js';
+import {emptyState} from '../../ui/parts.js';
 import {nothingYet, repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
+
+/**
+ * The filter only knows the beginnings of names, so the search is the next step.
+ * @type {(q: string) => Content}
+ */
+const noMatch = (q) => emptyState({
+  icon: 'search',
+  title: t('search.no prefix', {q}),
+  next: [t('search.everywhere'), `/console/search?${new URLSearchParams({q})}`],
+});
 
 /** @type {ScreenMaker} */
 export async function repository([name], query, reader) {
@@ -17,11 +28,11 @@ export async function repository([name], query, reader) {
                   encodeURIComponent(last?.name ?? '')}`,
               ),
           (/** @type {Json} */ p) => row(
-              h('a', {href: packageUrl(name, p.name)}, p.name),
+              h('a', {href: packageUrl(name, p.title ?? p.name)}, p.title ?? p.name),
               h('span', {class: 'version'}, p.latest),
               time(p.updated),
               ),
-          text ? t('none.results') : nothingYet(name, repo),
+          text ? noMatch(text) : nothingYet(name, repo),
           ),
       (/** @type {Json} */ {data}) => [name, ...repo.members ?? []].includes(data.repository),
   );

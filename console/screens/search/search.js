@@ -1,9 +1,132 @@
 // SPDX-License-Identifier: Apache-2.0
-// The results of the header's search field.
-import {get} from '../../api.js';
+// The results of the header's search field: one for each package.
+import {encodePath, get} from '../../api.js';
 import {endless, filesUrl, packageUrl, row, screen, tag, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, t} from '../../texts.js';
+import {formatBadge, formatName} from '../../ui/formats.js';
+import {icon} from '../../ui/icons.js';
+import {card, emptyState} from '../../ui/parts.js';
+
+const FILTERS = ['type', 'repo'];
+const FACETS_SHOWN = 20;
+const TYPING_PAUSE_MS = 300;
+
+/** @type {Map<string, Promise<string|undefined>>} */
+const summaries = new Map();
+
+/**
+ * A description is in the package's file, which the server has to open. So descriptions follow the results,
+ * only for those that stay in view, and each is asked for once.
+ * @param {Json} item
+ */
+function summary({repository, name, latest}) {
+  const element = h('span', {class: 'summary'});
+  const path = `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}?${
+      new URLSearchParams({version: latest, brief: 'true'})}`;
+  const load = () => get(path).then((found) => found.versions[0].summary ?? found.summary, () => undefined);
+  const observer = new IntersectionObserver(async (entries) => {
+    if (!entries.some((entry) => entry.isIntersecting)) return;
+    observer.disconnect();
+    if (!summaries.has(path))
+      await new Promise((resolve) => {
+        setTimeout(resolve, TYPING_PAUSE_MS);
+      });
+    if (!element.isConnected) return;
+    if (!summaries.has(path)) summaries.set(path, load());
+    element.textContent = await summaries.get(path) ?? '';
+  });
+  if (latest) observer.observe(element);
+  return element;
+}
+
+/** @param {Json} item */
+const result = (item) =>
+    row(formatBadge(item.format),
+        h('div', {class: 'stack grow result'},
+          h('span', null,
+            h('a', {class: 'plain', href: packageUrl(item.repository, item.name, item.version)}, item.name),
+            ' ', h('span', {class: 'version'}, item.version ?? item.latest),
+            h('span', {class: 'offscreen'}, ` ${formatName(item.format)}`)),
+          summary(item)),
+        h('span', {class: 'minor'},
+          item.repositories.slice(0, 3).map((/** @type {string} */ name) => [tag(name), ' '])),
+        h('span', {class: 'minor when'}, time(item.updated)));
+
+/**
+ * The present address with other filters; an empty value removes one.
+ * @param {Record<string, string>} changes
+ */
+function addressWith(changes) {
+  const url = new URL(location.href);
+  for (const [key, value] of Object.entries(changes))
+    if (value)
+      url.searchParams.set(key, value);
+    else
+      url.searchParams.delete(key);
+  return url.pathname + url.search;
+}
+
+/**
+ * How many results each format or repository has. A link narrows the search to it, or widens it again.
+ * @type {(key: string, counts: Record<string, number>, chosen: string|null) => Content}
+ */
+function facet(key, counts, chosen) {
+  const entries = Object.entries({...(chosen && {[chosen]: 0}), ...counts}).sort(([, a], [, b]) => b - a);
+  const line = (/** @type {[string, number]} */[value, count]) =>
+      h('li', null,
+        h('a', {
+          href: addressWith({[key]: value === chosen ? '' : value}),
+          'aria-current': value === chosen && 'true'
+        },
+          key === 'type' && formatBadge(value, 'small'), key === 'type' ? formatName(value) : value,
+          value === chosen && icon('close')),
+        h('span', {class: 'quiet'}, number(count)));
+  return entries.length > 0 &&
+      h('nav', {'aria-label': t(`facet.${key}`)},
+        card(t(`facet.${key}`), h('ul', {class: 'facets'}, entries.slice(0, FACETS_SHOWN).map(line))));
+}
+
+/** @type {(parameters: Record<string, string>) => Promise<Json>} */
+const find = (parameters) => get(`/search/packages?${new URLSearchParams(parameters)}`);
+
+/**
+ * Tells a filter that hides the results from a text that finds nothing.
+ * @param {string} q
+ * @param {string[]} filters
+ */
+async function nothingFound(q, filters) {
+  const {total} = filters.length ? await find({q, size: '1'}) : {total: 0};
+  if (!total)
+    return emptyState({icon: 'search', title: t('search.nothing', {q}), text: t('search.only stored')});
+  return emptyState({
+    icon: 'search',
+    title: t('search.nothing in', {q, filters: filters.join(', ')}),
+    text: t('search.elsewhere', {n: number(total)}),
+    next: [t('search.everywhere'), addressWith({type: '', repo: ''})],
+  });
+}
+
+/** @type {ScreenMaker} */
+export async function search(_, query) {
+  const q = query.get('q')?.trim();
+  if (!q) return screen({title: t('search'), lead: t('about search')});
+  const filters = Object.fromEntries(FILTERS.map((key) => [key, query.get(key) ?? '']));
+  const load = (/** @type {number} */ page) => find({q, size: '30', page: String(page), ...filters});
+  const first = await load(0);
+  if (!first.total)
+    return screen({title: t('search')}, await nothingFound(q, Object.values(filters).filter(Boolean)));
+  const list =
+      endless((/** @type {Json} */ last, /** @type {number} */ n) => (n ? load(n) : first), result, '');
+  await list.first;
+  return screen(
+      {
+        title: t('search'),
+        lead: t(first.total_exact ? 'search.found' : 'search.found more', {n: number(first.total)})
+      },
+      h('div', {class: 'columns results'}, list.element,
+        h('div', null, FILTERS.map((key) => facet(key, first[`${key}_counts`], query.get(key))))));
+}
 
 // Several files of a version are one result.
 export function hits(seen = new Set()) {
@@ -26,68 +149,4 @@ export function hits(seen = new Set()) {
         time(hit.created_at),
     );
   };
-}
-
-// How many results each repository and format has. A link narrows the search to it, or widens it again.
-/** @param {Record<string, Record<string, number>>} counts */
-function facets(counts) {
-  return Object.entries(counts)
-      .filter(([, values]) => values && Object.keys(values).length)
-      .map(
-          ([key, values]) => h(
-              'nav',
-              {'aria-label': t(`facet.${key}`)},
-              h('h2', null, t(`facet.${key}`)),
-              h(
-                  'ul',
-                  {class: 'facets'},
-                  Object.entries(values).sort(([, a], [, b]) => b - a).slice(0, 20).map(([value, count]) => {
-                    const url = new URL(location.href);
-                    const chosen = url.searchParams.get(key) === value;
-                    if (chosen)
-                      url.searchParams.delete(key);
-                    else
-                      url.searchParams.set(key, value);
-                    return h(
-                        'li',
-                        null,
-                        h('a', {href: url.pathname + url.search, 'aria-current': chosen && 'true'}, value),
-                        h('span', {class: 'quiet'}, number(count)),
-                    );
-                  }),
-                  ),
-              ),
-      );
-}
-
-/** @param {string} text */
-function results(text) {
-  const side = h('aside');
-  const chosen = new URLSearchParams(location.search);
-  const list = endless(
-      async (/** @type {Json} */ last, /** @type {number} */ n) => {
-        const query = new URLSearchParams({
-          q: text,
-          size: '50',
-          page: String(n),
-          type: chosen.get('type') ?? '',
-          repo: chosen.get('repo') ?? '',
-        });
-        const found = await get(`/search?${query}`);
-        if (!n) side.replaceChildren(...facets({type: found.type_counts, repo: found.repo_counts}));
-        return found;
-      },
-      hits(),
-      t('none.results'),
-  );
-  return {element: h('div', {class: 'columns'}, list.element, side), first: list.first};
-}
-
-/** @type {ScreenMaker} */
-export async function search(_, query) {
-  const text = query.get('q')?.trim();
-  if (!text) return screen({title: t('search'), lead: t('about search')});
-  const list = results(text);
-  await list.first;
-  return screen({title: t('search')}, list.element);
 }

@@ -139,7 +139,7 @@ async function people() {
   await press('Create');
   await heading('dora');
   await press('Lock account');
-  await heading('dora locked');
+  await page.locator('.heading').getByText('locked').waitFor();
   await inspect('user');
   await follow('Users');
   await see('locked');

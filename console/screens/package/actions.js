@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+// What people can do with one version. The server says which actions the reader has.
+import {call, encodePath} from '../../api.js';
+import {action, buttons, dialog, packageUrl, repositoryUrl, tell} from '../../components.js';
+import {h} from '../../dom.js';
+import {formDialog} from '../../form.js';
+import {t} from '../../texts.js';
+import {formatOf} from '../../ui/formats.js';
+import {icon} from '../../ui/icons.js';
+
+import {shortName} from './image.js';
+
+/** @typedef {{repository: string, about: Json, version: Json, reader: Reader, name: string}} Subject */
+
+/**
+ * The page stays with this version, although another one may now be the latest.
+ * @type {(subject: Subject, path: string, body?: Json) => Promise<void>}
+ */
+function change({repository, about, version, reader}, path, body) {
+  history.replaceState(null, '', packageUrl(repository, about.title, version.version));
+  return reader.send('POST', path, body);
+}
+
+/** @param {Subject} subject */
+function yank(subject) {
+  const {about, version, name} = subject;
+  const path = ['', formatOf(about.type), about.repository, about.name, version.version]
+                   .map(encodeURIComponent)
+                   .join('/');
+  if (version.state === 'yanked') return action(t('package.unyank'), () => change(subject, `${path}/unyank`));
+  return action(
+      [icon('archive'), t('package.yank')],
+      () => formDialog(
+          t('package.ask yank', {name}), [{name: 'reason', type: 'text', hint: t('package.about yank')}],
+          (/** @type {Json} */ value) => change(subject, `${path}/yank`, value), t('package.yank')));
+}
+
+/**
+ * A block names a file without a version by its path.
+ * @param {Subject} subject
+ */
+function block(subject) {
+  const {about, version, name} = subject;
+  const which = version.version ? {package: about.title, versions: version.digest ?? version.version} :
+                                  {package: version.files[0].path};
+  const hint = t(version.digest ? 'package.about block image' : 'package.about block');
+  return action(
+      [icon('block'), t('package.block')],
+      () => formDialog(
+          t('package.ask block', {name}), [{name: 'reason', type: 'text', required: true, hint}],
+          (/** @type {Json} */ {reason}) =>
+              change(subject, '/blocks', {format: formatOf(about.type), ...which, reason}),
+          t('package.block')));
+}
+
+/**
+ * Says exactly what goes. For an image, people choose between one tag and the image with all its tags.
+ * @param {Subject} subject
+ */
+function remove({repository, about, version, reader, name}) {
+  /** @param {string} doomed */
+  async function run(doomed) {
+    const api = `/repositories/${encodeURIComponent(about.repository)}/packages/${encodePath(about.name)}`;
+    await call('DELETE', `${api}?version=${encodeURIComponent(doomed)}`);
+    document.querySelector('dialog')?.close();
+    const remains = await call('GET', api).then(() => true, () => false);
+    await reader.go(remains ? packageUrl(repository, about.title) : repositoryUrl(repository));
+    tell(t('package.deleted', {name}));
+  }
+  const {digest} = version;
+  const choices = digest ?
+      [digest !== version.version && [t('image.delete tag'), version.version], [t('image.delete'), digest]] :
+      [[t('delete'), version.version]];
+  const lost = digest ? version.imageTags : version.files.map((/** @type {Json} */ file) => file.path);
+  return action([icon('trash'), t('delete')], () => {
+    const box = dialog(
+        t('package.ask delete', {name}),
+        lost.length > 0 && h('p', null, t(digest ? 'image.about delete' : 'package.about delete')),
+        h('ul', {class: 'lost'},
+          lost.map((/** @type {string} */ text) => h('li', null, h('code', null, text)))),
+        buttons(
+            action(t('cancel'), () => box.close()),
+            choices.map((choice) => choice && action(choice[0], () => run(choice[1]), {kind: 'bad'}))));
+  }, {kind: 'bad'});
+}
+
+/**
+ * @param {string} repository the one in the address, which can be a group
+ * @param {Json} about
+ * @param {Json} version
+ * @param {Reader} reader
+ */
+export function versionActions(repository, about, version, reader) {
+  const subject =
+      {repository, about, version, reader, name: `${about.title} ${shortName(version.version)}`.trim()};
+  const may = (/** @type {string} */ what) => about.actions.includes(what);
+  const list = [
+    may('yank') && version.files && yank(subject),
+    may('block') && !version.blocked && (version.version || version.files) && block(subject),
+    may('delete') && version.files && remove(subject),
+  ].filter(Boolean);
+  return list.length > 0 && list;
+}
