@@ -139,10 +139,7 @@ export async function packagePage([repository, name], query, reader) {
         title: about.title,
         above: [[t('repositories'), '/console/repositories'], [repository, repositoryUrl(repository)]],
         badge: formatBadge(about.type, 'large'),
-        beside: [
-          h('span', {class: 'version shown'}, shortName(version.version)), stateTag(version),
-          about.latest && newer
-        ],
+        beside: [h('span', {class: 'version shown'}, shortName(version.version)), stateTag(version), newer],
         lead: version.summary ?? about.summary,
         actions: versionActions(repository, about, version, reader),
       },
