@@ -117,7 +117,7 @@ void api_on_request(struct http_request *req)
     if (route->handler == health_get)
         entered(req);
     else
-        gate_enter(req, entered);
+        gate_enter(req, true, entered);
 }
 
 void api_on_refused(struct http_request *req, enum err e, const char *text)

@@ -3,10 +3,14 @@
  * meta.cluster.wait_ms, instead of responding 503 at once. That is long enough for an election or a
  * stalled process; a node that is cut off responds 503 after the wait (ADR 0007).
  *
+ * A proxy sends a file before its row is stored. Requests that read or delete such rows wait here for the
+ * files that were sent before they came, so a client finds what it has just downloaded.
+ *
  * Each worker has its own list, oldest request first, and checks it every few milliseconds unless
  * it is empty. An entry is in its request's memory and leaves the list when the request ends. */
 #include "api/internal.h"
 #include "pantera/base/clock.h"
+#include "pantera/registry.h"
 
 enum { LOOK_MS = 5 };
 
@@ -15,6 +19,7 @@ struct gate_waiter {
     struct http_request *req;
     void (*enter)(struct http_request *req);
     uint64_t until_ms;
+    uint64_t copies_us; /* it waits for the copies that were pending at this time; 0: for none */
 };
 
 static void leave(void *arg)
@@ -34,6 +39,11 @@ static void leave(void *arg)
         uv_timer_stop(&gate->timer);
 }
 
+static bool copies_pending(uint64_t copies_us)
+{
+    return copies_us && registry_copies_pending(copies_us);
+}
+
 /* Also lets requests in whose time is over: the lease check of their handler then sends the 503, in the
  * form of their protocol, even if the lease has come back by then. */
 static void look(uv_timer_t *timer)
@@ -43,30 +53,37 @@ static void look(uv_timer_t *timer)
     bool current = cluster_current(worker->cluster);
     uint64_t now = clock_mono_ms();
 
-    while (gate->first && (current || gate->first->until_ms <= now)) {
+    while (gate->first &&
+           ((current && !copies_pending(gate->first->copies_us)) || gate->first->until_ms <= now)) {
         struct gate_waiter *w = gate->first;
         leave(w);
-        metrics_waited(w->req, current);
+        if (w->req->began_stale || !current)
+            metrics_waited(w->req, current);
         w->req->began_stale = !current;
         w->enter(w->req);
         current = cluster_current(worker->cluster);
     }
 }
 
-void gate_enter(struct http_request *req, void (*enter)(struct http_request *req))
+void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struct http_request *req))
 {
     struct worker *worker = worker_of(req);
     struct gate *gate = &worker->gate;
+    uint64_t copies_us = needs_copies ? clock_mono_us() : 0;
     struct gate_waiter *w;
 
     req->began_stale = !cluster_current(worker->cluster);
-    if (!worker->config->wait_ms || !req->began_stale) {
+    if (!worker->config->wait_ms || (!req->began_stale && !copies_pending(copies_us))) {
         enter(req);
         return;
     }
     w = arena_alloc(&req->arena, sizeof *w);
     *w = (struct gate_waiter){
-        .at = gate->tail, .req = req, .enter = enter, .until_ms = clock_mono_ms() + worker->config->wait_ms
+        .at = gate->tail,
+        .req = req,
+        .enter = enter,
+        .until_ms = clock_mono_ms() + worker->config->wait_ms,
+        .copies_us = copies_us,
     };
     *gate->tail = w;
     gate->tail = &w->next;

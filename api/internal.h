@@ -38,8 +38,8 @@ void cooldown_save(struct http_request *req, json_t *body);
 bool may_everywhere(struct http_request *req);
 
 /* --- gate.c: calls `enter` as soon as this node is current, and after meta.cluster.wait_ms at the
- *     latest --- */
-void gate_enter(struct http_request *req, void (*enter)(struct http_request *req));
+ *     latest. `needs_copies`: also waits for the rows of files that proxies have just sent --- */
+void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struct http_request *req));
 void gate_start(struct worker *w);
 void gate_stop(struct worker *w);
 

@@ -407,6 +407,8 @@ static bool settled(struct program *p)
 static void stop(struct program *p)
 {
     remote_work_stop();
+    for (uint64_t now_us = clock_mono_us(); registry_copies_pending(now_us);)
+        usleep(1000); /* keeps the files that proxies have just sent */
     cluster_retire(p->cluster, 3000);
     if (!settled(p)) {
         log_info("main", "stopped, without waiting for what still runs");

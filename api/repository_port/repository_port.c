@@ -345,5 +345,5 @@ void api_on_repository_request(struct http_request *req)
     auth_hide_keys(req);
     format_hide_secrets(req);
     if (!special(req))
-        gate_enter(req, entered);
+        gate_enter(req, req->method == HTTP_M_DELETE, entered);
 }

@@ -51,9 +51,12 @@ enum err blob_room(struct blob_store *s, int64_t size, struct why *why);
 
 /* --- writing: begin, write…, then finish or abort --- */
 struct blob_put {
-    /* out, valid in on_finished */
+    /* out, valid from on_digested on */
     int64_t size;
     struct digest_values digests;
+    /* in, optional; set it after blob_put_begin. Runs between blob_put_finish and on_finished, with the same
+     * `arg`, when all bytes are digested. The object is not durable yet, and may still fail. */
+    void (*on_digested)(struct blob_put *p, void *arg);
     /* private */
     struct blob_store *store;
     void *impl;
@@ -181,8 +184,8 @@ MUST_USE enum err blob_presign(struct blob_store *s, const char *key, unsigned s
 void blob_metrics(struct buf *b, bool names);
 
 void blob_key_new(char ret_key[48]); /* "blobs/ab/abcd…" */
-
-/* True if each operation is a request over the network. */
-bool blob_is_remote(const struct blob_store *s);
+/* Keys for objects that will be written one after the other. They are in one folder and in ascending order,
+ * so the objects share the sync of their folder, and their rows share the pages of indexes. */
+void blob_keys_new(char (*ret_keys)[48], unsigned count);
 
 #endif

@@ -194,4 +194,8 @@ void registry_incarnation(char ret[33]);
  * NOT_FOUND: there is no such storage. Close it with blob_store_close. */
 enum err registry_store_open(struct worker *w, const char *name, struct blob_store **ret, struct why *why);
 
+/* Has a proxy of this process sent a file before `before_us` (clock_mono_us) whose row is not stored yet?
+ * Files that have been waiting for a second do not count. Any thread. */
+bool registry_copies_pending(uint64_t before_us);
+
 #endif

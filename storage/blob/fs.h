@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The `fs` store's own struct: fs.c (open, get, delete) and fs_put.c share it. */
+/* The `fs` store's own struct: fs.c (open, get, delete), fs_put.c and fs_sync.c share it. */
 #ifndef BLOB_FS_H
 #define BLOB_FS_H
 
@@ -14,7 +14,19 @@ struct fs_store {
     struct disk *disk;
     /* "blobs/<2 hex>" folders whose entry in their parent this process has made durable. */
     atomic_bool folder_synced[256];
+    struct sync_group *next_group; /* files that wait for a running group; or NULL */
+    unsigned running_groups;
 };
+
+/* A completely written file. `done` runs once, later, on the loop. Borrows `fd` and `key` until then. */
+struct fs_sync {
+    int fd;
+    const char *key;
+    void (*done)(struct fs_sync *file);
+    int errno_value; /* out; 0: the file and its directory entry are durable */
+};
+void fs_sync_in_group(struct fs_store *s, struct fs_sync *file);
+void fs_sync_alone(struct fs_store *s, struct fs_sync *file); /* for a file that would delay a group */
 
 void fs_store_unref(struct fs_store *s);
 char *fs_path(const struct fs_store *s, const char *key); /* gives: free() */

@@ -5,11 +5,10 @@
  *
  * There are two buffers: callers fill one on the loop while the pool digests and writes the other.
  * So network and disk work at the same time, the loop never hashes, and an abort never waits for
- * the pool. A body that fits one buffer costs a single job: open, digest, write, fsync, fsync of
- * the folder.
+ * the pool. A body that fits one buffer costs a single job before its sync.
  *
  *     filling ──full, pool idle──> job (open?, digest, pwrite) ──> filling …
- *        └──finish──> last job (… + fdatasync + folders) ──> on_finished */
+ *        └──finish──> last job ──> on_digested ──> sync (fs_sync.c) ──> on_finished */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -45,6 +44,8 @@ struct fs_put {
     struct digest_values digests;
     enum err job_err;
     struct why job_why;
+    uint64_t began_us;
+    struct fs_sync sync;
     bool last;
     /* used by the loop */
     char *fill;
@@ -130,76 +131,24 @@ static void write_back(struct fs_put *f)
     }
 }
 
-static int sync_folder(const char *path)
+/* Counts a job in the figures of the store. The last job counts together with its sync. */
+static void put_account(struct fs_put *f, int errno_value, const char *what)
 {
-    int e = fault("blob.fsync_folder");
-    if (e)
-        return e;
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return errno;
-    if (fsync(fd) < 0)
-        e = errno;
-    close(fd);
-    return e;
-}
-
-static int hex_value(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-/* The flag of "blobs/<2 hex>", or NULL for a key of another shape. */
-static atomic_bool *synced_flag(struct fs_put *f)
-{
-    if (strncmp(f->key, "blobs/", 6) != 0 || hex_value(f->key[6]) < 0 || hex_value(f->key[7]) < 0 ||
-        f->key[8] != '/' || strchr(f->key + 9, '/'))
-        return NULL;
-    return &f->store->folder_synced[hex_value(f->key[6]) * 16 + hex_value(f->key[7])];
-}
-
-/* Makes the file's directory entry durable, and those of all folders above it unless this process
- * has synced them before: another put may have just created a folder and not synced it yet. */
-static int sync_folders(struct fs_put *f)
-{
-    atomic_bool *flag = synced_flag(f);
-    bool known = flag && atomic_load(flag), more = true;
-    size_t root = strlen(f->store->root);
-    char *path = strdup(f->path);
-    int e = path ? 0 : ENOMEM;
-    while (e == 0 && more) {
-        char *slash = strrchr(path, '/');
-        if (slash)
-            *slash = 0;
-        more = slash && slash != path && !known;
-        bool ours = slash && strlen(path) >= root;
-        e = sync_folder(!slash ? "." : slash == path ? "/" : path);
-        if (!ours)
-            e = 0; /* above the root: a folder that we can't sync was not created by us */
+    struct blob_figures *figures = f->store->base.figures;
+    blob_took(figures, BLOB_WRITE, clock_mono_us() - f->began_us);
+    if (errno_value) {
+        f->job_err = fs_fail(&f->job_why, errno_value, what, f->key);
+        blob_failed(figures, BLOB_WRITE, f->job_err, f->job_why.text);
+    } else {
+        blob_worked(figures);
     }
-    if (e == 0 && flag)
-        atomic_store(flag, true);
-    free(path);
-    return e;
-}
-
-static int finish_file(struct fs_put *f)
-{
-    int e = fault("blob.fsync");
-    if (!e && fdatasync(f->fd) < 0)
-        e = errno;
-    if (!e)
-        e = sync_folders(f);
-    digester_final(f->digester, &f->digests);
-    return e;
 }
 
 static void put_run(struct work *work)
 {
     struct fs_put *f = container_of(work, struct fs_put, work);
     const char *what = "open";
-    struct blob_figures *figures = f->store->base.figures;
-    uint64_t began_us = clock_mono_us();
+    f->began_us = clock_mono_us();
     int e = f->fd < 0 ? open_file(f) : 0;
     if (!e) {
         what = "write";
@@ -209,17 +158,10 @@ static void put_run(struct work *work)
     disk_wrote(f->store->disk, f->busy_size);
     if (!e)
         write_back(f);
-    if (!e && f->last) {
-        what = "sync";
-        e = finish_file(f);
-    }
-    blob_took(figures, BLOB_WRITE, clock_mono_us() - began_us);
-    if (e) {
-        f->job_err = fs_fail(&f->job_why, e, what, f->key);
-        blob_failed(figures, BLOB_WRITE, f->job_err, f->job_why.text);
-    } else {
-        blob_worked(figures);
-    }
+    if (!e && f->last)
+        digester_final(f->digester, &f->digests);
+    else
+        put_account(f, e, what);
 }
 
 /* Removes the file of an aborted put. After a crash the caller's garbage row removes it. */
@@ -276,8 +218,6 @@ static void on_later(struct task *task)
         cb(p, f->err, &f->why, f->arg);
         f->later_posted = false;
     } else if (p && f->on_finished) {
-        p->size = f->written;
-        p->digests = f->digests;
         f->finished = f->err == OK;
         f->put = NULL;
         p->impl = NULL;
@@ -298,9 +238,8 @@ static void post_later(struct fs_put *f)
     loop_post(f->store->base.loop, &f->later);
 }
 
-static void on_ran(struct work *work)
+static void job_end(struct fs_put *f)
 {
-    struct fs_put *f = container_of(work, struct fs_put, work);
     f->running = false;
     f->busy_size = 0;
     if (f->err == OK && f->job_err != OK) {
@@ -311,6 +250,31 @@ static void on_ran(struct work *work)
         put_let_go(f);
     else
         put_step(f);
+}
+
+static void on_synced(struct fs_sync *sync)
+{
+    struct fs_put *f = container_of(sync, struct fs_put, sync);
+    put_account(f, sync->errno_value, "sync");
+    job_end(f);
+}
+
+static void on_ran(struct work *work)
+{
+    struct fs_put *f = container_of(work, struct fs_put, work);
+    if (!f->last || f->job_err || !f->put) {
+        job_end(f);
+        return;
+    }
+    free(f->fill); /* many puts may wait for their sync */
+    free(f->busy);
+    f->fill = f->busy = NULL;
+    f->sync = (struct fs_sync){ .fd = f->fd, .key = f->key, .done = on_synced };
+    if (f->written > BUFFER_FULL)
+        fs_sync_alone(f->store, &f->sync);
+    else
+        fs_sync_in_group(f->store, &f->sync);
+    blob_put_digested(f->put, f->written, &f->digests, f->arg);
 }
 
 static void submit_job(struct fs_put *f)

@@ -392,6 +392,5 @@ const struct blob_ops blob_s3_ops = {
     .delete = s3_delete,
     .list = s3_list,
     .test = s3_test,
-    .remote = true,
     .presign = s3_presign,
 };

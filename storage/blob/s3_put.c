@@ -74,7 +74,7 @@ struct s3_put {
     size_t pending_size;
     enum err err;
     struct why why;
-    bool hashing, later_posted, finishing;
+    bool hashing, later_posted, finishing, digested;
     void (*on_written)(struct blob_put *p, enum err e, const struct why *why, void *arg);
     void (*on_finished)(struct blob_put *p, enum err e, const struct why *why, void *arg);
     void *arg;
@@ -459,6 +459,12 @@ static void put_let_go(struct s3_put *u)
     put_free(u);
 }
 
+static bool digests_are_due(struct s3_put *u)
+{
+    return u->finishing && !u->digested && u->err == OK && !u->pending_size && !part_in(u, PART_FILLING) &&
+           !part_in(u, PART_CLOSED);
+}
+
 static void on_later(struct task *task)
 {
     struct s3_put *u = container_of(task, struct s3_put, later);
@@ -467,10 +473,12 @@ static void on_later(struct task *task)
         void (*cb)(struct blob_put *, enum err, const struct why *, void *) = u->on_written;
         u->on_written = NULL;
         cb(p, u->err, &u->why, u->arg); /* later_posted keeps `u` if the callback aborts */
-    } else if (p && u->on_finished) {
-        p->size = u->total;
-        if (u->err == OK)
-            digester_final(u->whole, &p->digests);
+    } else if (p && digests_are_due(u)) {
+        struct digest_values digests;
+        u->digested = true;
+        digester_final(u->whole, &digests);
+        blob_put_digested(p, u->total, &digests, u->arg);
+    } else if (p && u->on_finished && (u->err != OK || u->state == PUT_DONE)) {
         u->put = NULL;
         p->impl = NULL;
         u->on_finished(p, u->err, &u->why, u->arg);
@@ -544,7 +552,7 @@ static void put_step(struct s3_put *u)
     }
     if (u->on_written && (u->err != OK || u->pending_size == 0))
         post_later(u);
-    else if (u->on_finished && (u->err != OK || u->state == PUT_DONE))
+    else if (u->on_finished && (u->err != OK || u->state == PUT_DONE || digests_are_due(u)))
         post_later(u);
 }
 

@@ -135,6 +135,14 @@ void blob_put_finish(struct blob_put *p,
     p->store->ops->put_finish(p, on_finished, arg);
 }
 
+void blob_put_digested(struct blob_put *p, int64_t size, const struct digest_values *digests, void *arg)
+{
+    p->size = size;
+    p->digests = *digests;
+    if (p->on_digested)
+        p->on_digested(p, arg);
+}
+
 void blob_put_abort(struct blob_put *p)
 {
     if (p->impl)
@@ -268,17 +276,22 @@ void blob_test_warn(struct blob_test *t, const char *fmt, ...)
     va_end(args);
 }
 
-bool blob_is_remote(const struct blob_store *s)
-{
-    return s->ops->remote;
-}
-
 enum err blob_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                       char **ret_url)
 {
     if (!key_valid(key))
         return ERR_BAD_REQUEST;
     return s->ops->presign(s, key, seconds, arena, ret_url);
+}
+
+void blob_keys_new(char (*ret_keys)[48], unsigned count)
+{
+    char common[9], own[21];
+    random_hex(common, 4);
+    for (unsigned i = 0; i < count; i++) {
+        random_hex(own, 10);
+        snprintf(ret_keys[i], 48, "blobs/%.2s/%s%04x%s", common, common, i & 0xffff, own);
+    }
 }
 
 void blob_key_new(char ret_key[48])

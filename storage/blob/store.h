@@ -34,7 +34,6 @@ struct blob_ops {
     enum err (*delete)(struct blob_store *s, struct blob_delete *d, struct why *why);
     void (*list)(struct blob_store *s, struct blob_list *l); /* calls l->on_done later */
     void (*test)(struct blob_store *s, struct blob_test *t); /* calls t->on_done later; or NULL */
-    bool remote;
     enum err (*presign)(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                         char **ret_url);
 };
@@ -45,6 +44,9 @@ struct blob_store {
     struct loop *loop;
     struct blob_figures *figures;
 };
+
+/* Call it once, after put_finish and before a good on_finished. The put may be aborted when it returns. */
+void blob_put_digested(struct blob_put *p, int64_t size, const struct digest_values *digests, void *arg);
 
 void blob_check_end(struct blob_check *c, enum err e, const struct why *why); /* calls on_done later */
 

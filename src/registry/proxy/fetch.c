@@ -51,8 +51,6 @@ static bool is_accepted(enum ask_state ask)
     return ask == ASK_ACCEPTED || ask == ASK_BODY || ask == ASK_PAUSED;
 }
 
-static void flight_pump(struct flight *f);
-
 /* --- the scratch file: on the pool --- */
 
 void scratch_unref(struct scratch *s)
@@ -62,6 +60,7 @@ void scratch_unref(struct scratch *s)
     if (s->fd >= 0)
         close(s->fd);
     free(s->folder);
+    free(s->memory);
     free(s);
 }
 
@@ -187,22 +186,48 @@ static bool has_room(const struct flight *f)
     return f->room && f->fill_size < SCRATCH_FULL;
 }
 
-static void flight_pump(struct flight *f)
+/* A scratch file costs more than everything else that a small file needs. So the bytes stay in memory until
+ * the file turns out to be large or slow. */
+static bool stays_in_memory(const struct flight *f)
 {
-    if (f->scratch && !f->job && f->fill_size)
-        scratch_submit(f);
+    return !f->scratched && !f->view.slow && f->view.length < (int64_t)SCRATCH_FULL &&
+           f->fill_size < SCRATCH_FULL;
+}
+
+static void scratch_keep(struct flight *f)
+{
+    f->scratch->memory = f->fill;
+    f->scratched = (int64_t)f->fill_size;
+    f->fill = NULL;
+    f->fill_size = f->fill_capacity = 0;
+}
+
+void flight_pump(struct flight *f)
+{
+    if (f->scratch && !f->job && f->fill_size) {
+        if (!stays_in_memory(f))
+            scratch_submit(f);
+        else if (f->state != FLIGHT_FETCH)
+            scratch_keep(f);
+    }
     if (f->ask == ASK_PAUSED && has_room(f)) {
         ask_enter(f, ASK_BODY);
         upstream_resume(&f->request);
     }
     if (f->job || f->fill_size)
         return;
-    if (f->state == FLIGHT_STAGED) {
-        flight_land(f);
-    } else if (f->state == FLIGHT_RECEIVED) {
+    if (f->state == FLIGHT_RECEIVED)
         flight_enter(f, FLIGHT_SEAL);
+    if (f->state == FLIGHT_SEAL)
         flight_release_early(f);
-    }
+    else if (f->state == FLIGHT_STAGED)
+        flight_land(f);
+}
+
+static void on_digested(struct stage *s, void *arg)
+{
+    (void)s;
+    flight_pump(arg);
 }
 
 static void on_room(struct stage *s, void *arg)
@@ -583,6 +608,7 @@ static void on_done(struct upstream_request *r)
         flight_next(f);
     } else if (good) {
         flight_enter(f, FLIGHT_RECEIVED);
+        f->stage->on_digested = on_digested;
         stage_finish(f->stage, on_staged, f);
         flight_pump(f);
     } else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->known) {

@@ -158,7 +158,7 @@ bool flight_commits(struct follower *f, struct flight_view *ret)
     struct flight *flight = f->flight;
 
     uv_mutex_lock(&lock);
-    bool good = !f->late && flight->view.fd >= 0 && (!flight->view.over || flight->view.good);
+    bool good = !f->late && view_has_bytes(&flight->view) && (!flight->view.over || flight->view.good);
     if (good)
         flight->begun = true;
     *ret = flight->view;
@@ -219,6 +219,7 @@ void flight_end(struct flight *f, enum err e, const struct why *why)
     flight_stop(f);
     release_claim(f);
     flight_changed(f, change_over, &(struct ending){ e, why });
+    pending_remove(&f->pending);
     *f->mine_prev = f->mine_next;
     if (f->mine_next)
         f->mine_next->mine_prev = f->mine_prev;
@@ -314,8 +315,11 @@ static void on_tick(uv_timer_t *timer)
 
     for (struct flight *f = r->flights, *next; f; f = next) {
         next = f->mine_next;
-        if (!f->view.slow && now - f->begun_ms >= SLOW_MS) /* no lock: only this thread writes it */
+        if (!f->view.slow && now - f->begun_ms >= SLOW_MS) { /* no lock: only this thread writes it */
             flight_changed(f, change_slow, NULL);
+            if (f->state == FLIGHT_FETCH)
+                flight_pump(f); /* clients get the bytes that wait in memory */
+        }
         if (f->state == FLIGHT_WAIT)
             wait_look(f, now);
         else if (f->claim_state == CLAIM_HELD && now - f->tried_ms >= CLAIM_RENEW_MS)

@@ -61,11 +61,17 @@ struct flight_view {
     uint64_t judged;  /* stamp of the policy that judged it; 0: not judged yet */
     /* the scratch file; fd -1: there is none (yet) */
     int fd;
+    const char *memory;       /* instead of the scratch file, when good; or NULL */
     int64_t length, visible;  /* length -1: not known before the end */
     unsigned char sha256[32]; /* when good */
     bool slow;                /* takes long: begin the reply with the first bytes */
     const char *content_type; /* NULL: none was given */
 };
+
+static inline bool view_has_bytes(const struct flight_view *v)
+{
+    return v->fd >= 0 || v->memory;
+}
 
 /* The first member of a malloc'ed struct, which flight_leave frees. */
 struct follower {

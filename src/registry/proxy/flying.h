@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The inside of a flight, for flight.c, fetch.c, resume.c, land.c and locate.c. */
+/* The inside of a flight, for flight.c, fetch.c, resume.c, land.c, pending.c and locate.c. */
 #ifndef REGISTRY_FLYING_H
 #define REGISTRY_FLYING_H
 
@@ -44,11 +44,20 @@ struct scratch_job {
     enum err err;
     struct why why;
 };
-/* An unlinked file from which followers read. The last reference closes it. */
+/* What followers read: an unlinked file, or memory if the file was small and came fast. The last reference
+ * frees it. */
 struct scratch {
     _Atomic unsigned refs;
     _Atomic int fd;
     char *folder;
+    char *memory; /* all bytes; or NULL */
+};
+
+/* An entry of the list in pending.c. */
+struct pending {
+    struct pending *next, **at;
+    int64_t size_bytes;
+    uint64_t since_us;
 };
 
 struct flight {
@@ -103,6 +112,7 @@ struct flight {
     char *fill;
     size_t fill_size, fill_capacity;
     int64_t scratched;
+    struct pending pending; /* from view.good until the end */
 };
 
 /* flight.c */
@@ -117,6 +127,7 @@ const struct repo *flight_repo(struct flight *f); /* NULL: deleted meanwhile */
 
 /* fetch.c */
 void scratch_unref(struct scratch *s); /* NULL is fine */
+void flight_pump(struct flight *f);    /* moves the bytes on as far as possible now */
 void flight_fetch(struct flight *f);   /* begins with the first remote */
 /* The remote failed with `e`, or does not have the file (OK). Tries the next one, but ends the
  * flight if a client has already got bytes. */
@@ -132,11 +143,15 @@ bool resume_write(struct flight *f, void (*on_room)(struct stage *s, void *arg))
 bool resume_not(struct flight *f);
 /* land.c */
 void flight_land(struct flight *f); /* the stage and the scratch file are complete */
-/* Upstream's answer and the scratch file are complete, but the stage is not. A remote store needs tens of
- * milliseconds even for a small file, so this verifies the scratch file and lets the clients finish. */
+/* The scratch file is complete, but the stage is not durable yet. Lets the clients finish if the digests are
+ * known and right: a copy that is lost can be fetched again. */
 void flight_release_early(struct flight *f);
 void flight_unchanged(struct flight *f); /* upstream answered 304 */
 void flight_dated(struct flight *f);     /* upstream answered a question for a date */
+/* pending.c */
+/* False: `if_room` is set, and too many files or bytes are pending already. */
+bool pending_add(struct pending *p, int64_t size_bytes, bool if_room);
+void pending_remove(struct pending *p); /* also if it was never added */
 /* locate.c */
 void flight_locate(struct flight *f);
 /* Looks a file up in a proxy's indexes. `done` runs once, maybe inside the call, and borrows the

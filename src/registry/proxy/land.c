@@ -3,10 +3,8 @@
  * and what upstream said about the file, both in one operation. */
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 
 #include "pantera/base/clock.h"
-#include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/flying.h"
@@ -21,12 +19,23 @@ static json_t *upstream_args(const struct flight *f)
                      (json_int_t)f->released_ms);
 }
 
-static void change_good(struct flight *f, void *digests)
+static void change_good(struct flight *f, void *arg)
 {
+    (void)arg;
     f->view.good = true;
-    memcpy(f->view.sha256, ((struct digest_values *)digests)->sha256, 32);
-    if (f->view.fd >= 0)
+    memcpy(f->view.sha256, stage_digests(f->stage)->sha256, 32);
+    f->view.memory = f->scratch ? f->scratch->memory : NULL;
+    if (view_has_bytes(&f->view))
         f->view.visible = f->view.length = f->scratched;
+}
+
+/* Lets the clients have the last byte. `early`: the bytes are not durable yet. */
+static void land_release(struct flight *f, bool early)
+{
+    if (f->view.good) /* no lock: only this thread writes it */
+        return;
+    if (!f->scratched || pending_add(&f->pending, f->scratched, early))
+        flight_changed(f, change_good, NULL);
 }
 
 static void on_landed(struct proposal *p)
@@ -102,7 +111,7 @@ void flight_land(struct flight *f)
         flight_end(f, e, &why);
         return;
     }
-    flight_changed(f, change_good, &digests);
+    land_release(f, false);
     args = stage_args(f->stage, f->order.path, f->content_type);
     if (!args) {
         flight_end(f, ERR_UPSTREAM, &(struct why){ "upstream's headers are not valid text" });
@@ -119,63 +128,15 @@ void flight_land(struct flight *f)
     land_propose(f, "artifact.cache", args);
 }
 
-/* --- before the store has answered --- */
-
-#define EARLY_BYTES MIB(4)   /* a second digest of more takes as long as the store's answer */
-enum { EARLY_FLIGHTS = 64 }; /* with more, clients wait, so that they cannot outrun the store */
-
-struct early {
-    struct work work;
-    struct flight *flight;
-    struct scratch *file;
-    size_t size;
-    unsigned kinds;
-    struct digest_values digests; /* of no kind: the file could not be read */
-};
-
-static void early_digest(struct work *work)
-{
-    struct early *e = container_of(work, struct early, work);
-    void *data = mmap(NULL, e->size, PROT_READ, MAP_SHARED, e->file->fd, 0);
-
-    if (data == MAP_FAILED)
-        return;
-    struct digester *d = digester_new(e->kinds);
-    digester_update(d, data, e->size);
-    digester_final(d, &e->digests);
-    digester_free(d);
-    munmap(data, e->size);
-}
-
 /* Wrong or blocked bytes are left to flight_land. */
-static void on_early_digest(struct work *work)
-{
-    struct early *e = container_of(work, struct early, work);
-    struct flight *f = e->flight;
-    struct why why;
-
-    if ((f->state == FLIGHT_SEAL || f->state == FLIGHT_STAGED) && f->scratch == e->file && e->digests.kinds &&
-        !land_compare(f, &e->digests, &why) &&
-        !digests_judge(f->worker->registry, f->repo.id, &e->digests, &why))
-        flight_changed(f, change_good, &e->digests);
-    scratch_unref(e->file);
-    flight_unref(f);
-    free(e);
-}
-
 void flight_release_early(struct flight *f)
 {
-    const struct stage *s = f->stage;
+    const struct digest_values *digests = stage_digests(f->stage);
+    struct why why;
 
-    if (!f->scratched || f->scratched > (int64_t)EARLY_BYTES || s->err || !s->store ||
-        !blob_is_remote(s->store->blobs) || flights_count() > EARLY_FLIGHTS)
-        return;
-    struct early *e = malloc(sizeof *e);
-    check(e != NULL);
-    *e = (struct early){ .flight = f, .file = f->scratch, .size = (size_t)f->scratched, .kinds = s->kinds };
-    f->scratch->refs++;
-    flight_ref(f);
-    work_submit(&e->work, &f->worker->loop, early_digest, on_early_digest);
+    if (f->scratched && digests->kinds && !land_compare(f, digests, &why) &&
+        !digests_judge(f->worker->registry, f->repo.id, digests, &why))
+        land_release(f, true);
 }
 
 /* --- without new bytes --- */

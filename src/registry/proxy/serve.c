@@ -350,7 +350,7 @@ static void on_sent(struct http_request *req, void *arg)
     }
 }
 
-/* The descriptor stays open, because we follow the flight until the request ends. */
+/* The descriptor and the memory stay valid, because we follow the flight until the request ends. */
 static void serve_pump(struct serve *s, const struct flight_view *v)
 {
     if (s->sending || s->ended)
@@ -361,7 +361,10 @@ static void serve_pump(struct serve *s, const struct flight_view *v)
     } else if (v->visible > s->sent) {
         s->sending = true;
         s->sending_size = v->visible - s->sent;
-        http_reply_file(s->req, v->fd, s->sent, s->sending_size, on_sent, s);
+        if (v->memory)
+            http_reply_write(s->req, v->memory + s->sent, (size_t)s->sending_size, on_sent, s);
+        else
+            http_reply_file(s->req, v->fd, s->sent, s->sending_size, on_sent, s);
     } else if (v->good && s->sent == v->length) {
         s->ended = true;
         http_reply_end(s->req);
@@ -453,7 +456,7 @@ static bool judged_now(const struct serve *s, const struct flight_view *v)
 
 static bool worth_beginning(const struct serve *s, const struct flight_view *v)
 {
-    return v->fd >= 0 && !wants_here(&s->want, v->length) && request_is_plain(s->req) &&
+    return view_has_bytes(v) && !wants_here(&s->want, v->length) && request_is_plain(s->req) &&
            (v->good || v->visible >= (int64_t)BEGIN_LEAST || (v->slow && v->visible > 0));
 }
 

@@ -234,8 +234,7 @@ static void ask_reserve(struct pool *p, struct loop *home)
     ask->count = p->batch;
     ask->keys = calloc(ask->count, KEY_SIZE);
     check(ask->store && ask->keys);
-    for (unsigned i = 0; i < ask->count; i++)
-        blob_key_new(ask->keys[i]);
+    blob_keys_new(ask->keys, ask->count);
     ask_send(ask, "upload.reserve",
              json_pack("{s:i, s:s, s:s, s:o}", "node", cluster_node_id(all.cluster), "incarnation",
                        all.incarnation, "store", p->store, "keys", keys_json(ask->keys, ask->count)),

@@ -210,6 +210,26 @@ static void on_finished(struct blob_put *blob, enum err e, const struct why *why
     stage_check(s);
 }
 
+static void on_digested(struct blob_put *blob, void *arg)
+{
+    struct stage *s = arg;
+
+    (void)blob;
+    if (s->on_digested)
+        s->on_digested(s, s->done_arg);
+}
+
+static void stage_seal(struct stage *s)
+{
+    s->state = STAGE_SEAL;
+    for (unsigned i = 0; i < 2; i++) { /* the store has all bytes */
+        free(s->buffers[i].data);
+        s->buffers[i] = (struct stage_buffer){ 0 };
+    }
+    s->blob.on_digested = on_digested;
+    blob_put_finish(&s->blob, on_finished, s);
+}
+
 /* --- RECV --- */
 
 static void on_written(struct blob_put *blob, enum err e, const struct why *why, void *arg);
@@ -225,8 +245,7 @@ static void stage_pump(struct stage *s)
         s->busy = true;
         blob_put_write(&s->blob, fill->data, fill->size, on_written, s);
     } else if (s->ended) {
-        s->state = STAGE_SEAL;
-        blob_put_finish(&s->blob, on_finished, s);
+        stage_seal(s);
     }
 }
 

@@ -37,6 +37,9 @@ struct stage {
     void (*on_room)(struct stage *s, void *arg);
     void *room_arg;
     stage_cb *done;
+    /* Optional; set it before stage_finish. Runs before `done`, with its argument, when stage_size and
+     * stage_digests are known but the bytes are not durable yet. */
+    void (*on_digested)(struct stage *s, void *arg);
     void *done_arg;
     struct task task;
     bool told; /* `task` is posted */
