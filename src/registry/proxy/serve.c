@@ -422,10 +422,13 @@ static void serve_landed(struct serve *s)
 
     chase_end(s);
     if (repo)
-        what = get_cached(s->req, repo, &s->want, s->want.named_by_index ? told_date(s) : 0, true, NULL,
-                          s->failed, &why, &until_ms);
+        what = get_cached(s->req, repo, &s->want, told_date(s), true, NULL, s->failed, &why, &until_ms);
     if (what == CACHED_ANSWERED)
         return;
+    if (what == CACHED_ASK) {
+        serve_ask_index(s, repo, serve_landed);
+        return;
+    }
     if (what == CACHED_NONE && repo && ++s->fetches < FETCHES_MOST) { /* it was evicted at once */
         serve_upstream(s);
         return;

@@ -238,6 +238,60 @@ static void blob_put_reports_faults(void **state)
     free(data);
 }
 
+struct crowd_put {
+    struct blob_put put;
+    bool digested, done;
+    enum err err;
+};
+
+static void on_crowd_digested(struct blob_put *p, void *arg)
+{
+    struct crowd_put *c = arg;
+    assert_int_equal(p->digests.kinds, DIGEST_SHA256);
+    c->digested = true;
+}
+
+static void on_crowd_finished(struct blob_put *p, enum err e, const struct why *why, void *arg)
+{
+    struct crowd_put *c = arg;
+    assert_true(c->digested);
+    c->done = true;
+    c->err = e;
+}
+
+/* Finishes many puts with keys of one batch at once. Returns how many failed. */
+static unsigned fx_crowd(struct fx *f)
+{
+    enum { COUNT = 80 };
+    struct crowd_put puts[COUNT] = { 0 };
+    char keys[COUNT][48];
+    unsigned failed = 0;
+    blob_keys_new(keys, COUNT);
+    for (unsigned i = 0; i < COUNT; i++) {
+        assert_true(i == 0 || (strcmp(keys[i - 1], keys[i]) < 0 && strncmp(keys[0], keys[i], 9) == 0));
+        assert_int_equal(blob_put_begin(f->store, &puts[i].put, keys[i], -1, DIGEST_SHA256, &f->why), OK);
+        puts[i].put.on_digested = on_crowd_digested;
+        blob_put_finish(&puts[i].put, on_crowd_finished, &puts[i]);
+    }
+    for (unsigned i = 0; i < COUNT; i++) {
+        loop_run_until(&f->loop, &puts[i].done);
+        failed += puts[i].err != OK;
+    }
+    return failed;
+}
+
+/* Files share a sync, but each succeeds only if its own bytes and its folder are durable. */
+static void blob_puts_in_a_group_keep_their_own_errors(void **state)
+{
+    struct fx *f = *state;
+    assert_int_equal(fx_crowd(f), 0);
+    fault_set("blob.fsync", EIO, 10, false);
+    assert_int_equal(fx_crowd(f), 1);
+    fault_clear();
+    fault_set("blob.fsync_folder", EIO, 1, true);
+    assert_int_equal(fx_crowd(f), 80);
+}
+
 /* A disk that is really full. */
 static void blob_put_fails_when_disk_full(void **state)
 {
@@ -437,15 +491,11 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, fx_setup, fx_teardown)
     const struct CMUnitTest tests[] = {
-        CASE(blob_put_stores_what_was_written),
-        CASE(blob_put_refuses_a_key_that_exists),
-        CASE(blob_put_reports_faults),
-        CASE(blob_put_fails_when_disk_full),
-        CASE(blob_put_abort_is_silent),
-        CASE(blob_get_reports_what_is_missing),
-        CASE(blob_delete_removes_and_forgives),
-        CASE(blob_list_names_a_folders_objects),
-        cmocka_unit_test(blob_store_check_names_the_key),
+        CASE(blob_put_stores_what_was_written),  CASE(blob_put_refuses_a_key_that_exists),
+        CASE(blob_put_reports_faults),           CASE(blob_puts_in_a_group_keep_their_own_errors),
+        CASE(blob_put_fails_when_disk_full),     CASE(blob_put_abort_is_silent),
+        CASE(blob_get_reports_what_is_missing),  CASE(blob_delete_removes_and_forgives),
+        CASE(blob_list_names_a_folders_objects), cmocka_unit_test(blob_store_check_names_the_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
