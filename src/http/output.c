@@ -2,6 +2,8 @@
 /* Sends the segments of a reply: interim, head, frame, data or a part of a file, tail, in this
  * order. Bytes that the socket took are cut off the front. No handler is called here. */
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
@@ -12,6 +14,7 @@
 
 enum {
     FILE_PIECE = 1 << 20, /* one sendfile: limits how long a cold disk blocks the loop */
+    CORK_BYTES = 32768,   /* two TLS records: too few to be worth two more system calls */
     TURNS = 8             /* sends before other connections run */
 };
 
@@ -185,13 +188,25 @@ static bool flush_tls(struct exchange *ex)
     return false;
 }
 
+static void cork(const struct http_conn *c, int on)
+{
+    setsockopt(c->fd, IPPROTO_TCP, TCP_CORK, &on, sizeof on); /* if it fails, the records leave one by one */
+}
+
 void output_flush(struct exchange *ex)
 {
     struct http_conn *c = ex->conn;
     int turns = TURNS;
+    /* OpenSSL writes each record on its own. Corked, they pass the network stack together. */
+    bool corked = c->tls && !c->blocked && !c->broken &&
+                  (int64_t)before_file(&ex->out) + ex->out.file_left > CORK_BYTES;
+    if (corked)
+        cork(c, 1);
     while (!c->blocked && !c->broken && output_pending(ex) && turns--)
         if (!(c->tls ? flush_tls(ex) : flush_plain(ex)))
             break;
+    if (corked && !c->broken)
+        cork(c, 0);
     if (!c->broken)
         reply_advance(ex);
 }
