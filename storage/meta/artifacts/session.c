@@ -35,7 +35,8 @@ enum err session_get(struct meta_reader *r, struct arena *a, int64_t repo_id, co
 void session_chunks(struct meta_reader *r, struct arena *a, const char *id, struct session_chunk **ret,
                     unsigned *ret_count)
 {
-    struct session_chunk *rows = arena_alloc(a, SESSION_CHUNKS * sizeof *rows);
+    unsigned capacity = 4; /* most uploads have one chunk or none */
+    struct session_chunk *rows = arena_alloc(a, capacity * sizeof *rows);
     struct sql *q = sql_read(r, "SELECT start, size, key, store, sha256 FROM upload_chunk "
                                 "WHERE session = ? ORDER BY start, size");
     unsigned n = 0;
@@ -43,6 +44,10 @@ void session_chunks(struct meta_reader *r, struct arena *a, const char *id, stru
 
     sql_bind(q, "s", id);
     while (n < SESSION_CHUNKS && sql_row(q)) {
+        if (n == capacity) {
+            capacity = SESSION_CHUNKS;
+            rows = memcpy(arena_alloc(a, capacity * sizeof *rows), rows, n * sizeof *rows);
+        }
         struct session_chunk *c = &rows[n++];
         *c = (struct session_chunk){
             .start = sql_int(q, 0), .size = sql_int(q, 1), .key = sql_str(q, 2, a), .store = sql_str(q, 3, a)
