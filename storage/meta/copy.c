@@ -19,6 +19,7 @@
 
 enum {
     CHECKPOINT_EVERY_MS = 100,
+    CHECKPOINT_SKIPS_MOST = 9,
     WAL_PAGES_TOO_MANY = 8000,
     WRITER_WAITS_MS = 100, /* at most, while a restart of the WAL waits for a reader */
     FULL_TRIES = 40,
@@ -207,6 +208,18 @@ void meta_copy_close(struct meta_copy *copy)
 /* --- checkpoints --- */
 
 static atomic_ullong commits;
+static atomic_int wal_pages; /* after the last commit */
+
+static int on_wal_grown(void *arg, sqlite3 *db, const char *name, int pages)
+{
+    atomic_store(&wal_pages, pages);
+    return SQLITE_OK;
+}
+
+void wal_watch(struct connection *c)
+{
+    sqlite3_wal_hook(c->db, on_wal_grown, NULL); /* replaces SQLite's own checkpoints */
+}
 
 void wal_committed(void)
 {
@@ -271,8 +284,18 @@ static void *checkpoint_main(void *arg)
     struct pollfd wake = { .fd = thread.wake, .events = POLLIN };
     struct checkpointer c;
     checkpointer_open(&c, thread.dir);
-    while (poll(&wake, 1, CHECKPOINT_EVERY_MS) <= 0) /* no clock can change how long this takes */
+    unsigned long long seen = 0;
+    /* Most commits change the same pages, and each checkpoint copies these again. So while the writer is
+     * busy, a checkpoint waits until the WAL is long or a second has passed. */
+    for (int skips = 0; poll(&wake, 1, CHECKPOINT_EVERY_MS) <= 0;) { /* no clock can change this time */
+        unsigned long long before = seen;
+        seen = atomic_load(&commits);
+        if (seen != before && atomic_load(&wal_pages) <= WAL_PAGES_TOO_MANY &&
+            skips++ < CHECKPOINT_SKIPS_MOST)
+            continue;
+        skips = 0;
         checkpointer_step(&c);
+    }
     sqlite3_close(c.db);
     return NULL;
 }

@@ -65,6 +65,7 @@ struct checkpointer {
 void checkpointer_open(struct checkpointer *c, const char *dir);
 void checkpointer_step(struct checkpointer *c);
 void wal_begin(struct connection *c); /* begins a transaction of the writer, after a waiting checkpoint */
+void wal_watch(struct connection *c); /* for the writer: leaves checkpoints to the checkpointer thread */
 void wal_committed(void);             /* after each COMMIT of the writer */
 
 /* change.c: holds the generations of every row that the changeset touches, until the commit. */
