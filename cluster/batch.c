@@ -102,6 +102,43 @@ void batch_applied(struct cluster *c, uint64_t index)
         meta_batch_commit(c->meta, index);
 }
 
+/* --- gathering ---
+ * A commit that stores files rewrites about twenty pages of the replica, and only a few more for each
+ * further file. So when several clients upload at once, the next batch waits for as many operations as were
+ * under way at the last commit, but only until GATHER_MS after it. One client alone never waits,
+ * and any other operation starts the batch at once. */
+
+enum { GATHER_MS = 3, GATHER_ENOUGH = 16 };
+
+static bool may_wait(const struct proposal *p)
+{
+    return strncmp(p->op, "artifact.", 9) == 0 || strncmp(p->op, "session.", 8) == 0;
+}
+
+static void on_gathered(uv_timer_t *timer)
+{
+    container_of(timer, struct cluster, gathering)->crowd = 0;
+}
+
+static void gather_begin(struct cluster *c, const struct batch *committed)
+{
+    c->crowd = committed->count + c->queued;
+    if (c->crowd > 1 && !c->stopping)
+        uv_timer_start(&c->gathering, on_gathered, GATHER_MS, 0);
+}
+
+static bool is_gathering(const struct cluster *c)
+{
+    if (c->queued >= c->crowd || c->queued >= GATHER_ENOUGH)
+        return false;
+    for (const struct proposal *p = c->queue; p; p = p->next)
+        if (!may_wait(p))
+            return false;
+    return true;
+}
+
+/* --- the entry in flight --- */
+
 static void on_applied(struct raft_apply *req, int status, void *result)
 {
     struct batch *b = req->data;
@@ -110,6 +147,7 @@ static void on_applied(struct raft_apply *req, int status, void *result)
     if (status == 0) {
         histogram_add(&c->commit_times, clock_mono_us() - b->proposed_us);
         pace_committed(c, b->index, b->proposed_us);
+        gather_begin(c, b);
         to_fence(c, b);
         return;
     }
@@ -237,7 +275,7 @@ void batch_step(struct cluster *c)
         return; /* a leader that stops leaves waiting operations to the next leader */
     if (members_migration_pending(c))
         propose_migration(c, meta_schema(c->meta) + 1);
-    else if (c->queue && meta_schema(c->meta) > 0 && lease_leader_valid(c))
+    else if (c->queue && meta_schema(c->meta) > 0 && lease_leader_valid(c) && !is_gathering(c))
         run_waiting(c);
 }
 

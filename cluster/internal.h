@@ -201,6 +201,8 @@ struct cluster {
     unsigned queued;
     struct batch *in_flight, *fencing, **fencing_tail;
     uint64_t next_batch_id;
+    unsigned crowd;         /* the next batch waits for so many operations on files */
+    uv_timer_t gathering;   /* ends that wait */
     struct disk *disk;      /* the disk of the data folder */
     _Atomic int worst_disk; /* enum disk_state: the worst of all members, found by the leader */
 

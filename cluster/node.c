@@ -460,6 +460,7 @@ static void setup(struct loop *loop, void *arg)
     if (!c->alone && (c->start_err = link_listen(c, &c->start_why)))
         return;
     uv_timer_init(&loop->uv, &c->tick);
+    uv_timer_init(&loop->uv, &c->gathering);
     uv_check_init(&loop->uv, &c->check);
     uv_prepare_init(&loop->uv, &c->prepare);
     bool known = identity_load(c);
@@ -602,6 +603,7 @@ void node_stop_step(struct cluster *c)
     }
     c->stop_posted = true;
     uv_timer_stop(&c->tick);
+    uv_timer_stop(&c->gathering);
     atomic_store(&c->current_until_us, 0);
     tell_all(c, FRAME_BYE);
     link_flush_all(c);
