@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The results of the header's search field: one for each package.
 import {encodePath, get} from '../../api.js';
-import {endless, filesUrl, packageUrl, row, screen, tag, time} from '../../components.js';
+import {endless, packageUrl, row, screen, tag, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, t} from '../../texts.js';
 import {formatBadge, formatName} from '../../ui/formats.js';
@@ -126,27 +126,4 @@ export async function search(_, query) {
       },
       h('div', {class: 'columns results'}, list.element,
         h('div', null, FILTERS.map((key) => facet(key, first[`${key}_counts`], query.get(key))))));
-}
-
-// Several files of a version are one result.
-export function hits(seen = new Set()) {
-  return (/** @type {Json} */ hit) => {
-    const key = JSON.stringify([hit.repo_name, hit.artifact_name ?? hit.artifact_path, hit.version]);
-    if (seen.has(key)) return null;
-    seen.add(key);
-    const folder = hit.artifact_path.split('/').slice(0, -1).join('/');
-    return row(
-        h(
-            'a',
-            {
-              href: hit.artifact_name ? packageUrl(hit.repo_name, hit.artifact_name, hit.version) :
-                                        filesUrl(hit.repo_name, folder),
-            },
-            hit.artifact_name ?? hit.artifact_path,
-            ),
-        h('span', {class: 'version'}, hit.version),
-        tag(hit.repo_name),
-        time(hit.created_at),
-    );
-  };
 }
