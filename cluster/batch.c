@@ -108,11 +108,12 @@ void batch_applied(struct cluster *c, uint64_t index)
  * under way at the last commit, but only until GATHER_MS after it. One client alone never waits,
  * and any other operation starts the batch at once. */
 
-enum { GATHER_MS = 3, GATHER_ENOUGH = 16 };
+enum { GATHER_MS = 5, GATHER_ENOUGH = 16 };
 
+/* Not the operations of uploads in several steps: waiting makes their quick steps as slow as the others. */
 static bool may_wait(const struct proposal *p)
 {
-    return strncmp(p->op, "artifact.", 9) == 0 || strncmp(p->op, "session.", 8) == 0;
+    return strcmp(p->op, "artifact.put") == 0 || strcmp(p->op, "artifact.cache") == 0;
 }
 
 static void on_gathered(uv_timer_t *timer)
