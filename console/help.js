@@ -37,7 +37,7 @@ export async function explain(_, query, reader) {
       {title: t('explain'), lead: t('about explain')}, form({
         fields: [
           {name: 'question', type: 'text', required: true, attributes: {autofocus: !result}},
-          {name: 'repo', type: 'word', values: items.map((r) => r.name)},
+          {name: 'repo', type: 'word', none: t('explain.any repository'), values: items.map((r) => r.name)},
         ],
         value: {
           question: query.get('url') ?? query.get('package') ?? undefined,

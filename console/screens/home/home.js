@@ -8,7 +8,6 @@ import {barChart} from '../../ui/chart.js';
 import {formatBadge} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
 import {card, figure, grid, linkButton, progressBar} from '../../ui/parts.js';
-import {repositories} from '../repositories/list.js';
 import {allRepositories, mayCreate, quickstartButton} from '../repositories/overview.js';
 
 import {attention} from './attention.js';
@@ -59,7 +58,7 @@ function figures(stats, data, reader) {
         icon: 'disk',
         value: size(stats.total_storage),
         href: '/console/repositories',
-        note: t('stored.note', {files: number(stats.artifact_count), repositories: number(stats.repo_count)})
+        note: t('stored.note', {files: number(stats.artifact_count)})
       }),
       figure({
         label: t('traffic'),
@@ -121,8 +120,7 @@ function largest(top) {
 }
 
 /** @type {ScreenMaker} */
-export async function home(parts, query, reader) {
-  if (reader.me.anonymous) return repositories(parts, query, reader);
+export async function home(_, query, reader) {
   const week = query.get('period') === '7d';
   const [stats, {data}, all] = await Promise.all([
     get('/dashboard/stats'),

@@ -75,6 +75,7 @@ export async function setup([name], query, reader) {
   const [{repo}, {clients, scopes, url}] =
       await Promise.all([get(repositoryApi(name)), get(`${repositoryApi(name)}/setup`)]);
   const {anonymous} = reader.me;
+  const publishes = !anonymous && mayPublish(scopes, reader);
   const steps = h('div', {class: 'setup', tabindex: -1});
   const status = h('div', {role: 'status', class: 'connection'});
   const byCommand = h('div');
@@ -100,7 +101,11 @@ export async function setup([name], query, reader) {
       const token = write && !made.write ? undefined : made.token;
       const lead = write && scopes.publish && !made.write && t('setup.needs upload token');
       return card(
-          {title: [h('span', {class: 'place'}, i + 1), t(`setup.${part}`)], lead},
+          {
+            title: [h('span', {class: 'place'}, i + 1), t(`setup.${part}`)],
+            lead,
+            actions: lead && publishes && action(t('new upload token'), () => makeToken(true, DAYS))
+          },
           client[part].map((/** @type {Json} */ step) => stepContent(step, token, unlock)));
     }));
     byCommand.replaceChildren(command(`pantera setup ${client.name} ${name}`));
@@ -120,9 +125,7 @@ export async function setup([name], query, reader) {
   const side =
       h('div', null,
         !anonymous &&
-            card(
-                {title: t('field.token'), lead: t('about setup')},
-                tokenForm(mayPublish(scopes, reader), makeToken), status),
+            card({title: t('field.token'), lead: t('about setup')}, tokenForm(publishes, makeToken), status),
         card({title: t('setup.command'), lead: t('about setup command')}, byCommand),
         card({title: t('setup.any'), lead: t('about any client')}, copyField(url, t('field.url'))));
   return repositoryScreen(

@@ -104,6 +104,7 @@ export async function audit(_, query, reader) {
     label: t('filter'),
     submit: (value) => reader.go(`/console/system/audit?${new URLSearchParams(value)}`),
   });
+  filter.classList.add('audit-filter');
   return screen(
       {title: t('audit'), lead: t('about audit'), actions: action([icon('shield'), t('verify')], verify)},
       filter, list.element);

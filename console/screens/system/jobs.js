@@ -61,7 +61,7 @@ function jobRow(job, reader) {
   return row(
       h('span', {class: `symbol ${TONES[job.state] ?? ''}`}, icon(ICONS[job.kind] ?? 'activity')),
       h('div', {class: 'stack grow'}, h('strong', null, name),
-        h('small', null, time(job.created), job.started_by && ` ${t('by', {name: job.started_by})}`,
+        h('small', null, time(job.created), job.started_by && ` · ${t('by', {name: job.started_by})}`,
           summary(progress) && ` · ${summary(progress)}`),
         job.message && h('span', {class: 'error'}, job.message), findings(progress)),
       h('span', {class: 'stack meter job'}, h('span', null, tag(t(`state.${job.state}`), TONES[job.state])),

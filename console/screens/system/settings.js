@@ -23,8 +23,12 @@ const SECTIONS = {
 };
 const LEVELS = ['debug', 'info', 'warn', 'error'];
 
-/** @type {(section: string, present: Json, reader: Reader) => HTMLElement} */
-function sectionCard(section, present, reader) {
+/** The server writes a duration as "PT60S", and also reads "60s". @param {Json} value */
+const readable = (value) => (typeof value === 'string' ? value.replace(/^PT(\d+)S$/, '$1s') : value);
+
+/** @type {(section: string, stored: Json, reader: Reader) => HTMLElement} */
+function sectionCard(section, stored, reader) {
+  const present = Object.fromEntries(Object.entries(stored).map(([key, value]) => [key, readable(value)]));
   const fields =
       Object.entries(SECTIONS[section]).map(([name, type]) => ({
                                               name,

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Hands this process's counts of each repository to the replicated figures (pantera/meta/repositories/usage.h).
+/* Hands this process's counts of each repository to the replicated figures (meta/repositories/usage.h).
  * Threads: any thread counts; only one thread may take. */
 #ifndef PANTERA_REGISTRY_USAGE_H
 #define PANTERA_REGISTRY_USAGE_H

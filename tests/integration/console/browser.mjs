@@ -57,7 +57,7 @@ export async function inspect(name) {
     if (order.shots) await page.screenshot({ path: `${order.shots}/${name}-${colorScheme}-${width}.png`, fullPage: true });
     const wide = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
     if (wide > 0) problems.push(`${look}: ${wide} px too wide`);
-    await page.evaluate(axe);
+    if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(axe);
     const { violations } = await page.evaluate(() => axe.run());
     problems.push(...violations.map((v) => `${look}: ${v.id}: ${v.nodes.map((n) => `${n.html} ${n.failureSummary}`).join('; ')}`));
   }
