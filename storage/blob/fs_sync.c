@@ -55,9 +55,9 @@ static atomic_bool *synced_flag(struct fs_store *s, const char *key)
  * has synced them before: another put may have just created a folder and not synced it yet. */
 static int sync_folders(struct fs_store *s, const char *key)
 {
+    size_t root = strlen(s->root);
     atomic_bool *flag = synced_flag(s, key);
     bool known = flag && atomic_load(flag), more = true;
-    size_t root = strlen(s->root);
     char *path = fs_path(s, key);
     int e = path ? 0 : ENOMEM;
     while (e == 0 && more) {
