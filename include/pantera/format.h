@@ -12,6 +12,7 @@
 #include "pantera/reply.h"
 
 struct account_route;
+struct copy_plan;
 struct format_clients;
 struct package_about_kind;
 struct package_restore_kind;
@@ -93,6 +94,9 @@ struct format {
      * entries in other files. `paths` lives as long as the request. NULL: the rows are enough. */
     void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
                      unsigned count, registry_done_cb *done);
+    /* Adds what a version needs besides its visible files to a copy between repositories. NULL: the document
+     * that `restore` describes, or the list of releases. */
+    enum err (*copy)(struct copy_plan *plan, struct why *why);
     /* For the management API: marks a version of a hosted package so that clients no longer choose it by
      * themselves, or takes that back; sets the status of a package. The caller has checked the permission.
      * `reason` may be NULL. NOT_FOUND, BAD_REQUEST. NULL: the format has nothing like that. */

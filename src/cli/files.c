@@ -59,6 +59,43 @@ int cli_file_delete(struct cli *cli, int argc, char **argv)
                   json_pack("{s:s}", "path", argv[1]));
 }
 
+static int properties_show(struct cli *cli, const char *path)
+{
+    int code = CLI_OK;
+    json_t *answer = json_in(&cli->arena, cli_must(cli, "GET", path, NULL, &code)), *values;
+    const char *key;
+
+    if (code)
+        return code;
+    json_t *rows = json_array();
+    json_object_foreach (json_object_get(answer, "properties"), key, values)
+        json_array_append_new(rows, json_pack("{s:s, s:O}", "key", key, "values", values));
+    return cli_show(cli, rows, (const char *const[]){ "KEY:key", "VALUES:values", NULL });
+}
+
+int cli_file_properties(struct cli *cli, int argc, char **argv)
+{
+    const char *path = path_of(cli, argv[0], "/properties?path=", argv[1]);
+    json_t *set = json_in(&cli->arena, json_object());
+
+    if (argc == 2 && !cli_option(cli, "remove"))
+        return properties_show(cli, path);
+    for (int i = 2; i < argc; i++) {
+        const char *equals = strchr(argv[i], '=');
+        if (!equals || !utf8_valid(argv[i], strlen(argv[i]))) {
+            cli_say("'%s' is not KEY=VALUE; to remove a key, use --remove KEY", argv[i]);
+            return CLI_USAGE;
+        }
+        const char *key = arena_strndup(&cli->arena, argv[i], (size_t)(equals - argv[i]));
+        if (!json_object_get(set, key))
+            json_object_set_new(set, key, json_array());
+        json_array_append_new(json_object_get(set, key), json_string(equals + 1));
+    }
+    return cli_do(cli, "PATCH", path,
+                  json_pack("{s:O, s:o*, s:b}", "set", set, "remove", cli_option_list(cli, "remove"),
+                            "recursive", cli_option(cli, "recursive") != NULL));
+}
+
 static int file_error(const char *name)
 {
     cli_say("%s: %s", name, strerror(errno));

@@ -10,6 +10,7 @@
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/repo_field.h"
+#include "pantera/registry/write_policy.h"
 #include "pantera/upstream.h"
 #include "src/registry/internal.h"
 
@@ -67,6 +68,12 @@ static const struct repo_field common[] = {
       .help = "Rules for deleting old versions, such as [{\"older_than\": \"90d\", \"keep_versions\": 5}]" },
     { "keep_deleted", FIELD_DURATION, IN_LOCAL,
       .help = "For how long deleted files can be restored, such as 14d" },
+    { "write_policy", FIELD_WORD, IN_LOCAL, .words = "allow once never",
+      .help =
+          "Whether files can be replaced, written only once, or not written; without it the format decides" },
+    { "write_policy_except", FIELD_LIST, IN_LOCAL,
+      .help =
+          "Tags, versions or paths that can be replaced under write_policy once, such as latest or dev-*" },
     { "content-length-max", FIELD_BYTES, IN_LOCAL, .help = "The largest upload in bytes" },
     { .name = "content-length-max", .type = FIELD_BYTES, .kinds = IN_PROXY | IN_GROUP },
     { 0 },
@@ -274,6 +281,8 @@ enum err repository_check(const json_t *repo, const struct repo_field *more, str
         e = retention_check(json_object_get(repo, "retention"), why);
     if (!e)
         e = deleted_check(json_object_get(repo, "keep_deleted"), why);
+    if (!e)
+        e = write_policy_check(repo, why);
     if (e || c.kind != IN_PROXY)
         return e;
     if (json_is_false(cached))

@@ -49,7 +49,7 @@ static const struct watched {
     UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
     UNCACHED("import_session"), UNCACHED("indicator"), UNCACHED("job"), UNCACHED("node"),
     UNCACHED("read_only"), UNCACHED("repo_sweep"), UNCACHED("repository_stats"), UNCACHED("request_minute"),
-    UNCACHED("repository_hour"), UNCACHED("node_disk"),
+    UNCACHED("repository_hour"), UNCACHED("node_disk"), UNCACHED("property"),
     UNCACHED("retention"), UNCACHED("retired_name"), UNCACHED("sso_state"), UNCACHED("threat_report"),
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
     UNCACHED("user_mfa_code"), UNCACHED("webhook"), UNCACHED("webhook_delivery"),

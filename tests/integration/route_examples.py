@@ -461,6 +461,8 @@ EXAMPLES = {
     "restore_files_post": lambda s: Example({"path": s.deleted_file}),
     "read_only_put": read_only,
     "artifacts_get": FILE,
+    "properties_show": FILE,
+    "properties_patch": Example({"set": {"team": ["sales"]}}, FILE.query),
     "artifacts_put": Example(b"new", "path=new"),
     "artifacts_pull": FILE,
     "artifacts_download": FILE,

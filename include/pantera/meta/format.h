@@ -33,6 +33,9 @@ struct meta_format {
     const char *versions;
     /* No document lists the files of a repository, so a deleted file is restored by its row alone. */
     bool is_its_files;
+    /* True for a file that clients replace as a part of the protocol, such as a snapshot. The write policy
+     * `once` allows that. NULL: the format has no such files. */
+    bool (*changes_by_design)(struct arena *a, const char *path);
     /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
     bool bare_tokens;
     /* Whether clients can ask for a repository of this name. NULL: they can for all. */

@@ -4,7 +4,7 @@
  *     query  := and { "OR" and }
  *     and    := not { ["AND"] not }
  *     not    := "NOT" not | "(" query ")" | [field ":"] value
- *     value  := word | "quoted phrase"          field := name | version | repo | type
+ *     value  := word | "quoted phrase"          field := name | version | repo | type | property
  *
  * AND binds tighter than OR, and NOT tighter than AND. Operators are upper case; "and" is a word.
  * "x:y" with an unknown field x is a word, so "http://x" works. A field's value can contain blanks
@@ -20,7 +20,7 @@
 enum { SEARCH_TERMS = 32, SEARCH_QUERY_BYTES = 1024, SEARCH_DEPTH = 12 };
 
 enum search_kind { SEARCH_TERM, SEARCH_AND, SEARCH_OR, SEARCH_NOT };
-enum search_field { SEARCH_ANY, SEARCH_NAME, SEARCH_VERSION, SEARCH_REPO, SEARCH_TYPE };
+enum search_field { SEARCH_ANY, SEARCH_NAME, SEARCH_VERSION, SEARCH_REPO, SEARCH_TYPE, SEARCH_PROPERTY };
 
 struct search_node {
     enum search_kind kind;

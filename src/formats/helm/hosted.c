@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/write_policy.h"
 #include "src/formats/helm/helm.h"
 
 #define PROV_BYTES MIB(1)
@@ -29,7 +30,6 @@ static const char *text_of(const json_t *entry, const char *name)
 static enum err chart_read(struct upload *u, int fd, struct contents *ret, struct why *why)
 {
     struct archive_limits limits = { .members = 20000, .unpacked_bytes = (int64_t)CHART_BYTES };
-    const char *redeploy = text_of(u->config, "redeploy");
     char hex[65], time[32];
     struct buf text;
 
@@ -51,10 +51,10 @@ static enum err chart_read(struct upload *u, int fd, struct contents *ret, struc
     json_object_set_new(ret->entry, "digest", json_string(hex));
     json_object_set_new(ret->entry, "created", json_string(clock_rfc3339(u->released_ms, time)));
     json_object_set_new(ret->entry, "urls", json_pack("[s]", ret->chart));
-    upload_put(u, &(struct upload_file){ .path = ret->chart,
-                                         .content_type = "application/gzip",
-                                         .rule = redeploy && strcmp(redeploy, "allow") == 0 ? FILE_REPLACE
-                                                                                            : FILE_FINAL });
+    upload_put(
+        u, &(struct upload_file){ .path = ret->chart,
+                                  .content_type = "application/gzip",
+                                  .rule = write_policy_redeploys(u->config) ? FILE_REPLACE : FILE_FINAL });
     return OK;
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/registry/write_policy.h"
 #include "src/formats/helm/helm.h"
 
 static bool plan(struct rebuild *r)
@@ -15,9 +16,7 @@ static bool plan(struct rebuild *r)
 
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
-    const char *redeploy = json_string_value(json_object_get(r->config, "redeploy"));
-
-    if (redeploy && strcmp(redeploy, "allow") == 0) /* a replaced chart is as old as its new content */
+    if (write_policy_redeploys(r->config)) /* a replaced chart is as old as its new content */
         upload->released_ms = upload->file->modified_ms;
     if (!text_has_suffix(upload->path, ".prov"))
         rebuild_add(r, upload);

@@ -17,6 +17,15 @@
 
 /* --- configuration --- */
 
+/* Builds deploy snapshots, and catalogs that belong to no version, again and again. */
+static bool changes_by_design(struct arena *a, const char *path)
+{
+    struct maven_path p;
+
+    maven_path_parse(a, path, &p);
+    return p.release ? maven_version_is_snapshot(p.release) : strcmp(path, "archetype-catalog.xml") == 0;
+}
+
 static const struct repo_field maven_fields[] = {
     { "redeploy", FIELD_WORD, IN_LOCAL, .standard = "deny", .words = "allow deny",
       .help = "Whether other bytes may replace a file of a release" },
@@ -154,7 +163,8 @@ static int any_version_compare(const char *left, const char *right)
     .fields = maven_fields, .check = maven_check, .importable = maven_importable, .import = maven_import,    \
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
-    .rules.notation = &maven_notation, .clients = &maven_clients, .retention = &maven_retention
+    .rules.notation = &maven_notation, .clients = &maven_clients, .retention = &maven_retention,             \
+    .rules.changes_by_design = changes_by_design
 
 const struct format maven_format = { .name = "maven", MAVEN_LAYOUT };
 /* The name that Gradle's users expect. */

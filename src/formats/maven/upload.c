@@ -12,6 +12,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/write_policy.h"
 #include "pantera/reply.h"
 #include "src/formats/maven/maven.h"
 #include "src/formats/maven/metadata.h"
@@ -40,7 +41,7 @@ static bool is_word(const json_t *config, const char *key, const char *word)
 /* True if the path belongs to a release and this repository does not allow redeploys. */
 static bool is_final(const json_t *config, const struct maven_path *p)
 {
-    return p->release && !maven_version_is_snapshot(p->release) && !is_word(config, "redeploy", "allow");
+    return p->release && !maven_version_is_snapshot(p->release) && !write_policy_redeploys(config);
 }
 
 enum err maven_judge(const json_t *config, const char *repo, const char *path, const struct maven_path *p,

@@ -19,7 +19,7 @@ struct put {
     const char *if_sha256, *name, *version;
     const char *replaces; /* key of an object that was found missing, or NULL */
     bool if_absent, hidden, again;
-    bool restored; /* `key` is the object of a deleted file, which keeps it */
+    bool restored; /* the bytes are those of a deleted file, which keeps their object */
     struct digest_values digests;
 };
 
@@ -234,12 +234,21 @@ static void row_write(struct txn *t, struct put *p, const struct current *c, int
 }
 
 /* Lets the path name the blob. The caller has already added the reference. */
-static void path_set(struct txn *t, struct put *p, const struct current *c, int64_t blob)
+static enum err path_set(struct txn *t, struct put *p, const struct current *c, int64_t blob, struct why *why)
 {
+    struct written_file file = { p->repo_id, p->path, p->version ? p->version : "",
+                                 c->exists && memcmp(c->sha256, p->digests.sha256, 32) != 0 };
+    enum err e = p->hidden ? OK : write_policy_refuses(t, &file, why);
+
+    if (e)
+        return e;
+    if (file.replaces || (!c->exists && !p->restored))
+        properties_drop(t, p->repo_id, p->path);
     row_write(t, p, c, blob);
     if (c->exists)
         blob_unref(t, c->blob_id);
     stats_add(t, p->repo_id, !c->exists, p->size - c->size);
+    return OK;
 }
 
 static enum err put_run(struct txn *t, struct put *p, json_t **ret_result, struct why *why)
@@ -260,7 +269,8 @@ static enum err put_run(struct txn *t, struct put *p, json_t **ret_result, struc
         return e;
     check(!sql_do(t, "DELETE FROM upload WHERE key = ?", "s", p->key));
     blob = blob_ref(t, p, &shared);
-    path_set(t, p, &c, blob);
+    if ((e = path_set(t, p, &c, blob, why)))
+        return e;
     *ret_result = put_result(!c.exists, p->size, shared);
     return OK;
 }
@@ -296,8 +306,10 @@ static enum err path_delete(struct txn *t, int64_t repo_id, const char *path, st
     int64_t period = deleted_period(t, repo_id, &hidden);
     bool kept = deleted_keep(t, repo_id, path, period, hidden);
     check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
-    if (!kept)
+    if (!kept) {
         blob_unref(t, blob);
+        properties_drop(t, repo_id, path);
+    }
     stats_add(t, repo_id, -1, -size);
     return OK;
 }
@@ -349,8 +361,7 @@ static enum err item_link(struct txn *t, const json_t *item, struct put *p, stru
     if ((e = conditions_check(p, &c, why)) || (!c.exists && (e = place_check(t, p, why))))
         return e;
     check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", blob));
-    path_set(t, p, &c, blob);
-    return OK;
+    return path_set(t, p, &c, blob, why);
 }
 
 /* Gives a deleted file its row back, as it was deleted last. If the path exists, there is nothing to do. */
@@ -383,7 +394,9 @@ static enum err item_restore(struct txn *t, struct put *p, struct why *why)
     if ((e = place_check(t, p, why)))
         return e;
     check(!sql_do(t, "UPDATE blob SET refs = refs + 1 WHERE id = ?", "i", blob));
-    path_set(t, p, &c, blob);
+    p->restored = true;
+    if ((e = path_set(t, p, &c, blob, why)))
+        return e;
     return sql_do(t, "UPDATE artifact SET created_ms = ? WHERE repo_id = ? AND path = ?", "iis", created,
                   p->repo_id, p->path);
 }

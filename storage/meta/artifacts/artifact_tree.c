@@ -60,8 +60,10 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
         retired_add(t, repo_id, type, rows[i].path, rows[i].name);
         bool kept = deleted_keep(t, repo_id, rows[i].path, period, true);
         check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, rows[i].path));
-        if (!kept)
+        if (!kept) {
             blob_unref(t, rows[i].blob);
+            properties_drop(t, repo_id, rows[i].path);
+        }
         bytes += rows[i].size;
     }
     stats_add(t, repo_id, -(int64_t)n, -bytes);

@@ -198,6 +198,7 @@ static int64_t forget(struct txn *t, struct sql *q, int64_t limit)
         rows[n++] = (struct victim){ sql_int(q, 0), sql_int(q, 1) };
     sql_end(q);
     for (int64_t i = 0; i < n; i++) {
+        properties_forget(t, rows[i].id);
         check(!sql_do(t, "DELETE FROM deleted_artifact WHERE id = ?", "i", rows[i].id));
         blob_unref(t, rows[i].blob);
     }

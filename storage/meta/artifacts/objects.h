@@ -116,6 +116,17 @@ void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
 bool deleted_holds(struct txn *t, const char *key, const char *store); /* the object of a deleted file */
 /* Forgets up to `limit` files of a deleted repository. True: none is left. */
 bool deleted_forget(struct txn *t, int64_t repo_id, int64_t limit);
+/* write_policy.c: FORBIDDEN or CONFLICT if the repository does not take this visible file. */
+struct written_file {
+    int64_t repo_id;
+    const char *path, *version; /* version: or "" */
+    bool replaces;              /* the path has other bytes now */
+};
+enum err write_policy_refuses(struct txn *t, const struct written_file *f, struct why *why);
+/* search/property.c. Call properties_drop when the bytes of a path go for good, and properties_forget before
+ * a row of deleted_artifact goes. */
+void properties_drop(struct txn *t, int64_t repo_id, const char *path);
+void properties_forget(struct txn *t, int64_t deleted_id);
 /* Deletes hidden aliases whose stores are empty. */
 void alias_purge(struct txn *t);
 /* Hides the aliases of a deleted repository. */

@@ -50,7 +50,8 @@ AUDIT_FAMILY(link);
 AUDIT_FAMILY(factor);
 AUDIT_FAMILY(quickstart); /* these two: beside their operations */
 AUDIT_FAMILY(preset);
-AUDIT_FAMILY(webhook); /* webhook.c */
+AUDIT_FAMILY(webhook);  /* webhook.c */
+AUDIT_FAMILY(property); /* search/property.c */
 #undef AUDIT_FAMILY
 
 /* The operation that is running. */

@@ -483,6 +483,7 @@ static int64_t sweep_one(struct txn *t, int64_t repo_id, int64_t limit, bool *re
     for (int64_t i = 0; i < n; i++) {
         check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, rows[i].path));
         blob_unref(t, rows[i].blob);
+        properties_drop(t, repo_id, rows[i].path);
     }
     *ret_done = n < limit;
     return n;

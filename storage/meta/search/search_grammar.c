@@ -29,10 +29,8 @@ static const struct {
     const char *name;
     enum search_field field;
 } fields[] = {
-    { "name", SEARCH_NAME },
-    { "version", SEARCH_VERSION },
-    { "repo", SEARCH_REPO },
-    { "type", SEARCH_TYPE },
+    { "name", SEARCH_NAME }, { "version", SEARCH_VERSION },   { "repo", SEARCH_REPO },
+    { "type", SEARCH_TYPE }, { "property", SEARCH_PROPERTY },
 };
 
 static bool is_blank(char c)

@@ -29,12 +29,29 @@ struct search_row {
 enum search_verdict { SEARCH_NO, SEARCH_MAYBE, SEARCH_YES };
 enum search_verdict search_judge(const struct search_node *n, const struct search_row *row);
 
+/* --- search_property.c --- */
+
+struct search_properties {
+    struct arena *arena;
+    const struct search_node *filter;   /* the query's terms about properties, or NULL */
+    const struct search_node *required; /* one of these terms that every match fulfils, or NULL */
+};
+/* Moves the terms about properties from *root to `ret`. BAD_REQUEST, UNAVAILABLE. */
+enum err search_properties_take(struct meta_reader *r, struct arena *a, const struct search_node **root,
+                                struct search_properties *ret, struct why *why);
+bool search_properties_hold(struct meta_reader *r, const struct search_properties *p, int64_t doc);
+/* Binds `doc` to ?1, the term's key to ?2, and a GLOB pattern of its value to ?3. */
+struct sql;
+void search_property_bind(const struct search_properties *p, const struct search_node *term, struct sql *q,
+                          int64_t doc);
+
 /* --- search_scan.c; all within one snapshot --- */
 
 struct search_source {
     struct meta_reader *reader;
     const struct search_query *query;
     struct search_match match;
+    struct search_properties properties;
     /* set by search_source_open */
     int active;                       /* which of the two full-text indexes answers */
     int64_t indexed;                  /* the active index has the documents up to this number */

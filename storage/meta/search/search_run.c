@@ -315,14 +315,17 @@ static void page_read(struct run *r)
 enum err search_run(struct meta_reader *reader, struct arena *a, const struct search_query *q,
                     struct search_result *ret, struct why *why)
 {
+    struct search_query text = *q; /* without its terms about properties */
     struct run r = { .arena = a,
-                     .query = q,
+                     .query = &text,
                      .result = ret,
-                     .source = { .reader = reader, .query = q },
+                     .source = { .reader = reader, .query = &text },
                      .best = best_new(a, q),
                      .began_us = clock_mono_us() };
-    enum err e = search_match(a, q, &r.source.match, why);
+    enum err e = search_properties_take(reader, a, &text.root, &r.source.properties, why);
 
+    if (!e)
+        e = search_match(a, &text, &r.source.match, why);
     check(!q->after.doc || q->sort != SEARCH_BY_RELEVANCE);
     *ret = (struct search_result){ .exact = true };
     if (e || !r.source.match.exact)

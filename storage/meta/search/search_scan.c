@@ -36,6 +36,9 @@ static const struct {
     "artifact a INDEXED BY artifact_by_folded_name WHERE doc IS NOT NULL AND name COLLATE NOCASE IN ("       \
     "SELECT name FROM json_each(?3) j CROSS JOIN local_search_name n ON n.id = j.value "                     \
     "UNION ALL SELECT name FROM artifact WHERE doc > ?4) "
+#define WITH_PROPERTY                                                                                        \
+    "artifact a WHERE doc IN (SELECT doc FROM property CROSS JOIN artifact USING (repo_id, path) "           \
+    "WHERE key = ?2 AND value GLOB ?3) "
 #define BEHIND_ALL_NAMES "\xff" /* no byte of UTF-8 */
 
 static int by_id(const void *left, const void *right)
@@ -129,6 +132,13 @@ void search_scan_documents(struct search_scan *ret, const struct search_source *
 {
     *ret = (struct search_scan){ .source = s, .descending = descending, .whole = s->few_artifacts };
     after = descending && !after ? INT64_MAX : after;
+    if (s->properties.required) {
+        ret->whole = true;
+        ret->rows = sql_read(s->reader, descending ? COLUMNS WITH_PROPERTY "AND doc < ?1 ORDER BY doc DESC"
+                                                   : COLUMNS WITH_PROPERTY "AND doc > ?1 ORDER BY doc");
+        search_property_bind(&s->properties, s->properties.required, ret->rows, after);
+        return;
+    }
     if (!s->few_artifacts) {
         ret->wide = true;
         documents_open(ret, after);
@@ -230,7 +240,8 @@ bool search_scan_step(struct search_scan *scan)
     bool judged = scan->whole || scan->waiting;
     scan->row = (struct search_row){ sql_int(q, 0), repo_of(scan->source, sql_int(q, 1)), sql_str(q, 2, NULL),
                                      sql_str(q, 3, NULL), judged ? sql_str(q, 4, NULL) : NULL };
-    bool matches = scan->row.repo && (!judged || row_matches(scan->source, &scan->row));
+    bool matches = scan->row.repo && (!judged || row_matches(scan->source, &scan->row)) &&
+                   search_properties_hold(scan->source->reader, &scan->source->properties, scan->row.doc);
     scan->read++;
     scan->matches += matches;
     return matches;

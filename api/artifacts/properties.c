@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shows and changes the properties of files (pantera/meta/artifacts/property.h). */
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/property.h"
+
+void properties_show(struct http_request *req)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL;
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct artifact_row row;
+
+    if (!path)
+        return;
+    if (artifact_get(reader, &req->arena, repo->id, path, &row) || row.hidden)
+        artifacts_missing(req, path);
+    else
+        reply_json(
+            req, 200,
+            json_pack("{s:s, s:o}", "path", path, "properties", properties_get(reader, repo->id, path)));
+}
+
+static void on_changed(struct http_request *req, json_t *result)
+{
+    reply_done(req, 200, json_incref(result));
+}
+
+static void change(struct http_request *req, json_t *body)
+{
+    const struct repo *repo = artifacts_repo(req, REPO_WRITE);
+    json_t *set = json_object_get(body, "set"), *recursive = json_object_get(body, "recursive"), *values;
+    const char *path =
+        repo ? artifacts_query_path(req, json_is_true(recursive) ? PATH_ROOT_TOO : PATH_ANY) : NULL;
+    const char *key;
+
+    if (!path)
+        return;
+    if (recursive && !json_is_boolean(recursive)) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "'recursive' must be true or false");
+        return;
+    }
+    json_object_foreach (set, key, values)
+        if (json_is_string(values))
+            json_object_set_new(set, key, json_pack("[O]", values));
+    api_propose(req, "property.change",
+                json_pack("{s:I, s:s, s:O*, s:O*, s:O*}", "repo_id", (json_int_t)repo->id, "path", path,
+                          "recursive", recursive, "set", set, "remove", json_object_get(body, "remove")),
+                on_changed);
+}
+
+void properties_patch(struct http_request *req)
+{
+    if (artifacts_repo(req, REPO_WRITE))
+        api_body(req, change);
+}

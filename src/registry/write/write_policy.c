@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the keys of the write policy. storage/meta/artifacts/write_policy.c applies them. */
+#include "pantera/registry/write_policy.h"
+
+#include <string.h>
+
+#include "pantera/base/json.h"
+
+static bool key_is(const json_t *repo, const char *key, const char *word)
+{
+    return strcmp(json_get_text(repo, key), word) == 0;
+}
+
+static bool has_exceptions(const json_t *repo)
+{
+    return json_array_size(json_object_get(repo, "write_policy_except")) > 0;
+}
+
+enum err write_policy_check(const json_t *repo, struct why *why)
+{
+    if (has_exceptions(repo) && !key_is(repo, "write_policy", "once"))
+        return fail(why, ERR_BAD_REQUEST, "'write_policy_except' needs 'write_policy' to be once");
+    if (key_is(repo, "redeploy", "deny") && (key_is(repo, "write_policy", "allow") || has_exceptions(repo)))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'redeploy' is deny, but 'write_policy' lets files change: remove 'redeploy'");
+    return OK;
+}
+
+bool write_policy_redeploys(const json_t *repo)
+{
+    return key_is(repo, "redeploy", "allow") || key_is(repo, "write_policy", "allow") || has_exceptions(repo);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether a hosted repository takes a file (pantera/registry/write_policy.h). */
+#include <fnmatch.h>
+#include <string.h>
+
+#include "pantera/meta/format.h"
+#include "storage/meta/artifacts/objects.h"
+
+static bool is_excepted(struct txn *t, const struct written_file *f)
+{
+    struct sql *q = sql_txn(t, "SELECT j.value FROM repository r, "
+                               "json_each(r.config, '$.repo.write_policy_except') j WHERE r.id = ?");
+    bool found = false;
+
+    sql_bind(q, "i", f->repo_id);
+    while (!found && sql_row(q)) {
+        const char *pattern = sql_str(q, 0, NULL);
+        found = fnmatch(pattern, f->path, 0) == 0 || (*f->version && fnmatch(pattern, f->version, 0) == 0);
+    }
+    sql_end(q);
+    return found;
+}
+
+static bool may_change(struct txn *t, const char *type, const struct written_file *f)
+{
+    const struct meta_format *rules = type_rules(type);
+
+    return (rules && rules->changes_by_design && rules->changes_by_design(txn_arena(t), f->path)) ||
+           is_excepted(t, f);
+}
+
+enum err write_policy_refuses(struct txn *t, const struct written_file *f, struct why *why)
+{
+    struct sql *q = sql_txn(t, "SELECT config ->> '$.repo.write_policy', name, type FROM repository "
+                               "WHERE id = ?");
+    enum err e = OK;
+
+    sql_bind(q, "i", f->repo_id);
+    if (sql_row(q) && !sql_null(q, 0)) {
+        const char *policy = sql_str(q, 0, NULL), *name = sql_str(q, 1, NULL);
+        if (strcmp(policy, "never") == 0)
+            e = fail(why, ERR_FORBIDDEN, "repository '%.100s' takes no files: its write_policy is never",
+                     name);
+        else if (strcmp(policy, "once") == 0 && f->replaces && !may_change(t, sql_str(q, 2, NULL), f))
+            e = fail(why, ERR_CONFLICT,
+                     "'%.120s' exists with other content, and the write_policy of '%.60s' is once", f->path,
+                     name);
+    }
+    sql_end(q);
+    return e;
+}

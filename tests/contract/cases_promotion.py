@@ -1,0 +1,25 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Properties of files, and copies between repositories."""
+from suite import case
+
+
+def stored(s):
+    repo = s.repo()
+    s.upload(repo, "a", b"a")
+    return repo
+
+
+@case("GET /repositories/:name/properties", "200, 400, 404")
+def _(s):
+    path = f"/repositories/{stored(s)}/properties"
+    s.expect(200, "GET", f"{path}?path=a", shape={"path": str, "properties": dict})
+    s.expect(400, "GET", path)
+    s.expect(404, "GET", f"{path}?path=b")
+
+
+@case("PATCH /repositories/:name/properties", "200, 400, 404")
+def _(s):
+    path, body = f"/repositories/{stored(s)}/properties", {"set": {"os": ["linux"]}}
+    s.expect(200, "PATCH", f"{path}?path=a", body, {"files": int})
+    s.expect(400, "PATCH", f"{path}?path=a", {})
+    s.expect(404, "PATCH", f"{path}?path=b", body)
