@@ -72,7 +72,9 @@ static inline const struct principal *principal_of(const struct http_request *re
 /* --- import.c: PUT /.import/<repository>/<path>; `whole` is the path after ".import/" --- */
 void import_handle(struct http_request *req, const char *whole);
 void import_refuse(struct http_request *req, enum err e, const struct why *why);
-/* --- auth.c: lists a user's API tokens; revokes a token ("api") or ends a session ("refresh") --- */
+/* --- tokens.c: makes an API token for the caller, or for the account `service` --- */
+void token_generate(struct http_request *req, const json_t *body, const char *service);
+/* --- tokens.c: lists a user's API tokens; revokes a token ("api") or ends a session ("refresh") --- */
 void tokens_answer(struct http_request *req, const char *user);
 void token_revoke(struct http_request *req, const char *user, const char *id, const char *type);
 /* --- auth.c: creates an access and a refresh token for `p` and sends them. `spent`: the refresh

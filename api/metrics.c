@@ -8,6 +8,7 @@
 #include "api/internal.h"
 #include "api/settings.h"
 #include "pantera/auth/directory.h"
+#include "pantera/auth/trust.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/disk.h"
@@ -290,6 +291,7 @@ static void metrics_render(struct http_request *req, bool names)
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk.",
         meta_bytes(worker_of(req)->reader));
     render_jobs(&b, worker_of(req)->reader);
+    trust_metrics(&b);
     webhooks_metrics(&b, worker_of(req)->reader, names);
     disk_metrics(&b, names);
     blob_metrics(&b, names);

@@ -8,14 +8,12 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
-#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/provider.h"
 #include "pantera/meta/role.h"
 #include "pantera/meta/user.h"
 
 enum { ACCESS, REFRESH };
-enum { SCOPE_MOST = 2048 }; /* bytes; clients send the token with each request */
 
 /* The state of a request between its steps; req->context. */
 struct session {
@@ -343,113 +341,6 @@ void auth_me_get(struct http_request *req)
     if (user.must_change)
         json_object_set_new(me, "must_change_password", json_true());
     reply_json(req, 200, me);
-}
-
-/* --- API tokens --- */
-
-static void generated(struct http_request *req, enum err e, const struct why *why,
-                      const struct token_order *token)
-{
-    const char *label = req->context;
-    char text[32];
-    if (e) {
-        reply_fail(req, e, why);
-        return;
-    }
-    json_t *body = json_pack("{s:s, s:s, s:s, s:b}", "token", token->token, "id", token->id, "label", label,
-                             "permanent", token->expires_ms == 0);
-    if (token->expires_ms)
-        json_object_set_new(body, "expires_at", json_string(clock_rfc3339(token->expires_ms, text)));
-    http_set_header(req, "Cache-Control", "no-store");
-    reply_done(req, 200, body);
-}
-
-/* Reads {"npm": ["read", "write"]}, the only repositories that a token is for, as the scope of the token.
- * BAD_REQUEST. */
-static enum err scope_read(struct arena *a, const json_t *repositories, const char **ret, struct why *why)
-{
-    static const char *const words[] = { "read", "write", "delete" };
-    const json_t *actions;
-    const char *name;
-    struct strbuf scope = strbuf_in(a);
-    json_object_foreach ((json_t *)repositories, name, actions) {
-        struct strbuf list = strbuf_in(a);
-        for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-            for (size_t n = 0; n < json_array_size(actions); n++)
-                if (json_is_string(json_array_get(actions, n)) &&
-                    strcmp(json_string_value(json_array_get(actions, n)), words[i]) == 0)
-                    strbuf_printf(&list, "%s%s", list.length ? "," : "", words[i]);
-        if (strcmp(name, "*") == 0)
-            return fail(why, ERR_BAD_REQUEST, "'repositories' has no wildcard: name each repository");
-        if (!list.length || !name_valid(name) || strchr(name, ' '))
-            return fail(why, ERR_BAD_REQUEST,
-                        "'repositories' maps names without blanks to lists of read, write and delete");
-        strbuf_printf(&scope, "%sartifacts:%s:%s", scope.length ? " " : "", name, list.text);
-    }
-    *ret = scope.text;
-    return scope.length && scope.length <= SCOPE_MOST
-               ? OK
-               : fail(why, ERR_BAD_REQUEST, "'repositories' names none, or too many for a token");
-}
-
-/* Without "expiry_days": 30, or fewer if the policy says so. */
-static void generate(struct http_request *req, json_t *body)
-{
-    struct token_policy policy;
-    bool bad = false;
-    const char *label = api_string(body, "label", &bad);
-    const json_t *days = json_object_get(body, "expiry_days"),
-                 *repositories = json_object_get(body, "repositories");
-    int64_t n = days ? json_integer_value(days) : 30;
-    const char *scope = NULL;
-    struct why why;
-    if (token_policy_now(req, &policy, &why)) {
-        reply_fail(req, ERR_NOT_CURRENT, &why);
-        return;
-    }
-    if (!days && n > policy.api_max_days)
-        n = policy.api_max_days;
-    req->context = (void *)(uintptr_t)(label && *label ? label : "API Token");
-    if (bad || (label && strlen(label) > 255))
-        reply_fail_text(req, ERR_BAD_REQUEST, "label must be a text of at most 255 bytes");
-    else if ((days && !json_is_integer(days)) || n < 0)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expiry_days must be a number of days, or 0");
-    else if (repositories && scope_read(&req->arena, repositories, &scope, &why))
-        reply_fail(req, ERR_BAD_REQUEST, &why);
-    else
-        account_token(req, req->context, scope, n ? n : DAYS_FOR_EVER, generated);
-}
-
-void auth_generate_post(struct http_request *req)
-{
-    api_body(req, generate);
-}
-
-void tokens_answer(struct http_request *req, const char *user)
-{
-    json_t *tokens;
-    struct why why = { "" };
-    enum err e = account_tokens(req, user, TOKEN_API, &tokens, &why);
-    if (e)
-        reply_fail(req, e, &why);
-    else
-        reply_json(req, 200, json_pack("{s:o}", "tokens", tokens));
-}
-
-void auth_tokens_get(struct http_request *req)
-{
-    tokens_answer(req, principal_of(req)->name);
-}
-
-void token_revoke(struct http_request *req, const char *user, const char *id, const char *type)
-{
-    api_propose(req, "token.revoke", json_pack("{s:s, s:s, s:s}", "user", user, "id", id, "type", type),
-                api_done_204);
-}
-
-void auth_tokens_delete(struct http_request *req)
-{
-    token_revoke(req, principal_of(req)->name, req->params[0], "api");
 }
 
 /* --- sessions --- */

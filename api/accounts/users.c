@@ -30,7 +30,7 @@ static const char *type_of(const struct user *u)
     return strcmp(u->provider, "local") == 0 ? "plain" : u->provider;
 }
 
-static json_t *roles_of(struct http_request *req, const char *user)
+json_t *user_roles_json(struct http_request *req, const char *user)
 {
     unsigned count;
     const char **roles = user_roles(worker_of(req)->reader, &req->arena, user, &count);
@@ -65,7 +65,7 @@ void users_list(struct http_request *req)
         json_t *item = json_pack("{s:s, s:s, s:b}", "name", users[i].name, "type", type_of(&users[i]),
                                  "enabled", users[i].enabled);
         put_text(item, "email", users[i].email);
-        json_object_set_new(item, "roles", roles_of(req, users[i].name));
+        json_object_set_new(item, "roles", user_roles_json(req, users[i].name));
         json_array_append_new(items, item);
     }
     reply_json(req, 200, api_page_json(&page, items, total));
@@ -81,7 +81,7 @@ void users_get(struct http_request *req)
         reply_refuse(req, e, &why);
         return;
     }
-    json_t *list = roles_of(req, user.name);
+    json_t *list = user_roles_json(req, user.name);
     json_t *body =
         json_pack("{s:s, s:o, s:b}", "type", type_of(&user), "roles", list, "enabled", user.enabled);
     put_text(body, "email", user.email);

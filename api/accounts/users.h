@@ -12,5 +12,6 @@ void user_put(struct http_request *req, const char *name, json_t *body, bool onl
 /* Deletes a user, but not one with permissions that the caller lacks. Calls `then` only on success. */
 void user_delete(struct http_request *req, const char *name,
                  void (*then)(struct http_request *req, json_t *result));
+json_t *user_roles_json(struct http_request *req, const char *user); /* their names; a new array */
 
 #endif

@@ -16,6 +16,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format/view.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/notation.h"
@@ -176,6 +177,10 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
         add_number(item, "downloads", f->downloads);
         if (!v->version)
             continue;
+        if (f->owner && !json_object_get(item, "origin"))
+            json_object_set(
+                item, "origin",
+                trust_origin_of(worker_of(req)->reader, &req->arena, f->owner, f->digests.sha256));
         if (!list) {
             json_object_set_new(item, "files", list = json_array());
             json_object_set_new(item, "install", artifacts_install(req, asked, f->path, NULL, NULL));

@@ -3,6 +3,7 @@
  * name a repository, as /repo/…, /api/repo/… or /api/type/repo/…, each also after a global prefix;
  * the repository's format handles the rest. Components have paths of their own. Credentials are
  * checked before any lookup, so that strangers cannot find out names. */
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -115,9 +116,12 @@ static const char *base_of(struct http_request *req, const char *path)
 
 /* Handles the sign-in request of a format, such as `npm login`, which has no credentials yet. So
  * the response must not depend on which repositories exist: this only looks at the form of the
- * path, "repository/ROUTE", "api/repository/ROUTE" or "api/type/repository/ROUTE". */
+ * path, "repository/ROUTE", "api/repository/ROUTE" or "api/type/repository/ROUTE". Routes at the root begin
+ * with a sign, as in "/-/", so requests for packages do not pay for them. */
 static bool signs_in(struct http_request *req, const char *whole)
 {
+    if (!isalnum((unsigned char)*whole) && format_public_route(req, "", whole - 1))
+        return true;
     if (!(req->method & (HTTP_M_PUT | HTTP_M_POST)))
         return false;
     const char *path = unprefixed(req, whole);

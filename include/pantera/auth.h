@@ -286,7 +286,7 @@ enum err password_hash_now(const char *password, char ret_encoded[160]); /* bloc
 
 /* --- the audit log (auth/audit.c) --- */
 /* The member "_audit" of an operation's arguments: {"actor", "address", "request_id"} of the
- * request. A new reference. */
+ * request, and the "token_id" of a service account. A new reference. */
 json_t *audit_envelope(const struct http_request *req);
 /* Records an event that is not an operation, and does not wait for the result. Takes `args`, the
  * arguments of audit.note. */

@@ -11,6 +11,7 @@
 #include "pantera/auth/component.h"
 #include "pantera/auth/sso.h"
 #include "pantera/base/json.h"
+#include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/project.h"
 #include "pantera/meta/provider.h"
 #include "pantera/meta/setting.h"
@@ -163,6 +164,13 @@ static enum err judge_password(const struct change *c, const struct rule *r, str
     return judge(c, r, why);
 }
 
+static bool is_service(const struct change *c)
+{
+    struct user user;
+    return !user_get(c->reader, &c->req->arena, c->user, &user, NULL) &&
+           strcmp(user.provider, PROVIDER_SERVICE) == 0;
+}
+
 /* When the linked person signs in, the account gets that person's roles. So the caller, who may know another
  * way into the account, needs every role that the provider can give. */
 static enum err judge_link(const struct change *c, const struct rule *r, struct why *why)
@@ -172,6 +180,8 @@ static enum err judge_link(const struct change *c, const struct rule *r, struct 
     const json_t *role;
     size_t i;
     enum err e = judge(c, r, why);
+    if (!e && is_service(c))
+        return fail(why, ERR_BAD_REQUEST, "'%.100s' is a service account; nobody signs in as it", c->user);
     if (e || !type || provider_get(c->reader, &c->req->arena, type, &row, NULL))
         return e;
     const json_t *config = json_in(&c->req->arena, json_loads(row.config, 0, NULL));
@@ -183,9 +193,33 @@ static enum err judge_link(const struct change *c, const struct rule *r, struct 
     return OK;
 }
 
+/* Such a token outlives the person who makes it, so an API token can't. */
+static enum err judge_service_token(const struct change *c, struct why *why)
+{
+    enum err e = permitted(c, PERM_USER_UPDATE, why);
+    if (!e && principal_proof(c->caller) < PROOF_SESSION)
+        e = fail(why, ERR_FORBIDDEN, "an API token can't make tokens; sign in with the password");
+    return e ? e : user_covered(c, why);
+}
+
+static enum err judge_service(const struct change *c, const struct rule *r, struct why *why)
+{
+    const json_t *enabled = json_object_get(c->args, "enabled");
+    struct user old = { .enabled = true };
+    bool is_new = user_get(c->reader, &c->req->arena, c->user, &old, NULL) != OK;
+    enum err e = is_new ? permitted(c, PERM_USER_CREATE, why) : judge(c, r, why);
+    if (!e && is_new && role_exceeds(c, provider_role(c, PROVIDER_SERVICE)))
+        e = fail(why, ERR_FORBIDDEN, "the role 'default/service' gives a new account what you don't hold");
+    if (!e && enabled && json_is_true(enabled) != old.enabled)
+        e = permitted(c, PERM_USER_ENABLE, why);
+    return e ? e : roles_covered(c->req, json_object_get(c->args, "roles"), why);
+}
+
 /* Subscription keys are the tokens of a component. */
 static enum err judge_token(const struct change *c, const struct rule *r, struct why *why)
 {
+    if (strcmp(r->op, "token.add") == 0 && is_service(c))
+        return judge_service_token(c, why);
     if (strncmp(c->user, COMPONENT_OWNER, strlen(COMPONENT_OWNER)) != 0)
         return judge(c, r, why);
     const char *name = c->user + strlen(COMPONENT_OWNER);
@@ -196,6 +230,8 @@ static enum err judge_token(const struct change *c, const struct rule *r, struct
 
 static const struct rule rules[] = {
     { "user.put", "name", PROOF_NEVER, PERM_USER_UPDATE, PROOF_API_TOKEN, judge_put },
+    { "user.service", "name", PROOF_NEVER, PERM_USER_UPDATE, PROOF_NEVER, judge_service },
+    { "trust.put", "account", PROOF_NEVER, PERM_ADMIN, PROOF_NEVER, judge },
     { "user.password", "name", PROOF_API_TOKEN, PERM_USER_PASSWORD, PROOF_NEVER, judge_password },
     { "user.enable", "name", PROOF_NEVER, PERM_USER_ENABLE, PROOF_API_TOKEN, judge },
     { "user.revoke", "name", PROOF_NEVER, PERM_USER_UPDATE, PROOF_API_TOKEN, judge },
@@ -222,7 +258,7 @@ static const char *const without_caller[] = { "user.register", "device.begin", "
 /* An operation of these families is refused until one of the two lists above names it. */
 static bool needs_rule(const char *op)
 {
-    static const char *const families[] = { "user.", "token.", "device.", "mfa.", "sso." };
+    static const char *const families[] = { "user.", "token.", "device.", "mfa.", "sso.", "trust.put" };
     for (size_t i = 0; i < sizeof without_caller / sizeof *without_caller; i++)
         if (strcmp(op, without_caller[i]) == 0)
             return false;

@@ -12,6 +12,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/token.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
@@ -22,8 +23,9 @@ json_t *audit_envelope(const struct http_request *req)
 {
     const struct principal *p = req->principal;
     const char *actor = p ? p->name : req->user;
-    return json_pack("{s:s*, s:s, s:s}", "actor", actor, "address", req->peer ? req->peer : "", "request_id",
-                     req->id);
+    bool may_be_job = p && p->context && strcmp(p->context, PROVIDER_SERVICE) == 0;
+    return json_pack("{s:s*, s:s, s:s, s:s*}", "actor", actor, "address", req->peer ? req->peer : "",
+                     "request_id", req->id, "token_id", may_be_job ? p->token_id : NULL);
 }
 
 /* --- notes: proposals without a caller that waits for them --- */

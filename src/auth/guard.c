@@ -17,6 +17,7 @@
 #include "pantera/meta/token.h"
 #include "src/auth/oidc/oidc.h"
 #include "src/auth/passwords/login.h"
+#include "src/auth/trust/trust.h"
 
 #define INVALID_TOKEN "Invalid or expired token"
 
@@ -43,6 +44,7 @@ void auth_free(struct auth *a)
     logins_abandon(a);
     keyring_free(&a->keyring);
     sso_free(a->sso);
+    issuers_free(a->issuers);
     explicit_bzero(a->secret, sizeof a->secret);
     explicit_bzero(a->recent, sizeof a->recent);
     free(a);
@@ -67,7 +69,7 @@ const char *identity_context(struct auth *a, struct arena *arena, const struct i
     return type ? type : i->provider;
 }
 
-bool token_row_good(struct auth *a, const struct credential *c)
+bool token_row_good(struct auth *a, struct credential *c)
 {
     struct arena arena;
     struct token row;
@@ -78,6 +80,10 @@ bool token_row_good(struct auth *a, const struct credential *c)
                     ? !found && !(session && token_family_ended(a->o.reader, c->principal.name, session)) &&
                           provider_stands(a, &arena, &c->principal)
                     : found && !row.revoked && strcmp(row.type, token_type_name(c->principal.via)) == 0;
+    if (good && found && row.expires_ms && (!c->expires_ms || row.expires_ms < c->expires_ms)) {
+        c->expires_ms = c->principal.expires_ms = row.expires_ms; /* a new token has replaced it */
+        good = row.expires_ms > clock_wall_ms();
+    }
     arena_release(&arena);
     return good;
 }
@@ -213,7 +219,7 @@ enum err credential_current(struct auth *a, struct credential *c, struct credent
     return e;
 }
 
-static enum err token_check(struct auth *a, struct http_request *req, const char *user, const char *text,
+enum err signed_token_check(struct auth *a, struct http_request *req, const char *user, const char *text,
                             bool refresh, struct credential **ret, struct why *why)
 {
     unsigned char key[32];
@@ -230,8 +236,8 @@ static enum err token_check(struct auth *a, struct http_request *req, const char
         credential_unref(c);
     }
     /* The user name in Basic credentials (RFC 7617) must be the token's user, or "__token__", which
-     * Python's clients send with every token. */
-    if (user && strcmp(user, "__token__") != 0 && strcmp(user, c->principal.name) != 0)
+     * Python's clients send with every token. A job's token works with any name. */
+    if (user && !c->secret && strcmp(user, "__token__") != 0 && strcmp(user, c->principal.name) != 0)
         return fail(why, ERR_UNAUTHORIZED, "Invalid credentials");
     if (refresh != (c->principal.via == TOKEN_REFRESH))
         return fail(why, ERR_UNAUTHORIZED,
@@ -331,7 +337,7 @@ static struct credential *key_check(struct auth *a, struct http_request *req, co
     if (given->form == KEY_SIGNED)
         e = signature_check(a, req, given->token, &c, NULL);
     else if (!secret_check(a, req, given->token, &c, &e, NULL))
-        e = token_check(a, req, NULL, given->token, false, &c, NULL);
+        e = signed_token_check(a, req, NULL, given->token, false, &c, NULL);
     return !e && takes(req, &c->principal, given->form, arg) ? c : NULL;
 }
 
@@ -342,7 +348,7 @@ const char *auth_token_id(struct auth *a, struct http_request *req)
     enum err e = credentials_of(req, false, &given, NULL);
     if (!e && !secret_check(a, req, given.password ? given.password : given.token, &c, &e, NULL) &&
         given.token)
-        e = token_check(a, req, given.user, given.token, false, &c, NULL);
+        e = signed_token_check(a, req, given.user, given.token, false, &c, NULL);
     return !e && c ? arena_strdup(&req->arena, c->principal.token_id) : NULL;
 }
 
@@ -384,6 +390,8 @@ void auth_guard(struct auth *a, struct http_request *req, enum permission need, 
             guard_finish(a, req, need, OK, NULL, c, done, arg);
             return;
         }
+        if (given.form != KEY_SIGNED && trust_guard(req, given.token, need, done, arg))
+            return;
         e = credentials_of(req, false, &given, &why); /* as if the client had not sent the key */
     }
     if (!e && !takes && !given.user && !given.token && (given.token = auth_cookie(req, TOKEN_ACCESS)))
@@ -399,8 +407,9 @@ void auth_guard(struct auth *a, struct http_request *req, enum permission need, 
         return;
     }
     if (!e && given.token)
-        e = token_check(a, req, given.user, given.token, false, &c, &why);
+        e = signed_token_check(a, req, given.user, given.token, false, &c, &why);
     else if (!e && ((need != PERM_SCOPED && need != PERM_READER) || !(c = anonymous(a))))
         e = fail(&why, ERR_UNAUTHORIZED, req->signature ? INVALID_SIGNATURE : "Authentication required");
-    guard_finish(a, req, need, e, &why, c, done, arg);
+    if (e != ERR_UNAUTHORIZED || !trust_guard(req, given.token, need, done, arg))
+        guard_finish(a, req, need, e, &why, c, done, arg);
 }

@@ -6,9 +6,11 @@
 
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/mfa.h"
 #include "pantera/meta/role.h"
 #include "pantera/meta/token.h"
+#include "pantera/worker.h"
 #include "src/auth/internal.h"
 
 bool identity_stands(const struct identity *i)
@@ -105,4 +107,21 @@ struct identity *identity_get(struct auth *a, const char *name)
     set[victim] = identity_read(a, name);
     set[victim]->refs++;
     return set[victim];
+}
+
+static void identity_release(void *identity)
+{
+    identity_unref(identity);
+}
+
+enum err service_principal(struct http_request *req, const char *name, struct principal *ret, struct why *why)
+{
+    struct identity *i = identity_get(worker_of(req)->auth, name);
+    http_on_end(req, identity_release, i);
+    if (!i->enabled || !i->provider || strcmp(i->provider, PROVIDER_SERVICE) != 0)
+        return fail(why, ERR_NOT_FOUND, "the service account '%.100s' is disabled or does not exist", name);
+    *ret = (struct principal){
+        .name = i->name, .context = PROVIDER_SERVICE, .epoch_ms = i->epoch_ms, .grants = i->grants
+    };
+    return OK;
 }

@@ -138,6 +138,11 @@ struct identity *identity_get(struct auth *a, const char *name); /* a new refere
 void identity_unref(struct identity *i);
 bool identity_stands(const struct identity *i); /* still up to date */
 
+/* A service account as if it had signed in, to make its tokens. Valid until the request ends. NOT_FOUND: there
+ * is no such account, or it is disabled. */
+enum err service_principal(struct http_request *req, const char *name, struct principal *ret,
+                           struct why *why);
+
 /* --- credential.c: a cache of checked proofs --- */
 /* A proof (a valid signature, a password that matched) and its principal, which is valid while
  * identity_stands. */
@@ -204,6 +209,10 @@ void network_key(const char *address, unsigned bits, char *ret, size_t size);
 /* True if a text of that length has the form of a token without a signature: [PREFIX_] and SECRET_DIGITS
  * digits. */
 bool is_secret(const char *text, size_t length);
+/* Checks a signed token of ours. `user`: the name in Basic credentials, or NULL. The cache owns *ret. */
+enum err signed_token_check(struct auth *a, struct http_request *req, const char *user, const char *text,
+                            bool refresh, struct credential **ret, struct why *why);
+struct issuer;
 struct login;
 struct sso;
 enum { SIGN_INS_SEEN = 512 };
@@ -220,6 +229,7 @@ struct auth {
     unsigned login_count;
     uint64_t seen[SIGN_INS_SEEN]; /* sign-ins by cached password that this hour's audit log has */
     struct sso *sso;              /* documents of OpenID providers; NULL: none yet */
+    struct issuer *issuers;       /* keys for trust rules */
 };
 
 /* --- maintenance.c --- */

@@ -130,6 +130,10 @@ void cli_table(const json_t *rows, const char *const columns[]);
 /* Prints JSON with --json, otherwise a table. Takes rows. */
 int cli_show(const struct cli *cli, json_t *rows, const char *const columns[]);
 
+/* --- API tokens at `path`, the user's own or those of a service account: user.c --- */
+int cli_tokens_show(struct cli *cli, const char *path);
+int cli_token_make(struct cli *cli, const char *path, const char *label);
+
 /* --- long jobs: jobs.c --- */
 void cli_pause(struct cli *cli, unsigned ms);
 /* Sends a request that starts a job, and waits for the job's end, unless there is --no-wait. */

@@ -15,6 +15,8 @@ static const struct list {
     { "USER", "user", "/users", "items" },
     { "ROLE", "role", "/roles", "items" },
     { "STORAGE", "storage", "/storages", NULL },
+    { "ACCOUNT", "service", "/service-accounts", "items" },
+    { "RULE", "trust", "/trust-rules", "items" },
     { "WEBHOOK", "webhook", "/webhooks", "items" },
     { "TYPE", "", "/repository-types", "types" },
 };

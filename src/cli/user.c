@@ -195,32 +195,38 @@ int cli_role_disable(struct cli *cli, int argc, char **argv)
 
 /* --- API tokens --- */
 
+int cli_tokens_show(struct cli *cli, const char *path)
+{
+    return cli_get(cli, path, "tokens",
+                   (const char *const[]){ "ID:id", "LABEL:label", "CREATED:created_at", "EXPIRES:expires_at",
+                                          "LAST USED:last_used_at", "REPOSITORIES:repositories", NULL });
+}
+
 int cli_token_list(struct cli *cli, int argc, char **argv)
 {
-    int code;
-    json_t *answer = cli_must(cli, "GET", "/auth/tokens", NULL, &code);
-    if (!answer)
-        return code;
-    json_t *tokens = json_incref(json_object_get(answer, "tokens"));
-    json_decref(answer);
-    return cli_show(
-        cli, tokens,
-        (const char *const[]){ "ID:id", "LABEL:label", "CREATED:created_at", "EXPIRES:expires_at", NULL });
+    return cli_tokens_show(cli, "/auth/tokens");
 }
 
 /* Prints only the token to standard output, for scripts. The server never shows it again. */
-int cli_token_create(struct cli *cli, int argc, char **argv)
+int cli_token_make(struct cli *cli, const char *path, const char *label)
 {
     int code;
+    size_t i;
     json_int_t days = -1;
+    json_t *given = json_in(&cli->arena, cli_option_list(cli, "repo")), *word;
+    json_t *repositories = given ? json_in(&cli->arena, json_object()) : NULL;
+    json_array_foreach (given, i, word)
+        if (!grant_add(cli, repositories, json_string_value(word))) {
+            cli_say("--repo must be like libs=read,write");
+            return CLI_USAGE;
+        }
     if (!cli_option_days(cli, &days))
         return CLI_USAGE;
-    json_t *body = json_object();
-    if (argc)
-        json_object_set_new(body, "label", json_string(argv[0]));
+    json_t *body = json_pack("{s:s*, s:O*, s:s*, s:s*}", "label", label, "repositories", repositories,
+                             "replaces", cli_option(cli, "replaces"), "overlap", cli_option(cli, "overlap"));
     if (days >= 0)
         json_object_set_new(body, "expiry_days", json_integer(days));
-    json_t *made = cli_must(cli, "POST", "/auth/token/generate", body, &code);
+    json_t *made = cli_must(cli, "POST", path, body, &code);
     if (!made)
         return code;
     const char *expires = json_string_value(json_object_get(made, "expires_at"));
@@ -233,6 +239,11 @@ int cli_token_create(struct cli *cli, int argc, char **argv)
     }
     json_decref(made);
     return CLI_OK;
+}
+
+int cli_token_create(struct cli *cli, int argc, char **argv)
+{
+    return cli_token_make(cli, "/auth/token/generate", argc ? argv[0] : NULL);
 }
 
 int cli_token_rotate_key(struct cli *cli, int argc, char **argv)

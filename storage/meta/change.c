@@ -52,7 +52,8 @@ static const struct watched {
     UNCACHED("repository_hour"), UNCACHED("node_disk"), UNCACHED("property"),
     UNCACHED("retention"), UNCACHED("retired_name"), UNCACHED("sso_state"), UNCACHED("threat_report"),
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
-    UNCACHED("user_mfa_code"), UNCACHED("webhook"), UNCACHED("webhook_delivery"),
+    UNCACHED("user_mfa_code"), UNCACHED("trust_rule"),
+    UNCACHED("webhook"), UNCACHED("webhook_delivery"),
     /* clang-format on */
 };
 

@@ -87,6 +87,8 @@ UNREACHABLE = {
     "POST /repositories/{}/signing-keys: 409": "the same key in the same second, or too many of them",
     "PUT /read-only: 404": "only a repository can be missing",
     "DELETE /read-only: 404": "the same",
+    "PUT /service-accounts/{}: 404": "a missing account is created",
+    "PUT /trust-rules/{}: 404": "a missing rule is created",
     "PUT /webhooks/{}: 404": "a missing webhook is created",
     "POST /cluster/transfer: 200": MEMBERS,
     "POST /cluster/recover: 202": MEMBERS,

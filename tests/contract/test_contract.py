@@ -14,6 +14,7 @@ import cases_pypi  # noqa: F401
 import cases_promotion  # noqa: F401
 import cases_quickstart  # noqa: F401
 import cases_resources  # noqa: F401
+import cases_trust  # noqa: F401
 import cases_webhooks  # noqa: F401
 from generated import generated
 from pantera import FULL, figure

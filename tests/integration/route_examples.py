@@ -11,6 +11,7 @@ import re
 import time
 from typing import NamedTuple
 
+from job_issuer import GRANT, job_token, key_set, trust_rule
 from pantera import PASSWORD, import_file, wait_until
 from pydist import wheel
 from route_world import OWNERS_PASSWORD, basic
@@ -213,6 +214,32 @@ class Scene:
         return self.must("POST", f"{API}/blocks", {"format": "npm", "package": self.new, **REASON})["id"]
 
     @once
+    def service_account(self):
+        self.afterwards("DELETE", f"{API}/service-accounts/{self.new}")
+        return self.put(f"{API}/service-accounts/{self.new}", {"roles": ["reader"]}, self.new)
+
+    @once
+    def service_token(self):
+        return self.must("POST", f"{API}/service-accounts/{self.service_account}/tokens", {})["id"]
+
+    @once
+    def rule_body(self):
+        repositories = [self.world.repository(f"hidden-{kind}") for kind in ("pypi", "cargo")]
+        return trust_rule(f"https://{self.new}.example", self.service_account, repositories, keys=key_set())
+
+    @once
+    def trust_rule(self):
+        return self.put(f"{API}/trust-rules/{self.new}", self.rule_body, self.new)
+
+    def job_token(self):
+        """Weak callers offer their own credential in its place."""
+        return self.proof(lambda: self.trust_rule and job_token(self.rule_body["issuer"]))
+
+    def exchanged_token(self):
+        order = GRANT | {"subject_token": self.job_token()}
+        return self.proof(lambda: self.must("POST", f"{API}/auth/token/exchange", order)["access_token"])
+
+    @once
     def webhook(self):
         order = {"url": self.own_url, "repositories": [self.repo]}
         self.afterwards("DELETE", f"{API}/webhooks/{self.new}")
@@ -349,6 +376,8 @@ PARAMETERS = {
     "identities/:provider": "identity",
     "sessions/:id": "session_id",
     "blocks/:id": "block",
+    "service-accounts/:name": "service_account",
+    "trust-rules/:name": "trust_rule",
     "webhooks/:name": "webhook",
     "deliveries/:event": "delivery",
     "exemptions/:id": "exemption",
@@ -396,6 +425,10 @@ def npm_sign_out(s):
     return Example(last=token, headers={"Authorization": f"Bearer {token}"} if s.caller.token else {})
 
 
+def bearer(token):
+    return {"Authorization": token and f"Bearer {token}"}
+
+
 def with_basic(s):
     return {"Authorization": basic(s.user, s.caller.secret)} if s.caller.token else {}
 
@@ -409,6 +442,19 @@ EXAMPLES = {
     "auth_generate_post": Example({}),
     "webhooks_put": lambda s: Example({"url": s.own_url, "enabled": False}),
     "webhooks_secret_post": Example({}),
+    "service_accounts_put": Example({"roles": ["admin"]}),
+    "service_accounts_tokens_post": Example({}),
+    "service_accounts_tokens_delete": lambda s: Example(last=s.service_token),
+    "trust_rules_put": lambda s: Example(s.rule_body),
+    "auth_exchange_post": lambda s: Example(GRANT | {"subject_token": s.job_token()}),
+    "npm.npm_job_exchange": lambda s: Example(headers=bearer(s.job_token())),
+    "pypi.audience_get": lambda s: s.trust_rule and Example(),
+    "pypi.token_mint": lambda s: Example({"token": s.job_token()}),
+    "pypi.token_burn": lambda s: Example({"token": s.exchanged_token()}),
+    "gem.key_exchange": lambda s: Example({"jwt": s.job_token()}),
+    "cargo.token_exchange": lambda s: Example({"jwt": s.job_token()}),
+    "cargo.token_return": lambda s: Example(headers=bearer(s.exchanged_token())),
+    "nuget.key_exchange": lambda s: Example({}, headers=bearer(s.job_token())),
     "auth_signing_key_post": Example({}),
     "auth_tokens_delete": token_revocation,
     "devices_post": Example({"client": "a test"}),

@@ -38,7 +38,9 @@ ROUTES = [*all_routes(), *SIGNING]
 PUBLIC = """auth_token_post auth_refresh_post auth_session_delete devices_post devices_token_post health_get
     openapi_get auth_providers_get auth_redirect_get auth_callback_post denia_healthz denia_login
     packyard_health panguard_health panguard_register panguard_login panguard_forgot panguard_reset
-    npm.npm_sign_in pakx.pakx_device_begin pakx.pakx_device_poll"""
+    npm.npm_sign_in pakx.pakx_device_begin pakx.pakx_device_poll auth_exchange_post npm.npm_job_exchange
+    pypi.audience_get pypi.token_mint pypi.token_burn gem.key_exchange cargo.token_exchange
+    nuget.key_exchange"""
 WITH_ANY_CREDENTIAL = "docker.oci_token"
 READING_A_FORMAT = "cargo.login_page hexpm.user_get file.file_sign pakx.version_get terraform.module_download"
 NAMING_THE_USER = "conan.authenticate conan.credentials_check npm.npm_whoami pakx.pakx_whoami"

@@ -43,6 +43,18 @@ void account_sign_in(struct http_request *req, const struct account_sign_in *ask
 void account_token(struct http_request *req, const char *label, const char *scope, int64_t days,
                    account_token_cb *done);
 
+/* The same with all choices. */
+struct token_asked {
+    const char *label, *scope;
+    int64_t days;
+    const char *service;  /* the service account that gets the token; NULL: the caller */
+    const char *replaces; /* the id of a token that then expires after overlap_ms; or NULL */
+    int64_t overlap_ms;
+};
+void account_token_make(struct http_request *req, const struct token_asked *asked, account_token_cb *done);
+/* Reads {"libs": ["read", "write"]}, the only repositories that a token is for, as its scope. BAD_REQUEST. */
+enum err token_scope_read(struct arena *a, const json_t *repositories, const char **ret, struct why *why);
+
 /* The same as a random text instead of a signed one: `prefix` and SECRET_DIGITS digits, for clients that know
  * their tokens by the prefix. */
 void account_secret(struct http_request *req, const char *prefix, const char *label, int64_t days,

@@ -6,6 +6,7 @@
  * Threads: the reader's. Strings are the arena's.
  * Ops:     token.add {user, id, type, label?, family?, expires_ms?, epoch_ms, secret?, scope?}. NOT_FOUND:
  *            `user` is COMPONENT_OWNER and the name of a component that does not exist.
+ *            With {replaces: an id, overlap_ms}, that API token expires after the overlap.
  *          token.refresh {user, id, new_id, expires_ms, epoch_ms} → {reused}: replaces the token
  *            `id` by `new_id`. reused: `id` was used before, so its whole family is revoked and
  *            there is no new token.
@@ -32,7 +33,8 @@ struct token {
 
 enum err token_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
                    struct token *ret, struct why *why);
-/* The user's tokens of that type ("api", "refresh") without revoked ones, newest first. */
+/* The user's tokens of that type ("api", "refresh") without revoked ones and those of jobs, newest
+ * first. */
 void token_list(struct meta_reader *r, struct arena *a, const char *user, const char *type,
                 struct token **ret, unsigned *ret_count);
 #define TOKEN_USE_STEP_MS (10ll * 60 * 1000)

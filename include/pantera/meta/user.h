@@ -4,6 +4,8 @@
  * Threads: the reader's. Strings are the arena's.
  * Ops:     user.put {name, create, update: may the caller do that?, password?: argon2id, email?,
  *            roles?, provider?, must_change?, by?} → {created}
+ *          user.service {name, create, update, roles?, description?, enabled?} → {created}: the same for a
+ *            service account. CONFLICT: a person has the name
  *          user.register {name, email, full_name, password, roles}. CONFLICT: a user has the name or the
  *            email
  *          user.delete {name}

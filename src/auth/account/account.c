@@ -10,6 +10,7 @@
 #include "pantera/meta/token.h"
 #include "pantera/meta/user.h"
 #include "pantera/worker.h"
+#include "src/auth/internal.h"
 
 #define DAY_MS (24ll * 3600 * 1000)
 
@@ -22,8 +23,11 @@ static const struct principal *principal_of(const struct http_request *req)
 
 struct entrance {
     struct account_sign_in asked;
-    const char *scope;  /* limits the token; NULL: to nothing */
-    const char *prefix; /* account_secret; NULL: a signed token */
+    const char *scope;             /* limits the token; NULL: to nothing */
+    const char *prefix;            /* account_secret; NULL: a signed token */
+    const struct principal *owner; /* NULL: the caller */
+    const char *replaces;
+    int64_t overlap_ms;
     account_token_cb *done;
     void *context; /* req->context of the caller; restored before `done` */
     struct token_order *order;
@@ -46,16 +50,17 @@ static void entrance_signed(struct http_request *req, enum err e, const struct w
                             struct token_order *orders, void *arg)
 {
     struct entrance *s = req->context;
-    const struct principal *p = req->principal;
+    const struct principal *p = s->owner ? s->owner : req->principal;
     s->order = orders;
     if (e || s->asked.session)
         entrance_end(req, e, why);
     else
         auth_propose(req, "token.add",
-                     json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:s*, s:s}", "user", p->name, "id", orders->id,
-                               "type", "api", "label", s->asked.label, "expires_ms",
+                     json_pack("{s:s, s:s, s:s, s:s, s:I, s:I, s:s*, s:s, s:s*, s:I}", "user", p->name, "id",
+                               orders->id, "type", "api", "label", s->asked.label, "expires_ms",
                                (json_int_t)orders->expires_ms, "epoch_ms", (json_int_t)p->epoch_ms, "secret",
-                               s->prefix ? "" : NULL, "scope", s->scope ? s->scope : ""),
+                               s->prefix ? "" : NULL, "scope", s->scope ? s->scope : "", "replaces",
+                               s->replaces, "overlap_ms", (json_int_t)s->overlap_ms),
                      entrance_added, NULL);
 }
 
@@ -80,7 +85,8 @@ static void entrance_issue(struct http_request *req)
     };
     if (s->asked.session)
         order = (struct token_order){ .type = TOKEN_ACCESS, .lifetime_ms = policy.access_s * 1000 };
-    auth_issue(worker_of(req)->auth, req, req->principal, &order, 1, entrance_signed, NULL);
+    auth_issue(worker_of(req)->auth, req, s->owner ? s->owner : req->principal, &order, 1, entrance_signed,
+               NULL);
 }
 
 /* For a user who has signed in. */
@@ -95,8 +101,23 @@ static void token_make(struct http_request *req, const struct entrance *asked)
 void account_token(struct http_request *req, const char *label, const char *scope, int64_t days,
                    account_token_cb *done)
 {
-    token_make(req,
-               &(struct entrance){ .asked = { .label = label, .days = days }, .scope = scope, .done = done });
+    account_token_make(req, &(struct token_asked){ .label = label, .scope = scope, .days = days }, done);
+}
+
+/* The token is worthless without its row, and account_change_check decides who may add that. */
+void account_token_make(struct http_request *req, const struct token_asked *asked, account_token_cb *done)
+{
+    struct principal *service = asked->service ? arena_alloc(&req->arena, sizeof *service) : NULL;
+    struct why why;
+    if (service && service_principal(req, asked->service, service, &why))
+        done(req, ERR_BAD_REQUEST, &why, NULL);
+    else
+        token_make(req, &(struct entrance){ .asked = { .label = asked->label, .days = asked->days },
+                                            .scope = asked->scope,
+                                            .owner = service,
+                                            .replaces = asked->replaces,
+                                            .overlap_ms = asked->overlap_ms,
+                                            .done = done });
 }
 
 void account_secret(struct http_request *req, const char *prefix, const char *label, int64_t days,

@@ -28,7 +28,9 @@ void jwks_free(struct jwks *k);
 
 /* The values that the token must have: OIDC Core §3.1.3.7. */
 struct id_token_rules {
-    const char *issuer, *client_id, *nonce; /* nonce NULL: the password grant, which has none */
+    const char *issuer;
+    const char *client_id; /* NULL: the caller checks the audience */
+    const char *nonce;     /* NULL: the password grant, which has none */
     int64_t now_s;
 };
 /* NOT_FOUND: `keys` lacks the token's key, and may be outdated. UNAUTHORIZED: the token is invalid. */

@@ -271,7 +271,7 @@ static enum err claims_check(const json_t *claims, const struct id_token_rules *
     const char *nonce = claim(claims, "nonce"), *sub = claim(claims, "sub");
     if (!claim_is(claims, "iss", r->issuer))
         return fail(why, ERR_UNAUTHORIZED, "id_token: the issuer is not the provider's");
-    if (!audience_good(claims, r->client_id))
+    if (r->client_id && !audience_good(claims, r->client_id))
         return fail(why, ERR_UNAUTHORIZED, "id_token: it was made for somebody else");
     if (!claim_time(claims, "exp", &exp) || !claim_time(claims, "iat", &iat) ||
         (json_object_get(claims, "nbf") && !claim_time(claims, "nbf", &nbf)))

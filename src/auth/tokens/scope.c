@@ -4,8 +4,12 @@
  * specification: names may contain colons, types and actions may not. Pure. */
 #include <string.h>
 
+#include "pantera/auth/account.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/auth/internal.h"
+
+enum { SCOPE_MOST = 2048 }; /* bytes; clients send the token with each request */
 
 static bool lists(const char *words, size_t size, const char *word)
 {
@@ -97,4 +101,30 @@ bool scope_hides(const struct principal *p, const char *repo)
 bool scope_names_repositories(const struct principal *p)
 {
     return p && p->scope && strncmp(p->scope, "artifacts:", 10) == 0;
+}
+
+enum err token_scope_read(struct arena *a, const json_t *repositories, const char **ret, struct why *why)
+{
+    static const char *const words[] = { "read", "write", "delete" };
+    const json_t *actions;
+    const char *name;
+    struct strbuf scope = strbuf_in(a);
+    json_object_foreach ((json_t *)repositories, name, actions) {
+        struct strbuf list = strbuf_in(a);
+        for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+            for (size_t n = 0; n < json_array_size(actions); n++)
+                if (json_is_string(json_array_get(actions, n)) &&
+                    strcmp(json_string_value(json_array_get(actions, n)), words[i]) == 0)
+                    strbuf_printf(&list, "%s%s", list.length ? "," : "", words[i]);
+        if (strcmp(name, "*") == 0)
+            return fail(why, ERR_BAD_REQUEST, "'repositories' has no wildcard: name each repository");
+        if (!list.length || !name_valid(name) || strchr(name, ' '))
+            return fail(why, ERR_BAD_REQUEST,
+                        "'repositories' maps names without blanks to lists of read, write and delete");
+        strbuf_printf(&scope, "%sartifacts:%s:%s", scope.length ? " " : "", name, list.text);
+    }
+    *ret = scope.text;
+    return scope.length && scope.length <= SCOPE_MOST
+               ? OK
+               : fail(why, ERR_BAD_REQUEST, "'repositories' names none, or too many for a token");
 }

@@ -7,6 +7,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "pantera/auth/trust.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
@@ -342,6 +343,51 @@ static enum err cargo_check(const json_t *config, struct why *why)
     return fail(why, ERR_BAD_REQUEST,
                 "'default_registry' must be the address of an index, as 'source' in a Cargo.lock has it "
                 "after 'registry+'");
+}
+
+/* --- trusted publishing, as the action rust-lang/crates-io-auth-action asks for it --- */
+
+/* Its audience is the repository's URL without the scheme. */
+static const char *audience_host(struct arena *a, const char *audience)
+{
+    return strstr(audience, "://") ? audience : arena_strndup(a, audience, strcspn(audience, ":/"));
+}
+
+static void on_exchanged(struct http_request *req, enum err e, const struct why *why,
+                         const struct token_order *token)
+{
+    if (e)
+        reply_fail(req, e, why);
+    else
+        reply_done(req, 200, json_pack("{s:s}", "token", token->token));
+}
+
+static void exchange_body(struct http_request *req, const json_t *body)
+{
+    struct trust_asked asked = { .token = json_get_text(body, "jwt"),
+                                 .repository = account_route_repository(req),
+                                 .format = "cargo",
+                                 .audience_host = audience_host };
+
+    trust_exchange(req, &asked, on_exchanged);
+}
+
+static void token_exchange(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    account_route_body(req, exchange_body);
+}
+
+static void on_returned(struct http_request *req, enum err e, const struct why *why)
+{
+    if (e)
+        reply_fail(req, e, why);
+    else
+        reply_done(req, 204, NULL);
+}
+
+static void token_return(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    trust_end(req, NULL, on_returned);
 }
 
 static const struct account_route account_routes[] = {

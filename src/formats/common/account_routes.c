@@ -5,7 +5,10 @@
 
 #include <string.h>
 
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "src/formats/common/verbs.h"
 
 static unsigned methods_of(const struct account_route *route)
@@ -36,6 +39,31 @@ bool account_route_public(struct http_request *req, const struct format *format,
         return true;
     }
     return false;
+}
+
+typedef void body_cb(struct http_request *req, const json_t *body);
+
+static void on_body(struct http_request *req, char *data, size_t size, enum err e, void *then)
+{
+    const json_t *body = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
+
+    if (e)
+        reply_fail(req, e, NULL);
+    else if (!json_is_object(body))
+        reply_fail_text(req, ERR_BAD_REQUEST, "expected a JSON object");
+    else
+        (*(body_cb **)then)(req, body);
+}
+
+void account_route_body(struct http_request *req, body_cb *then)
+{
+    http_set_header(req, "Cache-Control", "no-store");
+    http_body_collect(req, KIB(64), on_body, arena_memdup(&req->arena, &then, sizeof then));
+}
+
+const char *account_route_repository(const struct http_request *req)
+{
+    return path_file_name(req->base);
 }
 
 static enum err route_check(const struct principal *caller, const struct account_route *route,

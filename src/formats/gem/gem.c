@@ -7,6 +7,8 @@
 #include <string.h>
 
 #include "pantera/auth/account.h"
+#include "pantera/auth/trust.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -384,6 +386,36 @@ static void gem_import(struct imported *m)
 }
 
 static const char *const gem_aliases[] = { "gems", NULL };
+
+/* --- trusted publishing, as the action rubygems/configure-rubygems-credentials asks for it --- */
+
+static void on_exchanged(struct http_request *req, enum err e, const struct why *why,
+                         const struct token_order *token)
+{
+    char expires[32];
+
+    if (e)
+        reply_fail(req, e, why);
+    else
+        reply_done(req, 201,
+                   json_pack("{s:s, s:s, s:[s], s:s}", "rubygems_api_key", token->token, "name",
+                             "trusted publishing", "scopes", "push_rubygem", "expires_at",
+                             clock_rfc3339(token->expires_ms, expires)));
+}
+
+static void exchange_body(struct http_request *req, const json_t *body)
+{
+    struct trust_asked asked = { .token = json_get_text(body, "jwt"),
+                                 .repository = account_route_repository(req),
+                                 .format = "gem" };
+
+    trust_exchange(req, &asked, on_exchanged);
+}
+
+static void key_exchange(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    account_route_body(req, exchange_body);
+}
 
 static const struct account_route account_routes[] = {
 #include "src/formats/gem/routes.def"

@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "pantera/auth/account.h"
+#include "pantera/auth/trust.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -171,4 +173,31 @@ void npm_service(struct http_request *req, const struct repo *repo, const struct
     } else {
         reading(req, repo, path);
     }
+}
+
+/* --- trusted publishing: npm asks at the root of the host, for the audience "npm:HOST" --- */
+
+static const char *audience_host(struct arena *a, const char *audience)
+{
+    return strncmp(audience, "npm:", 4) == 0 ? audience + 4 : audience;
+}
+
+static void on_exchanged(struct http_request *req, enum err e, const struct why *why,
+                         const struct token_order *token)
+{
+    char expires[32];
+
+    if (e)
+        reply_fail(req, e, why);
+    else
+        reply_done(req, 201,
+                   json_pack("{s:s, s:s, s:s}", "token_type", "oidc", "token", token->token, "expires",
+                             clock_rfc3339(token->expires_ms, expires)));
+}
+
+void npm_job_exchange(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    http_set_header(req, "Cache-Control", "no-store");
+    trust_exchange(req, &(struct trust_asked){ .format = "npm", .audience_host = audience_host },
+                   on_exchanged);
 }

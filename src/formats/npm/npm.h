@@ -68,6 +68,7 @@ void npm_service(struct http_request *req, const struct repo *repo, const struct
 void npm_hide_token(struct http_request *req);
 /* Reports a wrong password or one-time password, so that the client asks again or shows the
  * text. */
+void npm_job_exchange(struct http_request *req, const struct repo *repo, const char *const *values);
 void npm_refuse(struct http_request *req, enum err e, const struct why *why);
 
 /* --- tokens.c: npm token, npm profile --- */

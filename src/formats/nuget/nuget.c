@@ -6,8 +6,11 @@
 
 #include <string.h>
 
+#include "pantera/auth/trust.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/reply.h"
+#include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
 
@@ -220,9 +223,42 @@ static bool any_version_valid(const char *version)
     return valid;
 }
 
+/* --- trusted publishing, as the action NuGet/login asks for it. The rule decides the user --- */
+
+static void on_exchanged(struct http_request *req, enum err e, const struct why *why,
+                         const struct token_order *token)
+{
+    char expires[32];
+
+    if (e)
+        reply_fail(req, e, why);
+    else
+        reply_done(req, 200,
+                   json_pack("{s:s, s:s, s:s}", "tokenType", "ApiKey", "apiKey", token->token, "expires",
+                             clock_rfc3339(token->expires_ms, expires)));
+}
+
+static void exchange_body(struct http_request *req, const json_t *body)
+{
+    trust_exchange(req,
+                   &(struct trust_asked){ .repository = account_route_repository(req), .format = "nuget" },
+                   on_exchanged);
+}
+
+static void key_exchange(struct http_request *req, const struct repo *repo, const char *const *values)
+{
+    account_route_body(req, exchange_body);
+}
+
+static const struct account_route account_routes[] = {
+#include "src/formats/nuget/routes.def"
+    { 0 },
+};
+
 const struct format nuget_format = {
     .name = "nuget",
     .clients = &nuget_clients,
+    .account_routes = account_routes,
     .rules.notation = &nuget_notation,
     .rules.version_valid = any_version_valid,
     .rules.version_compare = any_version_compare,

@@ -211,6 +211,7 @@ static bool any_version_valid(const char *version)
 const struct format pypi_format = {
     .name = "pypi",
     .clients = &pypi_clients,
+    .account_routes = pypi_account_routes,
     .rules.notation = &pypi_notation,
     .rules.version_valid = any_version_valid,
     .rules.version_compare = any_version_compare,

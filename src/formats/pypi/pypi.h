@@ -6,6 +6,7 @@
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
 #include "pantera/reply.h"
+#include "src/formats/common/account_routes.h"
 
 /* Replies 301 to `to`, which is relative to the requested path (with its trailing slash, if
  * any). */
@@ -42,5 +43,7 @@ void pypi_yank(struct http_request *req, const struct repo *repo, const char *pr
                bool yanked, const char *reason, registry_done_cb *done);
 void pypi_set_status(struct http_request *req, const struct repo *repo, const char *project,
                      const char *status, const char *reason, registry_done_cb *done);
+
+extern const struct account_route pypi_account_routes[]; /* publisher/publisher.c */
 
 #endif

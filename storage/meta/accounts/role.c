@@ -8,6 +8,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/accounts/trust.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -99,12 +100,14 @@ void role_list(struct meta_reader *r, struct arena *a, const struct role_query *
 
 /* --- operations --- */
 
-/* Two forms of permissions grant everything: {"all_permission": …} and {"*": [… "*" …]}. */
+/* Two forms of permissions grant everything: {"all_permission": …} and {"*": [… "*" …]}. A service account
+ * does not count, because nobody can sign in as it. */
 #define ADMIN_ROLES                                                                                          \
     "SELECT 1 FROM role r WHERE r.enabled"                                                                   \
     " AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"                                         \
     "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"                 \
-    " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND (r.name = 'default/' || u.provider"               \
+    " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND u.provider <> '" PROVIDER_SERVICE "'"             \
+    " AND (r.name = 'default/' || u.provider"                                                                \
     "  OR EXISTS (SELECT 1 FROM user_role x WHERE x.role = r.name AND x.user = u.name)))"
 
 bool admin_remains(struct txn *t)

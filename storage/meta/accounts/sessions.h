@@ -18,4 +18,9 @@ enum err sessions_end(struct txn *t, const char *user, int64_t *ret_count, struc
 enum err sessions_replace(struct txn *t, const char *user, const json_t *args, json_t **ret_result,
                           struct why *why);
 
+/* --- trust.c --- */
+bool is_service_account(struct txn *t, const char *name);
+/* Deletes the rules of a deleted account, because its name may later belong to another one. */
+void trust_rules_forget(struct txn *t, const char *account);
+
 #endif

@@ -53,7 +53,8 @@ void token_list(struct meta_reader *r, struct arena *a, const char *user, const 
     unsigned n = 0;
     struct token *tokens = arena_alloc(a, API_TOKENS * sizeof *tokens);
     struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM token WHERE user = ? AND type = ?"
-                                " AND revoked_ms IS NULL ORDER BY created_ms DESC, id");
+                                " AND revoked_ms IS NULL AND (type <> 'api' OR family IS NULL)"
+                                " ORDER BY created_ms DESC, id");
     sql_bind(q, "ss", user, type);
     while (n < API_TOKENS && sql_row(q))
         token_of_row(q, a, &tokens[n++]);
@@ -210,7 +211,8 @@ static enum err token_insert(struct txn *t, const char *user, const char *id, co
 static enum err room_for(struct txn *t, const char *user, bool api, struct why *why)
 {
     struct sql *q = sql_txn(t, "SELECT count(*) FROM token WHERE user = ? AND type = ?"
-                               " AND revoked_ms IS NULL AND ifnull(expires_ms > ?, 1)");
+                               " AND revoked_ms IS NULL AND ifnull(expires_ms > ?, 1)"
+                               " AND (type <> 'api' OR family IS NULL)");
     sql_bind(q, "ssi", user, api ? "api" : "refresh", txn_now(t));
     int64_t count = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
@@ -233,6 +235,16 @@ static enum err scope_keep(struct txn *t, const char *user, const char *id, cons
     return e == ERR_NOT_IMPLEMENTED ? OK : e;
 }
 
+static enum err token_shorten(struct txn *t, const char *user, const char *id, int64_t left_ms,
+                              struct why *why)
+{
+    check(!sql_do(t,
+                  "UPDATE token SET expires_ms = min(ifnull(expires_ms, ?3), ?3) "
+                  "WHERE user = ?1 AND id = ?2 AND type = 'api' AND revoked_ms IS NULL",
+                  "ssi", user, id, txn_now(t) + left_ms));
+    return sql_changes(t) ? OK : fail(why, ERR_BAD_REQUEST, "'replaces': there is no token '%.70s'", id);
+}
+
 enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *user, *id, *type = arg_text(args, "type");
@@ -250,6 +262,8 @@ enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, st
         return e;
     e = token_insert(t, user, id, type, arg_text(args, "label"), arg_text(args, "family"),
                      arg_int(args, "expires_ms", 0));
+    if (!e && arg_text(args, "replaces"))
+        e = token_shorten(t, user, arg_text(args, "replaces"), arg_int(args, "overlap_ms", 0), why);
     if (!e && arg_text(args, "scope"))
         e = scope_keep(t, user, id, arg_text(args, "scope"));
     const char *secret = arg_text(args, "secret");

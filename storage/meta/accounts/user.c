@@ -6,9 +6,11 @@
 
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/role.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
@@ -210,6 +212,14 @@ static enum err user_update(struct txn *t, const json_t *args, const char *name)
     return e;
 }
 
+static enum err password_allowed(struct txn *t, const char *name, struct why *why)
+{
+    if (!is_service_account(t, name))
+        return OK;
+    return fail(why, ERR_BAD_REQUEST, "'%.100s' is a service account, which has tokens and no password",
+                name);
+}
+
 enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *name;
@@ -226,6 +236,8 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
                     old.found ? "update" : "create");
     if (!old.found && (e = typed_name_check(name, why)))
         return e;
+    if (arg_text(args, "password") && (e = password_allowed(t, name, why)))
+        return e;
     bool had_admin = admin_remains(t);
     e = old.found ? user_update(t, args, name) : user_insert(t, args, name);
     if (!e && old.found && arg_text(args, "password"))
@@ -237,6 +249,27 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
         e = fail(why, ERR_CONFLICT, "'%s' is the last enabled administrator", name);
     if (!e)
         *ret_result = json_pack("{s:b}", "created", !old.found);
+    return e;
+}
+
+enum err op_user_service(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    json_t *put = json_in(txn_arena(t), json_copy((json_t *)args)), *ignored = NULL;
+    const char *name, *description = arg_text(args, "description");
+    struct current old;
+    enum err e = name_arg(args, &name, why);
+    if (e)
+        return e;
+    current_read(t, name, &old);
+    if (old.found && !is_service_account(t, name))
+        return fail(why, ERR_CONFLICT, "'%.100s' is the name of a person; choose another one", name);
+    json_object_set_new(put, "provider", json_string(PROVIDER_SERVICE));
+    e = op_user_put(t, put, ret_result, why);
+    if (!e && description)
+        e = sql_do(t, "UPDATE user SET full_name = ? WHERE name = ?", "ss", description, name);
+    if (!e && json_object_get(args, "enabled"))
+        e = op_user_enable(t, args, &ignored, why);
+    json_decref(ignored);
     return e;
 }
 
@@ -266,6 +299,7 @@ static enum err user_remove(struct txn *t, const char *name, struct why *why)
         e = sql_do(t, "DELETE FROM token WHERE user = ?", "s", name);
     /* The name may later belong to another person. */
     threat_reporter_forget(t, name);
+    trust_rules_forget(t, name);
     if (!e && !(e = sql_do(t, "DELETE FROM user_mfa WHERE user = ?", "s", name)) &&
         !(e = sql_do(t, "DELETE FROM user_mfa_code WHERE user = ?", "s", name)))
         e = sql_do(t, "DELETE FROM user_link WHERE user = ?", "s", name);
@@ -350,6 +384,8 @@ enum err op_user_password(struct txn *t, const json_t *args, json_t **ret_result
     current_read(t, name, &old);
     if (!old.found)
         return fail(why, ERR_NOT_FOUND, "User '%s' not found", name);
+    if ((e = password_allowed(t, name, why)))
+        return e;
     if (old.password && strcmp(old.password, password) == 0) { /* a retry: each hash has its own salt */
         if (json_object_get(args, "session"))
             *ret_result = json_pack("{s:b}", "session", 1);

@@ -50,8 +50,10 @@ AUDIT_FAMILY(link);
 AUDIT_FAMILY(factor);
 AUDIT_FAMILY(quickstart); /* these two: beside their operations */
 AUDIT_FAMILY(preset);
-AUDIT_FAMILY(webhook);  /* webhook.c */
-AUDIT_FAMILY(property); /* search/property.c */
+AUDIT_FAMILY(webhook);    /* webhook.c */
+AUDIT_FAMILY(property);   /* search/property.c */
+AUDIT_FAMILY(trust_rule); /* these two: accounts/trust.c */
+AUDIT_FAMILY(job_token);
 #undef AUDIT_FAMILY
 
 /* The operation that is running. */
@@ -78,6 +80,10 @@ struct audit_entry {
     const json_t *before, *after;
 };
 void audit_append(struct txn *t, const struct audit_entry *e);
+
+/* If a job has made this change of artifacts with the token `token_id`, adds a row with the job's origin for
+ * each new file. */
+void trust_audit_publication(struct txn *t, const struct audit_entry *change, const char *token_id);
 
 /* Calculates the hash of a row; `prev` is the hash of the row before. */
 void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsigned char ret[32]);

@@ -104,6 +104,8 @@ void audit_end(struct txn *t, const json_t *args, const json_t *result, bool cha
             .after = after,
         };
         audit_append(t, &e);
+        if (arg_text(trace->envelope, "token_id") && strcmp(trace->type, "artifact") == 0)
+            trust_audit_publication(t, &e, arg_text(trace->envelope, "token_id"));
         json_decref(after);
     }
     json_decref(trace->envelope);

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks a trust rule, and brings it into the form that is stored:
+ *
+ *   {issuer, audience: [text], claims: {name: [pattern]}, keys?, repositories: {name: [action]}, lifetime} */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/typed.h"
+#include "pantera/meta/repository.h"
+#include "pantera/worker.h"
+#include "src/auth/trust/trust.h"
+
+enum { LIFETIME_LEAST_MS = 60 * 1000, LIFETIME_MOST_MS = 12 * 3600 * 1000, TEXTS_MOST = 64, TEXT_MOST = 500 };
+
+struct reading {
+    struct http_request *req;
+    struct arena *arena;
+    const json_t *body;
+    json_t *config, *warnings;
+    struct why *why;
+};
+
+/* A text, a number or a switch, or a list of them, as a new list of texts. NULL: it is something else. */
+static json_t *texts_of(struct arena *a, const json_t *value)
+{
+    size_t count = json_is_array(value) ? json_array_size(value) : 1;
+    json_t *texts = json_in(a, json_array());
+
+    for (size_t i = 0; i < count; i++) {
+        json_t *one =
+            json_in(a, json_pack("{s:O?}", "value", json_is_array(value) ? json_array_get(value, i) : value));
+        const char *text = typed_trim(a, claim_text(a, one, "value"));
+        if (!text || !*text || strlen(text) > TEXT_MOST)
+            return NULL;
+        json_array_append_new(texts, json_string(text));
+    }
+    return count && count <= TEXTS_MOST ? json_incref(texts) : NULL;
+}
+
+/* `name` and `created` are in answers, which clients may send back. */
+static enum err members_check(const struct reading *r)
+{
+    static const char *const known[] = { "issuer",       "audience", "claims", "keys",    "service_account",
+                                         "repositories", "lifetime", "name",   "created", NULL };
+    const char *key;
+    json_t *value;
+
+    json_object_foreach ((json_t *)r->body, key, value) {
+        const char *const *at = known;
+        while (*at && strcmp(*at, key) != 0)
+            at++;
+        if (!*at)
+            return fail(r->why, ERR_BAD_REQUEST,
+                        "'%.60s' is not a key of a trust rule; use issuer, audience, claims, keys, "
+                        "service_account, repositories or lifetime",
+                        key);
+    }
+    return OK;
+}
+
+static enum err keys_read(const struct reading *r)
+{
+    json_t *keys = json_object_get(r->body, "keys");
+    struct jwks *parsed = arena_alloc(r->arena, sizeof *parsed);
+
+    if (!keys || json_is_null(keys))
+        return OK;
+    const char *text = json_is_string(keys) ? typed_trim(r->arena, json_string_value(keys))
+                                            : json_text(r->arena, json_incref(keys));
+    bool good = jwks_parse(text, strlen(text), parsed, NULL) == OK && parsed->count;
+    jwks_free(parsed);
+    if (!good)
+        return fail(r->why, ERR_BAD_REQUEST,
+                    "'keys' must be a key set like {\"keys\": [...]}, with a public key for signatures");
+    json_object_set_new(r->config, "keys", json_loads(text, 0, NULL));
+    json_t *key;
+    size_t i;
+    json_array_foreach (json_object_get(json_object_get(r->config, "keys"), "keys"), i, key)
+        if (json_object_get(key, "d") || json_object_get(key, "k"))
+            return fail(r->why, ERR_BAD_REQUEST, "'keys' has a private key; give only the public ones");
+    return OK;
+}
+
+/* With pasted keys the issuer is only a name, as some clusters have it. */
+static enum err issuer_read(const struct reading *r)
+{
+    char *issuer = typed_trim(r->arena, json_get_text(r->body, "issuer"));
+    json_t *audience = texts_of(r->arena, json_object_get(r->body, "audience"));
+
+    for (size_t n = strlen(issuer); n && issuer[n - 1] == '/'; n--)
+        issuer[n - 1] = '\0';
+    json_object_set_new(r->config, "issuer", json_string(issuer));
+    json_object_set_new(r->config, "audience", audience);
+    if (!*issuer || strlen(issuer) > ISSUER_MOST || strpbrk(issuer, "?# ") ||
+        (!json_object_get(r->config, "keys") && !issuer_address_good(r->arena, issuer)))
+        return fail(r->why, ERR_BAD_REQUEST,
+                    "'issuer' must be the claim iss of the platform's tokens: an https address");
+    if (!audience || strchr(json_text(r->arena, json_incref(audience)), '*'))
+        return fail(
+            r->why, ERR_BAD_REQUEST,
+            "'audience' must be a text without '*', such as this server's host name, or a list of them");
+    return OK;
+}
+
+/* {"a": {"b": 1}} becomes {"a.b": ["1"]}. */
+static enum err claims_copy(const struct reading *r, const json_t *given, const char *above, json_t *to)
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach ((json_t *)given, key, value) {
+        const char *name = arena_printf(r->arena, "%s%s%s", above, *above ? "." : "", key);
+        if (strlen(name) > TEXT_MOST || json_object_size(to) >= TEXTS_MOST)
+            return fail(r->why, ERR_BAD_REQUEST, "'claims' may have %d names of %d bytes", TEXTS_MOST,
+                        TEXT_MOST);
+        if (json_object_size(value) && claims_copy(r, value, name, to))
+            return ERR_BAD_REQUEST;
+        if (!json_object_size(value) && json_object_set_new(to, name, texts_of(r->arena, value)) != 0)
+            return fail(r->why, ERR_BAD_REQUEST, "'claims': '%.60s' must be a text or a list of texts", name);
+    }
+    return OK;
+}
+
+static enum err claims_read(const struct reading *r)
+{
+    json_t *conditions = json_object();
+
+    json_object_set_new(r->config, "claims", conditions);
+    if (claims_copy(r, json_object_get(r->body, "claims"), "", conditions))
+        return ERR_BAD_REQUEST;
+    enum owner_named owner = conditions_owner(conditions);
+    if (owner == OWNER_MISSING)
+        return fail(
+            r->why, ERR_BAD_REQUEST,
+            "'claims' must name an owner or a project, or everybody on the platform could publish: use "
+            "repository_id, repository_owner_id, project_id, namespace_id, or sub without '*' in the owner");
+    if (owner == OWNER_BY_NAME)
+        json_array_append_new(
+            r->warnings, json_string("somebody else can take a name after its owner has given it up; if the "
+                                     "platform has them, add repository_id or project_id to 'claims'"));
+    return OK;
+}
+
+/* A list of names means read and write. The roles of the account can change later, so they only warn. */
+static enum err repositories_read(const struct reading *r, const struct principal *account)
+{
+    json_t *given = json_object_get(r->body, "repositories"), *actions;
+    json_t *repositories = json_is_object(given) ? json_deep_copy(given) : json_object();
+    const char *name, *scope;
+    struct repository_row row;
+    size_t i;
+
+    json_object_set_new(r->config, "repositories", repositories);
+    json_array_foreach (given, i, actions)
+        json_object_set_new(repositories, json_is_string(actions) ? json_string_value(actions) : "",
+                            json_pack("[s, s]", "read", "write"));
+    if (token_scope_read(r->arena, repositories, &scope, r->why))
+        return ERR_BAD_REQUEST;
+    json_object_foreach (repositories, name, actions) {
+        bool writes = scope_covers(scope, "artifacts", name, "write");
+        if (!may_see(r->req->principal, name) ||
+            repository_get(worker_of(r->req)->reader, r->arena, name, &row))
+            return fail(r->why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
+        if (!may_repo(account, name, writes ? REPO_WRITE : REPO_READ))
+            json_array_append_new(r->warnings,
+                                  json_sprintf("the roles of '%s' do not grant '%s' on all of '%s'",
+                                               account->name, writes ? "write" : "read", name));
+    }
+    return OK;
+}
+
+static enum err lifetime_read(const struct reading *r)
+{
+    const json_t *given = json_object_get(r->body, "lifetime");
+    char text[TYPED_DURATION_ROOM];
+    int64_t ms = 0;
+    enum err e = typed_duration_check("lifetime", given ? json_string_value(given) : "15m", LIFETIME_LEAST_MS,
+                                      LIFETIME_MOST_MS, &ms, r->why);
+
+    json_object_set_new(r->config, "lifetime", json_string(typed_duration_text(ms, text)));
+    return e;
+}
+
+enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args,
+                         json_t **ret_warnings, struct why *why)
+{
+    struct arena *a = &req->arena;
+    struct reading r = { req, a, body, json_in(a, json_object()), json_in(a, json_array()), why };
+    const char *name = json_get_text(body, "service_account");
+    struct principal account;
+
+    enum err e = members_check(&r);
+    e = e ? e : keys_read(&r);
+    e = e ? e : issuer_read(&r);
+    e = e ? e : claims_read(&r);
+    e = e ? e : lifetime_read(&r);
+    if (!e && service_principal(req, name, &account, NULL))
+        e = fail(why, ERR_BAD_REQUEST, "'service_account': '%.100s' is not an enabled service account", name);
+    e = e ? e : repositories_read(&r, &account);
+    *ret_args = json_in(a, json_pack("{s:s, s:O}", "account", name, "config", r.config));
+    *ret_warnings = r.warnings;
+    return e;
+}

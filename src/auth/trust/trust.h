@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the files of this folder and the guard need of each other. */
+#ifndef AUTH_TRUST_H
+#define AUTH_TRUST_H
+
+#include "pantera/auth/trust.h"
+#include "pantera/meta/accounts/trust.h"
+#include "src/auth/internal.h"
+#include "src/auth/oidc/oidc.h"
+
+/* --- exchange.c --- */
+/* Ends auth_guard for a token that is not one of ours. False: it names no issuer, and nothing has happened. */
+bool trust_guard(struct http_request *req, const char *token, enum permission need, auth_guard_cb *done,
+                 void *arg);
+
+/* --- conditions.c. `conditions` is {claim: [pattern]} --- */
+/* A claim as text, also a number, or one inside an object: "kubernetes.io.namespace". NULL: it is missing. */
+const char *claim_text(struct arena *a, const json_t *claims, const char *name);
+/* The number of conditions that fail. `why` describes the first one. */
+unsigned conditions_failing(struct arena *a, const json_t *conditions, const json_t *claims, struct why *why);
+enum owner_named { OWNER_MISSING, OWNER_BY_NAME, OWNER_BY_ID };
+enum owner_named conditions_owner(const json_t *conditions);
+/* {issuer, subject, repository?, commit?, ref?, workflow?, run?}, whatever the platform calls them. */
+json_t *claims_origin(struct arena *a, const json_t *claims);
+
+/* --- issuer.c --- */
+enum { ISSUER_MOST = 500 }; /* bytes */
+/* The keys that this worker has, or NULL; valid until control returns to the loop. *ret_may_fetch: it has not
+ * asked the issuer just now. *ret_old: the keys should be fetched again before they are used. */
+const struct jwks *issuer_keys(struct auth *a, const char *issuer, bool *ret_may_fetch, bool *ret_old);
+/* Why the last fetch failed; "": it did not. */
+const char *issuer_problem(struct auth *a, const char *issuer);
+/* Calls `then` when the keys have been fetched or that has failed, unless the request ends first. */
+void issuer_fetch(struct http_request *req, const char *issuer,
+                  void (*then)(struct http_request *req, void *arg), void *arg);
+bool issuer_address_good(struct arena *a, const char *url); /* https, or http on this machine */
+void issuers_free(struct issuer *first);
+
+#endif

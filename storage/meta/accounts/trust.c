@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Trust rules and the tokens of jobs (pantera/meta/accounts/trust.h). The tokens of one rule are a family,
+ * so that they end together. */
+#include "pantera/meta/accounts/trust.h"
+
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "storage/meta/accounts/sessions.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
+#include "storage/meta/ops.h"
+#include "storage/meta/sql.h"
+
+#define PUBLISHED "trust.publish"
+enum { RULES_MOST = 5000, JOB_TOKENS_MOST = 20000 };
+
+/* --- reading --- */
+
+unsigned trust_rule_list(struct meta_reader *r, struct arena *a, const char *name, const char *issuer,
+                         struct trust_rule **ret)
+{
+    unsigned count = 0;
+
+    *ret = NULL;
+    if (!reader_has(r, "trust_rule"))
+        return 0;
+    struct sql *q = sql_read(r, "SELECT name, account, version, created_ms, config FROM trust_rule "
+                                "WHERE (?1 IS NULL OR name = ?1) AND (?2 IS NULL "
+                                "OR config ->> 'issuer' = rtrim(?2, '/')) ORDER BY name");
+    sql_bind(q, "ss", name, issuer);
+    while (sql_row(q)) {
+        *ret = arena_grow(a, *ret, count, sizeof **ret);
+        (*ret)[count++] =
+            (struct trust_rule){ .name = sql_str(q, 0, a),
+                                 .account = sql_str(q, 1, a),
+                                 .version = sql_int(q, 2),
+                                 .created_ms = sql_int(q, 3),
+                                 .config = json_in(a, json_loads(sql_str(q, 4, NULL), 0, NULL)) };
+    }
+    sql_end(q);
+    return count;
+}
+
+json_t *trust_origin_of(struct meta_reader *r, struct arena *a, const char *account,
+                        const unsigned char sha256[32])
+{
+    struct audit_row *row;
+    unsigned count;
+    int64_t total;
+    char hex[65];
+
+    hex_encode(sha256, 32, hex);
+    struct audit_query query = {
+        .actor = account, .action = PUBLISHED, .resource = arena_printf(a, "sha256:%s", hex), .limit = 1
+    };
+    audit_list(r, a, &query, &row, &count, &total);
+    return count && row->after ? json_object_get(json_in(a, json_loads(row->after, 0, NULL)), "origin")
+                               : NULL;
+}
+
+/* --- rules --- */
+
+static const char *family_of(struct txn *t, const char *rule)
+{
+    return arena_printf(txn_arena(t), "trust/%s", rule);
+}
+
+static void tokens_end(struct txn *t, const char *rule)
+{
+    check(!sql_do(
+        t,
+        "UPDATE token SET revoked_ms = ? WHERE user = (SELECT account FROM trust_rule WHERE name = ?) "
+        "AND family = ? AND revoked_ms IS NULL",
+        "iss", txn_now(t), rule, family_of(t, rule)));
+}
+
+static int64_t number_of(struct sql *q)
+{
+    int64_t number = sql_row(q) ? sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return number;
+}
+
+bool is_service_account(struct txn *t, const char *name)
+{
+    struct sql *q = sql_txn(t, "SELECT 1 FROM user WHERE name = ? AND provider = '" PROVIDER_SERVICE "'");
+
+    sql_bind(q, "s", name);
+    return number_of(q);
+}
+
+/* A tool that saves the same rule again must not end the tokens of running jobs. */
+enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name = arg_text(args, "name"), *account = arg_text(args, "account");
+    json_t *config = json_object_get(args, "config");
+    enum err e = schema_require(t, "trust_rule", why);
+
+    if (e)
+        return e;
+    if (!name || !account || !json_is_object(config))
+        return fail(why, ERR_BAD_REQUEST, "trust.put: bad arguments");
+    if (!is_service_account(t, account))
+        return fail(why, ERR_BAD_REQUEST, "'service_account': there is no service account '%.100s'", account);
+    const char *text = json_text(txn_arena(t), json_incref(config));
+    struct sql *q = sql_txn(t, "SELECT 1 + (account = ? AND config = ?) FROM trust_rule WHERE name = ?");
+    sql_bind(q, "sss", account, text, name);
+    enum { NEW, CHANGED, SAME } state = number_of(q);
+    if (state == NEW && number_of(sql_txn(t, "SELECT count(*) FROM trust_rule")) >= RULES_MOST)
+        return fail(why, ERR_BAD_REQUEST, "there are %d trust rules already; delete one first", RULES_MOST);
+    *ret_result = json_pack("{s:b}", "created", state == NEW);
+    if (state == SAME)
+        return OK;
+    tokens_end(t, name);
+    return sql_do(
+        t,
+        "INSERT INTO trust_rule (name, version, account, config, created_ms) VALUES (?1, ?2, ?3, ?4, ?5) "
+        "ON CONFLICT DO UPDATE SET version = ?2, account = ?3, config = ?4",
+        "sissi", name, counter_next(t, "trust_rule"), account, text, txn_now(t));
+}
+
+enum err op_trust_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name = json_get_text(args, "name");
+    enum err e = schema_require(t, "trust_rule", why);
+
+    if (e)
+        return e;
+    tokens_end(t, name);
+    check(!sql_do(t, "DELETE FROM trust_rule WHERE name = ?", "s", name));
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "Trust rule '%.100s' not found", name);
+}
+
+void trust_rules_forget(struct txn *t, const char *account)
+{
+    if (txn_has(t, "trust_rule"))
+        check(!sql_do(t, "DELETE FROM trust_rule WHERE account = ?", "s", account));
+}
+
+/* --- tokens --- */
+
+enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *rule = json_get_text(args, "rule"), *user = json_get_text(args, "user"),
+               *id = json_get_text(args, "id");
+    const char *family = family_of(t, rule);
+    enum err e = schema_require(t, "trust_rule", why);
+
+    if (e)
+        return e;
+    struct sql *q = sql_txn(
+        t, "SELECT 1 FROM trust_rule r JOIN user u ON u.name = r.account "
+           "WHERE r.name = ?1 AND r.version = ?2 AND u.name = ?3 AND u.enabled AND u.epoch_ms = ?4 "
+           "AND NOT EXISTS (SELECT 1 FROM token WHERE user = ?3 AND id = ?5 AND revoked_ms IS NOT NULL)");
+    sql_bind(q, "sisis", rule, arg_int(args, "version", 0), user, arg_int(args, "epoch_ms", -1), id);
+    if (!number_of(q))
+        return fail(why, ERR_UNAUTHORIZED,
+                    "the token was revoked, or its trust rule or service account has changed");
+    q = sql_txn(
+        t,
+        "SELECT count(*) FROM token WHERE user = ? AND family = ? AND revoked_ms IS NULL AND expires_ms > ?");
+    sql_bind(q, "ssi", user, family, txn_now(t));
+    if (number_of(q) >= JOB_TOKENS_MOST)
+        return fail(why, ERR_TOO_MANY, "jobs hold %d tokens of this trust rule already", JOB_TOKENS_MOST);
+    return sql_do(
+        t,
+        "INSERT OR IGNORE INTO token (user, id, type, label, family, created_ms, expires_ms, scope, origin) "
+        "VALUES (?, ?, 'api', ?, ?, ?, ?, ?, ?)",
+        "ssssiiss", user, id, rule, family, txn_now(t), arg_int(args, "expires_ms", 1),
+        json_get_text(args, "scope"), json_text(txn_arena(t), json_incref(json_object_get(args, "origin"))));
+}
+
+enum err op_trust_end(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    enum err e = schema_require(t, "trust_rule", why);
+
+    e = e ? e
+          : sql_do(t,
+                   "UPDATE token SET revoked_ms = ifnull(revoked_ms, ?) WHERE user = ? AND id = ? AND origin "
+                   "IS NOT NULL",
+                   "iss", txn_now(t), json_get_text(args, "user"), json_get_text(args, "id"));
+    return e || sql_changes(t) ? e
+                               : fail(why, ERR_FORBIDDEN, "only the token of a job can be given back here");
+}
+
+/* --- the audit log --- */
+
+static const char *rule_name(struct txn *t, const json_t *args)
+{
+    return arena_strdup(txn_arena(t), json_get_text(args, "name"));
+}
+
+static json_t *rule_state(struct txn *t, const json_t *args, bool after)
+{
+    json_t *state = NULL;
+
+    if (!txn_has(t, "trust_rule"))
+        return NULL;
+    struct sql *q =
+        sql_txn(t, "SELECT json_set(config, '$.service_account', account) FROM trust_rule WHERE name = ?");
+    sql_bind(q, "s", json_get_text(args, "name"));
+    if (sql_row(q))
+        state = json_loads(sql_str(q, 0, NULL), 0, NULL);
+    sql_end(q);
+    return state;
+}
+const struct audit_family audit_family_trust_rule = { rule_name, rule_state };
+
+static const char *job_name(struct txn *t, const json_t *args)
+{
+    return arena_strdup(txn_arena(t), json_get_text(args, "user"));
+}
+
+static json_t *job_state(struct txn *t, const json_t *args, bool after)
+{
+    return after ? json_pack("{s:s, s:s*, s:O*}", "id", json_get_text(args, "id"), "scope",
+                             arg_text(args, "scope"), "origin", json_object_get(args, "origin"))
+                 : NULL;
+}
+const struct audit_family audit_family_job_token = { job_name, job_state };
+
+/* The row is named after the bytes, so that it is found after a rename or a promotion too. */
+static void publication_note(struct txn *t, const struct audit_entry *change, const char *path,
+                             const json_t *file, json_t *origin)
+{
+    struct audit_entry row = *change;
+    const char *repo = arena_strndup(txn_arena(t), change->resource, strcspn(change->resource, "/"));
+
+    row.action = PUBLISHED;
+    row.resource = arena_printf(txn_arena(t), "sha256:%s", json_get_text(file, "sha256"));
+    row.before = NULL;
+    row.after = json_in(txn_arena(t),
+                        json_pack("{s:s, s:s, s:O}", "repository", repo, "path", path, "origin", origin));
+    audit_append(t, &row);
+}
+
+void trust_audit_publication(struct txn *t, const struct audit_entry *change, const char *token_id)
+{
+    const char *path, *slash = strchr(change->resource, '/');
+    json_t *origin = NULL, *file;
+
+    if (!txn_has(t, "trust_rule") || !slash)
+        return;
+    struct sql *q = sql_txn(t, "SELECT origin FROM token WHERE user = ? AND id = ? AND origin IS NOT NULL");
+    sql_bind(q, "ss", change->actor, token_id);
+    if (sql_row(q))
+        origin = json_in(txn_arena(t), json_loads(sql_str(q, 0, NULL), 0, NULL));
+    sql_end(q);
+    if (origin && arg_text(change->after, "sha256"))
+        publication_note(t, change, slash + 1, change->after, origin);
+    json_object_foreach (origin ? (json_t *)change->after : NULL, path, file)
+        if (json_is_object(file) && !json_equal(file, json_object_get(change->before, path)))
+            publication_note(t, change, path, file, origin);
+}
