@@ -170,7 +170,7 @@ export async function account(_, query, reader) {
       me.groups.length > 0 && facts([t('groups'), me.groups.join(', ')]),
       card(
           {title: t('tokens'), lead: t('about tokens'), actions: create},
-          tokenTable(tokens, '/auth/tokens', reader)),
+          tokenTable(tokens, '/auth/tokens', reader, '/auth/token/generate')),
       local &&
           grid(
               card(t('change password'), passwordForm(me.name, reader.reload)),

@@ -89,7 +89,7 @@ static void exchange_refuse(struct http_request *req, const char *code, const ch
     json_t *message = json_text_foreign(text, strlen(text));
 
     reply_done(req, 400,
-               json_pack("{s:i, s:s, s:O, s:o}", "code", 400, "error", code, "error_description", message,
+               json_pack("{s:i, s:s, s:O, s:o}", "status", 400, "error", code, "error_description", message,
                          "message", message));
 }
 

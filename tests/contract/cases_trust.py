@@ -36,11 +36,10 @@ def _(s):
 
 @case("PUT /service-accounts/:name", "201, 200, 400, 409, 412")
 def _(s):
-    path, person = f"/service-accounts/{account(s)}", s.name("person")
+    path, person = f"/service-accounts/{account(s)}", s.user()[0]
     s.expect(200, "PUT", path, {"description": "builds"}, "")
     s.expect(400, "PUT", path, {"password": "x"})
     s.expect(412, "PUT", path, {}, headers=ONLY_NEW)
-    s.expect(201, "PUT", f"/users/{person}", {})
     s.expect(409, "PUT", f"/service-accounts/{person}", {})
 
 

@@ -15,6 +15,7 @@ from oci import EMPTY, manifest, push_blob, push_manifest
 from pantera import PASSWORD, ROOT, Client, Cluster, Node, wait_until
 from pydist import Tools, wheel
 from test_cli import FAILED, Cli
+from test_console import use
 
 NUMBERS = itertools.count(2)
 WRITER = {"*": ["read", "write"]}
@@ -349,3 +350,13 @@ def test_uv_publishes_without_a_secret(tmp_path):
         assert JOB["sha"] in audit and "trust.publish" in audit and "trust.end" in audit
     finally:
         node.stop()
+
+
+@pytest.mark.long
+def test_the_console(site, nodes, tmp_path):
+    site.trust()
+    assert site.upload(site.issuer.token()) == 201
+    use("machines", nodes, tmp_path, issuer=site.issuer.url, published=site.name, workflow=JOB["workflow_ref"])
+    rule = site.admin.must("GET", "/trust-rules/release")
+    assert rule["claims"] == {"ref": ["refs/heads/main"], "repository_id": ["4711"]}
+    assert len(site.admin.must("GET", "/service-accounts/release/tokens")["tokens"]) == 2

@@ -32,11 +32,31 @@ function expiry({expired, expires_at: end}) {
 }
 
 /**
+ * Makes a token, and gives what the dialog shows next.
+ * @type {(maker: string, order: Json, reader: Reader) => Promise<Content[]>}
+ */
+async function madeToken(maker, order, reader) {
+  const {token} = await call('POST', maker, order);
+  const close = action(t('close'), () => {
+    document.querySelector('dialog')?.close();
+    return reader.reload();
+  });
+  return [h('p', null, t('shown once')), command(token), buttons(close)];
+}
+
+/** @type {(id: string, maker: string, reader: Reader) => void} */
+const replaceToken = (id, maker, reader) => formDialog(
+    t('token.replace'),
+    [{name: 'overlap', type: 'duration', label: t('token.overlap'), required: true, default: '24h'}],
+    (/** @type {Json} */ value) => madeToken(maker, {...value, replaces: id}, reader), t('token.replace'));
+
+/**
  * @param {Json[]} tokens
  * @param {string|null} path where the API revokes them; null if the reader may not
  * @param {Reader} reader
+ * @param {string|null} maker where the API makes a token that replaces one; null if the reader may not
  */
-export function tokenTable(tokens, path, reader) {
+export function tokenTable(tokens, path, reader, maker = null) {
   if (!tokens.length) return emptyState({icon: 'key', title: t('none.tokens')});
   /** @type {import('../../ui/table.js').Column[]} */
   const columns = [
@@ -62,9 +82,16 @@ export function tokenTable(tokens, path, reader) {
       title: t('revoke'),
       unlabelled: true,
       numeric: true,
-      cell: ({id, label}) => path &&
-          carefully(t('revoke'), t('ask.revoke', {name: label}), () => reader.send('DELETE', `${path}/${id}`),
-                    {kind: 'quiet', name: `${t('revoke')}: ${label}`}),
+      cell: ({id, label, limited}) =>
+          [maker && limited !== undefined &&
+               action(
+                   t('token.replace'), () => replaceToken(id, maker, reader),
+                   {kind: 'quiet', name: `${t('token.replace')}: ${label}`}),
+           path &&
+               carefully(
+                   t('revoke'), t('ask.revoke', {name: label}), () => reader.send('DELETE', `${path}/${id}`),
+                   {kind: 'quiet', name: `${t('revoke')}: ${label}`}),
+  ],
     },
   ];
   return sortableTable({label: t('token.list'), columns, items: tokens});
@@ -131,12 +158,8 @@ function scopePicker(repositories, reader) {
 }
 
 /** @param {Reader} reader */
-export async function newToken(reader) {
+export async function newToken(reader, maker = '/auth/token/generate') {
   const repositories = Object.keys(reader.me.repositories).length ? await allRepositories() : [];
-  const close = action(t('close'), () => {
-    document.querySelector('dialog')?.close();
-    return reader.reload();
-  });
   formDialog(
       t('new token'),
       [
@@ -144,8 +167,5 @@ export async function newToken(reader) {
         {name: 'expiry_days', type: 'number', required: true, default: 30},
         {name: 'repositories', label: t('token.scope'), widget: () => scopePicker(repositories, reader)},
       ],
-      async (/** @type {Json} */ value) => {
-        const {token} = await call('POST', '/auth/token/generate', value);
-        return [h('p', null, t('shown once')), command(token), buttons(close)];
-      });
+      (/** @type {Json} */ value) => madeToken(maker, value, reader));
 }

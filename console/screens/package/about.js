@@ -35,6 +35,8 @@ export function aboutCard(repository, about, version) {
         facts(
             [t('package.license'), version.license], [t('size'), version.size && size(version.size) || null],
             [t('package.published'), time(version.published)], [t('package.publisher'), version.by],
+            [t('origin.repository'), version.origin && (version.origin.repository ?? version.origin.subject)],
+            [t('origin.commit'), version.origin?.commit], [t('origin.workflow'), version.origin?.workflow],
             [t('package.downloads'), version.downloads > 0 && number(version.downloads)],
             [
               t('package.repository'),

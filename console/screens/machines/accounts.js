@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// Service accounts: the list, and one account with its roles and tokens.
+import {call, create, get} from '../../api.js';
+import {action, carefully, endless, menuTabs, row, screen, tag} from '../../components.js';
+import {h} from '../../dom.js';
+import {form, formDialog} from '../../form.js';
+import {t} from '../../texts.js';
+import {card, emptyState} from '../../ui/parts.js';
+import {avatar, roleNames} from '../access/links.js';
+import {newToken, tokenTable} from '../account/tokens.js';
+
+const USERS = 'api_user_permissions';
+
+/** @param {string} name */
+const pathOf = (name) => `/service-accounts/${encodeURIComponent(name)}`;
+
+/** @type {(reader: Reader, own?: string[]) => Promise<Field[]>} */
+const fieldsFor = async (reader, own = []) =>
+    [{name: 'description', type: 'text', label: t('machine.description')},
+     {
+       name: 'roles',
+       type: 'checks',
+       label: t('machine.roles'),
+       values: [...new Set([...await roleNames(reader), ...own])]
+     },
+];
+
+/** @param {Reader} reader */
+const newAccount = async (reader) => formDialog(
+    t('machine.new'), [{name: 'name', type: 'text', required: true}, ...await fieldsFor(reader)],
+    async (/** @type {Json} */ value) => {
+      await create(pathOf(value.name), value);
+      await reader.go(`/console${pathOf(value.name)}`);
+    });
+
+/** @param {Json} account */
+const accountRow = ({name, description, roles, enabled}) =>
+    row(avatar(name),
+        h('span', {class: 'stack grow'},
+          h('span', {class: 'chips'}, h('a', {class: 'plain', href: `/console${pathOf(name)}`}, name),
+            !enabled && tag(t('locked'), 'bad')),
+          description && h('small', null, description)),
+        h('span', {class: 'chips'}, roles.map((/** @type {string} */ role) => tag(role))));
+
+/** @type {ScreenMaker} */
+export async function all(parts, query, reader) {
+  const empty = emptyState({icon: 'key', title: t('machine.none'), text: t('machine.about')});
+  const list = endless(
+      (/** @type {Json} */ last, /** @type {number} */ page) =>
+          get(`/service-accounts?size=100&page=${page}`),
+      accountRow, empty);
+  await list.first;
+  const actions =
+      reader.may(USERS, 'create') && action(t('machine.new'), () => newAccount(reader), {kind: 'first'});
+  return screen(
+      {title: t('machine.accounts'), actions}, menuTabs('people', reader), card(null, list.element));
+}
+
+/** @type {ScreenMaker} */
+export async function one([name], query, reader) {
+  const path = pathOf(name);
+  const [account, {tokens}] = await Promise.all([get(path), get(`${path}/tokens`)]);
+  const changes = reader.may(USERS, 'update');
+  async function remove() {
+    await call('DELETE', path);
+    await reader.go('/console/service-accounts');
+  }
+  const actions = [
+    reader.may(USERS, 'enable') && changes &&
+        action(
+            t(account.enabled ? 'disable' : 'enable'),
+            () => reader.send('PUT', path, {enabled: !account.enabled})),
+    reader.may(USERS, 'delete') && carefully(t('delete'), t('machine.delete?', {name}), remove),
+  ];
+  const add = changes && account.enabled &&
+      action(t('new token'), () => newToken(reader, `${path}/tokens`), {kind: 'first'});
+  const settings = changes ?
+      form({
+        fields: await fieldsFor(reader, account.roles),
+        value: account,
+        submit: (value) => reader.send('PUT', path, {description: '', ...value})
+      }) :
+      h('p', {class: 'chips'}, account.roles.map((/** @type {string} */ role) => tag(role)));
+  return screen(
+      {
+        title: name,
+        above: [[t('machine.accounts'), '/console/service-accounts']],
+        beside: !account.enabled && tag(t('locked'), 'bad'),
+        lead: account.description,
+        actions
+      },
+      card(
+          {title: t('token.list'), actions: add},
+          tokenTable(tokens, changes ? `${path}/tokens` : null, reader, changes ? `${path}/tokens` : null)),
+      card(t('machine.settings'), settings));
+}
