@@ -138,8 +138,8 @@ struct identity *identity_get(struct auth *a, const char *name); /* a new refere
 void identity_unref(struct identity *i);
 bool identity_stands(const struct identity *i); /* still up to date */
 
-/* A service account as if it had signed in, to make its tokens. Valid until the request ends. NOT_FOUND: there
- * is no such account, or it is disabled. */
+/* A service account as if it had signed in, to make its tokens. Valid until the request ends. NOT_FOUND:
+ * there is no such account, or it is disabled. */
 enum err service_principal(struct http_request *req, const char *name, struct principal *ret,
                            struct why *why);
 

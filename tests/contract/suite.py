@@ -231,7 +231,8 @@ class Suite:
                 assert e["code"] == r.status, where
             else:
                 fits(e, ERROR)
-                assert e["status"] == r.status and re.match(r"^[A-Z_]+$", e["error"]), where
+                words = r"^[a-z_]+$" if "error_description" in e else r"^[A-Z_]+$"  # OAuth's, or ours
+                assert e["status"] == r.status and re.match(words, e["error"]), where
         return r
 
     def expect(self, status, method, path, value=None, shape=None, **kw):

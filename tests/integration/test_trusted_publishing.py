@@ -356,7 +356,8 @@ def test_uv_publishes_without_a_secret(tmp_path):
 def test_the_console(site, nodes, tmp_path):
     site.trust()
     assert site.upload(site.issuer.token()) == 201
-    use("machines", nodes, tmp_path, issuer=site.issuer.url, published=site.name, workflow=JOB["workflow_ref"])
+    order = {"issuer": site.issuer.url, "published": site.name, "workflow": JOB["workflow_ref"]}
+    use("machines", nodes, tmp_path, **order)
     rule = site.admin.must("GET", "/trust-rules/release")
     assert rule["claims"] == {"ref": ["refs/heads/main"], "repository_id": ["4711"]}
     assert len(site.admin.must("GET", "/service-accounts/release/tokens")["tokens"]) == 2

@@ -9,7 +9,7 @@
 #include "src/auth/oidc/oidc.h"
 
 /* --- exchange.c --- */
-/* Ends auth_guard for a token that is not one of ours. False: it names no issuer, and nothing has happened. */
+/* Ends auth_guard for a token that is not one of ours. False: it names no issuer; nothing has happened. */
 bool trust_guard(struct http_request *req, const char *token, enum permission need, auth_guard_cb *done,
                  void *arg);
 
