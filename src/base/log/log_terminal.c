@@ -4,7 +4,7 @@
  *     14:03:07 warn  upstream: connection refused  remote=mirror
  *
  * It runs on the thread that writes the log, so callers pay nothing for it. */
-#include "src/base/log_terminal.h"
+#include "src/base/log/log_terminal.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "pantera/base/log.h"
-#include "src/base/log_terminal.h"
+#include "src/base/log/log_terminal.h"
 
 enum {
     QUEUE_BYTES = 1 << 20,
