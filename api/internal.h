@@ -50,6 +50,8 @@ bool console_redirect(struct http_request *req);
 
 /* --- repository_port.c: handles req->target as that port does, for the signed-in caller (explain.c) --- */
 void api_repository_rehearse(struct http_request *req);
+/* `whole`: a path without its leading slash. */
+const char *without_global_prefix(struct http_request *req, const char *whole);
 /* --- events.c --- */
 /* Answers with a stream of events. `greeting`: further lines of its first message, or "". */
 void events_stream(struct http_request *req, const char *greeting);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/dialects/stand_in/stand_in.h"
 #include "api/internal.h"
 #include "api/settings.h"
 #include "pantera/auth/component.h"
@@ -90,13 +91,19 @@ void api_repository_error(struct http_request *req, struct reply_error *e)
     (format ? format->error : reply_error_text)(req, e);
 }
 
-/* Removes the global prefix, if there is one. */
-static const char *unprefixed(struct http_request *req, const char *whole)
+const char *without_global_prefix(struct http_request *req, const char *whole)
 {
     size_t first = strcspn(whole, "/");
     if (is_prefix(req, whole, first))
         whole += whole[first] ? first + 1 : first;
     return whole;
+}
+
+/* Removes the global prefix, and what a dialect puts before a repository's name. */
+static const char *unprefixed(struct http_request *req, const char *whole)
+{
+    const char *rest = stand_in_address(req, whole);
+    return rest ? rest : without_global_prefix(req, whole);
 }
 
 /* The part of the request target before `path`. `path` may have been decoded, so this counts
@@ -195,7 +202,7 @@ static void to_repository(struct http_request *req, const char *whole)
     /* Never up to the slash behind the repository's name: a proxy in front of this server must see the
      * same repository. */
     if (!slash_refused(req, format->encoded_slashes ? strlen(req->base) + strlen("%2F") : SIZE_MAX))
-        format_serve(req, format, repo, path);
+        stand_in_serve(req, repo, path);
 }
 
 /* See auth_guard_cb. `arg`: the path without its leading slash. */
@@ -320,6 +327,8 @@ static void entered(struct http_request *req)
     struct component_path *component = arena_alloc(&req->arena, sizeof *component);
     char *path;
     settings_apply(worker_of(req));
+    if (stand_in_enter(req))
+        return;
     /* Which repositories accept encoded slashes is only looked up after signing in. */
     enum err e = path_decode(&req->arena, req->target, strlen(req->target), &path, &why);
     if (e)

@@ -78,6 +78,7 @@ struct config {
     uint64_t dashboard_interval_ms; /* default 10 s */
     /* meta.dialects */
     struct config_dialect packyard, denia, panguard;
+    bool nexus, artifactory;       /* their addresses answer on the repository port */
     const char *registration_role; /* of users who register themselves; NULL: nobody can */
     /* meta.mail; NULL: not set */
     const char *mail_url, *mail_from, *mail_user, *mail_password;

@@ -133,7 +133,7 @@ static void answer(struct http_request *req, const struct upload *u)
 {
     const struct contents *c = u->format;
 
-    http_set_header(req, "Location", arena_printf(&req->arena, "/%s/%s", u->repo, c->chart));
+    http_set_header(req, "Location", arena_printf(&req->arena, "%s/%s", req->base, c->chart));
     reply_done(req, 201, json_pack("{s:b}", "saved", 1));
 }
 

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Dialects of the repository port, with which Pantera stands in for another repository manager.
+ * What:     such a dialect owns some beginnings of paths, also after a global prefix. A path of the dialect
+ *           is either the address of a repository, which the repository's format answers, or a route of the
+ *           other system's API.
+ * Not here: permissions and the rules of repositories. The formats and the operations decide as always.
+ * Paths:    without a leading slash.
+ * Threads:  the worker's loop. */
+#ifndef API_STAND_IN_H
+#define API_STAND_IN_H
+
+#include "api/dialects/dialect.h"
+#include "pantera/registry.h"
+
+struct stand_in {
+    const char *name;
+    size_t enabled;           /* where struct config has its switch */
+    const char *const *roots; /* the beginnings of its paths, each with a slash; the list ends with NULL */
+    /* Returns the part of `path` that begins with a repository's name. NULL: the path belongs to the API. */
+    const char *(*address)(const char *path);
+    /* Answers an authenticated request for an address. `path` follows the repository's name. */
+    void (*serve)(struct http_request *req, const struct repo *repo, const char *path);
+};
+extern const struct stand_in stand_in_nexus, stand_in_artifactory;
+
+/* --- for the repository port: stand_in.c --- */
+
+/* The first step of a request. True: the request is for the API of a dialect, which answers it. */
+bool stand_in_enter(struct http_request *req);
+/* As stand_in.address of the dialect that owns `whole`. NULL also if no dialect does. */
+const char *stand_in_address(struct http_request *req, const char *whole);
+/* Passes a request to the repository's format, through the dialect that owns its path, if there is one. */
+void stand_in_serve(struct http_request *req, const struct repo *repo, const char *path);
+
+/* Returns what follows `start` in `text`, or NULL if `text` begins differently. */
+const char *after_start(const char *text, const char *start);
+
+/* --- for the dialects: layouts.c --- */
+
+/* Our path for the file or index that Nexus or Artifactory has at `path`; `path` itself if they agree. */
+const char *layout_translate(struct http_request *req, const struct repo *repo, const char *path);
+/* Lets the format answer for that path. A stored file also answers at the path that lists show. */
+void layout_serve(struct http_request *req, const struct repo *repo, const char *path);
+
+#endif
