@@ -221,6 +221,7 @@ static bool naive(const struct search_node *n, const struct row *r, const struct
     case SEARCH_VERSION: return holds(r->version, n->text, false);
     case SEARCH_REPO: return strcmp(repo->name, n->text) == 0;
     case SEARCH_TYPE: return type_is(repo->type, n->text);
+    case SEARCH_PROPERTY: return false; /* these rows have no properties */
     case SEARCH_ANY: break;
     }
     return holds(r->name, n->text, false) || holds(r->version, n->text, false) ||
