@@ -59,6 +59,57 @@ int cli_file_delete(struct cli *cli, int argc, char **argv)
                   json_pack("{s:s}", "path", argv[1]));
 }
 
+/* Takes `order`, which is NULL if a word was not valid text. */
+static int copy_send(struct cli *cli, const char *repository, json_t *order, bool move)
+{
+    int code = CLI_OK;
+
+    if (!order) {
+        cli_say("names and paths must be UTF-8");
+        return CLI_USAGE;
+    }
+    json_object_set_new(order, "move", json_boolean(move));
+    json_object_set_new(order, "dry_run", json_boolean(cli_option(cli, "dry-run")));
+    json_t *result = cli_must(cli, "POST", path_of(cli, repository, "/copy", ""), order, &code);
+    return code ? code
+                : cli_show(
+                      cli, json_pack("[o]", result),
+                      (const char *const[]){ "FILES:files", "BYTES:bytes", "TRANSFERRED:transferred", NULL });
+}
+
+static json_t *version_order(struct cli *cli, char **argv)
+{
+    return json_pack("{s:s, s:s, s:s, s:s?, s:s?}", "package", argv[1], "version", argv[2], "to", argv[3],
+                     "to_package", cli_option(cli, "to-package"), "to_version",
+                     cli_option(cli, "to-version"));
+}
+
+static json_t *path_order(int argc, char **argv)
+{
+    return json_pack("{s:s, s:s, s:s?}", "path", argv[1], "to", argv[2], "to_path",
+                     argc > 3 ? argv[3] : NULL);
+}
+
+int cli_package_copy(struct cli *cli, int argc, char **argv)
+{
+    return copy_send(cli, argv[0], version_order(cli, argv), false);
+}
+
+int cli_package_move(struct cli *cli, int argc, char **argv)
+{
+    return copy_send(cli, argv[0], version_order(cli, argv), true);
+}
+
+int cli_file_copy(struct cli *cli, int argc, char **argv)
+{
+    return copy_send(cli, argv[0], path_order(argc, argv), false);
+}
+
+int cli_file_move(struct cli *cli, int argc, char **argv)
+{
+    return copy_send(cli, argv[0], path_order(argc, argv), true);
+}
+
 static int properties_show(struct cli *cli, const char *path)
 {
     int code = CLI_OK;

@@ -3,7 +3,7 @@
  * files, so that no index ever names a missing file. */
 #include <string.h>
 
-#include "pantera/packages/package.h"
+#include "pantera/packages/package_restore.h"
 
 enum { DELETED_AT_ONCE = COMMIT_ITEMS / 2 };
 
@@ -111,8 +111,7 @@ static enum err remove_change(struct upload *u, const char *data, size_t size, s
     return e;
 }
 
-static const struct package_document remove_document = { "application/x-ndjson", RELEASES_LIMIT,
-                                                         remove_change };
+const struct package_document releases_removal = { "application/x-ndjson", RELEASES_LIMIT, remove_change };
 
 /* The package whose files include `path`; NULL: there is none. */
 static const char *package_at(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
@@ -248,7 +247,7 @@ void package_remove(struct http_request *req, const struct repo *repo, const cha
     const char *package = package_at(worker_of(req)->registry, a, repo, path);
     if (package) {
         package_remove_from(req, repo, &(struct package_removal){ path, tree }, releases_path(a, package),
-                            &remove_document, done);
+                            &releases_removal, done);
     } else if (tree) {
         package_remove_folder(req, repo, path, arena_printf(a, ".packages/%s", path), done);
     } else {

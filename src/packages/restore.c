@@ -102,7 +102,7 @@ static enum err restore_change(struct upload *u, const char *data, size_t size, 
 }
 
 const struct package_restore_kind releases_restore = {
-    releases_path, { "application/x-ndjson", RELEASES_LIMIT, restore_change }
+    releases_path, { "application/x-ndjson", RELEASES_LIMIT, restore_change }, &releases_removal
 };
 
 static void release_restore(void *arg)
@@ -124,8 +124,8 @@ static void restore_commit(struct restore *r)
     *a = (struct answer){ arena_strdup(&req->arena, r->path), r->repo, { r->file_count, false }, r->done };
     req->context = a;
     struct upload *u = package_change(req, repo, on_committed);
-    r->restoring =
-        (struct package_restoring){ r->package, r->before.data, r->before.length, r->files, r->file_count };
+    r->restoring = (struct package_restoring){ r->package, r->before.data, r->before.length,
+                                               r->files,   r->file_count,  NULL };
     u->format = &r->restoring;
     arena_on_release(&u->arena, release_restore, r); /* the change may outlive the request */
     for (unsigned i = 0; i < r->file_count; i++)

@@ -23,3 +23,11 @@ def _(s):
     s.expect(200, "PATCH", f"{path}?path=a", body, {"files": int})
     s.expect(400, "PATCH", f"{path}?path=a", {})
     s.expect(404, "PATCH", f"{path}?path=b", body)
+
+
+@case("POST /repositories/:name/copy", "200, 400, 404")
+def _(s):
+    path, body = f"/repositories/{stored(s)}/copy", {"to": s.repo(), "path": "a", "move": True}
+    s.expect(200, "POST", path, body, {"files": int, "bytes": int, "transferred": int})
+    s.expect(404, "POST", path, body)
+    s.expect(400, "POST", path, {"path": "a"})

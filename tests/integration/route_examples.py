@@ -507,6 +507,7 @@ EXAMPLES = {
     "restore_files_post": lambda s: Example({"path": s.deleted_file}),
     "read_only_put": read_only,
     "artifacts_get": FILE,
+    "copy_post": lambda s: Example({"to": s.repo, "path": "dir/f", "to_path": "copy"}),
     "properties_show": FILE,
     "properties_patch": Example({"set": {"team": ["sales"]}}, FILE.query),
     "artifacts_put": Example(b"new", "path=new"),

@@ -14,6 +14,7 @@ struct package_restoring {
     size_t before_size;
     const char *const *files; /* the paths that come back */
     unsigned file_count;
+    const char *copied_version; /* if `before` is of another repository (copy.h); else NULL */
 };
 bool package_restores(const struct package_restoring *r, const char *path); /* it is one of `files` */
 
@@ -23,8 +24,10 @@ struct package_restore_kind {
     /* `change` finds the package_restoring in u->format. It copies the entries of the files, and calls
      * upload_restore for the files that accompany them. It must not change an entry or a tag that exists. */
     struct package_document document;
+    const struct package_document *removal; /* as for package_remove_from; a move needs it */
 };
 extern const struct package_restore_kind releases_restore; /* for the list of releases */
+extern const struct package_document releases_removal;
 
 /* As upload_delete, but gives a deleted file its row back. The file must still be kept. */
 void upload_restore(struct upload *u, const char *path);

@@ -163,4 +163,5 @@ const struct format conan_format = {
     .retention = &conan_retention,
     .account_routes = account_routes,
     .remove = package_remove,
+    .copy = conan_copy,
 };

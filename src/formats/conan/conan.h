@@ -65,4 +65,7 @@ extern const struct publish conan_manifest_publish, conan_info_publish; /* the t
 void conan_upload(struct http_request *req, const struct repo *repo, const char *path,
                   const struct conan_path *p);
 
+struct copy_plan;
+enum err conan_copy(struct copy_plan *plan, struct why *why); /* copy.c */
+
 #endif

@@ -305,6 +305,7 @@ const struct format docker_format = {
     .account_routes = account_routes,
     .fields = docker_fields,
     .remove = oci_remove,
+    .copy = oci_copy,
     .sweep = oci_sweep,
     .restored = oci_restored,
     .needs = oci_needs,

@@ -199,4 +199,7 @@ void oci_challenge(struct http_request *req);
  * scope does not include it. */
 void oci_narrow(struct http_request *req, const char *name, enum oci_action action);
 
+struct copy_plan;
+enum err oci_copy(struct copy_plan *plan, struct why *why); /* image/copy.c */
+
 #endif

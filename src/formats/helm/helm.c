@@ -149,6 +149,7 @@ const struct format helm_format = {
     .handle = helm_handle,
     .fields = helm_fields,
     .remove = helm_remove,
+    .copy = helm_copy,
     .importable = helm_importable,
     .import = helm_import,
     .import_places = true,

@@ -33,4 +33,7 @@ const struct document *helm_oci_index(struct arena *a, const char *index_url, co
 enum err helm_oci_locate(const struct document_source *manifest, const struct file_want *want,
                          struct arena *a, struct file_facts *ret, struct why *why);
 
+struct copy_plan;
+enum err helm_copy(struct copy_plan *plan, struct why *why); /* hosted.c */
+
 #endif

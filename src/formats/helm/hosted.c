@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/copy.h"
 #include "pantera/registry/write_policy.h"
 #include "src/formats/helm/helm.h"
 
@@ -183,12 +184,12 @@ static enum err path_remove(struct upload *u, const char *data, size_t size, str
     return e;
 }
 
+static const struct package_document path_removal = { "application/json", HELM_INDEX_LIMIT, path_remove };
+
 void helm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                  registry_done_cb *done)
 {
-    static const struct package_document index_remove = { "application/json", HELM_INDEX_LIMIT, path_remove };
-
-    package_remove_from(req, repo, &(struct package_removal){ path, tree }, HELM_INDEX, &index_remove, done);
+    package_remove_from(req, repo, &(struct package_removal){ path, tree }, HELM_INDEX, &path_removal, done);
 }
 
 static enum err name_remove(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
@@ -233,6 +234,44 @@ void helm_charts_delete(struct http_request *req, const struct repo *repo, const
     u->format = arena_strdup(&u->arena, name);
     u->document = HELM_INDEX;
     package_change_run(u, &index_remove);
+}
+
+/* --- copies from another repository --- */
+
+static enum err entry_copy(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
+{
+    const struct package_restoring *r = u->format;
+    json_t *index = NULL, *source = NULL, *entry = NULL;
+    enum err e = helm_index_read(data, size, &index, why);
+
+    if (!e)
+        e = helm_index_read(r->before, r->before_size, &source, why);
+    if (!e && !(entry = helm_index_find(source, r->package, r->copied_version)))
+        e = fail(why, ERR_NOT_FOUND, "the index has no chart %.100s %.60s", r->package, r->copied_version);
+    if (!e) {
+        helm_index_put(index, json_incref(entry));
+        helm_index_sort(index);
+        e = helm_index_write(index, ret);
+    }
+    json_decref(source);
+    json_decref(index);
+    return e;
+}
+
+enum err helm_copy(struct copy_plan *plan, struct why *why)
+{
+    static const struct package_restore_kind index = {
+        .document = { "application/json", HELM_INDEX_LIMIT, entry_copy }, .removal = &path_removal
+    };
+    const char *chart = helm_chart_path(plan->arena, plan->order.package, plan->order.version);
+
+    copy_add(plan,
+             &(struct copy_item){ .path = arena_printf(plan->arena, "%s.prov", chart), .optional = true });
+    for (unsigned i = 0; i < plan->count; i++)
+        plan->items[i]->rule =
+            write_policy_redeploys(json_object_get(plan->to->config, "repo")) ? FILE_REPLACE : FILE_FINAL;
+    copy_add(plan, &(struct copy_item){ .path = HELM_INDEX, .document = &index });
+    return OK;
 }
 
 /* --- GET api/charts[/NAME[/VERSION]]: a part of the index --- */

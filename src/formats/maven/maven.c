@@ -164,7 +164,7 @@ static int any_version_compare(const char *left, const char *right)
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
     .rules.notation = &maven_notation, .clients = &maven_clients, .retention = &maven_retention,             \
-    .rules.changes_by_design = changes_by_design
+    .rules.changes_by_design = changes_by_design, .copy = maven_copy
 
 const struct format maven_format = { .name = "maven", MAVEN_LAYOUT };
 /* The name that Gradle's users expect. */

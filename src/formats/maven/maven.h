@@ -10,6 +10,8 @@
 
 /* --- upload.c --- */
 const struct publish *maven_publish(const struct maven_path *p);
+/* True if the path belongs to a release and this repository does not allow redeploys. */
+bool maven_is_final(const json_t *config, const struct maven_path *p);
 /* Checks a path for an upload. `config`: of the repository `repo`. BAD_REQUEST, URI_TOO_LONG; CONFLICT: the
  * repository's settings forbid it. */
 enum err maven_judge(const json_t *config, const char *repo, const char *path, const struct maven_path *p,
@@ -42,5 +44,8 @@ bool maven_owns(struct registry *r, struct arena *a, const struct repo *repo, co
 /* The path of the document about a group's plugins. */
 const char *maven_plugins_path(struct arena *a, const char *folder);
 #define MAVEN_METADATA_LIMIT MIB(8)
+
+struct copy_plan;
+enum err maven_copy(struct copy_plan *plan, struct why *why); /* copy.c */
 
 #endif

@@ -38,8 +38,7 @@ static bool is_word(const json_t *config, const char *key, const char *word)
 
 /* --- rules --- */
 
-/* True if the path belongs to a release and this repository does not allow redeploys. */
-static bool is_final(const json_t *config, const struct maven_path *p)
+bool maven_is_final(const json_t *config, const struct maven_path *p)
 {
     return p->release && !maven_version_is_snapshot(p->release) && !write_policy_redeploys(config);
 }
@@ -92,7 +91,7 @@ static enum err file_inspect(struct upload *u, int fd, struct why *why)
     upload_put(u, &(struct upload_file){
                       .path = u->path,
                       .content_type = typed ? u->content_type : NULL,
-                      .rule = is_final(u->config, &c->path) ? FILE_FINAL : FILE_REPLACE,
+                      .rule = maven_is_final(u->config, &c->path) ? FILE_FINAL : FILE_REPLACE,
                       .reason = arena_printf(
                           &u->arena, "repository '%.50s' does not allow redeploying a release", u->repo),
                   });
@@ -184,7 +183,7 @@ static enum err checksum_compare(struct upload *u, struct worker *w, const struc
         u->already = c->wrong = true;
         return OK;
     }
-    if (u->imported || is_final(u->config, p) || stat.modified_ms + AFTER_MS > clock_wall_ms())
+    if (u->imported || maven_is_final(u->config, p) || stat.modified_ms + AFTER_MS > clock_wall_ms())
         return fail(why, ERR_CONFLICT, "checksum mismatch: '%.100s' has %s %.64s, not %.64s", p->file,
                     maven_suffix(p->checksum) + 1, hex, c->hex);
     upload_expect(u, p->file, true, stat.digests.sha256); /* of a file that will replace this one */

@@ -246,15 +246,16 @@ static enum err remove_change(struct upload *u, const char *data, size_t size, s
     return change(u, data, size, ret, why, edit_remove);
 }
 
+const struct package_document npm_removal = { "application/json", NPM_DOCUMENT_LIMIT, remove_change };
+
 void npm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                 registry_done_cb *done)
 {
-    static const struct package_document kind = { "application/json", NPM_DOCUMENT_LIMIT, remove_change };
     struct arena *a = &req->arena;
 
     if (tree && *path == '@' && !strchr(path, '/')) /* a scope */
         package_remove_folder(req, repo, path, arena_printf(a, ".npm/%s", path), done);
     else
         package_remove_from(req, repo, &(struct package_removal){ path, tree },
-                            npm_document_path(a, package_of(a, path)), &kind, done);
+                            npm_document_path(a, package_of(a, path)), &npm_removal, done);
 }

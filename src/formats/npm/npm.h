@@ -34,6 +34,7 @@ void npm_replace(struct upload *u, const char *revision, json_t *body);
 void npm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                 registry_done_cb *done);
 
+extern const struct package_document npm_removal;
 extern const struct package_restore_kind npm_restore; /* restore.c */
 
 /* --- publish.c --- */

@@ -62,4 +62,5 @@ static enum err restore_change(struct upload *u, const char *data, size_t size, 
 }
 
 const struct package_restore_kind pypi_restore = { pypi_document_path,
-                                                   { "application/json", PROJECT_BYTES, restore_change } };
+                                                   { "application/json", PROJECT_BYTES, restore_change },
+                                                   &project_remove };

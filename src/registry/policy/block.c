@@ -8,6 +8,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/notation.h"
 #include "pantera/meta/policy/block.h"
+#include "pantera/registry/copy.h"
 #include "src/registry/policy/policy_view.h"
 
 /* --- digests and upstreams --- */
@@ -133,4 +134,18 @@ enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_en
     enum err err = judge(r, repo, e, hex, why, ret_until_ms);
     e->allowed_stamp = err ? 0 : stamp;
     return err;
+}
+
+enum err registry_copy_allowed(struct registry *r, const struct repo *from, const char *path,
+                               const struct repo *to, struct why *why)
+{
+    struct warm_entry *e;
+    int64_t until_ms;
+    char hex[65];
+
+    if (entry_get(r, from->id, path, &e))
+        return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
+    hex_encode(e->row.digests.sha256, 32, hex);
+    enum err err = entry_judge(r, from, e, why, &until_ms);
+    return err ? err : judge(r, to, e, hex, why, &until_ms);
 }

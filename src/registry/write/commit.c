@@ -6,6 +6,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/copy.h"
 #include "pantera/registry/mend.h"
 #include "pantera/registry/restore.h"
 #include "pantera/registry/session.h"
@@ -87,7 +88,7 @@ static void commit_what(struct commit *c, json_t *item, const struct commit_what
         json_object_set_new(item, "if_absent", json_true());
 }
 
-void commit_put(struct commit *c, const char *path, struct stage *s, const struct commit_what *what)
+static void commit_hold(struct commit *c, struct stage *s)
 {
     check(s->state == STAGE_READY);
     if (c->stage_count == c->stage_capacity) {
@@ -96,6 +97,11 @@ void commit_put(struct commit *c, const char *path, struct stage *s, const struc
         check(c->stages != NULL);
     }
     c->stages[c->stage_count++] = s;
+}
+
+void commit_put(struct commit *c, const char *path, struct stage *s, const struct commit_what *what)
+{
+    commit_hold(c, s);
     commit_what(c, commit_add(c, stage_args(s, path, NULL), "put"), what);
 }
 
@@ -111,6 +117,27 @@ void commit_link(struct commit *c, const char *path, const struct repo *from, co
                                      "from_path", from_path, "sha256", hex),
                            "link"),
                 what);
+}
+
+void commit_inherit(struct commit *c, const char *path, const struct repo *from,
+                    const struct stored_file *original)
+{
+    char hex[65];
+
+    hex_encode(original->digests.sha256, 32, hex);
+    commit_add(c,
+               json_pack("{s:s, s:I, s:s, s:s, s:b}", "path", path, "from_repo", (json_int_t)from->id,
+                         "from_path", original->path, "if_sha256", hex, "hidden", 1),
+               "inherit");
+}
+
+void commit_join(struct commit *c, struct commit *other)
+{
+    for (unsigned i = 0; i < other->stage_count; i++)
+        commit_hold(c, other->stages[i]);
+    c->bad |= other->bad;
+    commit_add(c, json_pack("{s:O}", "commit", other->args), "join");
+    commit_free(other);
 }
 
 void commit_delete(struct commit *c, const char *path, const char *if_sha256, bool may_miss)

@@ -9,6 +9,7 @@
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/search.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
 /* --- artifact.put --- */
@@ -440,6 +441,43 @@ static enum err item_put(struct txn *t, const json_t *args, const json_t *item, 
     return e;
 }
 
+/* A path that has the bytes of its original gets the original's properties. If this commit has written the
+ * row, it also gets the publisher and the date, which the indexes repeat. */
+static enum err item_inherit(struct txn *t, const json_t *item, const struct put *p, struct why *why)
+{
+    struct put original = *p;
+    struct current from, to;
+    enum err e;
+
+    original.repo_id = arg_int(item, "from_repo", 0);
+    if (!(original.path = arg_text(item, "from_path")) || !p->if_sha256)
+        return fail(why, ERR_BAD_REQUEST, "artifact.commit: bad original");
+    current_get(t, &original, &from);
+    current_get(t, p, &to);
+    if ((e = conditions_check(&original, &from, why)) || !to.exists ||
+        memcmp(from.sha256, to.sha256, 32) != 0)
+        return e;
+    properties_copy(t, original.repo_id, original.path, p->repo_id, p->path);
+    return sql_do(t,
+                  "UPDATE artifact SET (owner, created_ms) = (SELECT owner, created_ms FROM artifact "
+                  "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
+                  "isisi", original.repo_id, original.path, p->repo_id, p->path, txn_now(t));
+}
+
+/* Runs a commit that only takes files from its repository, so no quota applies. */
+static enum err item_join(struct txn *t, const json_t *item, struct why *why)
+{
+    json_t *args = json_object_get(item, "commit"), *result = NULL;
+    struct audit_trace trace;
+
+    audit_begin(t, "artifact.commit", args, &trace);
+    enum err e = read_only_refuses(t, arg_int(args, "repo_id", 0), why);
+    e = e ? e : op_artifact_commit(t, args, &result, why);
+    audit_end(t, args, result, !e, &trace);
+    json_decref(result);
+    return e;
+}
+
 static enum err item_run(struct txn *t, const json_t *args, const json_t *item, struct why *why)
 {
     const char *what = arg_text(item, "do");
@@ -458,12 +496,16 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
         .again = json_is_true(json_object_get(item, "again")),
     };
 
+    if (what && strcmp(what, "join") == 0)
+        return item_join(t, item, why);
     if (!what || !p.path || !*p.path || !p.store)
         return fail(why, ERR_BAD_REQUEST, "artifact.commit: bad item");
     if (strcmp(what, "put") == 0)
         return item_put(t, args, item, why);
     if (strcmp(what, "link") == 0)
         return item_link(t, item, &p, why);
+    if (strcmp(what, "inherit") == 0)
+        return item_inherit(t, item, &p, why);
     if (strcmp(what, "restore") == 0)
         return item_restore(t, &p, why);
     if (strcmp(what, "delete") == 0)

@@ -126,6 +126,8 @@ enum err write_policy_refuses(struct txn *t, const struct written_file *f, struc
 /* search/property.c. Call properties_drop when the bytes of a path go for good, and properties_forget before
  * a row of deleted_artifact goes. */
 void properties_drop(struct txn *t, int64_t repo_id, const char *path);
+/* The file `to` gets the values of each key that `from` has. */
+void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t to_repo, const char *to);
 void properties_forget(struct txn *t, int64_t deleted_id);
 /* Deletes hidden aliases whose stores are empty. */
 void alias_purge(struct txn *t);

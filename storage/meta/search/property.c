@@ -43,6 +43,19 @@ void properties_drop(struct txn *t, int64_t repo_id, const char *path)
         check(!sql_do(t, "DELETE FROM property WHERE repo_id = ? AND path = ?", "is", repo_id, path));
 }
 
+void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t to_repo, const char *to)
+{
+    if (!txn_has(t, "property"))
+        return;
+    check(!sql_do(t,
+                  "DELETE FROM property WHERE repo_id = ?3 AND path = ?4 "
+                  "AND key IN (SELECT key FROM property WHERE repo_id = ?1 AND path = ?2)",
+                  "isis", from_repo, from, to_repo, to));
+    check(!sql_do(
+        t, "INSERT INTO property SELECT ?3, ?4, key, value FROM property WHERE repo_id = ?1 AND path = ?2",
+        "isis", from_repo, from, to_repo, to));
+}
+
 void properties_forget(struct txn *t, int64_t deleted_id)
 {
     if (txn_has(t, "property"))

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Copies or moves files, with their entries in documents, between two hosted repositories in one commit.
+ * What:     a plan lists files and documents. It begins with the visible files of the version or folder,
+ *           and the format adds what belongs to them (format.copy). Bytes are copied only between stores.
+ * Not here: permissions and the checks of an order (format/copy.h).
+ * Threads:  the worker's loop; copy_item.follow and the documents' functions run on a pool thread.
+ * Errors:   NOT_FOUND, CONFLICT (the target has other bytes), FORBIDDEN (block, write policy, read-only),
+ *           NO_SPACE (quota), TOO_BIG. After an error neither repository has changed. */
+#ifndef PANTERA_PACKAGES_COPY_H
+#define PANTERA_PACKAGES_COPY_H
+
+#include "pantera/packages/package_restore.h"
+
+enum { COPY_FILES = 2000 }; /* of one copy, with layers and documents */
+
+struct copy_order {
+    const char *from, *to;               /* repositories; they may be the same if the name changes */
+    const char *package, *version;       /* a version, or an image with a tag or digest; or else NULL */
+    const char *path;                    /* a file or a folder; or else NULL */
+    const char *to_package, *to_version; /* another image or tag; NULL: the same */
+    const char *to_path;                 /* NULL: the same */
+    bool move;
+    bool dry_run; /* changes nothing. It does not try the write policy, the quota and the read-only mode */
+};
+struct copy_result {
+    unsigned files;             /* that the target has now, without documents */
+    int64_t bytes, transferred; /* of these files; of those that had to go into another store */
+};
+typedef void copy_cb(struct http_request *req, enum err e, const struct why *why,
+                     const struct copy_result *result);
+
+struct copy_plan;
+struct copy_item {
+    const char *path;
+    const char *to;             /* NULL: the same path */
+    const char *name, *version; /* of the new row; NULL: as in the source */
+    enum file_rule rule;        /* if the target has other bytes */
+    bool optional;              /* the source need not have it */
+    bool shared;                /* other versions may need it, so a move leaves it in the source */
+    /* Adds what a small file refers to; or NULL. `data` is NUL-terminated. Pure. */
+    void (*follow)(struct copy_plan *plan, const struct copy_item *item, const char *data, size_t size);
+    /* If set, the file is a document, whose entries are added to the target's document as for a restore. A
+     * move that may change it applies `removal`, or deletes it if there is no `removal`. */
+    const struct package_restore_kind *document;
+};
+
+struct copy_plan {
+    struct arena *arena;     /* for everything in the plan */
+    struct copy_order order; /* with names as the source spells them; no to_* is NULL if its origin is set */
+    struct copy_item **items;
+    unsigned count;
+    /* Only during format.copy: */
+    struct http_request *req;
+    const struct repo *from, *to;
+};
+/* Adds a copy of `item`, unless the plan has its path already. Pure. */
+void copy_add(struct copy_plan *plan, const struct copy_item *item);
+/* Adds all files below a folder of the source, as `like` describes them. Only during format.copy. */
+void copy_add_folder(struct copy_plan *plan, const char *folder, const struct copy_item *like);
+
+/* `complete` is format.copy or its like; it runs again if another change came first. Copies `order`, and
+ * calls `done` once, unless the client goes away. Does not use req->context. */
+void package_copy(struct http_request *req, const struct copy_order *order,
+                  enum err (*complete)(struct copy_plan *plan, struct why *why), copy_cb *done);
+
+#endif

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks an order to copy or move, and lets the format complete its plan (pantera/format/copy.h). */
+#include "pantera/format/copy.h"
+
+#include <string.h>
+
+#include "pantera/format.h"
+
+static enum err repo_permitted(struct http_request *req, const char *name, enum repo_action action,
+                               const struct repo **ret, struct why *why)
+{
+    *ret = registry_repo(worker_of(req)->registry, name);
+    if (!*ret || !may_repo(req->principal, name, action))
+        return refusal_repo(req->principal, name, *ret != NULL, action, why);
+    if (repository_kind(*ret) != REPO_LOCAL)
+        return fail(why, ERR_BAD_REQUEST, "'%.200s' is not a hosted repository", name);
+    return OK;
+}
+
+static bool differs(const char *name, const char *new_name)
+{
+    return new_name && (!name || strcmp(name, new_name) != 0);
+}
+
+static bool is_within(const char *path, const char *folder)
+{
+    size_t n = strlen(folder);
+
+    return strncmp(path, folder, n) == 0 && (!n || !path[n] || path[n] == '/');
+}
+
+static enum err order_check(const struct copy_order *o, const struct format *format, struct why *why)
+{
+    bool new_name = differs(o->package, o->to_package) || differs(o->version, o->to_version);
+    bool new_path = differs(o->path, o->to_path), in_place = strcmp(o->from, o->to) == 0;
+
+    if (o->path ? o->package || o->version : !o->package || !o->version || !*o->version)
+        return fail(why, ERR_BAD_REQUEST, "name either a package and its version, or a path");
+    if (o->path && format->remove)
+        return fail(why, ERR_BAD_REQUEST,
+                    "name a package and its version: %s has indexes that list its files", format->name);
+    if (new_name && (o->path || !format->rules.versions))
+        return fail(why, ERR_BAD_REQUEST, "only an image can get another name or tag");
+    if (new_path && (!o->path || format->copy))
+        return fail(why, ERR_BAD_REQUEST, "only a path of a file repository can change in a copy");
+    if (in_place && !new_name &&
+        (!new_path || is_within(o->path, o->to_path) || is_within(o->to_path, o->path)))
+        return fail(why, ERR_BAD_REQUEST, "source and target overlap: name another repository or place");
+    return OK;
+}
+
+static enum err complete(struct copy_plan *plan, struct why *why)
+{
+    const struct format *format = format_find(plan->from->format);
+    const struct package_restore_kind *kind =
+        format->remove == package_remove ? &releases_restore : format->restore;
+
+    if (kind)
+        copy_add(plan, &(struct copy_item){ .path = kind->path(plan->arena, plan->order.package),
+                                            .document = kind });
+    /* Without documents and rules of a format, a copy replaces files as an upload does. */
+    for (unsigned i = 0; !format->remove && i < plan->count; i++)
+        plan->items[i]->rule = FILE_REPLACE;
+    return format->copy ? format->copy(plan, why) : OK;
+}
+
+void format_copy(struct http_request *req, const struct copy_order *order, copy_cb *done)
+{
+    const struct repo *from = NULL, *to = NULL;
+    struct why why = { "" };
+    enum err e = repo_permitted(req, order->from, REPO_READ, &from, &why);
+
+    if (!e && order->move)
+        e = repo_permitted(req, order->from, REPO_DELETE, &from, &why);
+    if (!e)
+        e = repo_permitted(req, order->to, REPO_WRITE, &to, &why);
+    if (!e && !types_fit(from->type, to->type))
+        e = fail(&why, ERR_BAD_REQUEST, "'%.80s' is a %.20s repository, but '%.80s' is a %.20s repository",
+                 from->name, from->type, to->name, to->type);
+    if (!e)
+        e = order_check(order, format_find(from->format), &why);
+    if (e)
+        done(req, e, &why, NULL);
+    else
+        package_copy(req, order, complete, done);
+}

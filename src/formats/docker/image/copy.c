@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Completes the copy of a tag or digest (format.copy): its manifest, the manifests of its platforms, their
+ * layers, and the signatures, attestations and other referrers of each manifest. A move takes only the tag
+ * from the source, as deleting the tag would, because other tags may need the rest. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/format.h"
+#include "pantera/packages/copy.h"
+#include "src/formats/docker/docker.h"
+
+/* The list of referrers in the target gets the entries of the source's list. */
+static enum err referrers_merge(struct upload *u, const char *data, size_t size, struct buf *ret,
+                                struct why *why)
+{
+    const struct package_restoring *r = u->format;
+    const struct document_source lists[] = { { .data = data, .size = size },
+                                             { .data = r->before, .size = r->before_size } };
+
+    return referrers_join(lists, 2, NULL, ret, why);
+}
+
+static const struct package_restore_kind referrers = { .document = { TYPE_OCI_INDEX, REFERRERS_LIMIT,
+                                                                     referrers_merge } };
+
+static void manifest_follow(struct copy_plan *plan, const struct copy_item *item, const char *data,
+                            size_t size);
+static void tag_follow(struct copy_plan *plan, const struct copy_item *item, const char *data, size_t size);
+
+/* Adds a file below the image's folder that other tags may need too. */
+static void part_add(struct copy_plan *plan, struct copy_item part)
+{
+    part.to =
+        arena_printf(plan->arena, "%s%s", plan->order.to_package, part.path + strlen(plan->order.package));
+    part.name = strstr(part.path, "/_blobs/") ? NULL : plan->order.to_package;
+    part.optional = part.shared = true;
+    copy_add(plan, &part);
+}
+
+/* The source does not have foreign layers, nor the platforms that a sparse index leaves out. */
+static void manifest_add(struct copy_plan *plan, const struct oci_digest *digest)
+{
+    part_add(plan, (struct copy_item){ .path = manifest_path(plan->arena, plan->order.package, digest),
+                                       .follow = manifest_follow });
+}
+
+static void referrers_follow(struct copy_plan *plan, const struct copy_item *item, const char *data,
+                             size_t size)
+{
+    json_t *list = json_read(data, size, 0, NULL), *entry;
+    struct oci_digest digest;
+    size_t i;
+
+    json_array_foreach (json_object_get(list, "manifests"), i, entry)
+        if (oci_digest_parse(json_get_text(entry, "digest"), &digest))
+            manifest_add(plan, &digest);
+    json_decref(list);
+}
+
+/* Signatures are referrers, or have tags that are made from the digest. Such a tag that the target has
+ * already stays, because it may hold signatures that the source does not have. */
+static void companions_add(struct copy_plan *plan, const struct oci_digest *digest)
+{
+    static const char *const suffixes[] = { "", ".sig", ".att", ".sbom" };
+    struct arena *a = plan->arena;
+
+    copy_add(plan, &(struct copy_item){ .path = referrers_path(a, plan->order.package, digest),
+                                        .to = referrers_path(a, plan->order.to_package, digest),
+                                        .optional = true,
+                                        .shared = true,
+                                        .follow = referrers_follow,
+                                        .document = &referrers });
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
+        const char *tag = arena_printf(a, "%s-%s%s", digest->algorithm, digest->hex, suffixes[i]);
+        part_add(plan, (struct copy_item){ .path = tag_path(a, plan->order.package, tag),
+                                           .rule = FILE_KEEP,
+                                           .follow = tag_follow });
+    }
+}
+
+static void manifest_follow(struct copy_plan *plan, const struct copy_item *item, const char *data,
+                            size_t size)
+{
+    struct oci_digest digest;
+    struct oci_manifest m;
+    const char *image;
+
+    if (oci_manifest_at(plan->arena, item->path, &image, &digest))
+        companions_add(plan, &digest);
+    if (oci_manifest_parse(plan->arena, data, size, NULL, &m, NULL))
+        m = (struct oci_manifest){ 0 };
+    /* As for retention, every digest in the text counts, also in unknown media types. */
+    struct format_needs needs = { 0 };
+    oci_digests_need(plan->arena, plan->order.package, data, &needs);
+    const char *subject = m.has_subject ? manifest_path(plan->arena, image, &m.subject) : "";
+    for (unsigned i = 0; i < needs.count; i++) {
+        bool is_manifest = oci_manifest_at(plan->arena, needs.paths[i], &image, &digest);
+        if (strcmp(needs.paths[i], subject) != 0)
+            part_add(plan, (struct copy_item){ .path = needs.paths[i],
+                                               .follow = is_manifest ? manifest_follow : NULL });
+    }
+}
+
+static void tag_follow(struct copy_plan *plan, const struct copy_item *item, const char *data, size_t size)
+{
+    struct digest_values digests = { .kinds = DIGEST_SHA256 };
+
+    sha256(data, size, digests.sha256);
+    struct oci_digest digest = oci_digest_of(&digests, DIGEST_SHA256);
+    manifest_add(plan, &digest);
+}
+
+enum err oci_copy(struct copy_plan *plan, struct why *why)
+{
+    const struct copy_order *o = &plan->order;
+    struct copy_item *named = plan->items[0];
+    bool by_digest = !oci_tag_valid(o->version);
+
+    if (by_digest && (o->move || strcmp(o->version, o->to_version) != 0))
+        return fail(why, ERR_BAD_REQUEST, "name a tag: a digest can be copied, but not moved or tagged");
+    if (!oci_name_valid(o->to_package) || (!by_digest && !oci_tag_valid(o->to_version)))
+        return fail(why, ERR_BAD_REQUEST, "'%.100s:%.100s' is not the name and tag of an image",
+                    o->to_package, o->to_version);
+    if (!oci_may(plan->req, o->from, o->package, OCI_PULL) ||
+        !oci_may(plan->req, o->to, o->to_package, OCI_PUSH) ||
+        (o->move && !oci_may(plan->req, o->from, o->package, OCI_DELETE)))
+        return fail(why, ERR_FORBIDDEN, "you need pull%s on the source image and push on the target image",
+                    o->move ? " and delete" : "");
+    named->name = o->to_package;
+    named->version = o->to_version;
+    named->to = by_digest ? arena_printf(plan->arena, "%s%s", o->to_package, named->path + strlen(o->package))
+                          : tag_path(plan->arena, o->to_package, o->to_version);
+    named->follow = by_digest ? manifest_follow : tag_follow;
+    named->rule = oci_may(plan->req, o->to, o->to_package, OCI_OVERWRITE) ? FILE_REPLACE : FILE_FINAL;
+    return OK;
+}

@@ -1,0 +1,400 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs a copy. The commit repeats the conditions under which the plan was made. If one of them no longer
+ * holds, because another change came first, the copy begins again.
+ *
+ *   PLAN → READ → STORE → COMMIT → INDEX → answer
+ *
+ *   READ   for each item: compares the rows; loads documents and followed files, which can add items
+ *   STORE  for each item: waits on new documents, and on bytes that go into another store
+ *   INDEX  waits on the indexes of whole repositories (suite.h) */
+#include <string.h>
+
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/packages/suite.h"
+#include "src/packages/copy/copying.h"
+
+enum { TRIES = 20 };
+#define FOLLOWED_LIMIT MIB(16)
+
+static void try_begin(struct copying *c);
+static void read_next(struct copying *c);
+static void store_next(struct copying *c);
+
+static void try_clear(struct copying *c)
+{
+    for (unsigned i = 0; i < c->plan.count; i++) {
+        stage_drop(step_at(c, i)->source.stage);
+        stage_drop(step_at(c, i)->target.stage);
+    }
+    if (c->change)
+        publication_free(c->change);
+    arena_reset(&c->try_arena);
+    c->change = NULL;
+    c->removed = NULL;
+    c->plan.count = c->removed_count = c->at = 0;
+    c->listed = false;
+    c->result = (struct copy_result){ 0 };
+}
+
+static void copying_end(struct copying *c, enum err e, const struct why *why)
+{
+    struct why text = why ? *why : (struct why){ "" };
+    struct copy_result result = c->result;
+    struct http_request *req = c->req;
+    copy_cb *done = c->done;
+
+    try_clear(c);
+    arena_release(&c->try_arena);
+    arena_release(&c->arena);
+    tether_free(c);
+    if (req)
+        done(req, e, &text, e ? NULL : &result);
+}
+
+/* False: a repository was deleted or the client is gone, so the copy has ended. */
+static bool repos_get(struct copying *c, const struct repo **ret_from, const struct repo **ret_to)
+{
+    *ret_from = repo_ref_get(c->worker->registry, &c->from);
+    *ret_to = repo_ref_get(c->worker->registry, &c->to);
+    if (*ret_from && *ret_to && c->req)
+        return true;
+    copying_end(c, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+    return false;
+}
+
+/* --- INDEX --- */
+
+static void on_source_indexed(enum err e, const struct why *why, void *arg)
+{
+    copying_end(arg, e, why);
+}
+
+static void on_target_indexed(enum err e, const struct why *why, void *arg)
+{
+    struct copying *c = arg;
+
+    if (e || !c->order.move)
+        copying_end(c, e, why);
+    else
+        suite_wait(c->worker, &c->from, c->plan.order.package, on_source_indexed, c);
+}
+
+/* --- COMMIT --- */
+
+static void on_committed(enum err e, const struct why *why, void *arg)
+{
+    struct copying *c = arg;
+    const struct repo *to = repo_ref_get(c->worker->registry, &c->to);
+
+    for (unsigned i = 0; !e && i < c->plan.count; i++) /* the commit took the stages */
+        step_at(c, i)->source.stage = step_at(c, i)->target.stage = NULL;
+    if (e == ERR_PRECONDITION && ++c->tries < TRIES)
+        try_begin(c);
+    else if (!e && to && suite_kind_of(to))
+        suite_wait(c->worker, &c->to, c->plan.order.package, on_target_indexed, c);
+    else
+        copying_end(c, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
+}
+
+static void document_commit(struct commit *commit, const char *path, const struct step *s,
+                            const struct side *side)
+{
+    if (side->stage)
+        commit_put(commit, path, side->stage,
+                   &(struct commit_what){
+                       .content_type = s->file.content_type, .hidden = true, .if_sha256 = side->sha256 });
+    else if (side->changes && *side->sha256)
+        commit_delete(commit, path, side->sha256, true);
+}
+
+static void file_commit(struct commit *commit, const struct step *s, const struct repo *from)
+{
+    const struct copy_item *item = &s->item;
+    bool named = item->name || strcmp(item->path, item->to) == 0; /* else the new path tells the name */
+    struct commit_what what = { .content_type = s->file.content_type,
+                                .name = item->name ? item->name
+                                        : named    ? s->file.name
+                                                   : NULL,
+                                .version = item->version ? item->version : s->file.version,
+                                .hidden = s->file.hidden,
+                                .if_sha256 = s->target.sha256 };
+
+    if (s->held)
+        commit_expect(commit, item->to, true, s->target.sha256);
+    else if (s->target.stage)
+        commit_put(commit, item->to, s->target.stage, &what);
+    else
+        commit_link(commit, item->to, from, item->path, s->file.digests.sha256, &what);
+    if (!s->file.hidden)
+        commit_inherit(commit, item->to, from, &s->file);
+}
+
+static struct commit *removal_of(struct copying *c, const struct repo *from)
+{
+    struct commit *commit = commit_new(c->worker, from, c->req);
+
+    for (unsigned i = 0; i < c->plan.count; i++) {
+        const struct step *s = step_at(c, i);
+        if (s->item.document)
+            document_commit(commit, s->item.path, s, &s->source);
+        else if (s->file.path && !s->item.shared)
+            commit_delete(commit, s->item.path, s->source.sha256, true);
+    }
+    for (unsigned i = 0; i < c->removed_count; i++)
+        if (!json_object_get(c->paths, c->removed[i]))
+            commit_delete(commit, c->removed[i], NULL, true);
+    if (suite_kind_of(from))
+        commit_queue(commit, c->plan.order.package);
+    return commit;
+}
+
+static void commit_all(struct copying *c, const struct repo *from, const struct repo *to)
+{
+    struct commit *commit = commit_new(c->worker, to, c->req);
+
+    for (unsigned i = 0; i < c->plan.count; i++) {
+        const struct step *s = step_at(c, i);
+        if (s->item.document)
+            document_commit(commit, s->item.to, s, &s->target);
+        else if (s->file.path)
+            file_commit(commit, s, from);
+    }
+    if (suite_kind_of(to))
+        commit_queue(commit, c->plan.order.package);
+    if (c->order.move)
+        commit_join(commit, removal_of(c, from));
+    commit_run(commit, on_committed, c);
+}
+
+/* --- STORE --- */
+
+static void on_document_stored(struct stage *stage, enum err e, const struct why *why, void *arg)
+{
+    if (e)
+        copying_end(arg, e, why);
+    else
+        store_next(arg);
+}
+
+static void on_transferred(struct stage *stage, enum err e, const struct why *why, void *arg)
+{
+    struct copying *c = arg;
+
+    step_at(c, c->at)->target.stage = stage;
+    on_document_stored(stage, e, why, c);
+}
+
+/* True: it has begun to store the side's new document. */
+static bool side_store(struct copying *c, struct side *side, const struct repo *repo)
+{
+    if (!side->new_data || side->stage)
+        return false;
+    side->stage = stage_bytes(c->worker, repo, side->new_data, side->new_size, 0, on_document_stored, c);
+    return true;
+}
+
+static void store_next(struct copying *c)
+{
+    const struct repo *from, *to;
+
+    if (!repos_get(c, &from, &to))
+        return;
+    for (; c->at < c->plan.count; c->at++) {
+        struct step *s = step_at(c, c->at);
+        if (side_store(c, &s->target, to) || side_store(c, &s->source, from))
+            return;
+        if (s->file.path && !s->item.document && !s->held && !s->target.stage &&
+            !registry_share_store(from, to)) {
+            stage_copy(c->worker, from, &s->file, to, on_transferred, c);
+            return;
+        }
+    }
+    commit_all(c, from, to);
+}
+
+/* --- READ --- */
+
+/* Pool thread. */
+static void item_read(struct work *work)
+{
+    struct copying *c = container_of(work, struct copying, work);
+    struct step *s = step_at(c, c->at);
+
+    c->err = OK;
+    if (s->item.follow)
+        s->item.follow(&c->plan, &s->item, s->source.data, s->source.size);
+    if (s->item.document)
+        c->err = documents_change(c, s);
+}
+
+static void on_item_read(struct work *work)
+{
+    struct copying *c = container_of(work, struct copying, work);
+
+    c->at++;
+    if (c->err)
+        copying_end(c, c->err, &c->why);
+    else
+        read_next(c);
+}
+
+static void side_keep(struct copying *c, struct side *side, const char *data, size_t size,
+                      const struct digest_values *digests)
+{
+    char *copy = arena_alloc(&c->try_arena, size + 1);
+
+    side->data = memcpy(copy, data, size);
+    side->size = size;
+    hex_encode(digests->sha256, 32, side->sha256);
+}
+
+static void on_target_loaded(enum err e, const struct why *why, const char *data, size_t size,
+                             const struct digest_values *digests, void *arg)
+{
+    struct copying *c = arg;
+
+    if (!e)
+        side_keep(c, &step_at(c, c->at)->target, data, size, digests);
+    if (e && e != ERR_NOT_FOUND)
+        copying_end(c, e, why);
+    else
+        work_submit(&c->work, &c->worker->loop, item_read, on_item_read);
+}
+
+static void on_source_loaded(enum err e, const struct why *why, const char *data, size_t size,
+                             const struct digest_values *digests, void *arg)
+{
+    struct copying *c = arg;
+    struct step *s = step_at(c, c->at);
+    const struct repo *from, *to;
+
+    if (e) {
+        copying_end(c, e, why);
+        return;
+    }
+    side_keep(c, &s->source, data, size, digests);
+    if (!s->item.document)
+        work_submit(&c->work, &c->worker->loop, item_read, on_item_read);
+    else if (repos_get(c, &from, &to))
+        registry_load(c->worker, to, s->item.to, s->item.document->document.limit, on_target_loaded, c);
+}
+
+/* Applies the rules of the target that the leader does not know. */
+static enum err file_compare(struct copying *c, struct step *s, const struct repo *from,
+                             const struct repo *to)
+{
+    struct registry_stat stat;
+    enum err e = registry_copy_allowed(c->worker->registry, from, s->item.path, to, &c->why);
+
+    if (e)
+        return e;
+    if (strlen(s->item.to) > LIMIT_PATH)
+        return fail(&c->why, ERR_BAD_REQUEST, "a new path would be longer than %d bytes", LIMIT_PATH);
+    if (to->content_length_max > 0 && s->file.size > to->content_length_max)
+        return fail(&c->why, ERR_TOO_BIG, "'%.60s' takes files of %lld bytes at most", to->name,
+                    (long long)to->content_length_max);
+    hex_encode(s->file.digests.sha256, 32, s->source.sha256);
+    if (!registry_stat(c->worker->registry, &c->try_arena, to, s->item.to, &stat))
+        hex_encode(stat.digests.sha256, 32, s->target.sha256);
+    s->held =
+        *s->target.sha256 && (s->item.rule == FILE_KEEP || strcmp(s->source.sha256, s->target.sha256) == 0);
+    if (*s->target.sha256 && !s->held && s->item.rule == FILE_FINAL)
+        return fail(&c->why, ERR_CONFLICT,
+                    "'%.60s' has '%.120s' with other content, which you cannot replace", to->name,
+                    s->item.to);
+    c->result.files++;
+    c->result.bytes += s->file.size;
+    c->result.transferred += s->held || registry_share_store(from, to) ? 0 : s->file.size;
+    return OK;
+}
+
+static enum err item_compare(struct copying *c, struct step *s, const struct repo *from,
+                             const struct repo *to)
+{
+    if (c->plan.count > COPY_FILES)
+        return fail(&c->why, ERR_TOO_BIG, "one copy takes at most %d files: copy smaller folders",
+                    COPY_FILES);
+    if (!stored_file_get(c->worker, &c->try_arena, from->id, s->item.path, &s->file))
+        return s->item.document ? OK : file_compare(c, s, from, to);
+    s->file.path = NULL;
+    return s->item.optional
+               ? OK
+               : fail(&c->why, ERR_NOT_FOUND, "'%.60s' has no '%.150s'", from->name, s->item.path);
+}
+
+/* A release that the target lists already would not name the new files. */
+static enum err listed_check(struct copying *c)
+{
+    for (unsigned i = 0; c->listed && i < c->plan.count; i++)
+        if (!step_at(c, i)->item.document && !step_at(c, i)->held)
+            return fail(&c->why, ERR_CONFLICT, "'%.60s' has %.80s %.60s already, with other files",
+                        c->to.name, c->plan.order.package, c->plan.order.version);
+    return OK;
+}
+
+static void read_next(struct copying *c)
+{
+    const struct repo *from, *to;
+    enum err e = OK;
+
+    if (!repos_get(c, &from, &to))
+        return;
+    for (; !e && c->at < c->plan.count; c->at++) {
+        struct step *s = step_at(c, c->at);
+        e = item_compare(c, s, from, to);
+        if (!e && s->file.path && (s->item.document || s->item.follow)) {
+            size_t limit = s->item.document ? s->item.document->document.limit : FOLLOWED_LIMIT;
+            registry_load(c->worker, from, s->item.path, limit, on_source_loaded, c);
+            return;
+        }
+    }
+    e = e ? e : listed_check(c);
+    c->at = 0;
+    if (e || c->order.dry_run)
+        copying_end(c, e, &c->why);
+    else
+        store_next(c);
+}
+
+/* --- PLAN --- */
+
+static void try_begin(struct copying *c)
+{
+    const struct repo *from, *to;
+
+    try_clear(c);
+    if (!repos_get(c, &from, &to))
+        return;
+    c->change = publication_new(c->worker, to, "", NULL);
+    enum err e = plan_make(c, from, to);
+    if (!cluster_current(c->worker->cluster))
+        copying_end(c, ERR_NOT_CURRENT, NULL);
+    else if (e)
+        copying_end(c, e, &c->why);
+    else
+        read_next(c);
+}
+
+void package_copy(struct http_request *req, const struct copy_order *order,
+                  enum err (*complete)(struct copy_plan *plan, struct why *why), copy_cb *done)
+{
+    struct copying *c = tether_new(sizeof *c);
+    struct copy_order *o = &c->order;
+    const char **texts[] = { &o->from, &o->to,         &o->package,    &o->version,
+                             &o->path, &o->to_package, &o->to_version, &o->to_path };
+
+    arena_init(&c->arena);
+    arena_init(&c->try_arena);
+    *o = *order;
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        *texts[i] = arena_strdup_or_null(&c->arena, *texts[i]);
+    c->worker = worker_of(req);
+    c->from = repo_ref_of(registry_repo(c->worker->registry, o->from));
+    c->to = repo_ref_of(registry_repo(c->worker->registry, o->to));
+    c->complete = complete;
+    c->done = done;
+    tether_tie(c, req, &c->req);
+    try_begin(c);
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Changes the documents of a copy with the functions that the format has for restores and deletions. The
+ * target restores the version from the source's document. For a move, the source deletes the files. */
+#include <string.h>
+
+#include "pantera/base/budget.h"
+#include "src/packages/copy/copying.h"
+
+/* Applies a change to the side's newest text. */
+static enum err side_change(struct copying *c, struct side *side, const struct package_document *kind)
+{
+    const char *data = side->changes ? side->new_data : side->data;
+    size_t size = side->changes ? side->new_size : side->size;
+    struct buf out;
+
+    buf_init(&out, kind->limit);
+    budget_begin(size + step_at(c, c->at)->source.size);
+    enum err e =
+        budget_end(kind->change(&c->change->upload, data, size, &out, &c->why), "the stored index", &c->why);
+    if (!e && buf_err(&out))
+        e = fail(&c->why, ERR_TOO_BIG, "the index would be larger than %zu bytes", kind->limit);
+    if (!e) {
+        side->changes = true;
+        side->new_size = out.length;
+        side->new_data = out.length ? arena_strndup(c->plan.arena, out.data, out.length) : NULL;
+    }
+    buf_free(&out);
+    return e == ERR_AGAIN ? OK : e;
+}
+
+static enum err target_change(struct copying *c, struct step *s, const char *const *files, unsigned count)
+{
+    struct publication *p = c->change;
+    struct package_restoring r = { .package = c->plan.order.package,
+                                   .before = s->source.data,
+                                   .before_size = s->source.size,
+                                   .files = files,
+                                   .file_count = count,
+                                   .copied_version = c->plan.order.version };
+
+    p->deleted_count = 0;
+    p->upload.format = &r;
+    p->upload.document = s->item.to;
+    enum err e = side_change(c, &s->target, &s->item.document->document);
+    p->upload.format = NULL;
+    for (unsigned i = 0; !e && i < p->deleted_count; i++) /* the files that upload_restore has named */
+        copy_add(&c->plan, &(struct copy_item){ .path = p->deleted[i].path });
+    if (s->item.document == &releases_restore && !p->deleted_count)
+        c->listed = true;
+    return e;
+}
+
+static bool is_removed(const struct publication *p, const char *path)
+{
+    for (unsigned i = 0; i < p->deleted_count; i++)
+        if (strcmp(p->deleted[i].path, path) == 0)
+            return true;
+    return false;
+}
+
+static enum err source_change(struct copying *c, struct step *s, const char *const *files, unsigned count)
+{
+    const struct package_document *removal = s->item.document->removal;
+    struct publication *p = c->change;
+    struct package_removal r = { 0 };
+    enum err e = OK;
+
+    p->deleted_count = 0;
+    p->upload.format = &r;
+    p->upload.document = s->item.path;
+    s->source.changes = !removal;
+    for (unsigned i = 0; !e && i < count && (!s->source.changes || s->source.new_data); i++)
+        if (!is_removed(p, r.path = files[i]))
+            e = side_change(c, &s->source, removal);
+    p->upload.format = NULL;
+    for (unsigned i = 0; i < p->deleted_count; i++) {
+        c->removed = arena_grow(c->plan.arena, c->removed, c->removed_count, sizeof *c->removed);
+        c->removed[c->removed_count++] = p->deleted[i].path;
+    }
+    return e;
+}
+
+enum err documents_change(struct copying *c, struct step *s)
+{
+    const char **files = arena_alloc(c->plan.arena, c->plan.count * sizeof *files);
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < c->plan.count; i++)
+        if (!c->plan.items[i]->document)
+            files[count++] = c->plan.items[i]->path;
+    enum err e = target_change(c, s, files, count);
+    return e || !c->order.move || s->item.shared ? e : source_change(c, s, files, count);
+}

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists the files that an order to copy names. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/package.h"
+#include "src/packages/copy/copying.h"
+
+enum { PAGE = 100 };
+
+/* One item more than COPY_FILES gets in, so that copy.c notices the excess. */
+void copy_add(struct copy_plan *plan, const struct copy_item *item)
+{
+    struct copying *c = container_of(plan, struct copying, plan);
+
+    if (plan->count > COPY_FILES || json_object_get(c->paths, item->path))
+        return;
+    json_object_set_new(c->paths, item->path, json_true());
+    struct step *s = arena_alloc(plan->arena, sizeof *s);
+    s->item = *item;
+    s->item.to = item->to ? item->to : item->path;
+    plan->items = arena_grow(plan->arena, plan->items, plan->count, sizeof *plan->items);
+    plan->items[plan->count++] = &s->item;
+}
+
+void copy_add_folder(struct copy_plan *plan, const char *folder, const struct copy_item *like)
+{
+    const struct copying *c = container_of(plan, struct copying, plan);
+    const char *prefix = *folder ? arena_printf(plan->arena, "%s/", folder) : "", *after = prefix;
+    struct artifact_file files[PAGE];
+    struct copy_item item = *like;
+
+    for (unsigned n = PAGE; n == PAGE && plan->count <= COPY_FILES;) {
+        n = artifact_files(c->worker->reader, plan->arena, plan->from->id, after, PAGE, files);
+        for (unsigned i = 0; i < n; i++) {
+            if (strncmp(files[i].path, prefix, strlen(prefix)) != 0)
+                return;
+            item.path = after = files[i].path;
+            copy_add(plan, &item);
+        }
+    }
+}
+
+static enum err version_add(struct copying *c)
+{
+    struct copy_plan *plan = &c->plan;
+    struct copy_order *o = &plan->order;
+    struct package_file_row *rows = arena_alloc(plan->arena, (COPY_FILES + 1) * sizeof *rows);
+
+    package_respell(c->worker->reader, plan->arena, plan->from->id, plan->from->type, &o->package,
+                    &o->version);
+    o->to_package = o->to_package ? o->to_package : o->package;
+    o->to_version = o->to_version ? o->to_version : o->version;
+    unsigned n = package_files(c->worker->reader, plan->arena, plan->from->id, o->package, o->version,
+                               COPY_FILES + 1, rows);
+    while (n) /* the oldest first, as they were published */
+        copy_add(plan, &(struct copy_item){ .path = rows[--n].path });
+    return plan->count
+               ? OK
+               : fail(&c->why, ERR_NOT_FOUND, "'%.60s' has no %.100s %.72s", o->from, o->package, o->version);
+}
+
+static const char *path_join(struct arena *a, const char *folder, const char *rest)
+{
+    return *folder ? arena_printf(a, "%s/%s", folder, rest) : rest;
+}
+
+static enum err path_add(struct copying *c)
+{
+    struct copy_plan *plan = &c->plan;
+    struct copy_order *o = &plan->order;
+    size_t skipped = *o->path ? strlen(o->path) + 1 : 0;
+    struct stored_file file;
+
+    o->to_path = o->to_path ? o->to_path : o->path;
+    if (!stored_file_get(c->worker, plan->arena, plan->from->id, o->path, &file)) {
+        if (!*o->to_path)
+            return fail(&c->why, ERR_BAD_REQUEST, "the new path of a file cannot be empty");
+        copy_add(plan, &(struct copy_item){ .path = o->path, .to = o->to_path });
+        return OK;
+    }
+    copy_add_folder(plan, o->path, &(struct copy_item){ 0 });
+    for (unsigned i = 0; i < plan->count; i++)
+        plan->items[i]->to = path_join(plan->arena, o->to_path, plan->items[i]->path + skipped);
+    return plan->count ? OK : fail(&c->why, ERR_NOT_FOUND, "'%.60s' has no '%.150s'", o->from, o->path);
+}
+
+enum err plan_make(struct copying *c, const struct repo *from, const struct repo *to)
+{
+    c->plan = (struct copy_plan){
+        .arena = &c->try_arena, .order = c->order, .req = c->req, .from = from, .to = to
+    };
+    c->paths = json_in(&c->try_arena, json_object());
+    enum err e = c->order.path ? path_add(c) : version_add(c);
+    if (!e)
+        e = c->complete(&c->plan, &c->why);
+    c->plan.req = NULL;
+    c->plan.from = c->plan.to = NULL;
+    return e;
+}
