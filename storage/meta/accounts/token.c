@@ -33,6 +33,7 @@ static void token_of_row(struct sql *q, struct arena *a, struct token *ret)
     };
 }
 
+#define NOT_OF_A_JOB " AND ifnull(family, '') NOT GLOB 'trust/*'" /* trust.c */
 #define COLUMNS "id, type, label, family, created_ms, expires_ms, revoked_ms"
 
 enum err token_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
@@ -53,8 +54,7 @@ void token_list(struct meta_reader *r, struct arena *a, const char *user, const 
     unsigned n = 0;
     struct token *tokens = arena_alloc(a, API_TOKENS * sizeof *tokens);
     struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM token WHERE user = ? AND type = ?"
-                                " AND revoked_ms IS NULL AND (type <> 'api' OR family IS NULL)"
-                                " ORDER BY created_ms DESC, id");
+                                " AND revoked_ms IS NULL" NOT_OF_A_JOB " ORDER BY created_ms DESC, id");
     sql_bind(q, "ss", user, type);
     while (n < API_TOKENS && sql_row(q))
         token_of_row(q, a, &tokens[n++]);
@@ -211,8 +211,7 @@ static enum err token_insert(struct txn *t, const char *user, const char *id, co
 static enum err room_for(struct txn *t, const char *user, bool api, struct why *why)
 {
     struct sql *q = sql_txn(t, "SELECT count(*) FROM token WHERE user = ? AND type = ?"
-                               " AND revoked_ms IS NULL AND ifnull(expires_ms > ?, 1)"
-                               " AND (type <> 'api' OR family IS NULL)");
+                               " AND revoked_ms IS NULL AND ifnull(expires_ms > ?, 1)" NOT_OF_A_JOB);
     sql_bind(q, "ssi", user, api ? "api" : "refresh", txn_now(t));
     int64_t count = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);

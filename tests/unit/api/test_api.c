@@ -68,7 +68,7 @@ static void request_errors_have_the_seeds_shape(void **state)
     a = fx_ask(fx, fx->api_port, "OPTIONS", "/api/v1/users", NULL, NULL);
     assert_int_equal(a.status, 204);
     assert_non_null(strstr(a.head, "Access-Control-Max-Age: 3600"));
-    assert_non_null(strstr(a.head, "Access-Control-Allow-Methods: GET, POST, PUT, DELETE"));
+    assert_non_null(strstr(a.head, "Access-Control-Allow-Methods: GET, POST, PUT, PATCH, DELETE"));
     char *huge = arena_alloc(&fx->arena, 20001);
     memset(huge, ' ', 20000);
     assert_int_equal(fx_status(fx, "POST", "/auth/token", NULL, huge), 413);

@@ -98,6 +98,7 @@ static void generations_follow_artifacts(void **state)
     struct pair *p = *state;
     struct touched repo = { GEN_REPO, 0 }, x = { GEN_ARTIFACT, gen_artifact_hash(1, "x") },
                    y = { GEN_ARTIFACT, gen_artifact_hash(1, "d/y") }, blobs = { GEN_BLOB, 0 };
+    struct touched folder = { GEN_FOLDER, gen_artifact_hash(1, "d") };
     char sha[65];
     memset(sha, 'b', 64);
     sha[64] = 0;
@@ -114,9 +115,9 @@ static void generations_follow_artifacts(void **state)
                    "k1", "k2", "k3", "k4"),
          NULL, 0);
     STEP(p, "artifact.put", artifact("x", "k1", 'a'), x);
-    STEP(p, "artifact.put", artifact("d/y", "k2", 'a'), y); /* equal bytes: one more reference */
+    STEP(p, "artifact.put", artifact("d/y", "k2", 'a'), y, folder); /* equal bytes: one more reference */
     STEP(p, "artifact.put", artifact("x", "k3", 'b'), x);
-    STEP(p, "artifact.delete", json_pack("{s:i, s:s}", "repo_id", 1, "path", "d/y"), y);
+    STEP(p, "artifact.delete", json_pack("{s:i, s:s}", "repo_id", 1, "path", "d/y"), y, folder);
     /* Caches that hold the key of x's bytes have to read it again. */
     STEP(p, "blob.replace",
          json_pack("{s:s, s:s, s:s, s:s}", "store", "default", "key", "k4", "sha256", sha, "replaces", "k3"),
