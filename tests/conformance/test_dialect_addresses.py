@@ -12,7 +12,7 @@ from pantera import Client, Node
 BOTH = {"dialects": {"nexus": {"enabled": True}, "artifactory": {"enabled": True}}}
 KINDS = {kind.name: kind for kind in FORMATS}
 API_WORDS = {"php": "composer", "gem": "gems", "hexpm": "hex"} | {
-    name: name for name in "cargo conan conda go helm npm nuget pypi terraform".split()
+    name: name for name in ("cargo", "conan", "conda", "go", "helm", "npm", "nuget", "pypi", "terraform")
 }
 
 

@@ -3,21 +3,20 @@
 #include <stddef.h>
 
 #include "api/dialects/stand_in/stand_in.h"
+#include "pantera/format/foreign.h"
 
 static const char *const roots[] = { "artifactory/", NULL };
 
 /* "artifactory/KEY/..." or "artifactory/api/FORMAT/KEY/...". */
 static const char *artifactory_address(const char *path)
 {
-    static const char *const formats[] = { "cargo/",    "composer/", "conan/", "conda/",    "docker/",
-                                           "gems/",     "go/",       "helm/",  "hex/",      "npm/",
-                                           "nuget/v3/", "nuget/",    "pypi/",  "terraform/" };
     const char *own = after_start(path, roots[0]), *api = after_start(own, "api/"), *rest = NULL;
 
     if (!api)
         return own;
-    for (size_t i = 0; i < sizeof formats / sizeof *formats && !rest; i++)
-        rest = after_start(api, formats[i]);
+    for (size_t i = 0; format_foreign_at(i); i++)
+        for (size_t n = 0; n < 2 && !rest && format_foreign_at(i)->apis[n]; n++)
+            rest = after_start(api, format_foreign_at(i)->apis[n]);
     return rest;
 }
 
