@@ -15,7 +15,10 @@ import {emptyState} from './ui/parts.js';
 const reader = {
   me: null,  // what /auth/me says
   may: (type, what) => reader.me.permissions[type]?.includes(what),
-  mayRepo: (name, what) => [name, '*'].some((key) => reader.me.repositories[key]?.includes(what)),
+  // A right on some names counts too: the server checks each package.
+  mayRepo: (name, what) =>
+      Object.entries(reader.me.repositories)
+          .some(([key, actions]) => [name, '*'].includes(key.split('/')[0]) && actions.includes(what)),
   reload: () => show(),
   // Sends a change and shows the screen again.
   send: async (method, path, body) => {

@@ -68,11 +68,12 @@ static void missing_add(struct http_request *req, const json_t *permissions, jso
     json_t *value;
     json_object_foreach ((json_t *)permissions, key, value) {
         size_t n = strlen(key);
-        if (n > 12 && strcmp(key + n - 12, "_permissions") == 0)
+        const char *repo = arena_strndup(&req->arena, key, strcspn(key, "/")); /* without a pattern */
+        if (n > 12 && !strchr(key, '/') && strcmp(key + n - 12, "_permissions") == 0)
             missing_add(req, value, warnings); /* does nothing for API permissions, which are arrays */
-        else if (strcmp(key, "*") != 0 && strcmp(key, "all_permission") != 0 &&
-                 json_array_size(warnings) < MOST && !registry_repo(worker_of(req)->registry, key))
-            json_array_append_new(warnings, json_sprintf("there is no repository '%s'", key));
+        else if (strcmp(repo, "*") != 0 && strcmp(key, "all_permission") != 0 &&
+                 json_array_size(warnings) < MOST && !registry_repo(worker_of(req)->registry, repo))
+            json_array_append_new(warnings, json_sprintf("there is no repository '%s'", repo));
     }
 }
 

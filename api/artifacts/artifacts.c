@@ -15,6 +15,7 @@
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 
 enum { TREE_LIMIT = 1000 };
 
@@ -29,6 +30,18 @@ const struct repo *artifacts_repo_named(struct http_request *req, const char *na
         return repo;
     reply_refuse(req, refusal_repo(principal_of(req), name, repo != NULL, action, &why), &why);
     return NULL;
+}
+
+const struct repo *artifacts_part_named(struct http_request *req, const char *name, enum repo_action action)
+{
+    const struct repo *repo = registry_repo(worker_of(req)->registry, name);
+
+    return repo && reach_enter(req, repo, action) ? repo : artifacts_repo_named(req, name, action);
+}
+
+const struct repo *artifacts_part(struct http_request *req, enum repo_action action)
+{
+    return artifacts_part_named(req, req->params[0], action);
 }
 
 const struct repo *artifacts_repo(struct http_request *req, enum repo_action action)
@@ -73,6 +86,23 @@ const char *artifacts_query_path(struct http_request *req, enum artifacts_path_k
     const char *text = query_get(&req->arena, req->query, "path");
 
     return artifacts_path(req, !text && kind == PATH_ROOT_TOO ? "" : text, kind);
+}
+
+enum err artifacts_row(struct http_request *req, const struct repo *repo, const char *path,
+                       struct artifact_row *ret)
+{
+    if (!reach_has_stored(req->reach, worker_of(req), repo, path))
+        return ERR_NOT_FOUND;
+    return artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, ret);
+}
+
+/* Where patterns name paths, the path of the package's index stands for the package. */
+bool artifacts_reach_has_name(struct arena *a, const struct reach *reach, const struct repo *repo,
+                              const char *package)
+{
+    const char *index = format_index(a, repo->format, repo->name, package);
+
+    return reach_has(reach, strchr(index + 1, '/') + 1, package);
 }
 
 void artifacts_missing(struct http_request *req, const char *path)
@@ -132,7 +162,7 @@ static json_t *tree_item(struct http_request *req, const struct repo *repo, cons
 
 void artifacts_tree(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *folder = repo ? artifacts_query_path(req, PATH_ROOT_TOO) : NULL, *after, *marker = NULL;
     struct registry_entry *entries;
     struct arena *a = &req->arena;
@@ -142,11 +172,14 @@ void artifacts_tree(struct http_request *req)
 
     if (!folder || !(after = marker_read(req, &given)))
         return;
-    if (registry_list(worker_of(req)->registry, a, repo, folder, given ? after : NULL, tree_limit(req),
-                      &entries, &count, &more)) {
+    enum err e = reach_list(req->reach, worker_of(req), a, repo, folder, given ? after : NULL,
+                            tree_limit(req), &entries, &count, &more);
+    if (e == ERR_TOO_BIG)
+        reply_fail_text(req, ERR_BAD_REQUEST, REACH_LIST_TOO_BIG);
+    else if (e)
         artifacts_missing(req, folder);
+    if (e)
         return;
-    }
     items = json_array();
     for (unsigned i = 0; i < count; i++)
         if (!entries[i].hidden)
@@ -184,14 +217,14 @@ json_t *artifacts_checksums(const struct digest_values *d)
 
 void artifacts_get(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL;
     char modified[32], created[32];
     struct artifact_row row;
 
     if (!path)
         return;
-    if (artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row)) {
+    if (artifacts_row(req, repo, path, &row)) {
         artifacts_missing(req, path);
         return;
     }
@@ -212,14 +245,13 @@ static bool is_there(struct http_request *req, const struct repo *repo, const ch
     unsigned count;
     bool more;
 
-    return !artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row) ||
-           !registry_list(worker_of(req)->registry, &req->arena, repo, path, NULL, 1, &entries, &count,
-                          &more);
+    return !artifacts_row(req, repo, path, &row) ||
+           !reach_list(req->reach, worker_of(req), &req->arena, repo, path, NULL, 1, &entries, &count, &more);
 }
 
 void artifacts_pull(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *path = repo ? artifacts_query_path(req, PATH_ANY) : NULL;
 
     if (!path)
@@ -266,7 +298,7 @@ static enum err internal_check(struct http_request *req, const struct repo *repo
 
 static void delete_body(struct http_request *req, json_t *body, bool tree)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_DELETE);
+    const struct repo *repo = artifacts_part(req, REPO_DELETE);
     bool bad = false;
     const char *text = api_string(body, "path", &bad), *path;
     const json_t *force = json_object_get(body, "force");
@@ -277,6 +309,8 @@ static void delete_body(struct http_request *req, json_t *body, bool tree)
         return;
     if (force && !json_is_boolean(force))
         reply_fail_text(req, ERR_BAD_REQUEST, "'force' must be true or false");
+    else if (!reach_admits_deletion(req, repo, path, tree, reply_changed))
+        return;
     else if (!json_is_true(force) && (e = internal_check(req, repo, path, &why)))
         reply_refuse(req, e, &why);
     else
@@ -296,7 +330,7 @@ static void tree_body(struct http_request *req, json_t *body)
 /* Deletes what a proxy has cached, including the paths that it remembers as missing. */
 void cache_delete(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_DELETE);
+    const struct repo *repo = artifacts_part(req, REPO_DELETE);
     const char *tree = query_get(&req->arena, req->query, "tree"), *path;
     struct why why;
 
@@ -312,12 +346,12 @@ void cache_delete(struct http_request *req)
  * take long. */
 void artifacts_delete(struct http_request *req)
 {
-    if (artifacts_repo(req, REPO_DELETE))
+    if (artifacts_part(req, REPO_DELETE))
         api_body(req, file_body);
 }
 
 void packages_delete(struct http_request *req)
 {
-    if (artifacts_repo(req, REPO_DELETE))
+    if (artifacts_part(req, REPO_DELETE))
         api_body(req, tree_body);
 }

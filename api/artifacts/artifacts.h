@@ -17,6 +17,17 @@ enum artifacts_path_kind { PATH_FILE, PATH_ANY, PATH_ROOT_TOO };
 const char *artifacts_path(struct http_request *req, const char *text, enum artifacts_path_kind kind);
 const char *artifacts_query_path(struct http_request *req, enum artifacts_path_kind kind);
 
+/* As artifacts_repo and artifacts_repo_named, but a right on some names is enough. The handler must then
+ * respect req->reach (registry/reach.h). */
+const struct repo *artifacts_part(struct http_request *req, enum repo_action action);
+const struct repo *artifacts_part_named(struct http_request *req, const char *name, enum repo_action action);
+/* As artifact_get; a file beyond the request's reach is NOT_FOUND. */
+struct artifact_row;
+enum err artifacts_row(struct http_request *req, const struct repo *repo, const char *path,
+                       struct artifact_row *ret);
+/* As reach_has, for a package of which no file is known. */
+bool artifacts_reach_has_name(struct arena *a, const struct reach *reach, const struct repo *repo,
+                              const char *package);
 void artifacts_missing(struct http_request *req, const char *path); /* 404 */
 /* {"sha256": hex, ...}; a new reference. */
 json_t *artifacts_checksums(const struct digest_values *d);

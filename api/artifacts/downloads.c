@@ -8,6 +8,7 @@
 #include "api/internal.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/registry/reach.h"
 
 enum { TOKEN_SECONDS = 60 };
 
@@ -32,6 +33,10 @@ static void send_file(struct http_request *req, const struct repo *repo, const c
     struct registry_as *as = arena_alloc(&req->arena, sizeof *as);
     struct why why = { "" };
 
+    if (!reach_has_stored(req->reach, worker_of(req), repo, path)) {
+        artifacts_missing(req, path);
+        return;
+    }
     if (registry_allowed(worker_of(req)->registry, repo, path, &why)) {
         reply_fail(req, ERR_FORBIDDEN, &why);
         return;
@@ -44,7 +49,7 @@ static void send_file(struct http_request *req, const struct repo *repo, const c
 
 void artifacts_download(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL;
 
     if (path)
@@ -55,13 +60,13 @@ void artifacts_download(struct http_request *req)
 
 void artifacts_download_token(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL, *token;
     struct artifact_row row;
 
     if (!path)
         return;
-    if (artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row)) {
+    if (artifacts_row(req, repo, path, &row)) {
         artifacts_missing(req, path);
         return;
     }
@@ -78,7 +83,7 @@ void artifacts_download_direct(struct http_request *req)
     struct why why = { "" };
     enum err e = auth_signed(worker_of(req)->auth, req, token ? token : "", &why);
 
-    if (!e && !may_repo(principal_of(req), name, REPO_READ))
+    if (!e && !may_part(principal_of(req), name, REPO_READ))
         e = fail(&why, ERR_FORBIDDEN, "who made the download token may not read this repository any more");
     if (!e &&
         (!(repo = registry_repo(worker_of(req)->registry, name)) ||
@@ -86,6 +91,6 @@ void artifacts_download_direct(struct http_request *req)
         e = fail(&why, ERR_UNAUTHORIZED, "the download token is for another request");
     if (e)
         reply_refuse(req, e, &why);
-    else
+    else if (artifacts_part(req, REPO_READ))
         send_file(req, repo, principal_of(req)->only->path);
 }

@@ -23,6 +23,7 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/packages/package.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 
 enum { LIST_MOST = 1000, FILES_MOST = 1000, LONG_AGO_MS = 1 };
 #define OPENED_MOST MIB(16) /* larger files are not unpacked for a page */
@@ -80,10 +81,33 @@ static json_t *list_merge(struct arena *a, const struct repo *repo, struct packa
     return items;
 }
 
+/* As package_list, without the packages that the caller may not read. */
+static unsigned list_within_reach(struct http_request *req, const struct repo *member, const char *prefix,
+                                  const char *after, unsigned limit, struct package_row *ret)
+{
+    enum { BATCH = 500, BATCHES = 40 }; /* bounds the time on the loop */
+    struct meta_reader *r = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    unsigned kept = 0, count = BATCH;
+
+    if (!req->reach)
+        return package_list(r, a, member->id, prefix, after, limit, ret);
+    struct package_row *rows = arena_alloc(a, BATCH * sizeof *rows);
+    for (unsigned round = 0; round < BATCHES && count == BATCH && kept < limit; round++) {
+        count = package_list(r, a, member->id, prefix, after, BATCH, rows);
+        for (unsigned i = 0; i < count && kept < limit; i++) {
+            after = rows[i].name;
+            if (reach_has(req->reach, rows[i].path, after))
+                ret[kept++] = rows[i];
+        }
+    }
+    return kept;
+}
+
 void packages_list(struct http_request *req)
 {
     struct arena *a = &req->arena;
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *prefix = query_get(a, req->query, "prefix"), *after = query_get(a, req->query, "after");
     const char *size = query_get(a, req->query, "limit");
     long limit = size ? strtol(size, NULL, 10) : 0;
@@ -100,8 +124,8 @@ void packages_list(struct http_request *req)
     /* One more of each member tells whether there is another page. */
     struct package_row *rows = arena_alloc(a, (members * ((size_t)limit + 1) + 1) * sizeof *rows);
     for (; *member; member++)
-        count += package_list(worker_of(req)->reader, a, (*member)->id, prefix ? prefix : "",
-                              after && *after ? after : NULL, (unsigned)limit + 1, rows + count);
+        count += list_within_reach(req, *member, prefix ? prefix : "", after && *after ? after : NULL,
+                                   (unsigned)limit + 1, rows + count);
     json_t *items = list_merge(a, repo, rows, count, (unsigned)limit, &more);
     reply_json(req, 200, json_pack("{s:o, s:b}", "items", items, "hasMore", more));
 }
@@ -352,16 +376,18 @@ static const char *latest_of(const struct meta_format *rules, const json_t *sort
 }
 
 /* What the caller may do with the versions in `member`. Each route checks its permission again. */
-static json_t *actions_of(const struct principal *p, const struct repo *member)
+static json_t *actions_of(struct http_request *req, const struct repo *member, const struct view *v)
 {
+    const struct principal *p = principal_of(req);
+    const char *path = v->file_count ? v->files->path : NULL;
     const struct format *format = format_find(member->format);
     json_t *actions = json_array();
 
     if (format && format->yank && repository_kind(member) == REPO_LOCAL &&
-        may_repo(p, member->name, REPO_WRITE))
+        reach_has(reach_of(&req->arena, p, member->name, member->type, REPO_WRITE), path, v->package))
         json_array_append_new(actions, json_string("yank"));
     if (repository_kind(member) == REPO_LOCAL && may(p, PERM_REPO_REMOVE) &&
-        may_repo(p, member->name, REPO_DELETE))
+        reach_has(reach_of(&req->arena, p, member->name, member->type, REPO_DELETE), path, v->package))
         json_array_append_new(actions, json_string("delete"));
     if (may(p, PERM_COOLDOWN_WRITE) && may_repo_any(p, REPO_READ))
         json_array_append_new(actions, json_string("block"));
@@ -461,7 +487,7 @@ static void on_about(struct http_request *req, const struct package_about *about
             json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository", holder,
                       "versions", versions_sort(&req->arena, v->rules, v->versions));
         json_object_set_new(body, "hasMore", json_boolean(v->has_more));
-        json_object_set_new(body, "actions", actions_of(principal_of(req), member));
+        json_object_set_new(body, "actions", actions_of(req, member, v));
         json_object_set(body, "images", v->images);
         set_text(body, "title",
                  v->file_count ? format_title(&req->arena, member->format, v->package, v->files->path)
@@ -495,6 +521,16 @@ static void note_any(const struct cooldown_row_of *row, void *arg)
     *(bool *)arg = true;
 }
 
+static void files_sift(const struct reach *reach, struct view *v)
+{
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < v->file_count; i++)
+        if (reach_has(reach, v->files[i].path, v->package))
+            v->files[kept++] = v->files[i];
+    v->file_count = kept;
+}
+
 /* The first member of a group that has files of the package, or has blocked it. Gives the view the member's
  * spelling of the name and the version. */
 static const struct repo *member_find(struct http_request *req, const struct repo *repo, struct written asked,
@@ -518,6 +554,10 @@ static const struct repo *member_find(struct http_request *req, const struct rep
                     package_files(w->reader, a, (*m)->id, v->package, NULL, 1, v->files);
         if (!v->file_count && repository_kind(*m) == REPO_PROXY)
             cooldown_rows(w->reader, (*m)->id, package_key(a, (*m)->type, v->package), note_any, &known);
+        if (req->reach) {
+            files_sift(req->reach, v);
+            known = known && reach_has(req->reach, NULL, v->package);
+        }
         if (v->file_count || known)
             return *m;
     }
@@ -526,7 +566,7 @@ static const struct repo *member_find(struct http_request *req, const struct rep
 
 void packages_get(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ), *member;
+    const struct repo *repo = artifacts_part(req, REPO_READ), *member;
     struct view *v = arena_alloc(&req->arena, sizeof *v);
     const char *brief = query_get(&req->arena, req->query, "brief");
 

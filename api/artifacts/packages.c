@@ -11,7 +11,7 @@ enum { REASON = 1024 };
 /* The repository in the route, and its format. NULL: the error response has been sent. */
 static const struct format *format_asked(struct http_request *req, const struct repo **ret_repo)
 {
-    const struct repo *repo = artifacts_repo_named(req, req->params[1], REPO_WRITE);
+    const struct repo *repo = artifacts_part_named(req, req->params[1], REPO_WRITE);
     const struct format *format = repo ? format_find(repo->format) : NULL;
     struct why why;
 

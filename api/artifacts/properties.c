@@ -5,17 +5,18 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/property.h"
+#include "pantera/registry/reach.h"
 
 void properties_show(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_READ);
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     const char *path = repo ? artifacts_query_path(req, PATH_FILE) : NULL;
     struct meta_reader *reader = worker_of(req)->reader;
     struct artifact_row row;
 
     if (!path)
         return;
-    if (artifact_get(reader, &req->arena, repo->id, path, &row) || row.hidden)
+    if (artifacts_row(req, repo, path, &row) || row.hidden)
         artifacts_missing(req, path);
     else
         reply_json(
@@ -30,16 +31,23 @@ static void on_changed(struct http_request *req, json_t *result)
 
 static void change(struct http_request *req, json_t *body)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_WRITE);
+    const struct repo *repo = artifacts_part(req, REPO_WRITE);
     json_t *set = json_object_get(body, "set"), *recursive = json_object_get(body, "recursive"), *values;
     const char *path =
         repo ? artifacts_query_path(req, json_is_true(recursive) ? PATH_ROOT_TOO : PATH_ANY) : NULL;
     const char *key;
+    struct why why;
 
     if (!path)
         return;
     if (recursive && !json_is_boolean(recursive)) {
         reply_fail_text(req, ERR_BAD_REQUEST, "'recursive' must be true or false");
+        return;
+    }
+    if (json_is_true(recursive) && !artifacts_repo(req, REPO_WRITE))
+        return;
+    if (!reach_has_stored(req->reach, worker_of(req), repo, path)) {
+        reply_refuse(req, reach_refusal(req->reach, req, path, &why), &why);
         return;
     }
     json_object_foreach (set, key, values)
@@ -53,6 +61,6 @@ static void change(struct http_request *req, json_t *body)
 
 void properties_patch(struct http_request *req)
 {
-    if (artifacts_repo(req, REPO_WRITE))
+    if (artifacts_part(req, REPO_WRITE))
         api_body(req, change);
 }

@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/notation.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 
 /* --- GET /search --- */
@@ -204,7 +205,7 @@ void search_get(struct http_request *req)
                         SEARCH_OFFSET);
         return;
     }
-    if (!(j = search_job_new(req, NULL)))
+    if (!(j = search_job_within_reach(req)))
         return;
     j->arg = arena_memdup(&j->arena, &page, sizeof page);
     sort_read(req, &j->query, &page);
@@ -235,6 +236,14 @@ static void locate_job(struct search_job *j, struct meta_reader *r)
     search_locate(r, l->path, j->repos, j->repo_count, l->found);
 }
 
+static bool is_readable(struct search_job *j, const struct search_repo *found, const char *path)
+{
+    struct worker *w = worker_of(j->req);
+    const struct repo *repo = found->reach ? registry_repo(w->registry, found->name) : NULL;
+
+    return !found->reach || (repo && reach_has_stored(found->reach, w, repo, path));
+}
+
 static void locate_done(struct search_job *j)
 {
     const struct locating *l = j->arg;
@@ -242,7 +251,7 @@ static void locate_done(struct search_job *j)
     int count;
 
     for (unsigned i = 0; i < j->repo_count; i++)
-        if (l->found[i])
+        if (l->found[i] && is_readable(j, &j->repos[i], l->path))
             json_array_append_new(names, json_string(j->repos[i].name));
     count = (int)json_array_size(names);
     reply_json(j->req, 200, json_pack("{s:o, s:i}", "repositories", names, "count", count));
@@ -251,7 +260,7 @@ static void locate_done(struct search_job *j)
 void search_locate_get(struct http_request *req)
 {
     const char *path = artifacts_query_path(req, PATH_FILE);
-    struct search_job *j = path ? search_job_new(req, NULL) : NULL;
+    struct search_job *j = path ? search_job_within_reach(req) : NULL;
     struct locating *l;
 
     if (!j)

@@ -167,7 +167,7 @@ void search_packages_get(struct http_request *req)
         reply_fail_text(req, ERR_BAD_REQUEST, "'q' is required: the words to search for");
         return;
     }
-    if (!(j = search_job_new(req, NULL)))
+    if (!(j = search_job_within_reach(req)))
         return;
     if (search_query_read(req, j, page.q)) {
         reply_fail(req, j->err, &j->why);

@@ -6,6 +6,7 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
+#include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
@@ -69,7 +70,7 @@ static const char *why_no_uploads(struct http_request *req, const struct repo *r
         return "This group takes no uploads. Publish to one of its hosted members, or ask an administrator "
                "to "
                "name that member in the group's setting upload_to.";
-    if (target != repo && !may_repo(principal_of(req), target->name, REPO_WRITE))
+    if (target != repo && !may_part(principal_of(req), target->name, REPO_WRITE))
         return "You are not allowed to write to the hosted member that takes this group's uploads.";
     return NULL;
 }
@@ -114,7 +115,7 @@ void artifacts_setup(struct http_request *req)
     static const char *const kinds[] = {
         [REPO_LOCAL] = "hosted", [REPO_PROXY] = "proxy", [REPO_GROUP] = "group"
     };
-    const struct repo *repo = artifacts_repo(req, REPO_READ), *target;
+    const struct repo *repo = artifacts_part(req, REPO_READ), *target;
     struct why why = { "" };
     json_t *clients;
 

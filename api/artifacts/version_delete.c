@@ -7,6 +7,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/notation.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 
 struct removal {
     const char *path; /* NULL: the version has no file */
@@ -31,7 +32,7 @@ static struct removal removal_next(struct http_request *req, const struct repo *
 
 static void on_removed(struct http_request *req, enum err e, const struct why *why)
 {
-    const struct repo *repo = e ? NULL : artifacts_repo(req, REPO_DELETE);
+    const struct repo *repo = e ? NULL : artifacts_part(req, REPO_DELETE);
 
     if (e)
         reply_changed(req, e, why);
@@ -44,9 +45,18 @@ static void on_removed(struct http_request *req, enum err e, const struct why *w
         reply_changed(req, OK, NULL);
 }
 
+/* A refusal would tell a caller with a right on other names that the version exists. */
+static bool is_unseen(struct http_request *req, const struct repo *repo, const char *path)
+{
+    const struct reach *readable = reach_of(&req->arena, req->principal, repo->name, repo->type, REPO_READ);
+
+    return !reach_has_stored(req->reach, worker_of(req), repo, path) &&
+           !reach_has_stored(readable, worker_of(req), repo, path);
+}
+
 void packages_version_delete(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_DELETE);
+    const struct repo *repo = artifacts_part(req, REPO_DELETE);
     const char *version = query_get(&req->arena, req->query, "version");
     struct removal first;
     struct why why;
@@ -58,7 +68,7 @@ void packages_version_delete(struct http_request *req)
     else if (repository_kind(repo) != REPO_LOCAL)
         reply_refuse(req, fail(&why, ERR_BAD_REQUEST, "'%.200s' is not a hosted repository", repo->name),
                      &why);
-    else if (!(first = removal_next(req, repo)).path)
+    else if (!(first = removal_next(req, repo)).path || is_unseen(req, repo, first.path))
         artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));
     else
         format_remove(req, repo, first.path, first.tree, on_removed);

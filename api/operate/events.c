@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
@@ -19,6 +20,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 
 enum { FEED = 4096, ROWS = 500, LOOK_MS = 50, QUIET_MS = 15000, SLOW_MS = 15000 };
 #define WRITE_MOST KIB(64)
@@ -30,8 +32,10 @@ enum { DELETED = -1 };
 struct event {
     int64_t seq;
     enum permission need;
-    char *repo;      /* of IN_REPOSITORY: the name that the repository had then */
-    bool ends_name;  /* the repository was renamed or deleted by this event */
+    char *repo;     /* of IN_REPOSITORY: the name that the repository had then */
+    bool ends_name; /* the repository was renamed or deleted by this event */
+    char *subject;  /* what it is about within the repository, or NULL */
+    enum { ABOUT_FILE, ABOUT_FOLDER, ABOUT_PACKAGE } about;
     char *repo_now;  /* its name when somebody last asked; NULL: nobody has asked, or it is deleted */
     int64_t repo_id; /* with repo_now; DELETED if it is deleted */
     char *actor;     /* of OWN */
@@ -143,6 +147,21 @@ json_t *event_types(void)
     return types;
 }
 
+/* The resource is REPOSITORY/PATH, and for the cooldown REPOSITORY/PACKAGE@VERSION. */
+static void subject_note(struct event *e, const struct audit_row *row)
+{
+    const char *slash = e->need == IN_REPOSITORY ? strchr(row->resource, '/') : NULL;
+
+    if (!slash || !slash[1])
+        return;
+    e->about = strncmp(row->action, "cooldown.", strlen("cooldown.")) == 0 ? ABOUT_PACKAGE
+               : strcmp(row->action, "artifact.delete_tree") == 0          ? ABOUT_FOLDER
+                                                                           : ABOUT_FILE;
+    const char *version = e->about == ABOUT_PACKAGE ? strrchr(slash + 2, '@') : NULL;
+    e->subject = version ? strndup(slash + 1, (size_t)(version - slash - 1)) : strdup(slash + 1);
+    check(e->subject != NULL);
+}
+
 /* HTML, §9.2.5: the fields `id`, `event` and `data`, and an empty line. */
 static struct event event_make(const struct audit_row *row)
 {
@@ -163,6 +182,7 @@ static struct event event_make(const struct audit_row *row)
     buf_free(&b);
     e.actor = e.need == OWN ? strdup(row->actor) : NULL;
     e.repo = repo ? strdup(repo) : NULL;
+    subject_note(&e, row);
     e.ends_name = strcmp(row->action, "repo.move") == 0 || strcmp(row->action, "repo.delete") == 0;
     json_decref(json);
     return e;
@@ -172,6 +192,7 @@ static void event_free(struct event *e)
 {
     free(e->text);
     free(e->repo);
+    free(e->subject);
     free(e->repo_now);
     free(e->actor);
     *e = (struct event){ 0 };
@@ -195,16 +216,36 @@ static const char *repository_now(struct worker *w, struct event *e)
     return e->repo_now;
 }
 
+static bool is_within_reach(struct http_request *req, const struct event *e, const char *name)
+{
+    struct worker *w = worker_of(req);
+    const struct repo *repo = registry_repo(w->registry, name);
+    struct arena a; /* not the request's, because a stream has no end */
+
+    if (!repo)
+        return false;
+    arena_init(&a);
+    const struct reach *reach = reach_of(&a, req->principal, name, repo->type, REPO_READ);
+    bool within = e->about == ABOUT_FILE ? reach_had_file(reach, w, repo, e->subject)
+                  : e->about == ABOUT_PACKAGE
+                      ? artifacts_reach_has_name(&a, reach, repo, e->subject)
+                      : reach_has(reach, arena_printf(&a, "%s/", e->subject), e->subject);
+    arena_release(&a);
+    return within;
+}
+
 /* Roles grant rights on names, and a name can pass to another repository. So an event is for the readers of
  * its own repository, whatever that is called today. Readers of the old name only hear that it has ended. */
 static bool may_hear_of_repository(struct http_request *req, struct event *e)
 {
     const struct principal *p = req->principal;
 
-    if (may_repo_any(p, REPO_READ) || (e->ends_name && may_repo(p, e->repo, REPO_READ)))
+    if (may_repo_any(p, REPO_READ) || (e->ends_name && may_part(p, e->repo, REPO_READ)))
         return true;
     const char *name = repository_now(worker_of(req), e);
-    return name && may_repo(p, name, REPO_READ);
+    if (!name || !may_part(p, name, REPO_READ))
+        return false;
+    return !e->subject || may_repo(p, name, REPO_READ) || is_within_reach(req, e, name);
 }
 
 static bool may_hear(struct http_request *req, struct event *e)

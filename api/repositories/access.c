@@ -53,7 +53,7 @@ static json_t *groups_read(struct http_request *req, const struct role *role, co
 
     json_array_foreach (groups, i, name) {
         json_t *actions = role_actions(role, json_string_value(name));
-        if (has_word(actions, "read", &at))
+        if (has_word(actions, "read", &at) || has_word(actions, "read_some", &at))
             json_array_append(through,
                               may_see(principal_of(req), json_string_value(name)) ? name : json_null());
         json_decref(actions);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/api.h"
+#include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -15,15 +16,23 @@
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
 
-bool api_repository(struct http_request *req, const char *name, struct repository_row *ret)
+static bool repository_find(struct http_request *req, const char *name,
+                            bool (*may_read)(const struct principal *p, const char *repo,
+                                             enum repo_action action),
+                            struct repository_row *ret)
 {
     bool exists = name_valid(name) && !repository_get(worker_of(req)->reader, &req->arena, name, ret);
     struct why why;
 
-    if (exists && may_repo(req->principal, name, REPO_READ))
+    if (exists && may_read(req->principal, name, REPO_READ))
         return true;
     reply_refuse(req, refusal_repo(req->principal, name, exists, REPO_READ, &why), &why);
     return false;
+}
+
+bool api_repository(struct http_request *req, const char *name, struct repository_row *ret)
+{
+    return repository_find(req, name, may_repo, ret);
 }
 
 enum err api_format_of(struct arena *a, const json_t *body, const struct format **ret, struct why *why)
@@ -55,7 +64,7 @@ static void list_each(const char *name, const char *type, void *arg)
 {
     struct list *l = arg;
 
-    if (!may_repo(l->principal, name, REPO_READ))
+    if (!may_part(l->principal, name, REPO_READ))
         return;
     if (l->total >= l->first && (int64_t)json_array_size(l->items) < l->size)
         json_array_append_new(l->items, json_pack("{s:s, s:s}", "name", name, "type", type));
@@ -102,12 +111,12 @@ void repositories_get(struct http_request *req)
     struct repository_row row;
     json_t *config, *repo, *brief;
 
-    if (!api_repository(req, req->params[0], &row))
+    if (!repository_find(req, req->params[0], may_part, &row))
         return;
     config = json_loads(row.config, 0, NULL);
     repo = json_object_get(config, "repo");
     members_show(req->principal, repo);
-    if (may(req->principal, PERM_REPO_GET)) {
+    if (may(req->principal, PERM_REPO_GET) && may_repo(req->principal, req->params[0], REPO_READ)) {
         secrets_mask(&req->arena, cluster_seal_key(worker_of(req)->cluster),
                      repository_aad(&req->arena, row.id), config);
         reply_json(req, 200, config ? config : json_object());

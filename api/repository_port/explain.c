@@ -8,11 +8,14 @@
  * would tell him too. Only files are not fetched from upstream, which is asked with HEAD. */
 #include <string.h>
 
+#include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "api/repository_port/explain_policy.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/notation.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply/explain.h"
 
 struct asked { /* the request as it came, and the explained one */
@@ -126,6 +129,14 @@ static bool has_step(const json_t *steps, const json_t *step)
     return false;
 }
 
+static bool may_read_package(struct http_request *req, const struct repo *repo, const char *package)
+{
+    struct arena *a = &req->arena;
+    const struct reach *reach = reach_of(a, req->principal, repo->name, repo->type, REPO_READ);
+
+    return artifacts_reach_has_name(a, reach, repo, package_split(a, repo->type, package).name);
+}
+
 /* An index that leaves versions out is answered with 200, so the rehearsal does not show the policy. */
 static void policy_steps_add(struct http_request *req, struct asked *asked, json_t *steps)
 {
@@ -133,7 +144,7 @@ static void policy_steps_add(struct http_request *req, struct asked *asked, json
     const struct repo *repo = registry_repo(worker_of(req)->registry, asked->repository);
     size_t first = e->count;
 
-    if (repo && may_repo(principal_of(req), repo->name, REPO_READ))
+    if (repo && may_read_package(req, repo, asked->package))
         explain_policy(req, repo, asked->package);
     for (size_t i = first; i < e->count; i++) {
         const struct explain_step *s = &e->steps[i];
@@ -162,6 +173,7 @@ static void explained(struct http_request *req, int status, const void *body, si
     if (asked->package && status != 401)
         policy_steps_add(req, asked, steps);
     req->explanation = NULL;
+    reach_lift(req);
     req->error_form = NULL;
     req->target = asked->target;
     req->query = asked->query;

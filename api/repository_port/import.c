@@ -24,6 +24,7 @@
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/registry.h"
+#include "pantera/registry/reach.h"
 
 enum { IMPORTS = 64, TEXT_MOST = 255, QUEUE_RETRY_S = 5 };
 static atomic_uint running; /* imports in this process; beyond IMPORTS, clients are told to retry */
@@ -459,7 +460,7 @@ static enum err target_find(struct http_request *req, const char *name, const st
                             struct why *why)
 {
     *ret = registry_repo(worker_of(req)->registry, name);
-    if (*ret && may_repo(req->principal, name, REPO_WRITE))
+    if (*ret && reach_enter(req, *ret, REPO_WRITE))
         return OK;
     return refusal_repo(req->principal, name, *ret != NULL, REPO_WRITE, why);
 }
@@ -511,6 +512,8 @@ void import_handle(struct http_request *req, const char *whole)
     enum err e = target_find(req, name, &repo, &why);
     if (!e && !(e = headers_read(req, i, &why)))
         e = target_check(repo, i, &why);
+    if (!e && i->metadata_only && !reach_has(req->reach, i->path, NULL)) /* no bytes tell the package */
+        e = reach_refusal(req->reach, req, i->path, &why);
     if (e) {
         if (current(req))
             import_fail(req, e, &why, NULL);
@@ -541,7 +544,7 @@ static void uploaded(struct http_request *req, enum err e, const struct why *why
 
 void artifacts_put(struct http_request *req)
 {
-    const struct repo *repo = artifacts_repo(req, REPO_WRITE);
+    const struct repo *repo = artifacts_part(req, REPO_WRITE);
     struct import *i = arena_alloc(&req->arena, sizeof *i);
     char *key = arena_alloc(&req->arena, 37);
     struct why why = { "" };

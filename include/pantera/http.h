@@ -48,6 +48,7 @@ struct http_listener_options;
 struct http_request;
 struct reply_error;
 struct explanation;
+struct reach;
 /* Writes the body of an error in the form that a protocol's clients expect: reply.h. */
 typedef void http_error_form(struct http_request *req, struct reply_error *e);
 
@@ -82,6 +83,7 @@ struct http_request {
     const char *path_key, *signature;
     http_error_form *error_form;     /* of the protocol that handles the request; NULL: the listener's */
     struct explanation *explanation; /* collects why the request is answered as it is (explain.h), or NULL */
+    const struct reach *reach;       /* the caller may use only these packages (reach.h); NULL: no limit */
     void *context;
     /* The result, for the access log and metrics; valid in on_finished. */
     int status;

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The permissions of a user, computed once from the user's roles: a bit for each API permission,
- * and a sorted list of (kind, repository, image) with action bits. Immutable after grants_seal.
+ * and a sorted list of (kind, repository, pattern) with action bits. Immutable after grants_seal.
  * References are counted without atomics, so all of them must belong to one worker. */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/auth/patterns.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
@@ -13,12 +15,17 @@
 
 _Static_assert(PERM_COUNT <= 64, "grants keep permissions in 64 bits");
 
-enum kind { ADAPTER, IMAGE, REGISTRY };
+enum kind { ADAPTER, PART, REGISTRY };
 struct grant {
     enum kind kind;
-    char *repo, *image; /* image is "" unless the kind is IMAGE */
+    char *repo, *pattern; /* the pattern is "" unless the kind is PART */
     unsigned actions;
 };
+
+/* The actions of a PART are those of enum repo_action, and above them those of enum image_action, which only
+ * the protocol of container images asks for. */
+#define ON_IMAGE(actions) ((unsigned)(actions) << 3)
+enum { REPO_ALL = REPO_READ | REPO_WRITE | REPO_DELETE };
 
 struct grants {
     unsigned refs;
@@ -49,13 +56,13 @@ void grants_unref(struct grants *g)
         return;
     for (size_t i = 0; i < g->count; i++) {
         free(g->list[i].repo);
-        free(g->list[i].image);
+        free(g->list[i].pattern);
     }
     free(g->list);
     free(g);
 }
 
-static void grant_append(struct grants *g, enum kind kind, const char *repo, const char *image,
+static void grant_append(struct grants *g, enum kind kind, const char *repo, const char *pattern,
                          unsigned actions)
 {
     if (!actions)
@@ -67,7 +74,7 @@ static void grant_append(struct grants *g, enum kind kind, const char *repo, con
         g->list = realloc(g->list, g->room * sizeof *g->list);
         check(g->list != NULL);
     }
-    g->list[g->count++] = (struct grant){ kind, strdup(repo), strdup(image), actions };
+    g->list[g->count++] = (struct grant){ kind, strdup(repo), strdup(pattern), actions };
 }
 
 static unsigned actions_of(const json_t *words, unsigned (*parse)(const char *))
@@ -81,19 +88,44 @@ static unsigned actions_of(const json_t *words, unsigned (*parse)(const char *))
     return bits;
 }
 
-static void map_add(struct grants *g, enum kind kind, const char *image, const json_t *map,
-                    unsigned (*parse)(const char *))
+/* `key` is "REPOSITORY" or "REPOSITORY/PATTERN". A node from before patterns reads the second form as a
+ * repository that cannot exist. So it grants nothing, and lets nobody pass the role on who lacks it. */
+static void repo_add(struct grants *g, const char *key, const json_t *words)
 {
-    const char *repo, *deeper;
-    json_t *value, *words;
-    json_object_foreach ((json_t *)map, repo, value) {
-        if (kind == IMAGE) {
-            json_object_foreach (value, deeper, words)
-                grant_append(g, kind, repo, deeper, actions_of(words, parse));
-        } else {
-            grant_append(g, kind, repo, image, actions_of(value, parse));
-        }
+    const char *slash = strchr(key, '/');
+    char repo[LIMIT_NAME + 1];
+
+    (void)snprintf(repo, sizeof repo, "%.*s", (int)strcspn(key, "/"), key);
+    grant_append(g, slash ? PART : ADAPTER, repo, slash ? slash + 1 : "",
+                 actions_of(words, repo_actions_parse));
+}
+
+/* The name of an image is a pattern without wildcards, and "*" stands for all images. */
+static void images_add(struct grants *g, const char *repo, const json_t *images)
+{
+    const char *image;
+    json_t *words;
+
+    json_object_foreach ((json_t *)images, image, words) {
+        bool all = strcmp(image, "*") == 0;
+        if (all || !strchr(image, '*'))
+            grant_append(g, PART, repo, all ? "**" : image, ON_IMAGE(actions_of(words, image_actions_parse)));
     }
+}
+
+static void registry_add(struct grants *g, const char *repo, const json_t *words)
+{
+    grant_append(g, REGISTRY, repo, "", actions_of(words, registry_actions_parse));
+}
+
+static void map_add(struct grants *g, const json_t *map,
+                    void (*add)(struct grants *g, const char *key, const json_t *value))
+{
+    const char *key;
+    json_t *value;
+
+    json_object_foreach ((json_t *)map, key, value)
+        add(g, key, value);
 }
 
 static void domain_add(struct grants *g, const char *domain, const json_t *words)
@@ -131,23 +163,23 @@ void grants_add(struct grants *g, const char *text)
         else if (domain)
             domain_add(g, domain, value);
         else if (strcmp(key, "adapter_basic_permissions") == 0)
-            map_add(g, ADAPTER, "", value, repo_actions_parse);
+            map_add(g, value, repo_add);
         else if (strcmp(key, "docker_repository_permissions") == 0)
-            map_add(g, IMAGE, "", value, image_actions_parse);
+            map_add(g, value, images_add);
         else if (strcmp(key, "docker_registry_permissions") == 0)
-            map_add(g, REGISTRY, "", value, registry_actions_parse);
+            map_add(g, value, registry_add);
         else if (strcmp(key, "*") == 0 && has_star(value))
             g->everything = true;
         else
-            grant_append(g, ADAPTER, key, "", actions_of(value, repo_actions_parse));
+            repo_add(g, key, value);
     }
     json_decref(role);
 }
 
 /* The actions of each kind that only read. */
-static const unsigned reading[] = {
-    [ADAPTER] = REPO_READ, [IMAGE] = IMAGE_PULL, [REGISTRY] = REGISTRY_BASE | REGISTRY_CATALOG
-};
+static const unsigned reading[] = { [ADAPTER] = REPO_READ,
+                                    [PART] = REPO_READ | ON_IMAGE(IMAGE_PULL),
+                                    [REGISTRY] = REGISTRY_BASE | REGISTRY_CATALOG };
 
 void grants_add_reading(struct grants *g, const char *text)
 {
@@ -157,7 +189,7 @@ void grants_add_reading(struct grants *g, const char *text)
         grant_append(g, ADAPTER, "*", "", REPO_READ);
     for (size_t i = 0; i < all->count; i++) {
         const struct grant *one = &all->list[i];
-        grant_append(g, one->kind, one->repo, one->image, one->actions & reading[one->kind]);
+        grant_append(g, one->kind, one->repo, one->pattern, one->actions & reading[one->kind]);
     }
     grants_unref(all);
 }
@@ -193,7 +225,7 @@ static int grant_compare(const void *left, const void *right)
     int order = (int)a->kind - (int)b->kind;
     if (!order)
         order = strcmp(a->repo, b->repo);
-    return order ? order : strcmp(a->image, b->image);
+    return order ? order : strcmp(a->pattern, b->pattern);
 }
 
 void grants_seal(struct grants *g)
@@ -206,7 +238,7 @@ void grants_seal(struct grants *g)
         if (grant_compare(&g->list[kept], &g->list[i]) == 0) {
             g->list[kept].actions |= g->list[i].actions;
             free(g->list[i].repo);
-            free(g->list[i].image);
+            free(g->list[i].pattern);
         } else {
             g->list[++kept] = g->list[i];
         }
@@ -214,19 +246,45 @@ void grants_seal(struct grants *g)
     g->count = kept + 1;
 }
 
-static unsigned grant_find(const struct grants *g, enum kind kind, const char *repo, const char *image)
+/* The actions of a kind without patterns. */
+static unsigned grant_find(const struct grants *g, enum kind kind, const char *repo)
 {
-    struct grant key = { kind, (char *)repo, (char *)image, 0 };
+    struct grant key = { kind, (char *)repo, (char *)"", 0 };
     const struct grant *found =
         g->count ? bsearch(&key, g->list, g->count, sizeof *g->list, grant_compare) : NULL;
     return found ? found->actions : 0;
 }
 
-static bool holds(const struct grants *g, enum kind kind, const char *repo, const char *image,
+static bool is_part_of(const struct grant *one, const char *repo)
+{
+    return one->kind == PART && (strcmp(one->repo, repo) == 0 || strcmp(one->repo, "*") == 0);
+}
+
+/* Adds what rights on packages allow in the protocol of container images. */
+static unsigned with_image_actions(unsigned actions)
+{
+    return actions | ON_IMAGE((actions & REPO_READ ? IMAGE_PULL : 0) |
+                              (actions & REPO_WRITE ? IMAGE_PUSH | IMAGE_OVERWRITE : 0) |
+                              (actions & REPO_DELETE ? IMAGE_DELETE : 0));
+}
+
+/* The actions that the whole repository and the patterns that fit `subject` allow together. */
+static unsigned part_actions(const struct grants *g, const char *repo, const char *subject,
+                             bool (*fits)(const char *pattern, const char *subject))
+{
+    unsigned actions = g->everything ? REPO_ALL : g->anywhere | grant_find(g, ADAPTER, repo);
+
+    for (size_t i = 0; actions != REPO_ALL && i < g->count; i++)
+        if (is_part_of(&g->list[i], repo) && fits(g->list[i].pattern, subject))
+            actions |= g->list[i].actions;
+    return with_image_actions(actions);
+}
+
+static bool holds(const struct grants *g, enum kind kind, const char *repo, const char *pattern,
                   unsigned actions)
 {
-    unsigned got = grant_find(g, kind, repo, image) | grant_find(g, kind, "*", image) |
-                   grant_find(g, kind, repo, "*") | grant_find(g, kind, "*", "*");
+    unsigned got = kind == PART ? part_actions(g, repo, pattern, pattern_covers)
+                                : grant_find(g, kind, repo) | grant_find(g, kind, "*");
     return g->everything || (got & actions) == actions;
 }
 
@@ -268,7 +326,7 @@ bool may_everything(const struct principal *p)
 
 static bool repo_granted(const struct grants *g, const char *repo, enum repo_action action)
 {
-    return g->everything || (g->anywhere & action) || (grant_find(g, ADAPTER, repo, "") & action);
+    return g->everything || (g->anywhere & action) || (grant_find(g, ADAPTER, repo) & action);
 }
 
 static bool repo_in_scope(const struct principal *p, const char *repo, enum repo_action action)
@@ -282,6 +340,42 @@ static bool repo_in_scope(const struct principal *p, const char *repo, enum repo
 bool may_repo(const struct principal *p, const char *repo, enum repo_action action)
 {
     return p && repo_in_scope(p, repo, action) && repo_granted(p->grants, repo, action);
+}
+
+bool may_part(const struct principal *p, const char *repo, enum repo_action action)
+{
+    if (!p || !repo_in_scope(p, repo, action))
+        return false;
+    const struct grants *g = p->grants;
+    bool some = repo_granted(g, repo, action);
+    for (size_t i = 0; !some && i < g->count; i++)
+        some = is_part_of(&g->list[i], repo) && (g->list[i].actions & action);
+    return some;
+}
+
+const char **may_patterns(struct arena *a, const struct principal *p, const char *repo,
+                          enum repo_action action)
+{
+    size_t count = p && repo_in_scope(p, repo, action) ? p->grants->count : 0, n = 0;
+    const char **patterns = arena_alloc(a, (count + 1) * sizeof *patterns);
+
+    for (size_t i = 0; i < count; i++)
+        if (is_part_of(&p->grants->list[i], repo) && (p->grants->list[i].actions & action))
+            patterns[n++] = arena_strdup(a, p->grants->list[i].pattern);
+    patterns[n] = NULL;
+    return patterns;
+}
+
+/* Names of images have no capitals, so a pattern means the same with them. */
+static bool image_matches(const char *pattern, const char *image)
+{
+    char lower[PATTERN_BYTES + 1];
+    size_t n = 0;
+
+    for (; pattern[n] && n < PATTERN_BYTES; n++)
+        lower[n] = (char)tolower((unsigned char)pattern[n]);
+    lower[n] = 0;
+    return !pattern[n] && pattern_matches(lower, image);
 }
 
 /* The scope of a token has no word for overwriting: it counts as a push. */
@@ -305,7 +399,7 @@ bool may_image(const struct principal *p, const char *repo, const char *image, e
     if (!p || !(in_scope(p, repo, image, action) || repo_in_scope(p, repo, wide)))
         return false;
     return repo_granted(p->grants, repo, wide) ||
-           (action != IMAGE_DELETE && holds(p->grants, IMAGE, repo, image, action));
+           (part_actions(p->grants, repo, image, image_matches) & ON_IMAGE(action));
 }
 
 bool may_see(const struct principal *p, const char *repo)
@@ -325,8 +419,7 @@ bool may_see(const struct principal *p, const char *repo)
 bool grants_name_images(const struct grants *g, const char *repo)
 {
     for (size_t i = 0; i < g->count; i++)
-        if (g->list[i].kind == IMAGE &&
-            (strcmp(g->list[i].repo, repo) == 0 || strcmp(g->list[i].repo, "*") == 0))
+        if (is_part_of(&g->list[i], repo) && (g->list[i].actions & ~(unsigned)REPO_ALL))
             return true;
     return false;
 }
@@ -367,10 +460,17 @@ static void words_add(json_t *to, const struct grant *g)
         unsigned action;
         const char *word;
     } words[] = {
-        { ADAPTER, REPO_READ, "read" },      { ADAPTER, REPO_WRITE, "write" },
-        { ADAPTER, REPO_DELETE, "delete" },  { IMAGE, IMAGE_PULL, "pull" },
-        { IMAGE, IMAGE_PUSH, "push" },       { IMAGE, IMAGE_OVERWRITE, "overwrite" },
-        { REGISTRY, REGISTRY_BASE, "base" }, { REGISTRY, REGISTRY_CATALOG, "catalog" },
+        { PART, REPO_READ, "read" },
+        { PART, REPO_WRITE, "write" },
+        { PART, REPO_DELETE, "delete" },
+        { ADAPTER, REPO_READ, "read" },
+        { ADAPTER, REPO_WRITE, "write" },
+        { ADAPTER, REPO_DELETE, "delete" },
+        { PART, ON_IMAGE(IMAGE_PULL), "pull" },
+        { PART, ON_IMAGE(IMAGE_PUSH), "push" },
+        { PART, ON_IMAGE(IMAGE_OVERWRITE), "overwrite" },
+        { REGISTRY, REGISTRY_BASE, "base" },
+        { REGISTRY, REGISTRY_CATALOG, "catalog" },
     };
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (words[i].kind == g->kind && words[i].action & g->actions)
@@ -381,13 +481,15 @@ json_t *grants_repositories(const struct principal *p)
 {
     const struct grants *g = p->grants;
     json_t *all = json_object();
-    char name[2 * LIMIT_NAME + 2];
+    char name[2 * LIMIT_NAME + PATTERN_BYTES];
 
     if (g->everything)
         json_object_set_new(all, "*", json_pack("[s, s, s]", "read", "write", "delete"));
     for (size_t i = 0; !g->everything && i < g->count; i++) {
         const struct grant *one = &g->list[i];
-        snprintf(name, sizeof name, "%s%s%s", one->repo, *one->image ? "/" : "", one->image);
+        bool all_images = !(one->actions & REPO_ALL) && strcmp(one->pattern, "**") == 0;
+        snprintf(name, sizeof name, "%s%s%s", one->repo, *one->pattern ? "/" : "",
+                 all_images ? "*" : one->pattern);
         json_t *words = json_object_get(all, name);
         if (!words)
             json_object_set_new(all, name, words = json_array());
@@ -396,7 +498,7 @@ json_t *grants_repositories(const struct principal *p)
     return all;
 }
 
-static const char *lacking(const struct grants *have, const struct grants *want)
+static const char *lacking(const struct grants *have, const struct grants *want, const char **ret_pattern)
 {
     if (want->everything && !have->everything)
         return "all_permission";
@@ -407,8 +509,10 @@ static const char *lacking(const struct grants *have, const struct grants *want)
             return permission_domain_of(p);
     for (size_t i = 0; i < want->count; i++) {
         const struct grant *w = &want->list[i];
-        if (!holds(have, w->kind, w->repo, w->image, w->actions))
-            return w->repo;
+        if (holds(have, w->kind, w->repo, w->pattern, w->actions))
+            continue;
+        *ret_pattern = w->actions & REPO_ALL ? w->pattern : "";
+        return w->repo;
     }
     return NULL;
 }
@@ -419,9 +523,10 @@ enum err grants_cover(const struct principal *p, const char *text, struct why *w
     enum err e = OK;
     grants_add(want, text);
     grants_seal(want);
-    const char *what = lacking(p->grants, want);
+    const char *pattern = "", *what = lacking(p->grants, want, &pattern);
     if (what)
-        e = fail(why, ERR_FORBIDDEN, "you can't grant what you don't hold: '%.100s'", what);
+        e = fail(why, ERR_FORBIDDEN, "you can't grant what you don't hold: '%.100s%s%.100s'", what,
+                 *pattern ? "/" : "", pattern);
     grants_unref(want);
     return e;
 }
@@ -432,11 +537,11 @@ enum err grants_cover_rename(const struct principal *p, const char *name, const 
     const struct grants *g = p->grants;
     for (size_t i = 0; i < g->count; i++) {
         const struct grant *one = &g->list[i];
-        if (strcmp(one->repo, new_name) != 0 || holds(g, one->kind, name, one->image, one->actions))
+        if (strcmp(one->repo, new_name) != 0 || holds(g, one->kind, name, one->pattern, one->actions))
             continue;
-        /* Rights on the whole repository include those on its images. */
+        /* Rights on the whole repository include those on its catalog. */
         bool only_reads = !(one->actions & ~reading[one->kind]);
-        if (one->kind == ADAPTER || !repo_granted(g, name, only_reads ? REPO_READ : REPO_WRITE))
+        if (one->kind != REGISTRY || !repo_granted(g, name, only_reads ? REPO_READ : REPO_WRITE))
             return fail(why, ERR_FORBIDDEN,
                         "your roles allow more on '%.100s' than on '%.100s': choose another name", new_name,
                         name);

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Permission types, their actions and synonyms, and the check of roles that clients send. A role
  * has two forms, which may be mixed: by type ({"adapter_basic_permissions": {"repo": ["read"]}})
- * and flat ({"repo": ["read"]}, where "*": ["*"] grants everything). Roles are stored as the client
+ * and flat ({"repo": ["read"]}, where "*": ["*"] grants everything). In both, "repo/PATTERN"
+ * names a part of a repository. Roles are stored as the client
  * sent them, because the API shows them again, but without the wrapper "permissions" and without
  * repetitions. Unknown words are refused at once, instead of silently granting nothing. */
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/auth/patterns.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
@@ -169,6 +171,19 @@ static bool key_valid(const char *key, bool image)
     return image ? *key && strlen(key) <= LIMIT_NAME && utf8_valid(key, strlen(key)) : name_valid(key);
 }
 
+/* Checks a key of the form "REPOSITORY/PATTERN". */
+static enum err part_check(const char *key, struct why *why)
+{
+    size_t length = strcspn(key, "/");
+    const char *mistake = pattern_mistake(key + length + 1);
+    char repo[LIMIT_NAME + 2];
+
+    (void)snprintf(repo, sizeof repo, "%.*s", (int)length, key);
+    if (!key_valid(repo, false))
+        mistake = "write REPOSITORY/PATTERN, with the name of a repository or * before the first slash";
+    return mistake ? fail(why, ERR_BAD_REQUEST, "'%.100s': %s", key, mistake) : OK;
+}
+
 /* Copies {name: [actions]}, or with `deeper` {name: {image: [actions]}}. */
 static enum err map_copy(const char *type, const json_t *in, bool deeper, bool image,
                          bool (*known)(const char *, const char *), json_t *ret, struct why *why)
@@ -178,7 +193,15 @@ static enum err map_copy(const char *type, const json_t *in, bool deeper, bool i
     if (!json_is_object(in))
         return fail(why, ERR_BAD_REQUEST, "'%.100s': expected an object", type);
     json_object_foreach ((json_t *)in, key, value) {
-        if (!key_valid(key, image))
+        bool part = known == repo_word && strchr(key, '/');
+        if (part && part_check(key, why))
+            return ERR_BAD_REQUEST;
+        if (image && strchr(key, '*') && key[1])
+            return fail(why, ERR_BAD_REQUEST,
+                        "'%.60s': '%.60s' is not the name of an image; write a pattern as "
+                        "\"REPOSITORY/PATTERN\": [\"read\"]",
+                        type, key);
+        if (!part && !key_valid(key, image))
             return fail(why, ERR_BAD_REQUEST, "'%.60s': '%.100s' is not a name", type, key);
         json_t *copy = deeper ? json_object() : json_array();
         json_object_set_new(ret, key, copy);
@@ -222,9 +245,12 @@ static enum err member_copy(const char *key, const json_t *value, json_t *ret, s
                                 : registry_word,
                         copy, why);
     }
-    if (type_shaped(key))
+    bool part = strchr(key, '/') != NULL;
+    if (part && part_check(key, why))
+        return ERR_BAD_REQUEST;
+    if (!part && type_shaped(key))
         return fail(why, ERR_BAD_REQUEST, "unknown permission type '%.100s'", key);
-    if (!key_valid(key, false))
+    if (!part && !key_valid(key, false))
         return fail(why, ERR_BAD_REQUEST, "'%.100s' is neither a permission type nor a repository", key);
     json_object_set_new(ret, key, copy = json_array());
     return words_copy(key, key, value, repo_word, copy, why);

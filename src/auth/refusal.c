@@ -4,6 +4,7 @@
  *   no credentials              401, whatever the request is: with credentials it may be allowed
  *   no right on the repository  404, the same as if the repository did not exist
  *   another right is missing    403, which names the right */
+#include "pantera/auth/patterns.h"
 #include "pantera/base/text.h"
 #include "src/auth/internal.h"
 
@@ -41,6 +42,11 @@ enum err refusal_repo(const struct principal *p, const char *repo, bool exists, 
         return unknown(why);
     if (!exists || !may_see(p, repo))
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo);
+    if (may_part(p, repo, action))
+        return fail(
+            why, ERR_FORBIDDEN,
+            "no permission to %s all of repository '%.100s': your roles grant '%s' only on some names",
+            words[action][0], repo, words[action][1]);
     return fail(why, ERR_FORBIDDEN, "no permission to %s repository '%.100s': %s '%s' on it",
                 words[action][0], repo, p->scope ? "this token does not allow" : "your roles don't grant",
                 words[action][1]);

@@ -143,11 +143,11 @@ int cli_role_get(struct cli *cli, int argc, char **argv)
                     (const char *const[]){ "NAME:name", "ENABLED:enabled", "PERMISSIONS:permissions", NULL });
 }
 
-/* Reads "repo=read,write": a repository ("*": all) or a permission domain, and its actions. False:
- * wrong form. */
+/* Reads "repo=read,write": a repository ("*": all), perhaps with "/PATTERN", or a permission domain, and its
+ * actions. False: wrong form. */
 static bool grant_add(struct cli *cli, json_t *permissions, const char *word)
 {
-    const char *equal = strchr(word, '=');
+    const char *equal = strrchr(word, '='); /* a pattern can contain one */
     if (!equal || equal == word || !equal[1])
         return false;
     const char *key = arena_strndup(&cli->arena, word, (size_t)(equal - word));
@@ -172,7 +172,7 @@ int cli_role_put(struct cli *cli, int argc, char **argv)
     json_t *permissions = json_object_get(body, "permissions");
     for (int i = 1; i < argc; i++)
         if (!grant_add(cli, permissions ? permissions : body, argv[i])) {
-            cli_say("'%s' is not REPOSITORY=ACTION,...", argv[i]);
+            cli_say("'%s' is not REPOSITORY=ACTION,... or REPOSITORY/PATTERN=ACTION,...", argv[i]);
             return CLI_USAGE;
         }
     return cli_do(cli, "PUT", role_path(cli, argv[0]), json_incref(body));

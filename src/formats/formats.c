@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/format.h"
+#include "pantera/registry/reach.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 
@@ -161,6 +162,8 @@ void format_remove(struct http_request *req, const struct repo *repo, const char
 {
     const struct format *f = format_find(repo->format);
 
+    if (!reach_admits_deletion(req, repo, path, tree, done))
+        return;
     if (f && f->remove)
         (f->remove)(req, repo, path, tree, done);
     else if (tree)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/packages/package_restore.h"
+#include "pantera/registry/reach.h"
 
 enum { DELETED_AT_ONCE = COMMIT_ITEMS / 2 };
 
@@ -54,6 +55,7 @@ void package_set_state(struct http_request *req, const struct repo *repo, const 
     kept->variant = s->variant ? arena_strdup(a, s->variant) : NULL;
     kept->reason = s->reason ? arena_strdup(a, s->reason) : NULL;
     u->format = kept;
+    u->package = kept->package;
     u->document = releases_path(a, s->package);
     package_change_run(u, &state_document);
 }
@@ -196,14 +198,16 @@ static void folder_later(struct http_request *req, const struct repo *repo, cons
     req->context = f;
 }
 
-/* Handles paths that no document names: a proxy's cache, and the whole repository. The documents themselves
- * are hidden and cannot be deleted, because the index would forget files that exist. */
+/* Handles refused paths, and those that no document names: a proxy's cache, and the whole repository. The
+ * documents themselves are hidden and cannot be deleted, because the index would forget files that exist. */
 static bool plain_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                          registry_done_cb *done)
 {
     bool hosted = repository_kind(repo) == REPO_LOCAL;
     struct why why;
 
+    if (!reach_admits_deletion(req, repo, path, tree, done))
+        return true;
     if (hosted && *path == '.')
         done(req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", path), &why);
     else if (!hosted || !*path)

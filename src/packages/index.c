@@ -7,6 +7,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/package.h"
+#include "pantera/registry/reach.h"
 
 static const struct package_index *index_of(const struct document_kind *kind)
 {
@@ -130,6 +131,8 @@ bool package_allowed(const struct document_source *s, const char *package, const
     struct policy_verdict_of v = { .allowed = true };
     struct arena a;
 
+    if (!reach_has(s->reach, NULL, package))
+        return false;
     if (!s->policy)
         return true;
     arena_init(&a);
@@ -149,7 +152,7 @@ bool package_file_allowed(const struct document_source *s, const char *package, 
 {
     struct arena a;
 
-    if (!s->policy || released_ms <= 0)
+    if (!s->policy || released_ms <= 0 || !reach_has(s->reach, NULL, package))
         return package_allowed(s, package, version, released_ms, answer);
     arena_init(&a);
     struct release r = { .version = arena_printf(&a, "%s %s", package, version), .released_ms = released_ms };

@@ -8,6 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/http/tether.h"
 #include "pantera/packages/package.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 #include "pantera/reply.h"
 
@@ -303,7 +304,11 @@ void package_search_upstream(struct http_request *req, const struct repo *repo,
                              const struct document_link *search)
 {
     struct forwarded *f = arena_alloc(&req->arena, sizeof *f);
+    struct why why;
 
     *f = (struct forwarded){ repo_ref_of(repo), search };
-    registry_document_read(req, repo, search->root, on_root, f);
+    if (req->reach) /* upstream's answer cannot be filtered */
+        reply_fail(req, refusal_repo(req->principal, repo->name, true, REPO_READ, &why), &why);
+    else
+        registry_document_read(req, repo, search->root, on_root, f);
 }

@@ -8,6 +8,7 @@
 #include "pantera/auth.h"
 #include "pantera/base/log.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "pantera/worker.h"
 
@@ -93,7 +94,14 @@ static bool named(const char *const *names, const char *name)
     return *names != NULL;
 }
 
-struct search_job *search_job_new(struct http_request *req, const char *const *only)
+static bool within(const struct reach *reach, const char *path, const char *name)
+{
+    return reach_has_file(reach, &(struct artifact_label){ .path = path, .name = name });
+}
+
+static struct search_job *job_new(struct http_request *req, const char *const *only,
+                                  bool (*may_read)(const struct principal *p, const char *repo,
+                                                   enum repo_action action))
 {
     struct worker *w = worker_of(req);
     struct search_lane *l = &lanes[w->loop.index];
@@ -116,13 +124,29 @@ struct search_job *search_job_new(struct http_request *req, const char *const *o
     arena_init(&j->arena);
     j->lane = l;
     search_repos(w->reader, &j->arena, &j->repos, &count, &whole);
-    for (unsigned i = 0; i < count; i++)
-        if (only ? named(only, j->repos[i].name) : may_repo(req->principal, j->repos[i].name, REPO_READ))
-            j->repos[j->repo_count++] = j->repos[i];
+    for (unsigned i = 0; i < count; i++) {
+        struct search_repo repo = j->repos[i];
+        if (!(only ? named(only, repo.name) : may_read(req->principal, repo.name, REPO_READ)))
+            continue;
+        repo.reach = only ? reach_copy(&j->arena, req->reach)
+                          : reach_of(&j->arena, req->principal, repo.name, repo.type, REPO_READ);
+        j->repos[j->repo_count++] = repo;
+    }
+    j->query.within = within;
     j->query.repos = j->repos;
     j->query.repo_count = j->repo_count;
     j->query.everything = whole && j->repo_count == count;
     return j;
+}
+
+struct search_job *search_job_new(struct http_request *req, const char *const *only)
+{
+    return job_new(req, only, may_repo);
+}
+
+struct search_job *search_job_within_reach(struct http_request *req)
+{
+    return job_new(req, NULL, may_part);
 }
 
 void search_job_start(struct search_job *j, struct http_request *req,

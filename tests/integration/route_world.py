@@ -176,6 +176,14 @@ class World:
             end=lambda: self.admin.must("POST", f"/api/v1/admin/revoke-user/{name}"),
         )
 
+    def make_user_with_patterns(self):
+        """Has every right on names that no example uses."""
+        name = self.name("teammate")
+        permissions = {f"{repo}/mine/**": ["*"] for repo in self.readable}
+        self.admin.must("PUT", "/api/v1/roles/patterns", {"permissions": permissions})
+        self.admin.must("PUT", f"/api/v1/users/{name}", {"pass": PASSWORD, "roles": ["patterns"]})
+        return self.signed_in("user with patterns", name, PASSWORD)
+
     # --- what has happened ---
 
     def audit(self, after=None):

@@ -49,6 +49,10 @@ READING_THE_API = """repositories_list repositories_get deleted_get retention_ge
     search_packages_get
     packages_get signing_keys_list search_get search_locate_get denia_images_list denia_registry_status
     denia_cache_status markdown_post"""
+# These answers are filtered, or are not about packages.
+READING_A_PART = """cargo.login_page hexpm.user_get repositories_list repositories_get artifacts_tree
+    artifacts_setup packages_list search_packages_get search_get search_locate_get denia_images_list
+    denia_registry_status denia_cache_status markdown_post"""
 OWN_ACCOUNT = """auth_sessions_get auth_me_get auth_generate_post auth_tokens_get devices_get devices_put
     mfa_status_get mfa_enrol_post mfa_confirm_post mfa_backup_codes_post mfa_disable_post denia_me
     denia_tokens_list denia_tokens_post panguard_logout panguard_me panguard_totp_setup panguard_totp_verify
@@ -78,6 +82,14 @@ ALLOWED = {
             OWN_ACCOUNT,
             FOR_USERS,
         ],
+        "user with patterns": [
+            PUBLIC,
+            WITH_ANY_CREDENTIAL,
+            NAMING_THE_USER,
+            READING_A_PART,
+            OWN_ACCOUNT,
+            FOR_USERS,
+        ],
     }.items()
 }
 REFUSED = (401, 403, 404, 501)
@@ -96,6 +108,7 @@ CANNOT_SUCCEED = {
     "auth_callback_post": 404,  # they need a provider: test_sso.py
 }
 HIDDEN = re.compile(r"hidden-[a-z]+|victim\d+|@private\.example|classified")
+BEYOND_THE_PATTERNS = re.compile(r"dir/f|lts-basic")
 
 
 @pytest.fixture(scope="module")
@@ -223,6 +236,9 @@ def call_as_weak(scene):
     answered = response.status < 429 or response.status == CANNOT_SUCCEED.get(handler)
     assert response.status in REFUSED or (allowed and answered), seen
     assert all(word in request for word in HIDDEN.findall(answer)), f"tells what is hidden: {seen}"
+    if kind == "user with patterns":
+        told = BEYOND_THE_PATTERNS.findall(answer)
+        assert all(word in request for word in told), f"tells other names: {seen}"
     if credentials := credentials_in(scene, answer, request):
         check_credentials(scene, credentials)
     return address
@@ -306,7 +322,9 @@ def test_the_callers_are_what_their_names_say(world):
         "read-only token": reading,
         "subscription key": {"GET /v2/open-docker/lts-basic/tags/list"},
         "self-registered user": reading | {f"GET {API}/repositories", f"GET {API}/auth/tokens"},
+        "user with patterns": {f"GET {API}/repositories", f"GET {API}/auth/tokens"},
     }
+    assert world.get("user with patterns").repo("PUT", "/open-file/mine/f", b"x").status == 201
     assert {kind: powers(world.get(kind)) for kind in expected} == expected
     assert len(powers(world.get("owner"))) == 15  # every probe can succeed
     world.allow_anonymous(True)

@@ -14,7 +14,10 @@ import {roleUrl, userUrl} from './links.js';
 const TONES = {
   read: 'good',
   write: 'info',
-  delete: 'bad'
+  delete: 'bad',
+  read_some: 'good',
+  write_some: 'info',
+  delete_some: 'bad'
 };
 
 /** @param {Json} role */

@@ -87,7 +87,7 @@ async function repositoriesCard(permissions, actions) {
     ...keys
   ].map((key) => [nameOf(key), ...actions.map((what) => checkbox(permissions, key, actions, what))]));
   let shown = make();
-  const add = h('input', {id: 'repository', list: 'known'});
+  const add = h('input', {id: 'repository', list: 'known', 'aria-describedby': 'patterns'});
   add.addEventListener('change', () => {
     if (add.value.trim()) keys.add(add.value.trim());
     add.value = '';
@@ -96,6 +96,7 @@ async function repositoriesCard(permissions, actions) {
   return card(
       t('repositories'), shown,
       h('div', {class: 'field'}, h('label', {'for': 'repository'}, t('add repository')), add,
+        h('small', {id: 'patterns'}, t('access.about patterns')),
         h('datalist', {id: 'known'}, items.map((/** @type {Json} */ r) => h('option', {value: r.name})))));
 }
 

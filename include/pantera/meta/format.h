@@ -15,12 +15,29 @@
 
 struct notation;
 
+/* What the patterns in roles are compared with (registry/reach.h). */
+struct pattern_rules {
+    enum {
+        PATTERNS_NAME_PACKAGES,
+        PATTERNS_NAME_FOLDERS, /* packages too, but `name` finds the package in a file's path */
+        PATTERNS_NAME_PATHS,
+    } subject;
+    /* The normal forms of a pattern and of a package's name. NULL: meta_format.package_key. */
+    const char *(*pattern)(struct arena *a, const char *pattern);
+    const char *(*name)(struct arena *a, const char *package);
+    /* The package of a hosted file whose row is gone, or NULL. NULL: paths are PACKAGE/VERSION/FILE. */
+    const char *(*package_at)(struct arena *a, const char *path);
+    /* A signature covers the indexes, so every reader gets them unfiltered. */
+    bool whole_indexes;
+};
+
 struct meta_format {
     /* Formats with the same family use the same paths, so a group can have members of all of them.
      * NULL: the format is alone. */
     const char *family;
     /* The normal form of a package's name, by which names are compared. NULL: the name itself. */
     const char *(*package_key)(struct arena *a, const char *package);
+    struct pattern_rules patterns;
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
      * from upstream. NULL: versions have no order. */
     int (*version_compare)(const char *a, const char *b);
@@ -46,7 +63,8 @@ struct meta_format {
  * cluster starts. Without it every type exists and has no rules (tools, unit tests). */
 void meta_set_formats(const struct meta_format *(*find)(const char *type));
 
-size_t type_format_length(const char *type); /* of "x" in "x", "x-proxy" and "x-group" */
+const struct meta_format *type_rules(const char *type); /* or NULL */
+size_t type_format_length(const char *type);            /* of "x" in "x", "x-proxy" and "x-group" */
 bool type_is_proxy(const char *type);
 bool type_exists(const char *type);
 bool types_fit(const char *type, const char *other); /* a group can have members of both */

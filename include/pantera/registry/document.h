@@ -149,6 +149,7 @@ struct document_source {
     const char *content_type, *url;    /* of upstream's answer; `url`: after redirects */
     int64_t modified_ms;               /* Last-Modified of upstream's answer; 0: it had none */
     const struct policy_view *policy;  /* NULL: nothing can be blocked */
+    const struct reach *reach;         /* of a FILTERED document: list only these packages; NULL: all */
     const struct document_date *dates; /* the dates that `undated` asked for */
     unsigned date_count;
     const struct document_source *parts; /* the documents that `parts` named, in that order */
@@ -210,6 +211,12 @@ struct document_kind { /* static const; one for each kind of index */
     /* The document lists many packages, and `compose` judges each of them: policy_judge and policy_known then
      * take "PACKAGE VERSION" as version. */
     bool catalog;
+    /* What a caller gets who may read only some packages (reach.h). */
+    enum {
+        DOCUMENT_OF_PACKAGE, /* the document, if its `package` is among them */
+        DOCUMENT_FILTERED,   /* a result of its own: `compose` respects document_source.reach */
+        DOCUMENT_SHARED,     /* the document, because it tells nothing about packages of the repository */
+    } audience;
     /* The path of the artifact that is the index of a local repository. NULL: document.path. */
     const char *(*hosted)(struct arena *a, const char *path, const char *package);
     /* Gives the index of a local repository that has no such artifact: calls `give` once, now or
@@ -280,6 +287,7 @@ struct document {
      * DOCUMENT_PAGES */
     bool paged;
     const struct digest_values *expected; /* digest that upstream's bytes must have, or NULL */
+    const struct reach *reach;            /* set by the registry, for DOCUMENT_FILTERED */
 };
 
 /* Answers `req` with the document (ETag, conditions, HEAD, "Cache-Control: no-cache"), or calls

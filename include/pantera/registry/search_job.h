@@ -32,6 +32,9 @@ struct search_job {
 /* A job that searches the repositories in `only` (NULL-terminated; no permission check), or, if that is
  * NULL, all repositories that the caller may read. NULL: the error response has been sent. */
 struct search_job *search_job_new(struct http_request *req, const char *const *only);
+/* The job also has the repositories of which the caller may read a part. search_run respects their `reach`;
+ * any other query in `run` must do so itself. */
+struct search_job *search_job_within_reach(struct http_request *req);
 void search_job_free(struct search_job *j); /* one that has not been started */
 /* `run` is called on the thread pool; NULL: only search_run. Then `done` on the loop, with j->req. */
 void search_job_start(struct search_job *j, struct http_request *req,

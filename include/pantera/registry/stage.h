@@ -114,6 +114,7 @@ struct imported {
     struct arena arena; /* for strings */
     struct repo_ref repo;
     const char *path, *content_type, *by; /* by: the owner */
+    const struct reach *reach;            /* the packages that the importer may write; NULL: all */
     int64_t made_ms;                      /* creation time as the client gives it; otherwise now */
     struct stage *stage;                  /* set it to NULL when a commit has taken it; else it is dropped */
     bool already;                         /* it exists, so nothing was written; format or commit set it */

@@ -9,6 +9,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "src/formats/common/verbs.h"
 
 static unsigned methods_of(const struct account_route *route)
@@ -66,12 +67,14 @@ const char *account_route_repository(const struct http_request *req)
     return path_file_name(req->base);
 }
 
-static enum err route_check(const struct principal *caller, const struct account_route *route,
+static enum err route_check(struct http_request *req, const struct account_route *route,
                             const struct repo *repo, struct why *why)
 {
+    const struct principal *caller = req->principal;
+
     if (!may(caller, route->permission))
         return refusal(caller, route->permission, why);
-    if (route->right == RIGHT_READ && !(repo && may_repo(caller, repo->name, REPO_READ)))
+    if (route->right == RIGHT_READ && !(repo && reach_enter(req, repo, REPO_READ)))
         return refusal_repo(caller, repo ? repo->name : "", repo != NULL, REPO_READ, why);
     return OK;
 }
@@ -109,7 +112,7 @@ static bool route_serve(struct http_request *req, const struct format *format, c
             other_methods |= methods_of(r);
             continue;
         }
-        enum err e = route_check(req->principal, r, repo, &why);
+        enum err e = route_check(req, r, repo, &why);
         if (e)
             reply_fail(req, e, &why);
         else if (is_admitted(req, format, path))

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/common/listing.h"
 
@@ -191,14 +192,17 @@ bool format_listing(struct http_request *req, const struct repo *repo, const cha
     l.limit = (unsigned)limit;
     if (after && (!*after || strlen(after) > LIMIT_PATH))
         after = NULL;
-    e = registry_list(w->registry, &req->arena, repo, l.folder, after, l.limit, &l.entries, &l.count,
-                      &l.more);
+    /* Not req->reach: the right on a path does not include what is below it. */
+    const struct reach *reach = reach_of(&req->arena, req->principal, repo->name, repo->type, REPO_READ);
+    e = reach_list(reach, w, &req->arena, repo, l.folder, after, l.limit, &l.entries, &l.count, &l.more);
     if (!cluster_current(w->cluster)) {
         reply_fail(req, ERR_NOT_CURRENT, NULL);
         return true;
     }
+    if (e == ERR_TOO_BIG)
+        reply_fail_text(req, ERR_BAD_REQUEST, REACH_LIST_TOO_BIG);
     if (e)
-        return false;
+        return e == ERR_TOO_BIG;
     if (l.more && l.count) {
         const struct registry_entry *last = &l.entries[l.count - 1];
         l.after = last->directory ? arena_printf(&req->arena, "%s/", last->name) : last->name;

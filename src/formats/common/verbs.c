@@ -8,6 +8,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/packages/package.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "pantera/worker.h"
 
@@ -22,7 +23,7 @@ enum err format_permit(struct http_request *req, const struct repo *repo, enum r
     const struct principal *caller = req->principal;
     const struct repo *target = format_target(req, repo, action);
 
-    if (may_repo(caller, target->name, action))
+    if (reach_enter(req, target, action))
         return target == repo ? OK : registry_group_writable(worker_of(req)->registry, repo, why);
     if (target == repo || caller->anonymous || may_see(caller, target->name))
         return refusal_repo(caller, target->name, true, action, why);

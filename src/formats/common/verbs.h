@@ -9,8 +9,8 @@
 /* The repository that `action` applies to if a client sends it to the address of `repo`. A group with
  * `upload_to` passes every change on to that member, also yanks and deletions; it never changes another. */
 const struct repo *format_target(struct http_request *req, const struct repo *repo, enum repo_action action);
-/* Checks the caller's right on that repository. The errors of refusal_repo; FORBIDDEN also for a group that
- * is read-only. */
+/* Checks the caller's right on that repository, and limits the request to the caller's reach
+ * (registry/reach.h). The errors of refusal_repo; FORBIDDEN also for a group that is read-only. */
 enum err format_permit(struct http_request *req, const struct repo *repo, enum repo_action action,
                        struct why *why);
 /* The end of the message that refuses an upload to a proxy or a group. */

@@ -153,10 +153,29 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+/* Binaries and files are below their recipe, NAME/VERSION/USER/CHANNEL. */
+static const char *recipe_of(struct arena *a, const char *path)
+{
+    size_t length = strcspn(path, "/");
+
+    for (unsigned segments = 1; segments < 4 && path[length]; segments++)
+        length += 1 + strcspn(path + length + 1, "/");
+    return arena_strndup(a, path, length);
+}
+
+/* A pattern can have the client's "@", and can end early: "zlib" is every recipe of that name. */
+static const char *recipe_pattern(struct arena *a, const char *pattern)
+{
+    pattern = text_replace(a, pattern, "@", "/");
+    return slashes(pattern) < 3 && !text_has_suffix(pattern, "**") ? arena_printf(a, "%s/**", pattern)
+                                                                   : pattern;
+}
+
 const struct format conan_format = {
     .name = "conan",
     .clients = &conan_clients,
     .rules.notation = &conan_notation,
+    .rules.patterns = { .subject = PATTERNS_NAME_FOLDERS, .pattern = recipe_pattern, .name = recipe_of },
     .error = reply_error_text,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = conan_handle,

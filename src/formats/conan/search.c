@@ -11,6 +11,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/conan/conan.h"
 
@@ -133,6 +134,7 @@ static void search_source(struct worker *w, const struct repo *repo, const char 
 struct results {
     struct arena *arena;
     const char *pattern, *rules;
+    const struct reach *reach;
     int flags;      /* of fnmatch */
     json_t *list;   /* the answer */
     json_t *taken;  /* references that are in the list, or that the policy refuses */
@@ -144,7 +146,7 @@ static void result_add(struct results *all, const char *found, bool proxied)
     struct arena *a = all->arena;
     struct reference r = reference_read(a, found);
 
-    if (!reference_valid(&r))
+    if (!reference_valid(&r) || !reach_has(all->reach, NULL, reference_folder(a, &r, r.version)))
         return;
     const char *text = reference_text(a, &r), *name = reference_folder(a, &r, "*");
     if (!proxied)
@@ -188,6 +190,7 @@ static enum err search_compose(const struct document_request *q, const struct do
 {
     struct arena *a = q->arena;
     struct results all = { .arena = a,
+                           .reach = sources->reach,
                            .list = json_in(a, json_array()),
                            .taken = json_in(a, json_object()),
                            .hosted = json_in(a, json_object()) };
@@ -207,9 +210,11 @@ static enum err search_compose(const struct document_request *q, const struct do
     return document_json(json_pack("{s:O}", "results", all.list), ret, answer);
 }
 
-static const struct document_kind search_kind = {
-    .name = "conan-search", .limit = MIB(32), .source = search_source, .compose = search_compose
-};
+static const struct document_kind search_kind = { .name = "conan-search",
+                                                  .limit = MIB(32),
+                                                  .audience = DOCUMENT_FILTERED,
+                                                  .source = search_source,
+                                                  .compose = search_compose };
 
 static struct document search_document(struct http_request *req, const struct repo *repo, const char *pattern,
                                        bool with_case)

@@ -131,11 +131,18 @@ static void conda_import(struct imported *m)
     package_import(m, &conda_publish);
 }
 
+/* Files are stored at NAME/VERSION/FOLDER/FILE. */
+static const char *package_at(struct arena *a, const char *path)
+{
+    return *path == '.' ? NULL : arena_strndup(a, path, strcspn(path, "/"));
+}
+
 const struct format conda_format = {
     .name = "conda",
     .clients = &conda_clients,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,
+    .rules.patterns.package_at = package_at,
     .rules.version_compare = conda_version_compare,
     .error = reply_error_reason,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

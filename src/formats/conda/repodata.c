@@ -184,7 +184,7 @@ static enum err repodata_compose(const struct document_request *q, const struct 
 
 #define REPODATA(its_name)                                                                                   \
     .name = (its_name), .limit = CONDA_REPODATA_MOST, .streamed = true, CONDA_INDEX, .catalog = true,        \
-    .compose = repodata_compose
+    .audience = DOCUMENT_FILTERED, .compose = repodata_compose
 
 static bool plain_instead(const struct document *d, struct arena *a, struct document *ret)
 {
@@ -230,7 +230,7 @@ void conda_repodata_get(struct http_request *req, const struct repo *repo, const
     struct asked asked = { arena_strdup(a, folder), text_has_suffix(file, ".zst") };
     struct document d = conda_document(a, &conda_passed_repodata, folder, file, file);
 
-    if (!conda_repodata_passes(req, repo)) {
+    if (req->reach || !conda_repodata_passes(req, repo)) {
         d = conda_document(a, &repodata_kind, folder, CONDA_PACKED_REPODATA, CONDA_PACKED_REPODATA);
         d.variant = arena_printf(a, "%s\n%s", asked.packed ? "zst" : "json",
                                  registry_name_rules(worker_of(req)->registry, a, repo));

@@ -187,6 +187,7 @@ const struct format deb_format = {
     .clients = &deb_clients,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,
+    .rules.patterns.whole_indexes = true,
     .component = "deb",
     .rules.version_compare = deb_version_compare,
     .error = reply_error_reason, /* apt shows only the reason phrase */

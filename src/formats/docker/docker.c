@@ -291,11 +291,20 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+/* The files of an image are in folders whose names begin with "_", which no image's name can. */
+static const char *image_at(struct arena *a, const char *path)
+{
+    const char *end = strstr(path, "/_");
+
+    return text_lower(a, end ? arena_strndup(a, path, (size_t)(end - path)) : path);
+}
+
 const struct format docker_format = {
     .name = "docker",
     .clients = &docker_clients,
     .rules.notation = &docker_notation,
     .rules.package_key = lower_case_key,
+    .rules.patterns = { .subject = PATTERNS_NAME_FOLDERS, .name = image_at },
     .rules.repo_name_valid = oci_name_valid,
     .aliases = docker_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -7,6 +7,7 @@
 
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
@@ -63,7 +64,7 @@ static void file_sign(struct http_request *req, const struct repo *repo, const c
         reply_fail_text(req, ERR_BAD_REQUEST, "seconds must be a number from 1 to %d", SIGNED_URL_SECONDS);
     } else if (put && (e = format_permit(req, repo, REPO_WRITE, &why))) {
         reply_fail(req, e, &why);
-    } else {
+    } else if (reach_admits(req, path, NULL, reply_fail)) {
         const char *url =
             registry_signed_url(req, repo, put ? HTTP_M_PUT : HTTP_M_GET | HTTP_M_HEAD, path, lifetime);
         http_set_header(req, "Cache-Control", "no-store");
@@ -132,6 +133,7 @@ const struct format file_format = {
     .name = "file",
     .clients = &file_clients,
     .rules.is_its_files = true,
+    .rules.patterns.subject = PATTERNS_NAME_PATHS,
     .aliases = file_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     /* A folder of files can be the static registry of any package client, so it takes tokens as they

@@ -15,6 +15,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite.h"
+#include "pantera/registry/reach.h"
 #include "src/formats/gem/gem.h"
 
 enum { RECENT_LINES = 100, PARTS_VALID_MS = 60 * 1000 };
@@ -120,6 +121,8 @@ static void line_sift(struct sieve *s, const char *line, size_t size, struct buf
     unsigned char digest[32];
     char hex[33];
 
+    if (rest && strcmp(name, "created_at:") != 0 && !reach_has(s->source->reach, NULL, name))
+        return;
     for (char *number; rest && (number = strsep(&numbers, ",")) && !budget_spent();) {
         if (is_allowed(s, name, number))
             strbuf_printf(&kept, "%s%s", kept.length ? "," : "", number);
@@ -142,7 +145,7 @@ static void line_sift(struct sieve *s, const char *line, size_t size, struct buf
 void gem_lines_allowed(const struct document_source *source, const char *text, struct arena *a,
                        struct buf *ret, struct document_answer *answer)
 {
-    if (!source->policy) {
+    if (!source->policy && !source->reach) {
         (void)buf_puts(ret, text);
         return;
     }

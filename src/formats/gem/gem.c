@@ -102,7 +102,8 @@ static void list_get(struct http_request *req, const struct repo *repo, const ch
         return;
     }
     bool specs = strstr(*values, "specs") != NULL;
-    bool passed = specs && kind == REPO_PROXY && !registry_judges(worker_of(req), repo, NULL, NULL);
+    bool passed =
+        specs && !req->reach && kind == REPO_PROXY && !registry_judges(worker_of(req), repo, NULL, NULL);
     const char *path = passed ? lists[i].path : "versions";
     struct document d = { .kind = passed ? &pass : lists[i].kind,
                           .path = arena_printf(&req->arena, ".index/%s", path),

@@ -298,7 +298,8 @@ static enum err versions_compose(const struct document_request *q, const struct 
 
 /* Members of the kind of every document whose source is /versions. */
 #define LIST(its_name)                                                                                       \
-    .name = (its_name), .limit = GEM_LIST_MOST, .catalog = true, .instead = gem_versions_instead
+    .name = (its_name), .limit = GEM_LIST_MOST, .catalog = true, .audience = DOCUMENT_FILTERED,              \
+    .instead = gem_versions_instead
 
 const struct document_kind gem_versions = { LIST("gem-versions"), .resumed = true, SUITE_LOG,
                                             .compose = versions_compose };

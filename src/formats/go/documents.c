@@ -15,6 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
 #include "pantera/reply.h"
 #include "src/formats/go/go.h"
@@ -372,6 +373,8 @@ void go_sumdb_get(struct http_request *req, const struct repo *repo, const char 
                               .hidden = true,
                               .owns = go_owns };
 
+    if (!want.package) /* the tree of checksums names no module */
+        reach_lift(req);
     if (strcmp(name, "/latest") == 0)
         registry_forward(req, repo, encoded, NULL, reply_fail);
     else

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
@@ -52,6 +53,8 @@ static void go_remove(struct http_request *req, const struct repo *repo, const c
     static const char *const suffixes[] = { ".zip", ".mod", ".info" };
     struct go_path p;
 
+    if (!reach_admits_deletion(req, repo, path, tree, done))
+        return;
     if (repository_kind(repo) != REPO_LOCAL || go_path_parse(&req->arena, path, &p, NULL) ||
         !is_version_file(&p)) {
         (tree ? registry_delete_tree : registry_delete)(req, repo, path, done);
@@ -135,10 +138,18 @@ static void go_handle(struct http_request *req, const struct repo *repo, const c
 
 static const char *const go_aliases[] = { "go", NULL };
 
+static const char *module_at(struct arena *a, const char *path)
+{
+    struct go_path p;
+
+    return go_path_parse(a, path, &p, NULL) ? NULL : p.module;
+}
+
 const struct format go_format = {
     .name = "go",
     .clients = &go_clients,
     .rules.notation = &go_notation,
+    .rules.patterns.package_at = module_at,
     .rules.version_compare = semver_compare,
     .aliases = go_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -152,6 +152,7 @@ static const struct document_kind index_kind = {
     .name = "helm-index",
     .limit = HELM_INDEX_LIMIT,
     .catalog = true,
+    .audience = DOCUMENT_FILTERED,
     .compose = index_compose,
 };
 

@@ -38,8 +38,9 @@ static void helm_get(struct http_request *req, const struct repo *repo, const ch
             helm_elsewhere_index(req, repo);
         else
             helm_elsewhere_get(req, repo, path);
-    } else if (strcmp(path, "index.yaml") == 0 && registry_judges(worker_of(req), repo, NULL, NULL)) {
-        helm_elsewhere_index(req, repo); /* leaves out what is blocked */
+    } else if (strcmp(path, "index.yaml") == 0 &&
+               (req->reach || registry_judges(worker_of(req), repo, NULL, NULL))) {
+        helm_elsewhere_index(req, repo); /* leaves out what is blocked or beyond the reach */
     } else if (strcmp(path, "index.yaml") == 0) {
         index_get(req, repo);
     } else if (strcmp(path, "api/charts") == 0 || strncmp(path, "api/charts/", 11) == 0) {
@@ -137,10 +138,18 @@ static void helm_error(struct http_request *req, struct reply_error *e)
 
 static const char *const helm_aliases[] = { "helm", NULL };
 
+static const char *chart_at(struct arena *a, const char *path)
+{
+    const char *name, *version;
+
+    return helm_file_read(a, path_file_name(path), &name, &version) ? name : NULL;
+}
+
 const struct format helm_format = {
     .name = "helm",
     .clients = &helm_clients,
     .rules.notation = &helm_notation,
+    .rules.patterns.package_at = chart_at,
     .rules.version_valid = helm_version_good,
     .rules.version_compare = semver_compare,
     .aliases = helm_aliases,

@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/copy.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/write_policy.h"
 #include "src/formats/helm/helm.h"
 
@@ -67,6 +68,8 @@ static enum err prov_read(struct upload *u, const char *prov, struct contents *r
         return fail(why, ERR_BAD_REQUEST, "the provenance names no file");
     if (ret->chart && strcmp(ret->chart + strlen("charts/"), file) != 0)
         return fail(why, ERR_BAD_REQUEST, "the provenance is of '%.100s'", file);
+    if (!ret->chart && !helm_file_read(&u->arena, file, &u->package, &u->release.version))
+        u->package = u->release.version = NULL;
     ret->chart = arena_printf(&u->arena, "charts/%s", file);
     upload_put(u, &(struct upload_file){ .path = arena_printf(&u->arena, "%s.prov", ret->chart),
                                          .content_type = "application/pgp-signature",
@@ -232,6 +235,7 @@ void helm_charts_delete(struct http_request *req, const struct repo *repo, const
     }
     struct upload *u = package_change(req, repo, on_deleted);
     u->format = arena_strdup(&u->arena, name);
+    u->package = u->format;
     u->document = HELM_INDEX;
     package_change_run(u, &index_remove);
 }
@@ -287,7 +291,13 @@ static enum err charts_compose(const struct document_request *q, const struct do
 
     if (e)
         return e;
-    const json_t *found = json_object_get(index, "entries");
+    json_t *entries = json_object_get(index, "entries"), *versions;
+    const json_t *found = entries;
+    const char *chart;
+    void *next;
+    json_object_foreach_safe (entries, next, chart, versions)
+        if (!reach_has(sources->reach, NULL, chart))
+            json_object_del(entries, chart);
     if (slash && slash[1])
         found = helm_index_find(index, name, slash + 1);
     else if (*name)
@@ -312,6 +322,7 @@ void helm_charts_get(struct http_request *req, const struct repo *repo, const ch
 {
     static const struct document_kind kind = { .name = "helm-charts",
                                                .limit = HELM_INDEX_LIMIT,
+                                               .audience = DOCUMENT_FILTERED,
                                                .compose = charts_compose };
 
     req->context = arena_strdup(&req->arena, path);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/registry/reach.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite.h"
@@ -77,11 +78,12 @@ static bool is_passed(const struct repo *repo)
     return json_is_true(setting(repo, "upstream_signature"));
 }
 
+/* The caller has checked the package, if the document is about one. */
 static void passed_get(struct http_request *req, const struct repo *repo, const char *path)
 {
-    static const struct document_kind kind = { .name = "hexpm-passed",
-                                               .limit = MIB(16),
-                                               .compose = document_pass };
+    static const struct document_kind kind = {
+        .name = "hexpm-passed", .limit = MIB(16), .audience = DOCUMENT_SHARED, .compose = document_pass
+    };
 
     registry_document(req, repo, &(struct document){ .kind = &kind, .path = path }, reply_fail);
 }
@@ -106,7 +108,7 @@ static void package_get(struct http_request *req, const struct repo *repo, const
     struct document d =
         document_of(req, &hexpm_registry, values[0], json_string_value(setting(repo, "repository")));
 
-    if (!name_check(req, values[0]))
+    if (!name_check(req, values[0]) || !reach_admits(req, NULL, values[0], reply_fail))
         return;
     if (is_passed(repo))
         passed_get(req, repo, d.path);

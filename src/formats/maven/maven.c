@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
@@ -65,6 +66,9 @@ static void maven_get(struct http_request *req, const struct repo *repo, const c
         return;
     }
     maven_path_parse(&req->arena, path, &p);
+    if (!reach_admits(req, p.checksum ? p.file : path, NULL, reply_fail))
+        return;
+    reach_lift(req); /* checksums and metadata are made from other files */
     if (p.kind == MAVEN_METADATA)
         maven_document_get(req, repo, &p);
     else if (p.checksum)
@@ -98,7 +102,8 @@ static void maven_put(struct http_request *req, const struct repo *repo, const c
     struct maven_path p;
 
     maven_path_parse(&req->arena, path, &p);
-    package_publish(req, repo, path, maven_publish(&p));
+    if (reach_admits(req, p.checksum ? p.file : path, NULL, reply_fail)) /* before the body arrives */
+        package_publish(req, repo, path, maven_publish(&p));
 }
 
 static enum err maven_importable(const struct repo *repo, const char *path, struct why *why)
@@ -147,6 +152,19 @@ static const char *maven_package_key(struct arena *a, const char *package)
     return key;
 }
 
+/* A pattern without a slash has coordinates: "com.acme:lib" and "com.acme.*" stand for all that is below
+ * their folders. */
+static const char *maven_pattern(struct arena *a, const char *pattern)
+{
+    size_t group = strcspn(pattern, ":");
+
+    if (strchr(pattern, '/') || strcmp(pattern, "**") == 0)
+        return pattern;
+    const char *folder = maven_slashes(a, arena_strndup(a, pattern, group));
+    return pattern[group] ? arena_printf(a, "%s/%s/**", folder, pattern + group + 1)
+                          : arena_printf(a, "%s/**", folder);
+}
+
 static int any_version_compare(const char *left, const char *right)
 {
     struct arena a;
@@ -163,6 +181,7 @@ static int any_version_compare(const char *left, const char *right)
     .fields = maven_fields, .check = maven_check, .importable = maven_importable, .import = maven_import,    \
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
+    .rules.patterns = { .subject = PATTERNS_NAME_PATHS, .pattern = maven_pattern },                          \
     .rules.notation = &maven_notation, .clients = &maven_clients, .retention = &maven_retention,             \
     .rules.changes_by_design = changes_by_design, .copy = maven_copy
 

@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/npm/npm.h"
 
@@ -143,7 +144,7 @@ static void reading(struct http_request *req, const struct repo *repo, const str
 {
     struct why why;
 
-    if (!may_repo(req->principal, repo->name, REPO_READ))
+    if (!reach_enter(req, repo, REPO_READ))
         reply_fail(req, refusal_repo(req->principal, repo->name, true, REPO_READ, &why), &why);
     else if (path->what == NPM_SEARCH)
         npm_search(req, repo);

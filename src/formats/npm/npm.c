@@ -2,6 +2,7 @@
 /* src/formats/npm/npm.c: checks permissions and calls the file of this folder that handles a path.
  * The paths are those of npm's public registry API and a few more that its clients use. */
 #include "src/formats/common/clients.h"
+#include "pantera/registry/reach.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/npm/npm.h"
 
@@ -47,6 +48,14 @@ static bool forbidden(struct http_request *req, const struct repo *repo, enum re
     return e != OK;
 }
 
+bool npm_may(struct http_request *req, const struct repo *repo, enum repo_action action)
+{
+    const struct npm_path *path = req->context;
+
+    return reach_has(reach_of(&req->arena, req->principal, repo->name, repo->type, action), NULL,
+                     path->package);
+}
+
 static void not_allowed(struct http_request *req, const char *allow)
 {
     http_set_header(req, "Allow", allow);
@@ -71,8 +80,7 @@ static bool refused(struct http_request *req, const struct repo *repo)
 static bool reads_to_edit(struct http_request *req, const struct repo *target)
 {
     return query_get(&req->arena, req->query, "write") &&
-           (may_repo(req->principal, target->name, REPO_WRITE) ||
-            may_repo(req->principal, target->name, REPO_DELETE));
+           (npm_may(req, target, REPO_WRITE) || npm_may(req, target, REPO_DELETE));
 }
 
 static void handle_package(struct http_request *req, const struct repo *repo, const struct npm_path *path)
@@ -149,10 +157,21 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
+/* A package's documents are in .npm/PACKAGE/. */
+static const char *package_at(struct arena *a, const char *path)
+{
+    const char *name = strncmp(path, ".npm/", strlen(".npm/")) == 0 ? path + strlen(".npm/") : path;
+    size_t scope = *name == '@' ? strcspn(name, "/") : 0;
+
+    scope += scope && name[scope];
+    return arena_strndup(a, name, scope + strcspn(name + scope, "/"));
+}
+
 const struct format npm_format = {
     .name = "npm",
     .clients = &npm_clients,
     .rules.notation = &npm_notation,
+    .rules.patterns.package_at = package_at,
     .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,
     .aliases = npm_aliases,

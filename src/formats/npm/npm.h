@@ -13,6 +13,8 @@
 void npm_missing(struct http_request *req, enum err e, const struct why *why);
 
 /* Replies {"ok": true, "id": package}. `package` NULL: the one in the request's path. */
+/* True if the caller's roles allow the action on the package in the request's path. */
+bool npm_may(struct http_request *req, const struct repo *repo, enum repo_action action);
 void npm_ok(struct http_request *req, int status, const char *package);
 
 /* --- change.c: all changes of a package's document --- */

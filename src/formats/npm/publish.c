@@ -240,7 +240,7 @@ static void begin(struct upload *u, struct http_request *req, const struct repo 
     struct npm_edit *edit = arena_alloc(&u->arena, sizeof *edit);
 
     if (req) {
-        edit->may_delete = may_repo(req->principal, repo->name, REPO_DELETE);
+        edit->may_delete = npm_may(req, repo, REPO_DELETE);
         edit->tag = query_get(&u->arena, req->query, "tag");
     }
     u->format = edit;

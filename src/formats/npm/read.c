@@ -15,7 +15,9 @@ static const struct document_kind packument = {
     .streamed = true,
     .compose = npm_compose,
 };
-static const struct document_kind keys = { .name = "npm-keys", .limit = MIB(1), .compose = document_pass };
+static const struct document_kind keys = {
+    .name = "npm-keys", .limit = MIB(1), .audience = DOCUMENT_SHARED, .compose = document_pass
+};
 
 /* Always requests the full document from upstream, because the abbreviated one lacks the times that
  * policy needs. */

@@ -130,7 +130,7 @@ static enum err upstream_add(struct joining *j, const struct document_source *s,
 
     if (!json_is_array(list))
         return fail(why, ERR_UPSTREAM, "what '%.60s' gives is not the result of a search", s->repo);
-    if (unread > (json_int_t)json_array_size(list) && unread <= INT32_MAX)
+    if (!s->reach && unread > (json_int_t)json_array_size(list) && unread <= INT32_MAX)
         j->total += unread - (json_int_t)json_array_size(list);
     json_array_foreach (list, i, result) {
         const char *id = text_lower(a, nuget_text(result, "id"));
@@ -185,9 +185,12 @@ static enum err search_compose(const struct document_request *q, const struct do
     return document_json(json_pack("{s:I, s:O}", "totalHits", j.total, "data", j.page), ret, answer);
 }
 
-static const struct document_kind search_kind = {
-    .name = "nuget-search", .limit = MIB(32), .catalog = true, .source = ids_source, .compose = search_compose
-};
+static const struct document_kind search_kind = { .name = "nuget-search",
+                                                  .limit = MIB(32),
+                                                  .catalog = true,
+                                                  .audience = DOCUMENT_FILTERED,
+                                                  .source = ids_source,
+                                                  .compose = search_compose };
 
 /* --- the request --- */
 

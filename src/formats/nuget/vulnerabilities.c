@@ -116,9 +116,11 @@ static enum err vulnerabilities_compose(const struct document_request *q,
         strcmp(q->variant, PAGE) == 0 ? json_incref(m.page) : index_json(q->base, m.updated_ms), ret, answer);
 }
 
-static const struct document_kind vulnerabilities_kind = {
-    .name = "nuget-vulnerabilities", .limit = MIB(1), .compose = vulnerabilities_compose, .parts = index_parts
-};
+static const struct document_kind vulnerabilities_kind = { .name = "nuget-vulnerabilities",
+                                                           .limit = MIB(1),
+                                                           .audience = DOCUMENT_SHARED,
+                                                           .compose = vulnerabilities_compose,
+                                                           .parts = index_parts };
 
 /* If no upstream has the resource, the list is empty: an error would make every restore warn. */
 static void index_fail(struct http_request *req, enum err e, const struct why *why)

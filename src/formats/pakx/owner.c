@@ -3,6 +3,7 @@
  * it, or else to the one who published it first. Other users need the right to delete in the repository. */
 #include <string.h>
 
+#include "pantera/registry/reach.h"
 #include "src/formats/pakx/pakx.h"
 
 enum { VERSIONS_MOST = 200 }; /* any of them was published by somebody who was allowed to */
@@ -36,7 +37,8 @@ enum err pakx_may_change(struct http_request *req, const struct repo *repo, cons
     size_t length = strlen(user);
     bool namesake = strncmp(package, user, length) == 0 && package[length] == '/';
 
-    if (!strchr(package, '/') || may_repo(req->principal, repo->name, REPO_DELETE))
+    if (!strchr(package, '/') ||
+        reach_has(reach_of(&req->arena, req->principal, repo->name, repo->type, REPO_DELETE), NULL, package))
         return OK;
     if (!owner && !namesake)
         owner = first_publisher(req, repo, package);

@@ -132,7 +132,9 @@ static const struct document_kind registration_kind = { .name = "pakx-registrati
 
 static struct document registration(struct arena *a, const char *package)
 {
-    return (struct document){ .kind = &registration_kind, .path = arena_printf(a, ".pakx/%s.json", package) };
+    return (struct document){ .kind = &registration_kind,
+                              .path = arena_printf(a, ".pakx/%s.json", package),
+                              .package = package };
 }
 
 struct registering { /* the request's memory */

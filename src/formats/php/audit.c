@@ -10,6 +10,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/reach.h"
 #include "src/formats/php/php.h"
 
 #define FORM_LIMIT MIB(1)
@@ -50,6 +51,7 @@ static void audit_forward(struct http_request *req, const struct audit *audit)
     } else {
         char *body = strdup(form.text);
         check(body != NULL);
+        reach_lift(req); /* advisories are public */
         registry_forward(req, proxy, audit->api, body, reply_fail);
     }
 }

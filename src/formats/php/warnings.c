@@ -66,9 +66,9 @@ static enum err offers_compose(const struct document_request *q, const struct do
     return document_json(offers, ret, answer);
 }
 
-static const struct document_kind offers_kind = { .name = "php-offers",
-                                                  .limit = PHP_ROOT_LIMIT,
-                                                  .compose = offers_compose };
+static const struct document_kind offers_kind = {
+    .name = "php-offers", .limit = PHP_ROOT_LIMIT, .audience = DOCUMENT_SHARED, .compose = offers_compose
+};
 const struct document php_offers = { .kind = &offers_kind, .path = ".index/" PHP_ROOT, .url_path = PHP_ROOT };
 
 /* With advisories in the metadata, Composer asks for the metadata of every locked package, also of private
@@ -104,9 +104,11 @@ static const char *summary_find(const struct document_source *root, const struct
     return json_string_value(json_object_get(member_of(a, &upstreams, "filter"), "summary-url"));
 }
 
-static const struct document_kind summary_kind = {
-    .name = "php-summary", .limit = MIB(64), .compose = document_pass, .dated = true
-};
+static const struct document_kind summary_kind = { .name = "php-summary",
+                                                   .limit = MIB(64),
+                                                   .audience = DOCUMENT_SHARED,
+                                                   .compose = document_pass,
+                                                   .dated = true };
 static const struct document_link summary_link = { &php_upstream_root, summary_find };
 const struct document php_summary = { .kind = &summary_kind,
                                       .path = ".index/" PHP_SUMMARY_PATH,

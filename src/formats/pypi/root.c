@@ -7,6 +7,7 @@
 
 #include "pantera/base/buf.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/pypi.h"
@@ -32,7 +33,7 @@ static void put_name(struct root *r, const char *name)
     struct buf *b = &r->out;
 
     /* Skips folders that are not projects: no upload made them. */
-    if (!pypi_name_valid(name))
+    if (!pypi_name_valid(name) || !reach_has(r->req->reach, NULL, name))
         return;
     if (r->json)
         (void)buf_printf(b, "%s{\"name\":\"%s\"}", r->first ? "" : ",", name);

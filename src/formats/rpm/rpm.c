@@ -57,9 +57,21 @@ static void rpm_get(struct http_request *req, const struct repo *repo, const cha
         rpm_remote_get(req, repo, path);
 }
 
+/* Such a file is stored like a package, so a pattern could match its name. */
+static enum err metadata_refusal(struct why *why)
+{
+    return fail(why, ERR_FORBIDDEN,
+                "no permission: groups, modules and errata need 'write' on the whole repository");
+}
+
 static void rpm_put(struct http_request *req, const struct repo *repo, const char *path)
 {
-    package_publish(req, repo, path, rpm_is_metadata(path) ? &rpm_metadata : &rpm_publish);
+    struct why why;
+
+    if (req->reach && rpm_is_metadata(path))
+        reply_fail(req, metadata_refusal(&why), &why);
+    else
+        package_publish(req, repo, path, rpm_is_metadata(path) ? &rpm_metadata : &rpm_publish);
 }
 
 static void rpm_delete(struct http_request *req, const struct repo *repo, const char *path)
@@ -88,7 +100,12 @@ static const struct repo_field rpm_fields[] = {
 
 static void rpm_import(struct imported *m)
 {
-    package_import(m, rpm_is_metadata(m->path) ? &rpm_metadata : &rpm_publish);
+    struct why why;
+
+    if (m->reach && rpm_is_metadata(m->path))
+        imported_end(m, metadata_refusal(&why), &why);
+    else
+        package_import(m, rpm_is_metadata(m->path) ? &rpm_metadata : &rpm_publish);
 }
 
 /* With `depth`, a hosted package is stored as FOLDER/NAME. The policy knows it by its name alone. */
@@ -100,12 +117,20 @@ static const char *rpm_package_key(struct arena *a, const char *package)
     return *name ? name : package;
 }
 
+/* rpm_package_key would drop a folder, and so widen the pattern. */
+static const char *rpm_pattern(struct arena *a, const char *pattern)
+{
+    (void)a;
+    return pattern;
+}
+
 const struct format rpm_format = {
     .name = "rpm",
     .clients = &rpm_clients,
     .rules.notation = &rpm_notation,
     .component = "rpm",
     .rules.package_key = rpm_package_key,
+    .rules.patterns = { .pattern = rpm_pattern, .whole_indexes = true },
     .rules.version_compare = rpm_version_compare,
     .error = reply_error_reason, /* dnf shows only the status line */
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -37,6 +37,7 @@ struct publication {
     struct imported *imported; /* or NULL; has the importer's request, and `req` is NULL */
     struct worker *worker;
     struct repo_ref repo;
+    const struct reach *reach; /* the packages that the caller may change; NULL: all */
     json_t *config;
     struct body body;
     bool dividing, paused; /* dividing: `body` is used */

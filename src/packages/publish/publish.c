@@ -15,6 +15,7 @@
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
 #include "pantera/packages/package_restore.h"
+#include "pantera/registry/reach.h"
 #include "src/packages/publish/publication.h"
 
 /* --- what `inspect` calls --- */
@@ -449,6 +450,7 @@ void package_publish(struct http_request *req, const struct repo *repo, const ch
     }
     struct publication *p = publication_new(worker_of(req), repo, path, kind);
     struct tether *tether = tether_tie_until(p, req, &p->req, on_gone);
+    p->reach = reach_copy(&p->upload.arena, req->reach);
     p->upload.user = req->user ? arena_strdup(&p->upload.arena, req->user) : "";
     p->upload.content_type = type ? arena_strdup(&p->upload.arena, type) : NULL;
     p->upload.base = arena_strdup(&p->upload.arena, registry_base(req, repo));
@@ -484,6 +486,7 @@ void package_import(struct imported *m, const struct publish *kind)
     }
     struct publication *p = publication_new(m->worker, repo, m->path, kind);
     p->imported = m;
+    p->reach = m->reach;
     p->upload.imported = true;
     p->upload.user = arena_strdup(&p->upload.arena, m->by);
     p->upload.content_type = m->content_type;
@@ -501,6 +504,7 @@ struct upload *package_change(struct http_request *req, const struct repo *repo,
     struct publication *p = publication_new(worker_of(req), repo, "", NULL);
 
     tether_tie(p, req, &p->req);
+    p->reach = reach_copy(&p->upload.arena, req->reach);
     p->done = done;
     return &p->upload;
 }

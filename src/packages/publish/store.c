@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/restore.h"
 #include "src/packages/publish/publication.h"
 
@@ -98,7 +99,8 @@ static enum err adopted_find(struct publication *p, const struct repo *repo, str
     memcpy(digest.sha256, n->sha256, sizeof n->sha256);
     unsigned count = registry_places(p->worker->registry, &p->upload.arena, repo, &digest, PLACES, places);
     for (unsigned i = 0; i < count; i++)
-        if (strcmp(places[i].repo, repo->name) == 0 && has_bytes(p, repo, places[i].path, n)) {
+        if (strcmp(places[i].repo, repo->name) == 0 && has_bytes(p, repo, places[i].path, n) &&
+            reach_has_stored(p->reach, p->worker, repo, places[i].path)) {
             n->from = places[i].path;
             return OK;
         }
@@ -152,6 +154,22 @@ static void refuse(struct publication *p, const struct repo *repo)
     commit_run(c, on_refused, p);
 }
 
+/* A file that waits for the rest of its release has no package yet, but it is in the package's folder. An
+ * upload without a package and without files changes nothing. */
+static enum err reach_check(struct publication *p)
+{
+    struct upload *u = &p->upload;
+    const char *package = u->package, *first = p->name_count ? p->names->file.path : NULL;
+
+    if (!p->reach || (!package && !first && !p->deleted_count && !p->taking && !u->document))
+        return OK;
+    if (!package && first && strchr(first, '/') != strrchr(first, '/'))
+        package = arena_strndup(&u->arena, first, strcspn(first, "/"));
+    return reach_has(p->reach, u->path, package)
+               ? OK
+               : reach_refusal(p->reach, NULL, package ? package : u->path, &p->why);
+}
+
 void compare_enter(struct publication *p)
 {
     const struct repo *repo = publication_repo(p);
@@ -164,8 +182,13 @@ void compare_enter(struct publication *p)
     p->expected_count = 0;
     p->taking = false;
     publication_choose_document(p);
-    if (p->kind && p->kind->compare)
+    e = reach_check(p);
+    if (!e && p->kind && p->kind->compare)
         e = p->kind->compare(u, p->worker, repo, &p->why);
+    if (reach_check(p)) { /* again, because `compare` can add files */
+        publication_end(p, ERR_FORBIDDEN, &p->why);
+        return;
+    }
     bool held = !p->deleted_count && !p->taking;
     for (unsigned i = 0; !e && !u->already && i < p->name_count; i++) {
         e = file_compare(p, repo, &p->names[i], &p->why);

@@ -12,6 +12,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/index/result_file.h"
@@ -509,6 +510,7 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
     for (unsigned i = 0; i < count; i++) {
         m->sources[i] = sources[i];
         m->parts[i] = sources[i]->pub;
+        m->parts[i].reach = reach_copy(&m->arena, d->reach);
     }
     work_submit(&m->work, &w->loop, compose_run, on_composed);
 }

@@ -18,6 +18,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/reach.h"
 #include "pantera/reply/explain.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
@@ -219,6 +220,11 @@ static void gather_key(struct gather *g)
         (void)buf_add(&b, s->sha256, 32);
         (void)buf_add(&b, &s->pub.modified_ms, sizeof s->pub.modified_ms);
     }
+    for (const char *const *pattern = d->reach ? d->reach->patterns : NULL; pattern && *pattern; pattern++) {
+        unsigned char digest[32];
+        sha256(*pattern, strlen(*pattern), digest);
+        (void)buf_add(&b, digest, sizeof digest);
+    }
     if (d->kind->is_signed)
         (void)buf_puts(&b, signer_newest(g->worker, &g->arena, g->repo_id));
     sha256(b.data, b.length, g->key);
@@ -385,12 +391,24 @@ static void on_opened(struct source *s, void *arg)
         gather_opened(g);
 }
 
+static bool document_admitted(const struct reach *reach, const struct document *d)
+{
+    return d->kind->audience != DOCUMENT_OF_PACKAGE || (!d->package && reach_has_indexes(reach)) ||
+           reach_has(reach, NULL, d->package);
+}
+
 static void gather_open(struct gather *g, const struct repo *repo)
 {
     struct registry *r = g->worker->registry;
     struct members members;
+    struct why why;
     unsigned n = 0;
 
+    if (g->req->reach && !document_admitted(g->req->reach, &g->document)) {
+        const char *subject = g->document.package ? g->document.package : g->document.path;
+        gather_fail(g, reach_refusal(g->req->reach, g->req, subject, &why), &why);
+        return;
+    }
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
     members_explain(g->req, repo, &members, g->document.package);
     g->group = repository_kind(repo) == REPO_GROUP;
@@ -475,6 +493,7 @@ static struct gather *gather_new(struct http_request *req, const struct repo *re
     g->document.variant = d->variant ? arena_strdup(a, d->variant) : NULL;
     g->document.file = d->file ? arena_strdup(a, d->file) : NULL;
     g->document.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
+    g->document.reach = d->kind->audience == DOCUMENT_FILTERED ? reach_copy(a, req->reach) : NULL;
     return g;
 }
 

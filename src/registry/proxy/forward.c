@@ -8,6 +8,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/repository.h"
+#include "pantera/registry/reach.h"
 #include "src/registry/members.h"
 
 #define PIECE KIB(128) /* the most that the HTTP client gives at once */
@@ -223,7 +224,9 @@ void registry_forward(struct http_request *req, const struct repo *repo, const c
     w->body = body;
     link->forward = w;
     http_on_end(req, on_request_end, link);
-    if (!remote_find(w, repo))
+    if (req->reach)
+        failed(req, refusal_repo(req->principal, req->reach->repo, true, REPO_READ, &why), &why);
+    else if (!remote_find(w, repo))
         failed(req, fail(&why, ERR_NOT_FOUND, "'%.200s' has no upstream to ask", repo->name), &why);
     else
         forward_ask(w);

@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/members.h"
@@ -88,6 +89,8 @@ static void serve_fail(struct serve *s)
         usage_blocked(s->req, repo_ref_get(s->worker->registry, &s->repo));
     if (s->err == ERR_FORBIDDEN || s->err == ERR_UNAVAILABLE)
         retry_after_set(s->req, s->until_ms);
+    if (!s->err && s->req->reach && s->want.named_by_index)
+        s->err = reach_refusal(s->req->reach, s->req, s->want.path, &s->why);
     if (!s->err)
         s->err = fail(&s->why, ERR_NOT_FOUND, "'%.200s' not found", s->want.path);
     s->failed(s->req, s->err, &s->why);
@@ -220,12 +223,15 @@ static int64_t told_date(const struct serve *s)
     return answer->facts.released_ms > 0 ? answer->facts.released_ms : -1;
 }
 
-/* Gives the file that identity. False: the name is ours, so the current member must not answer for it. */
+/* Gives the file that identity. False: the name is ours or beyond the caller's reach, so the current member
+ * must not answer for it. */
 static bool serve_as(struct serve *s, const char *package, const char *version)
 {
     struct registry *r = s->worker->registry;
     const struct repo *repo = repo_ref_get(r, &s->repo);
 
+    if (!reach_has(s->req->reach, s->want.path, package))
+        return false;
     s->want.package = package;
     s->want.version = version;
     if (s->req->explanation) {
@@ -293,6 +299,8 @@ static void serve_cached(struct serve *s)
             continue;
         if (s->want.named_by_index && s->members.list[s->at].proxy)
             what = identify_cached(s, repo, &why, &until_ms);
+        else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, repo, s->want.path))
+            what = CACHED_NONE;
         if (what == CACHED_ANSWERED)
             what = get_cached(s->req, repo, &s->want, told_date(s), false, s->lost_once ? NULL : &s->lost,
                               s->failed, &why, &until_ms);
@@ -658,12 +666,23 @@ static bool at_hand(struct http_request *req, const struct repo *repo, const cha
     return yes;
 }
 
+/* For a caller who may read only some packages. If only the index can name a file, each member is checked
+ * later. */
+static bool file_admitted(struct http_request *req, const struct file_want *want, registry_fail_cb *failed)
+{
+    if (want->named_by_index || (want->hidden && !want->package && reach_has_indexes(req->reach)))
+        return true;
+    return reach_admits(req, want->path, want->package, failed);
+}
+
 void registry_file(struct http_request *req, const struct repo *repo, const struct file_want *want,
                    registry_fail_cb *failed)
 {
     struct why why = { "" };
     int64_t until_ms = 0;
 
+    if (req->reach && !file_admitted(req, want, failed))
+        return;
     if (req->explanation) {
         req->explanation->path = arena_strdup(&req->arena, want->path);
         req->explanation->package = want->package ? arena_strdup(&req->arena, want->package) : NULL;
@@ -671,7 +690,8 @@ void registry_file(struct http_request *req, const struct repo *repo, const stru
     }
     /* The fast path copies nothing. */
     if (repository_kind(repo) != REPO_GROUP &&
-        !(want->named_by_index && repository_kind(repo) == REPO_PROXY) && at_hand(req, repo, want->path) &&
+        !(want->named_by_index && (req->reach || repository_kind(repo) == REPO_PROXY)) &&
+        at_hand(req, repo, want->path) &&
         get_cached(req, repo, want, 0, false, NULL, failed, &why, &until_ms) == CACHED_ANSWERED)
         return;
     serve_cached(serve_new(req, repo, want, failed));

@@ -15,6 +15,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/internal.h"
@@ -483,7 +484,14 @@ bool get_or_otherwise(struct http_request *req, const struct repo *repo, const c
 bool registry_get_as(struct http_request *req, const struct repo *repo, const char *path,
                      const struct registry_as *as, registry_fail_cb *failed)
 {
-    return get_or_otherwise(req, repo, path, as, NULL, failed);
+    struct why why = { "" };
+
+    if (!req->reach || reach_has_stored(req->reach, worker_of(req), repo, path))
+        return get_or_otherwise(req, repo, path, as, NULL, failed);
+    enum err e = request_current(req) ? reach_refusal(req->reach, req, path, &why) : ERR_NOT_CURRENT;
+    if (e != ERR_NOT_FOUND)
+        failed(req, e, &why);
+    return e != ERR_NOT_FOUND;
 }
 
 bool registry_get(struct http_request *req, const struct repo *repo, const char *path,

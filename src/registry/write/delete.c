@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "pantera/http/tether.h"
+#include "pantera/registry/reach.h"
 #include "src/registry/internal.h"
 
 struct remove {
@@ -65,14 +66,16 @@ static struct remove *remove_new(struct http_request *req, const struct repo *re
 void registry_delete(struct http_request *req, const struct repo *repo, const char *path,
                      registry_done_cb *done)
 {
-    remove_step(remove_new(req, repo, path, "artifact.delete", done));
+    if (reach_admits_deletion(req, repo, path, false, done))
+        remove_step(remove_new(req, repo, path, "artifact.delete", done));
 }
 
 void registry_purge(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                     registry_done_cb *done)
 {
+    if (!reach_admits_deletion(req, repo, path, tree, done))
+        return;
     struct remove *d = remove_new(req, repo, path, "upstream.purge", done);
-
     json_object_set_new(d->args, "tree", json_boolean(tree));
     remove_step(d);
 }
@@ -80,5 +83,6 @@ void registry_purge(struct http_request *req, const struct repo *repo, const cha
 void registry_delete_tree(struct http_request *req, const struct repo *repo, const char *path,
                           registry_done_cb *done)
 {
-    remove_step(remove_new(req, repo, path, "artifact.delete_tree", done));
+    if (reach_admits_deletion(req, repo, path, true, done))
+        remove_step(remove_new(req, repo, path, "artifact.delete_tree", done));
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/registry/reach.h"
 #include "src/registry/write/staging.h"
 
 static enum err record_make(struct imported *m, const char *owner, json_t *session, struct why *why)
@@ -32,6 +33,7 @@ void imported_begin(struct http_request *req, const struct imported_order *o, st
     m->path = arena_strdup(&m->arena, o->path);
     m->content_type = o->content_type ? arena_strdup(&m->arena, o->content_type) : NULL;
     m->by = arena_strdup(&m->arena, o->owner ? o->owner : "");
+    m->reach = reach_copy(&m->arena, req->reach);
     m->made_ms = o->made_ms >= 0 && o->made_ms < now ? o->made_ms : now;
     m->stage = s;
     m->result = (struct registry_put_result){ .size = stage_size(s), .digests = *stage_digests(s) };

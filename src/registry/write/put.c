@@ -14,6 +14,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/reach.h"
 #include "src/registry/write/staging.h"
 
 struct put {                  /* for COMMIT; outlives the request */
@@ -202,7 +203,10 @@ void registry_put_as(struct http_request *req, const struct repo *repo, const ch
     };
     if (order->session)
         json_in(a, order->session);
-    if ((e = put_check(req, repo, r, &order->expected, &why)))
+    /* With `take`, the format finds the package in the bytes, and the publication checks it. */
+    if (!order->take && !reach_has(req->reach, path, NULL))
+        done(req, reach_refusal(req->reach, req, path, &why), &why, NULL);
+    else if ((e = put_check(req, repo, r, &order->expected, &why)))
         done(req, e, &why, NULL);
     else
         stage_receive(req, repo, -1, digest_kinds | r->expected.kinds, NULL, on_received, r);

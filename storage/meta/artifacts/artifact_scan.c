@@ -32,6 +32,23 @@ unsigned artifact_files(struct meta_reader *r, struct arena *a, int64_t repo_id,
     return n;
 }
 
+void artifact_labels(struct meta_reader *r, int64_t repo_id, const char *folder, bool descending,
+                     bool (*each)(const struct artifact_label *file, void *arg), void *arg)
+{
+    /* '0' is the character after '/', and no UTF-8 text has the byte 0xff. */
+#define LABELS                                                                                               \
+    "SELECT path, name, version, doc IS NULL FROM artifact WHERE repo_id = ?1 AND path > ?2 || ?3"           \
+    " AND path < ?2 || ?4 ORDER BY path"
+    struct sql *q = sql_read(r, descending ? LABELS " DESC" : LABELS);
+
+    sql_bind(q, "isss", repo_id, folder, *folder ? "/" : "", *folder ? "0" : "\xff");
+    for (bool more = true; more && sql_row(q);)
+        more = each(&(struct artifact_label){ sql_str(q, 0, NULL), sql_str(q, 1, NULL), sql_str(q, 2, NULL),
+                                              sql_int(q, 3) != 0 },
+                    arg);
+    sql_end(q);
+}
+
 unsigned artifact_versions(struct meta_reader *r, struct arena *a, int64_t repo_id, int64_t offset,
                            unsigned limit, struct artifact_version *ret, int64_t *ret_total)
 {

@@ -35,7 +35,6 @@ void threat_block_removed(struct txn *t, int64_t block_id);
 /* threat.c: the reports of a deleted user still count, but lose the user's name. */
 void threat_reporter_forget(struct txn *t, const char *user);
 struct meta_format;
-const struct meta_format *type_rules(const char *type); /* format.c; NULL: no such type, or no rules */
 /* True if the statement gives a row. */
 bool sql_exists(struct txn *t, const char *text, const char *kinds, const char *a, const char *b);
 /* The next number of a counter: 1, 2, ... */

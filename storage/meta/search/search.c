@@ -290,7 +290,8 @@ void search_repos(struct meta_reader *r, struct arena *a, struct search_repo **r
     q = sql_read(r, "SELECT id, name, type FROM repository ORDER BY name");
     while (sql_row(q)) {
         rows = arena_grow(a, rows, n, sizeof *rows);
-        rows[n++] = (struct search_repo){ sql_int(q, 0), sql_str(q, 1, a), sql_str(q, 2, a) };
+        rows[n++] =
+            (struct search_repo){ .id = sql_int(q, 0), .name = sql_str(q, 1, a), .type = sql_str(q, 2, a) };
     }
     sql_end(q);
     sql_snapshot_end(r);

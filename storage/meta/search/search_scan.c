@@ -242,6 +242,8 @@ bool search_scan_step(struct search_scan *scan)
                                      sql_str(q, 3, NULL), judged ? sql_str(q, 4, NULL) : NULL };
     bool matches = scan->row.repo && (!judged || row_matches(scan->source, &scan->row)) &&
                    search_properties_hold(scan->source->reader, &scan->source->properties, scan->row.doc);
+    if (matches && scan->row.repo->reach)
+        matches = scan->source->query->within(scan->row.repo->reach, sql_str(q, 4, NULL), scan->row.name);
     scan->read++;
     scan->matches += matches;
     return matches;

@@ -91,6 +91,14 @@ struct artifact_file {
 };
 unsigned artifact_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *after,
                         unsigned limit, struct artifact_file *ret);
+/* Calls `each` for the files below `folder` ("" is the root) in the order of their paths, until it returns
+ * false. The texts are valid during the call. */
+struct artifact_label {
+    const char *path, *name, *version;
+    bool hidden;
+};
+void artifact_labels(struct meta_reader *r, int64_t repo_id, const char *folder, bool descending,
+                     bool (*each)(const struct artifact_label *file, void *arg), void *arg);
 /* The files that have a version which is not just their digest, by path, without the first `offset`.
  * Returns how many. */
 struct artifact_version {

@@ -14,6 +14,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 #include "src/formats/npm/audit/audit.h"
 #include "pantera/http/tether.h"
 #include "src/formats/npm/npm.h"
@@ -152,6 +153,7 @@ static void audit_written(struct work *work)
     else if (a->req && !a->text)
         reply_done(a->req, 200, json_object());
     else if (a->req) {
+        reach_lift(a->req); /* advisories are public */
         registry_forward(a->req, proxy, a->path, a->text, reply_fail);
         a->text = NULL;
     }

@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Compares packages and stored files with the patterns of a caller's roles. */
+#include "pantera/registry/reach.h"
+
+#include <string.h>
+
+#include "pantera/base/text.h"
+#include "pantera/meta/format.h"
+#include "pantera/registry/document.h"
+
+enum { DELETED_MOST = 20000 }; /* files that one deletion checks on the loop */
+
+static const struct pattern_rules *rules_of(const char *type)
+{
+    static const struct pattern_rules plain;
+    const struct meta_format *format = type_rules(type);
+
+    return format ? &format->patterns : &plain;
+}
+
+static const char *normal_name(struct arena *a, const char *type, const char *name)
+{
+    return rules_of(type)->name ? rules_of(type)->name(a, name) : package_key(a, type, name);
+}
+
+const struct reach *reach_of(struct arena *a, const struct principal *p, const char *repo, const char *type,
+                             enum repo_action action)
+{
+    if (may_repo(p, repo, action))
+        return NULL;
+    const struct pattern_rules *rules = rules_of(type);
+    const char **patterns = may_patterns(a, p, repo, action);
+    for (const char **one = patterns; *one; one++)
+        *one = rules->pattern ? rules->pattern(a, *one) : package_key(a, type, *one);
+    struct reach reach = { arena_strdup(a, repo), arena_strdup(a, type), action, patterns };
+    return arena_memdup(a, &reach, sizeof reach);
+}
+
+const struct reach *reach_copy(struct arena *a, const struct reach *reach)
+{
+    size_t count = 0;
+
+    if (!reach)
+        return NULL;
+    while (reach->patterns[count])
+        count++;
+    const char **patterns = arena_memdup(a, reach->patterns, (count + 1) * sizeof *patterns);
+    for (size_t i = 0; i < count; i++)
+        patterns[i] = arena_strdup(a, patterns[i]);
+    struct reach copy = { arena_strdup(a, reach->repo), arena_strdup(a, reach->type), reach->action,
+                          patterns };
+    return arena_memdup(a, &copy, sizeof copy);
+}
+
+bool reach_enter(struct http_request *req, const struct repo *repo, enum repo_action action)
+{
+    const struct reach *reach = reach_of(&req->arena, req->principal, repo->name, repo->type, action);
+
+    if (reach)
+        req->reach = reach;
+    return !reach || *reach->patterns;
+}
+
+void reach_lift(struct http_request *req)
+{
+    req->reach = NULL;
+}
+
+/* --- packages and files --- */
+
+static bool any_pattern(const struct reach *reach, const char *subject,
+                        bool (*fits)(const char *pattern, const char *subject))
+{
+    bool found = false;
+
+    for (const char *const *pattern = reach->patterns; *pattern && !found; pattern++)
+        found = fits(*pattern, subject);
+    return found;
+}
+
+bool reach_has(const struct reach *reach, const char *path, const char *package)
+{
+    struct arena a;
+
+    if (!reach)
+        return true;
+    if (rules_of(reach->type)->subject == PATTERNS_NAME_PATHS)
+        return path && any_pattern(reach, path, pattern_matches);
+    if (!package && rules_of(reach->type)->subject == PATTERNS_NAME_FOLDERS)
+        package = path;
+    if (!package)
+        return false;
+    arena_init(&a);
+    bool found = any_pattern(reach, normal_name(&a, reach->type, package), pattern_matches);
+    arena_release(&a);
+    return found;
+}
+
+/* The row of an index has a name too, but that is only a guess from its path. */
+static bool is_index(const struct reach *reach, const struct artifact_label *file)
+{
+    return rules_of(reach->type)->subject == PATTERNS_NAME_PACKAGES &&
+           (*file->path == '.' || (file->hidden && (!file->version || !*file->version)));
+}
+
+bool reach_has_indexes(const struct reach *reach)
+{
+    return !reach || (reach->action == REPO_READ && rules_of(reach->type)->whole_indexes);
+}
+
+bool reach_has_file(const struct reach *reach, const struct artifact_label *file)
+{
+    if (!reach)
+        return true;
+    if (is_index(reach, file))
+        return *file->path != '.' && reach_has_indexes(reach);
+    return reach_has(reach, file->path,
+                     rules_of(reach->type)->subject == PATTERNS_NAME_PACKAGES ? file->name : NULL);
+}
+
+bool reach_has_stored(const struct reach *reach, struct worker *w, const struct repo *repo, const char *path)
+{
+    struct artifact_row row;
+    struct arena a;
+    bool found = false;
+
+    if (!reach || rules_of(reach->type)->subject != PATTERNS_NAME_PACKAGES)
+        return reach_has(reach, path, NULL);
+    arena_init(&a);
+    for (const struct repo **m = registry_members(w->registry, &a, repo, REPO_GROUP); *m && !found; m++)
+        found = !artifact_get(w->reader, &a, (*m)->id, path, &row) &&
+                reach_has_file(reach, &(struct artifact_label){ path, row.name, row.version, row.hidden });
+    arena_release(&a);
+    return found;
+}
+
+/* Reads PACKAGE/VERSION/FILE, and .FOLDER/PACKAGE.json of an index. */
+static const char *package_at(struct arena *a, const char *path)
+{
+    const char *file = strrchr(path, '/');
+    const char *version = file ? memrchr(path, '/', (size_t)(file - path)) : NULL;
+
+    if (*path == '.')
+        return file ? text_without_suffix(a, strchr(path, '/') + 1, ".json") : NULL;
+    return version ? arena_strndup(a, path, (size_t)(version - path)) : NULL;
+}
+
+bool reach_had_file(const struct reach *reach, struct worker *w, const struct repo *repo, const char *path)
+{
+    const struct pattern_rules *rules = rules_of(repo->type);
+    bool index = *path == '.';
+    struct artifact_row row;
+    struct arena a;
+
+    if (!reach || rules->subject == PATTERNS_NAME_PATHS ||
+        (rules->subject == PATTERNS_NAME_FOLDERS && !index))
+        return reach_has(reach, path, NULL);
+    arena_init(&a);
+    const char *package = rules->package_at ? rules->package_at(&a, path) : NULL;
+    bool found = !index && !artifact_get(w->reader, &a, repo->id, path, &row)
+                     ? reach_has_stored(reach, w, repo, path)
+                     : reach_has(reach, NULL, package ? package : package_at(&a, path));
+    arena_release(&a);
+    return found;
+}
+
+/* --- lists --- */
+
+struct folder_end { /* the first or last file below a folder that belongs to a package */
+    const struct reach *reach;
+    struct arena *arena;
+    const char *name; /* in its normal form; NULL: there is no such file */
+    bool within;
+    unsigned skipped;
+};
+
+static bool end_take(const struct artifact_label *file, void *arg)
+{
+    enum { SKIPPED_MOST = 16 };
+    struct folder_end *end = arg;
+    bool named = rules_of(end->reach->type)->subject == PATTERNS_NAME_PACKAGES;
+
+    if (is_index(end->reach, file) || !file->name)
+        return ++end->skipped < SKIPPED_MOST;
+    end->within = reach_has_file(end->reach, file);
+    end->name =
+        normal_name(end->arena, end->reach->type, arena_strdup(end->arena, named ? file->name : file->path));
+    return false;
+}
+
+/* Reads only the two files at the folder's ends. If they belong to one package, that package decides. A
+ * folder of several packages is shown if a pattern leads through it, or if it is only a part of the format's
+ * layout, such as "charts", and so tells no name. */
+static bool member_shows_folder(const struct reach *reach, struct worker *w, struct arena *a, int64_t repo_id,
+                                const char *folder)
+{
+    struct folder_end first = { .reach = reach, .arena = a }, last = first;
+    const char *start = normal_name(a, reach->type, arena_printf(a, "%s/", folder));
+
+    artifact_labels(w->reader, repo_id, folder, false, end_take, &first);
+    artifact_labels(w->reader, repo_id, folder, true, end_take, &last);
+    if (first.within || last.within)
+        return true;
+    if (!first.name || !last.name || strcmp(first.name, last.name) == 0)
+        return false;
+    return any_pattern(reach, start, pattern_continues) ||
+           (strncmp(first.name, start, strlen(start)) != 0 && strncmp(last.name, start, strlen(start)) != 0);
+}
+
+bool reach_shows_folder(const struct reach *reach, struct worker *w, const struct repo *repo,
+                        const char *folder)
+{
+    struct arena a;
+    bool shown = false;
+
+    if (!reach || !*folder)
+        return true;
+    arena_init(&a);
+    if (rules_of(reach->type)->subject == PATTERNS_NAME_PATHS)
+        shown = any_pattern(reach, arena_printf(&a, "%s/", folder), pattern_continues);
+    else
+        for (const struct repo **m = registry_members(w->registry, &a, repo, REPO_GROUP); *m && !shown; m++)
+            shown = member_shows_folder(reach, w, &a, (*m)->id, folder);
+    arena_release(&a);
+    return shown;
+}
+
+static bool entry_shown(const struct reach *reach, struct worker *w, const struct repo *repo,
+                        const char *folder, const struct registry_entry *entry)
+{
+    struct arena a;
+
+    arena_init(&a);
+    const char *path = *folder ? arena_printf(&a, "%s/%s", folder, entry->name) : entry->name;
+    bool shown = (entry->directory ? reach_shows_folder : reach_has_stored)(reach, w, repo, path);
+    arena_release(&a);
+    return shown;
+}
+
+enum err reach_list(const struct reach *reach, struct worker *w, struct arena *a, const struct repo *repo,
+                    const char *folder, const char *after, unsigned limit, struct registry_entry **ret,
+                    unsigned *ret_count, bool *ret_more)
+{
+    enum { BATCH = 500, BATCHES = 40 };
+    struct registry_entry *batch;
+    unsigned count, kept = 0;
+    bool more = true;
+
+    if (!reach)
+        return registry_list(w->registry, a, repo, folder, after, limit, ret, ret_count, ret_more);
+    if (!reach_shows_folder(reach, w, repo, folder))
+        return ERR_NOT_FOUND;
+    /* The page ends at an entry that the caller may see, because its name is the marker of the next page. */
+    struct registry_entry *page = arena_alloc(a, (limit + 1) * sizeof *page);
+    for (unsigned round = 0; more && kept <= limit; round++) {
+        if (round == BATCHES && !kept)
+            return ERR_TOO_BIG;
+        if (round == BATCHES)
+            break;
+        enum err e = registry_list(w->registry, a, repo, folder, after, BATCH, &batch, &count, &more);
+        if (e)
+            return e;
+        for (unsigned i = 0; i < count && kept <= limit; i++)
+            if (entry_shown(reach, w, repo, folder, &batch[i]))
+                page[kept++] = batch[i];
+        more = more && count;
+        if (more)
+            after = arena_printf(a, "%s%s", batch[count - 1].name, batch[count - 1].directory ? "/" : "");
+    }
+    *ret = page;
+    *ret_count = kept < limit ? kept : limit;
+    *ret_more = more || kept > limit;
+    return OK;
+}
+
+/* --- requests --- */
+
+enum err reach_refusal(const struct reach *reach, const struct http_request *req, const char *subject,
+                       struct why *why)
+{
+    const struct principal *caller = req ? req->principal : NULL;
+
+    if (caller && caller->anonymous)
+        return refusal(caller, PERM_SCOPED, why);
+    if (reach->action == REPO_READ)
+        return fail(why, ERR_NOT_FOUND,
+                    "'%.100s' not found among the names that your roles may read in '%.60s'", subject,
+                    reach->repo);
+    return fail(why, ERR_FORBIDDEN,
+                "no permission to change '%.100s': your roles grant '%s' only on other names", subject,
+                reach->action == REPO_WRITE ? "write" : "delete");
+}
+
+bool reach_admits(struct http_request *req, const char *path, const char *package, registry_fail_cb *failed)
+{
+    struct why why;
+
+    if (reach_has(req->reach, path, package))
+        return true;
+    bool by_path = !package || rules_of(req->reach->type)->subject == PATTERNS_NAME_PATHS;
+    failed(req, reach_refusal(req->reach, req, by_path && path ? path : package ? package : "", &why), &why);
+    return false;
+}
+
+struct tree_check {
+    const struct reach *reach;
+    unsigned files;
+    bool refused;
+};
+
+static bool tree_file_check(const struct artifact_label *file, void *arg)
+{
+    struct tree_check *c = arg;
+
+    if (is_index(c->reach, file))
+        return true;
+    c->refused = !reach_has_file(c->reach, file);
+    return !c->refused && ++c->files <= DELETED_MOST;
+}
+
+bool reach_admits_deletion(struct http_request *req, const struct repo *repo, const char *path, bool tree,
+                           registry_fail_cb *failed)
+{
+    struct tree_check below = { .reach = req->reach };
+    struct worker *w = worker_of(req);
+    struct artifact_row row;
+    struct why why;
+
+    if (!req->reach)
+        return true;
+    if (tree)
+        artifact_labels(w->reader, repo->id, path, false, tree_file_check, &below);
+    /* A folder and a file can have the same path, and a tree's deletion takes both. */
+    bool is_file = !below.files || !artifact_get(w->reader, &req->arena, repo->id, path, &row);
+    if (!*path || below.refused || (is_file && !reach_has_stored(req->reach, w, repo, path))) {
+        failed(req, reach_refusal(req->reach, req, path, &why), &why);
+        return false;
+    }
+    if (below.files > DELETED_MOST) {
+        fail(&why, ERR_FORBIDDEN,
+             "with a right on some names, a deletion takes at most %d files: delete smaller folders",
+             DELETED_MOST);
+        failed(req, ERR_FORBIDDEN, &why);
+        return false;
+    }
+    reach_lift(req);
+    return true;
+}

@@ -1,0 +1,406 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A role that names packages by a pattern gives these packages and no others, in every format.
+
+Each repository has a package of "team", which the pattern names, and one of "other". No answer to the user
+may contain the second name, except the signed indexes."""
+
+import gzip
+import json
+import uuid
+from urllib.parse import quote, urlencode
+
+import pytest
+
+from conftest import Place
+from drivers import FORMATS
+from pantera import PASSWORD, Node
+from test_format_deb_sources import source_package
+from test_format_helm import prov
+
+# The name of a package of the owner {}, and a pattern in another spelling if the format has one.
+NAMES = {
+    "cargo": ("{}_Lib", "TEAM-*"),
+    "conan": ("lib/1.0/{}/stable", "*/*@team/*"),
+    "conda": ("{}-lib", "Team-*"),
+    "deb": ("{}-lib", "Team-*"),
+    "docker": ("{}/app", "Team/*"),
+    "file": ("top/{}", "top/team/**"),
+    "gem": ("{}-lib", "team-*"),
+    "go": ("example.com/{}/Lib", "example.com/team/L*"),
+    "gradle": ("com.{}:lib", "com.team:*"),
+    "helm": ("{}-lib", "team-*"),
+    "hexpm": ("{}_lib", "Team_*"),
+    "maven": ("com.{}:lib", "com/team/**"),
+    "npm": ("@{}/lib", "@team/*"),
+    "nuget": ("{}.Lib", "TEAM.*"),
+    "pakx": ("{}/lib", "team/*"),
+    "php": ("{}/lib", "Team/*"),
+    "pypi": ("{}.Lib", "Team_*"),
+    "rpm": ("{}-lib", "team-*"),
+    "terraform": ("modules/{}/lib/aws", "modules/Team/**"),
+}
+SIGNED_INDEXES = ("deb", "rpm")
+# What lists or finds packages with the format's own protocol.
+LISTS = {
+    "cargo": ["api/v1/crates?q=lib"],
+    "conan": ["v2/conans/search?q=*"],
+    "conda": ["noarch/repodata.json"],
+    "docker": ["/v2/_catalog"],
+    "file": ["top/"],
+    "gem": ["versions", "names", "specs.4.8.gz", "api/v1/search.json?query=lib"],
+    "go": ["example.com/"],
+    "helm": ["index.yaml", "api/charts", "charts/"],
+    "hexpm": ["api/packages?search=lib"],
+    "maven": ["com/"],
+    "npm": ["-/v1/search?text=lib"],
+    "nuget": ["query?q=lib"],
+    "pakx": ["api/v1/packages?q=lib"],
+    "php": ["search.json?q=lib", "list.json"],
+    "pypi": ["simple/"],
+}
+KINDS = {kind.name: kind for kind in FORMATS}
+every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("patterns")
+    node = Node(str(folder / "node")).start()
+    place = Place([node], folder)
+    place.admin.must("PUT", "/roles/team", {"permissions": {}})
+    place.admin.must("PUT", "/users/tess", {"pass": PASSWORD, "roles": ["team"]})
+    token = place.client().must("POST", "/auth/token", {"name": "tess", "pass": PASSWORD})["token"]
+    place.user = place.client(token=token)
+    yield place
+    node.stop()
+
+
+def grant(site, permissions):
+    site.admin.must("PUT", "/roles/team", {"permissions": permissions})
+
+
+class Scene:
+    def __init__(self, site, kind):
+        self.site, self.kind, self.user = site, kind, site.user
+        name, self.pattern = NAMES[kind.name]
+        self.mine, self.other = name.format("team"), name.format("other")
+        self.hosted = site.repository(kind)
+        for package in (self.other, self.mine):
+            assert kind.publish(site.admin, self.hosted, package, "1.0.0").status < 300
+
+    def allow(self, repo, *actions):
+        grant(self.site, {f"{repo}/{self.pattern}": actions, "*/unused": ["read"]})
+
+    def has(self, package, version):
+        return self.kind.download(self.site.admin, self.hosted, package, version).status == 200
+
+    def api(self, method, what, body=None, repo=None, **query):
+        return self.user.api(method, f"/repositories/{repo or self.hosted}/{what}?{urlencode(query)}", body)
+
+    def tree(self, repo, folder=""):
+        """Every path that the user can find by browsing."""
+        for item in self.api("GET", "tree", repo=repo, path=folder).json()["items"]:
+            yield item["path"]
+            if item["type"] == "directory":
+                yield from self.tree(repo, item["path"])
+
+
+def text_of(response):
+    body = gzip.decompress(response.body) if response.body[:2] == b"\x1f\x8b" else response.body
+    return body.decode(errors="replace").lower()
+
+
+def only_mine(text):
+    return "team" in text.lower() and "other" not in text.lower()
+
+
+def check_reading(scene, repo, mine, other):
+    kind, user = scene.kind, scene.user
+    for package in (mine, other):  # a proxy has both in its cache, and a shared index has been composed
+        assert kind.versions(scene.site.admin, repo, package) == {"1.0.0"}
+    assert kind.download(user, repo, other, "1.0.0").status in (403, 404)
+    assert kind.download(user, repo, mine, "1.0.0").status == 200
+    assert kind.download(scene.site.admin, repo, other, "1.0.0").status == 200
+    assert kind.download(user, repo, other, "1.0.0").status in (403, 404)
+    assert kind.versions(user, repo, mine) == {"1.0.0"}
+    assert kind.versions(user, repo, other) == ({"1.0.0"} if kind.name in SIGNED_INDEXES else set())
+    for path in LISTS.get(kind.name, ()):
+        listed = user.repo("GET", path if path.startswith("/") else f"/{repo}/{path}")
+        assert "other" not in text_of(listed), (path, listed)
+        assert repo != scene.hosted or only_mine(text_of(listed)), (path, listed)
+    found = " ".join(scene.tree(repo))
+    assert "other" not in found.lower() and (only_mine(found) or not kind.proxy_has_versions), found
+
+
+@every_format
+def test_a_reader_gets_only_the_named_packages(site, kind):
+    s = Scene(site, kind)
+    proxy = site.proxy(kind, s.hosted)
+    group = site.repository(kind, "-group", members=[s.hosted])
+    behind = site.repository(kind, "-group", members=[proxy])
+    if not kind.has_index:  # a proxy lists only what it has cached
+        for package in (s.mine, s.other):
+            kind.download(site.admin, proxy, package, "1.0.0")
+    for repo in (s.hosted, group):
+        s.allow(repo, "read")
+        check_reading(s, repo, s.mine, s.other)
+    assert kind.download(s.user, s.hosted, s.mine, "1.0.0").status in (403, 404)
+    s.pattern = kind.proxied(s.hosted, s.pattern)
+    for repo in (proxy, behind):
+        s.allow(repo, "read")
+        check_reading(s, repo, kind.proxied(s.hosted, s.mine), kind.proxied(s.hosted, s.other))
+
+
+@every_format
+def test_the_api_shows_only_the_named_packages(site, kind):
+    s = Scene(site, kind)
+    s.allow(s.hosted, "read")
+    search = "/search?" + urlencode({"q": f"repo:{s.hosted}"})
+    files = site.admin.must("GET", search)["items"]
+    visible = [hit for hit in files if "team" in hit["artifact_path"].lower()]
+    assert 0 < len(visible) < len(files)
+    found = s.user.must("GET", search)
+    assert (found["items"], found["total"]) == (visible, len(visible))
+    assert only_mine(json.dumps(s.user.must("GET", search.replace("/search", "/search/packages"))))
+    for hit in files:
+        status = 200 if hit in visible else 404
+        for what in ("artifact", "artifact/download", "artifact/pull", "properties"):
+            assert s.api("GET", what, path=hit["artifact_path"]).status == status, (what, hit)
+        located = s.user.must("GET", "/search/locate?" + urlencode({"path": hit["artifact_path"]}))
+        assert (s.hosted in located["repositories"]) == (hit in visible)
+    packages = site.admin.must("GET", f"/repositories/{s.hosted}/packages")["items"]
+    assert only_mine(json.dumps(s.api("GET", "packages").json())) or not kind.has_versions
+    for name in [item["name"] for item in packages if kind.has_versions]:
+        assert s.api("GET", f"packages/{quote(name)}").status == (200 if "team" in name.lower() else 404)
+    for package in (s.mine, s.other) if kind.has_versions else ():
+        block = site.admin.must("POST", "/blocks", {**kind.blocked(package, "1.0.0"), "reason": "classified"})
+        asked = urlencode({"repository": s.hosted, "package": kind.named(package)})
+        explained = text_of(s.user.api("GET", f"/explain?{asked}"))
+        site.admin.must("DELETE", f"/blocks/{block['id']}")
+        assert ("classified" in explained) == (package == s.mine), explained
+
+
+@every_format
+def test_events_tell_only_of_the_named_packages(site, kind):
+    start = site.admin.must("GET", "/audit?size=1")["items"][0]["seq"]
+    s = Scene(site, kind)
+    s.allow(s.hosted, "read")
+
+    def heard():
+        after = {"Last-Event-ID": str(start)}
+        answer = s.user.clients[0].request(site.nodes[0].api_port, "GET", "/api/v1/events", None, after)
+        events = answer.json()["items"]
+        assert only_mine(json.dumps(events)), events
+        return {event["type"] for event in events} - {"artifact_changed"}
+
+    assert heard() == {"repository_changed", "artifact_published"}
+    for package in (s.mine, s.other):
+        assert kind.delete(site.admin, s.hosted, package, "1.0.0").status < 300
+    assert heard() == {"repository_changed", "artifact_published", "artifact_deleted"}
+
+
+@every_format
+def test_a_writer_changes_only_the_named_packages(site, kind):
+    s = Scene(site, kind)
+    group = site.repository(kind, "-group", members=[s.hosted], upload_to=s.hosted)
+    s.allow(s.hosted, "read")
+    method, path, body, headers = kind.requests(site.admin, s.hosted, s.mine, "1.1.0")[-1]
+    assert s.user.repo(method, path, body, headers).status == 403
+
+    # pakx lets only those who may delete a package add to it if it has another owner.
+    s.allow(s.hosted, "read", "write", *["delete"] * (kind.name == "pakx"))
+    for repo, version in ((s.hosted, "1.1.0"), (group, "1.2.0")):
+        refused = s.user.repo(*kind.requests(site.admin, repo, s.other, version)[-1])
+        assert refused.status == 403 and not s.has(s.other, version), refused
+        published = kind.publish(s.user, repo, s.mine, version)
+        assert published.status < 300 and s.has(s.mine, version), published
+
+    def imported(package, path):
+        headers = {"X-Pantera-Repo-Type": kind.name, "X-Pantera-Idempotency-Key": str(uuid.uuid4())}
+        data = kind.archive(site.admin, package, "1.3.0")
+        return s.user.repo("PUT", quote(f"/.import/{s.hosted}/{path}"), data, headers)
+
+    if kind.name != "docker":  # it imports only blobs
+        assert imported(s.other, kind.file(s.other, "1.3.0")).status == 403
+        imported(s.other, kind.file(s.mine, "1.4.0"))  # the content counts, not the path
+        assert not s.has(s.other, "1.3.0")
+        assert imported(s.mine, kind.file(s.mine, "1.3.0")).status < 300
+
+    remover = {"api_repository_permissions": ["delete"], f"{s.hosted}/{s.pattern}": ["read", "write"]}
+    grant(site, remover)
+    assert kind.delete(s.user, s.hosted, s.mine, "1.0.0").status == 403
+    grant(site, {**remover, f"{s.hosted}/{s.pattern}": ["*"]})
+    assert kind.delete(s.user, s.hosted, s.other, "1.0.0").status == 403
+    if kind.name != "docker":
+        path = kind.file(s.other, "1.0.0")
+        assert s.user.repo("DELETE", quote(f"/{s.hosted}/{path}")).status >= 400
+        for folder in (path.rsplit("/", 1)[0], path.split("/")[0]):
+            assert s.api("DELETE", "packages", {"path": folder}).status == 403, folder
+    assert s.has(s.other, "1.0.0")
+    assert kind.delete(s.user, s.hosted, s.mine, "1.0.0").status < 300
+    assert not s.has(s.mine, "1.0.0")
+
+
+@pytest.mark.parametrize("name", ["cargo", "gem", "nuget", "pypi"])
+def test_a_yank_needs_the_name(site, name):
+    s = Scene(site, KINDS[name])
+    s.allow(s.hosted, "write")
+    answers = [s.user.api("POST", f"/{name}/{s.hosted}/{p}/1.0.0/yank") for p in (s.other, s.mine)]
+    assert [answer.status for answer in answers] == [403, 204], answers
+
+
+def test_a_helm_provenance_belongs_to_its_chart(site):
+    s = Scene(site, KINDS["helm"])
+    grant(site, {f"{s.hosted}/{s.mine}": ["read", "write"], f"{s.hosted}/charts": ["write"]})
+    for chart, statuses in ((s.mine, [201, 200]), (s.other, [403, 404])):
+        data = prov(chart, "1.0.0", s.kind.download(site.admin, s.hosted, chart, "1.0.0").body)
+        url = f"/{s.hosted}/charts/{chart}-1.0.0.tgz.prov"
+        assert [s.user.repo("PUT", url, data).status, s.user.repo("GET", url).status] == statuses
+
+
+def test_the_files_of_a_deb_source_package_need_its_name(site, tmp_path):
+    repo, files = site.repository(KINDS["deb"]), source_package(tmp_path, "1.0-1")
+    for pattern, status in (("other", 403), ("demo", 201)):
+        grant(site, {f"{repo}/{pattern}": ["write"]})
+        answers = [site.user.repo("PUT", f"/{repo}/pool/main/{name}", data) for name, data in files.items()]
+        assert {answer.status for answer in answers} == {status}, answers
+
+
+def test_properties_need_the_name(site):
+    s = Scene(site, KINDS["npm"])
+    s.allow(s.hosted, "write")
+    for package, status in ((s.mine, 200), (s.other, 403)):
+        path = s.kind.file(package, "1.0.0")
+        assert s.api("PATCH", "properties", {"set": {"a": "b"}}, path=path).status == status
+    assert s.api("PATCH", "properties", {"set": {"a": "b"}, "recursive": True}, path="").status == 403
+
+
+def test_rpm_groups_need_the_whole_repository(site):
+    repo = site.repository(KINDS["rpm"])
+    grant(site, {f"{repo}/c*": ["write"]})
+    assert site.user.repo("PUT", f"/{repo}/comps.xml", b"<comps></comps>").status == 403
+
+
+def test_npm_removes_versions_only_with_delete_on_that_name(site):
+    s = Scene(site, KINDS["npm"])
+    assert s.kind.publish(site.admin, s.hosted, s.mine, "2.0.0").status == 201
+    url = f"/{s.hosted}/@team%2flib"
+    for deletable, status in (("@other/*", 403), ("@team/*", 200)):
+        grant(site, {f"{s.hosted}/@team/l*": ["read", "write"], f"{s.hosted}/{deletable}": ["delete"]})
+        document = s.user.repo("GET", f"{url}?write=true").json()
+        del document["versions"]["1.0.0"]
+        body, as_json = json.dumps(document).encode(), {"Content-Type": "application/json"}
+        assert s.user.repo("PUT", f"{url}/-rev/{document['_rev']}", body, as_json).status == status
+
+
+@pytest.mark.parametrize(
+    ("pattern", "matched"),
+    [
+        ("a/*", {"a/b", "a/x.zip"}),
+        ("a/**", {"a/b", "a/x.zip", "a/c/b", "a/c/d/y.zip"}),
+        ("a/**/b", {"a/b", "a/c/b"}),
+        ("**/*.zip", {"z.zip", "a/x.zip", "a/c/d/y.zip"}),
+        ("a*/b", {"a/b", "ab/b"}),
+        ("a/b", {"a/b"}),
+        ("A/**", set()),
+    ],
+)
+def test_wildcards(site, pattern, matched):
+    repo = site.repository(KINDS["file"])
+    grant(site, {f"{repo}/{pattern}": ["write"]})
+    paths = ["a/b", "a/x.zip", "a/c/b", "a/c/d/y.zip", "ab/b", "z.zip", "a"]
+    assert {path for path in paths if site.user.repo("PUT", f"/{repo}/{path}", b"x").status == 201} == matched
+
+
+def test_pages_of_a_list_name_nothing_else(site):
+    repo = site.repository(KINDS["file"])
+    for name in ("1-other", "2-team", "3-other", "4-team", "5-other"):
+        assert site.admin.repo("PUT", f"/{repo}/{name}", b"x").status == 201
+    grant(site, {f"{repo}/*-team": ["read"]})
+    first = site.user.repo("GET", f"/{repo}/?limit=1")
+    assert first.body == b"2-team\n" and "after=2-team" in first.headers["Link"]
+    last = site.user.repo("GET", f"/{repo}/?limit=1&after=2-team")
+    assert last.body == b"4-team\n" and not last.headers.get("Link")
+
+
+@pytest.mark.parametrize(
+    ("key", "reason"),
+    [
+        ("libs/", "empty"),
+        ("libs/com/acme/", "FOLDER/**"),
+        ("libs/a//b", "empty segment"),
+        ("libs/../b", "'..'"),
+        ("libs/{a,b}", "only wildcards"),
+        ("libs/***", "only wildcards"),
+        ("libs/!secret", "exclude"),
+        ("libs/a\tb", "control"),
+        ("libs/" + "a" * 256, "255"),
+        ("/team/*", "REPOSITORY/PATTERN"),
+    ],
+    ids=range(10),
+)
+def test_an_invalid_pattern_is_refused(site, key, reason):
+    for permissions in ({key: ["read"]}, {"adapter_basic_permissions": {key: ["read"]}}):
+        refused = site.admin.api("PUT", "/roles/invalid", {"permissions": permissions})
+        assert refused.status == 400 and reason.encode() in refused.body and key[:5].encode() in refused.body
+
+
+def test_a_pattern_without_its_repository_gets_a_warning(site):
+    permissions = {"@team/*": ["read"], f"{site.repository(KINDS['file'])}/a": ["read"], "*/a": ["read"]}
+    saved = site.admin.must("PUT", "/roles/warned", {"permissions": permissions})
+    assert saved["warnings"] == ["there is no repository '@team'"]
+
+
+def test_authority_only_shrinks(site):
+    s = Scene(site, KINDS["file"])
+    repo, user = s.hosted, s.user
+    own = {f"{repo}/top/team/**": ["read", "write"], f"{repo}/a*": ["read"]}
+    managing = {"api_role_permissions": ["*"], "api_repository_permissions": ["*"]}
+    grant(site, {**own, **managing, "wider": ["*"]})
+    assert user.must("GET", "/auth/me")["repositories"].items() >= own.items()
+
+    def gives(key, *actions):
+        return user.api("PUT", "/roles/given", {"permissions": {key: actions}}).status < 300
+
+    assert gives(f"{repo}/top/team/x/*", "read", "write") and gives(f"{repo}/ab*", "read")
+    assert gives("wider/any/**", "delete")
+    for key in (repo, f"{repo}/**", f"{repo}/top/**", f"{repo}/top/team*/**", f"{repo}/a**", f"{repo}/a/b"):
+        assert not gives(key, "read"), key
+    assert not gives(f"{repo}/top/team/**", "delete") and not gives("*/top/team/**", "read")
+
+    token = user.must("POST", "/auth/token/generate", {"label": "t", "repositories": {repo: ["read"]}})
+    holder = site.client(token=token["token"])
+    assert [s.kind.download(holder, repo, name, "1.0.0").status for name in (s.mine, s.other)] == [200, 404]
+    assert s.kind.publish(holder, repo, s.mine, "2.0.0").status == 403
+
+    group = {"repo": {"type": "file-group", "members": [repo]}}
+    assert user.api("PUT", "/repositories/wider", group).status in (400, 403, 404)
+    assert user.api("PUT", f"/repositories/{repo}/move", {"new_name": "wider"}).status in (403, 404)
+    for method in ("PUT", "DELETE"):
+        body = {"repo": {"type": "file", "storage": "default"}} if method == "PUT" else None
+        assert user.api(method, f"/repositories/{repo}", body).status in (403, 404, 409)
+    grant(site, {**managing, repo: ["read"], "renamed/top/**": ["write"]})
+    assert user.api("PUT", f"/repositories/{repo}/move", {"new_name": "renamed"}).status == 403
+
+
+def test_figures_of_the_whole_repository_stay_hidden(site):
+    s = Scene(site, KINDS["file"])
+    grant(site, {f"{s.hosted}/{s.pattern}": ["read"]})
+    assert [item["name"] for item in s.user.must("GET", "/repositories")["items"]] == [s.hosted]
+    for path in ("/dashboard/stats", "/dashboard/repositories"):
+        assert s.hosted not in json.dumps(s.user.must("GET", path))
+    refused = s.api("GET", "retention")
+    assert refused.status == 403 and b"only on some names" in refused.body
+    roles = site.admin.must("GET", f"/repositories/{s.hosted}/access")["roles"]
+    assert [role["actions"] for role in roles if role["name"] == "team"] == [["read_some"]]
+
+
+def test_anonymous_clients_are_asked_to_sign_in_for_other_names(site):
+    s = Scene(site, KINDS["npm"])
+    key = f"{s.hosted}/{s.pattern}"
+    assert site.admin.api("PUT", "/roles/anonymous", {"permissions": {key: ["write"]}}).status == 400
+    site.admin.must("PUT", "/roles/anonymous", {"permissions": {key: ["read"]}})
+    site.admin.must("POST", "/roles/anonymous/enable")
+    statuses = [s.kind.index(site.client(), s.hosted, name).status for name in (s.mine, s.other, "missing")]
+    site.admin.must("POST", "/roles/anonymous/disable")
+    assert statuses == [200, 401, 401]
