@@ -2,12 +2,17 @@
 """Shards stay available under blocks and cooldowns, and lack the builds that these refuse."""
 
 import hashlib
+import json
+import os
 import re
+import subprocess
 
 import pytest
 
+import tools
 from condas import zstd
 from edges import WEEK, new_place, shared_admin
+from pantera import PASSWORD, USER
 from test_format_conda import install
 from test_format_conda_edges import SHARD_LIST, build, micromamba_creates, publish, upload
 
@@ -58,6 +63,23 @@ def test_a_block_changes_only_the_shard_of_its_package(place):
     assert versions(place, place.group, "tool", blocked[1]) == ["1.0", "2.0"]
 
 
+def test_a_block_that_overrules_an_unblocking_changes_the_name_of_the_shard(place):
+    publish(place.up, [build("tool", "1.0"), build("tool", "2.0")], "shards")
+    decision = {"artifact": "tool", "version": "2.0"}
+    place.block("tool", "2.0")
+    place.admin.must("POST", f"/repositories/{place.proxy}/cooldown/unblock", decision)
+    allowed = shard_name(place, place.group, "tool")
+    assert versions(place, place.group, "tool") == ["1.0", "2.0"]
+    place.unblock()
+    place.block("tool", "2.0")
+    blocked = shard_name(place, place.group, "tool")
+    assert versions(place, place.group, "tool") == ["1.0"]
+    assert blocked != allowed, "clients would use the shard in their cache"
+    place.admin.must("POST", f"/repositories/{place.proxy}/cooldown/unblock", decision)
+    assert versions(place, place.group, "tool") == ["1.0", "2.0"]
+    assert shard_name(place, place.group, "tool") != blocked
+
+
 def test_a_cooldown_leaves_young_builds_out_of_shards(place):
     builds = [build("tool", "1.0", 300), build("tool", "3.0", 1)]
     publish(place.up, builds, "shards")
@@ -98,3 +120,21 @@ def test_clients_install_from_judged_shards(place, tmp_path):
         assert (folder / "share/tool/text").read_text() == version
         if version == "2.0":
             place.block("tool", "2.0")
+
+
+@pytest.mark.long
+def test_conda_sees_a_block_although_it_has_cached_the_shard(place, tmp_path):
+    publish(place.up, [build("tool", version) for version in ("1.0", "2.0", "3.0")], "shards")
+    publish(place.up, [], "shards", "linux-64")
+    conda = tools.script("conda-install", "conda-index", "conda-index=0.13") + "/conda"
+    (tmp_path / ".netrc").write_text(f"machine 127.0.0.1 login {USER} password {PASSWORD}\n")
+    channel = f"http://127.0.0.1:{place.admin.node.port}/{place.group}"
+    command = [conda, "create", "--dry-run", "--json", "-p", tmp_path / "env", "--override-channels"]
+    env = {"PATH": os.environ["PATH"], "HOME": tmp_path, "CONDA_PKGS_DIRS": tmp_path / "pkgs"}
+    for version in "3.0", "2.0", "1.0":  # the shard has its digest as its name, then two aliases
+        run = subprocess.run(
+            [*command, "-c", channel, "tool"], env=env, capture_output=True, text=True, check=False, timeout=180
+        )
+        assert run.returncode == 0, run.stdout + run.stderr
+        assert [link["version"] for link in json.loads(run.stdout)["actions"]["LINK"]] == [version]
+        place.block("tool", version)

@@ -204,6 +204,7 @@ static uint64_t mix(uint64_t hash, uint64_t value)
     return (hash ^ value) * 0x100000001b3u + (hash >> 32) + 1;
 }
 
+/* The times of blocks and decisions count too, because the later of the two wins (judge_blocks). */
 uint64_t policy_fingerprint(const struct policy_view *v, const char *package)
 {
     uint64_t hash = 0;
@@ -217,11 +218,13 @@ uint64_t policy_fingerprint(const struct policy_view *v, const char *package)
         hash =
             mix(mix(hash, hash_text(v->exemptions[i].what.key)), hash_text(v->exemptions[i].what.versions));
     for (unsigned i = blocks_from(v, key); i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++)
-        hash = mix(mix(hash, hash_text(v->blocks[i].versions)), (uint64_t)v->blocks[i].until_ms);
+        hash = mix(mix(mix(hash, hash_text(v->blocks[i].versions)), (uint64_t)v->blocks[i].until_ms),
+                   (uint64_t)v->blocks[i].created_ms);
     for (const struct policy_row *row = v->count ? v->rows + policy_rows_from(v, prefix) : NULL;
          row && row < v->rows + v->count && strncmp(row->version, prefix, strlen(prefix)) == 0; row++)
         if (!row->by_age)
-            hash = mix(mix(mix(hash, hash_text(row->version)), row->allowed), (uint64_t)row->until_ms);
+            hash = mix(mix(mix(hash, hash_text(row->version)), row->allowed),
+                       (uint64_t)(row->allowed ? row->released_ms : row->until_ms));
     arena_release(&a);
     return hash;
 }
