@@ -13,6 +13,9 @@
 #include "pantera/reply.h"
 #include "src/formats/helm/helm.h"
 
+/* The largest public indexes have about 50 MB. */
+#define UPSTREAM_INDEX_LIMIT MIB(128)
+
 /* --- names --- */
 
 /* True if a file "PACKAGE-VERSION…" is between `after` and `end`. Files of charts with longer names
@@ -150,7 +153,7 @@ static enum err index_compose(const struct document_request *q, const struct doc
 
 static const struct document_kind index_kind = {
     .name = "helm-index",
-    .limit = HELM_INDEX_LIMIT,
+    .limit = UPSTREAM_INDEX_LIMIT,
     .catalog = true,
     .audience = DOCUMENT_FILTERED,
     .compose = index_compose,
@@ -197,7 +200,7 @@ static enum err places_compose(const struct document_request *q, const struct do
 
 static const struct document_kind places_kind = {
     .name = "helm-places",
-    .limit = HELM_INDEX_LIMIT,
+    .limit = UPSTREAM_INDEX_LIMIT,
     .compose = places_compose,
 };
 
