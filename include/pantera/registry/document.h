@@ -363,8 +363,9 @@ struct file_want {
     package_owns *owns; /* NULL: the default, see package_owns */
     /* If set, it is called instead of answering, when the bytes are stored in `repo` (the
      * requested repository or a member of it) and the policy allows them. `here_most`: largest
-     * size for which it is called; 0: any. */
-    void (*here)(struct http_request *req, const struct repo *repo);
+     * size for which it is called; 0: any. False, without a reply: the file has just been evicted or
+     * deleted, so the search for it goes on. */
+    bool (*here)(struct http_request *req, const struct repo *repo);
     int64_t here_most;
 };
 /* Answers `req` with the file, as registry_get does, or calls `failed`. FORBIDDEN: the version

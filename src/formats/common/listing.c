@@ -10,6 +10,8 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "src/formats/common/listing.h"
@@ -210,4 +212,62 @@ bool format_listing(struct http_request *req, const struct repo *repo, const cha
     hide(&l);
     listing_reply(&l);
     return true;
+}
+
+/* --- waiting for the rows of files that proxies have just sent --- */
+
+enum { LOOK_MS = 5 };
+
+struct waiting {
+    uv_timer_t timer;
+    struct http_request *req;
+    struct repo_ref repo;
+    const char *folder; /* the request's memory */
+    uint64_t since_us;
+};
+
+static void folder_reply(struct http_request *req, const struct repo *repo, const char *folder)
+{
+    if (!repo || !format_listing(req, repo, folder))
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", folder);
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    tether_free(timer->data);
+}
+
+static void on_request_end(void *job)
+{
+    struct waiting *w = job;
+
+    uv_close((uv_handle_t *)&w->timer, on_closed);
+}
+
+static void on_look(uv_timer_t *timer)
+{
+    struct waiting *w = timer->data;
+
+    if (registry_copies_pending(w->since_us))
+        return;
+    uv_timer_stop(timer);
+    folder_reply(w->req, repo_ref_get(worker_of(w->req)->registry, &w->repo), w->folder);
+}
+
+void format_folder_get(struct http_request *req, const struct repo *repo, const char *folder)
+{
+    uint64_t now_us = clock_mono_us();
+
+    if (repository_kind(repo) == REPO_LOCAL || !registry_copies_pending(now_us)) {
+        folder_reply(req, repo, folder);
+        return;
+    }
+    struct waiting *w = tether_new(sizeof *w);
+    *w = (struct waiting){ .repo = repo_ref_of(repo),
+                           .folder = arena_strdup(&req->arena, folder),
+                           .since_us = now_us };
+    check(uv_timer_init(&worker_of(req)->loop.uv, &w->timer) == 0);
+    w->timer.data = w;
+    tether_tie_until(w, req, &w->req, on_request_end);
+    check(uv_timer_start(&w->timer, on_look, LOOK_MS, LOOK_MS) == 0);
 }

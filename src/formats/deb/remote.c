@@ -50,12 +50,11 @@ static void not_found(struct http_request *req)
 }
 
 /* Answers from a hosted member or from the cache. */
-static void file_here(struct http_request *req, const struct repo *repo)
+static bool file_here(struct http_request *req, const struct repo *repo)
 {
     const struct wanted *w = req->context;
 
-    if (!suite_get(req, repo, w->path, reply_fail))
-        not_found(req);
+    return suite_get(req, repo, w->path, reply_fail);
 }
 
 static void index_get(struct http_request *req, const struct repo *repo, const char *path,

@@ -117,7 +117,7 @@ static void on_blob_fd(enum err e, const struct why *why, int fd, int64_t size, 
         work_submit(&i->work, &i->worker->loop, inspect, on_inspected);
 }
 
-static void on_blob_here(struct http_request *req, const struct repo *repo)
+static bool on_blob_here(struct http_request *req, const struct repo *repo)
 {
     const struct oci_call *c = req->context;
     struct inspection *i = tether_new(sizeof *i);
@@ -130,6 +130,7 @@ static void on_blob_here(struct http_request *req, const struct repo *repo)
     i->fd = -1;
     tether_tie(i, req, &i->req);
     registry_fd(i->worker, repo, i->path, (int64_t)MANIFEST_LIMIT, on_blob_fd, i);
+    return true;
 }
 
 static void blob_again(struct oci_call *c, const struct repo *repo)

@@ -93,8 +93,8 @@ static void file_get_elsewhere(struct http_request *req, const struct repo *repo
 
     if (n && path[n - 1] != '/')
         registry_file(req, repo, &want, reply_fail);
-    else if (!format_listing(req, repo, path))
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+    else
+        format_folder_get(req, repo, path);
 }
 
 static void file_get(struct http_request *req, const struct repo *repo, const char *path)

@@ -38,9 +38,8 @@ static void go_get(struct http_request *req, const struct repo *repo, const char
         go_elsewhere_get(req, repo, path, &p);
     else if (is_version_file(&p) && registry_get(req, repo, path, reply_fail))
         return;
-    else if ((n == 0 || path[n - 1] == '/') && repository_kind(repo) != REPO_GROUP &&
-             format_listing(req, repo, path))
-        return;
+    else if ((n == 0 || path[n - 1] == '/') && repository_kind(repo) != REPO_GROUP)
+        format_folder_get(req, repo, path);
     else
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }

@@ -46,8 +46,7 @@ static void helm_get(struct http_request *req, const struct repo *repo, const ch
     } else if (strcmp(path, "api/charts") == 0 || strncmp(path, "api/charts/", 11) == 0) {
         helm_charts_get(req, repo, path[10] ? path + 11 : "");
     } else if (n == 0 || path[n - 1] == '/') {
-        if (!format_listing(req, repo, path))
-            reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+        format_folder_get(req, repo, path);
     } else if (*path == '.' || !registry_get(req, repo, path, reply_fail)) {
         /* Finds a chart under any folder, because name and version are unique. */
         base = arena_printf(&req->arena, "charts/%s", base ? base + 1 : path);

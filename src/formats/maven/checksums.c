@@ -15,32 +15,29 @@ static void checksum_reply(struct http_request *req, const struct digest_values 
     http_reply(req, 200, "text/plain", hex, 2 * size);
 }
 
-void maven_checksum_of(struct http_request *req, const struct repo *repo, const struct maven_path *p)
+bool maven_checksum_of(struct http_request *req, const struct repo *repo, const struct maven_path *p)
 {
     struct worker *w = worker_of(req);
     struct registry_stat stat;
-    enum err e = registry_stat(w->registry, &req->arena, repo, p->file, &stat);
 
-    if (e || !(stat.digests.kinds & p->checksum))
+    if (registry_stat(w->registry, &req->arena, repo, p->file, &stat))
+        return false;
+    if (!(stat.digests.kinds & p->checksum))
         reply_refuse(req, ERR_NOT_FOUND, NULL);
     else if (!cluster_current(w->cluster))
         reply_fail(req, ERR_NOT_CURRENT, NULL);
     else
         checksum_reply(req, &stat.digests, p->checksum);
+    return true;
 }
 
 void maven_checksum_get(struct http_request *req, const struct repo *repo, const char *path,
                         const struct maven_path *p)
 {
-    struct registry_stat stat;
-
     if (repository_kind(repo) != REPO_LOCAL)
         maven_elsewhere_checksum(req, repo, p);
-    else if (!registry_stat(worker_of(req)->registry, &req->arena, repo, p->file, &stat))
-        maven_checksum_of(req, repo, p);
-    /* A plain file with a checksum's suffix, because the file that it would belong to does not
-     * exist. */
-    else if (!registry_get(req, repo, path, reply_fail))
+    /* A path with a checksum's suffix is a plain file if the file that it would belong to does not exist. */
+    else if (!maven_checksum_of(req, repo, p) && !registry_get(req, repo, path, reply_fail))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 

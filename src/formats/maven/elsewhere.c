@@ -76,16 +76,15 @@ void maven_elsewhere_get(struct http_request *req, const struct repo *repo, cons
     registry_file(req, repo, &want, reply_fail);
 }
 
-/* The first member that has the file now. NULL: none. */
-static const struct repo *holder_of(struct http_request *req, const struct repo *repo, const char *file)
+/* Replies with the checksum from the first member that has the file now. False: none has it. */
+static bool stored_checksum_reply(struct http_request *req, const struct repo *repo,
+                                  const struct maven_path *p)
 {
-    struct registry *r = worker_of(req)->registry;
-    const struct repo **member = registry_members(r, &req->arena, repo, REPO_GROUP);
-    struct registry_stat stat;
+    const struct repo **member = registry_members(worker_of(req)->registry, &req->arena, repo, REPO_GROUP);
 
-    while (*member && registry_stat(r, &req->arena, *member, file, &stat))
+    while (*member && !maven_checksum_of(req, *member, p))
         member++;
-    return *member;
+    return *member != NULL;
 }
 
 struct question { /* the request's memory */
@@ -93,11 +92,11 @@ struct question { /* the request's memory */
     struct maven_path path;
 };
 
-static void on_here(struct http_request *req, const struct repo *repo)
+static bool on_here(struct http_request *req, const struct repo *repo)
 {
     const struct question *q = req->context;
 
-    maven_checksum_of(req, repo, &q->path);
+    return maven_checksum_of(req, repo, &q->path);
 }
 
 /* Upstream lacks this checksum, but it may have the file. */
@@ -118,7 +117,6 @@ static void on_missing(struct http_request *req, enum err e, const struct why *w
 
 void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo, const struct maven_path *p)
 {
-    const struct repo *holder = holder_of(req, repo, p->file);
     struct question *q = arena_alloc(&req->arena, sizeof *q);
     struct digest_values accepted;
     struct document d = { .kind = &maven_checksum_kind,
@@ -128,9 +126,9 @@ void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo,
 
     *q = (struct question){ repo_ref_of(repo), *p };
     req->context = q;
-    if (holder)
-        maven_checksum_of(req, holder, p);
-    else if (is_accepted(req, repo, p->file, &accepted))
+    if (stored_checksum_reply(req, repo, p))
+        return;
+    if (is_accepted(req, repo, p->file, &accepted))
         on_missing(req, ERR_NOT_FOUND, NULL); /* upstream's checksum is wrong */
     else
         registry_document(req, repo, &d, on_missing);

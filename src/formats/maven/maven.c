@@ -61,8 +61,10 @@ static void maven_get(struct http_request *req, const struct repo *repo, const c
 
     if (n == 0 || path[n - 1] == '/') {
         /* Upstream's folders are unknown here: a proxy lists only cached files, a group nothing. */
-        if (repository_kind(repo) == REPO_GROUP || !format_listing(req, repo, path))
+        if (repository_kind(repo) == REPO_GROUP)
             reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+        else
+            format_folder_get(req, repo, path);
         return;
     }
     maven_path_parse(&req->arena, path, &p);

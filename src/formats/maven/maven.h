@@ -27,8 +27,8 @@ extern const struct document_kind maven_metadata_kind, maven_checksum_kind;
 bool maven_checksum_read(const char *text, enum digest_kind kind, char ret_hex[129]);
 
 /* --- checksums.c --- */
-/* Replies with the checksum of a file in this repository. */
-void maven_checksum_of(struct http_request *req, const struct repo *repo, const struct maven_path *p);
+/* Replies with the checksum of a file in this repository. False, without a reply: there is no such file. */
+bool maven_checksum_of(struct http_request *req, const struct repo *repo, const struct maven_path *p);
 void maven_checksum_get(struct http_request *req, const struct repo *repo, const char *path,
                         const struct maven_path *p);
 /* Replies with maven-metadata.xml, or if p->checksum is set with its checksum. */

@@ -88,12 +88,11 @@ static void on_origin(struct http_request *req, enum err e, const struct why *wh
 /* --- files --- */
 
 /* Answers from a hosted member or from the cache. */
-static void file_here(struct http_request *req, const struct repo *repo)
+static bool file_here(struct http_request *req, const struct repo *repo)
 {
     const struct wanted *w = req->context;
 
-    if (!suite_get(req, repo, w->path, reply_fail))
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", w->path);
+    return suite_get(req, repo, w->path, reply_fail);
 }
 
 /* Reads the digest with which the name of a file begins. Shorter ones than SHA-1 may be random numbers. */

@@ -161,12 +161,9 @@ static enum cached get_cached(struct http_request *req, const struct repo *repo,
         warm_release(entry);
     }
     struct visit *saving = proxy && !fetched ? saving_begin(req, repo) : NULL;
-    if (here) {
-        want->here(req, repo);
-    } else if (!get_or_otherwise(req, repo, want->path,
-                                 !proxy && want->content_type ? arena_memdup(&req->arena, &as, sizeof as)
-                                                              : NULL,
-                                 otherwise, failed)) {
+    struct registry_as *typed =
+        !proxy && want->content_type ? arena_memdup(&req->arena, &as, sizeof as) : NULL;
+    if (here ? !want->here(req, repo) : !get_or_otherwise(req, repo, want->path, typed, otherwise, failed)) {
         saving_cancel(saving);
         return CACHED_NONE;
     }
