@@ -60,7 +60,7 @@ def test_twine_pip(admin, tools, tmp_path):
     entry = files[os.path.basename(top)]
     assert entry["hashes"]["sha256"] == sha256(top) and entry["size"] == os.path.getsize(top)
     assert entry["requires-python"] == ">=3.8" and entry["upload-time"].endswith("Z")
-    assert entry["core-metadata"] == entry["dist-info-metadata"] and "yanked" not in entry
+    assert entry["core-metadata"] and "dist-info-metadata" not in entry and "yanked" not in entry
     assert "core-metadata" not in files[os.path.basename(source)]
 
 

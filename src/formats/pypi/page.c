@@ -294,10 +294,9 @@ static json_t *entry_of(struct join *j, const json_t *file, const char *version)
     copy(entry, file, "size");
     copy(entry, file, "upload-time");
     copy(entry, file, "yanked");
-    if (metadata && !json_is_false(metadata) && !json_is_null(metadata)) { /* PEP 714: write both names */
+    /* PEP 714: only HTML may repeat this under the old name. In JSON, that name crashes Debian 12's pip. */
+    if (metadata && !json_is_false(metadata) && !json_is_null(metadata))
         json_object_set(entry, "core-metadata", metadata);
-        json_object_set(entry, "dist-info-metadata", metadata);
-    }
     if (json_is_true(json_object_get(file, "provenance")))
         json_object_set_new(
             entry, "provenance",
