@@ -280,13 +280,12 @@ static bool is_hidden(struct http_request *req, const struct repo *repo, const c
     return !artifact_get(r, &req->arena, repo->id, path, &row) && row.hidden;
 }
 
-/* Refuses to delete what the packages of a hosted repository depend on. A proxy fetches such files again. */
+/* Refuses to delete what the packages of a hosted repository depend on. */
 static enum err internal_check(struct http_request *req, const struct repo *repo, const char *path,
                                struct why *why)
 {
-    if (repository_kind(repo) != REPO_LOCAL ||
-        !(is_hidden(req, repo, path) ||
-          format_path_is_part(worker_of(req)->registry, &req->arena, repo, path)))
+    if (!is_hidden(req, repo, path) &&
+        !format_path_is_part(worker_of(req)->registry, &req->arena, repo, path))
         return OK;
     if (*path == '.') /* no list shows the server's own folders */
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
@@ -294,6 +293,32 @@ static enum err internal_check(struct http_request *req, const struct repo *repo
                 "'%.100s' is internal, and packages would break without it: delete the version instead, or "
                 "send \"force\": true",
                 path);
+}
+
+struct deletion {
+    const char *path;
+    bool tree;
+};
+
+static void delete_unless_part(struct http_request *req, enum err e, const char *whole)
+{
+    const struct deletion *d = req->context;
+    const struct repo *repo = artifacts_part(req, REPO_DELETE);
+    struct why why;
+
+    if (!repo || !reach_admits_deletion(req, repo, d->path, d->tree, reply_changed))
+        return;
+    if (e)
+        reply_fail(req, e, NULL);
+    else if (whole)
+        reply_refuse(req,
+                     fail(&why, ERR_CONFLICT,
+                          "%.100s lists this file and would break without it: delete that first, or send "
+                          "\"force\": true",
+                          whole),
+                     &why);
+    else
+        format_remove(req, repo, d->path, d->tree, reply_changed);
 }
 
 static void delete_body(struct http_request *req, json_t *body, bool tree)
@@ -307,14 +332,17 @@ static void delete_body(struct http_request *req, json_t *body, bool tree)
 
     if (!repo || !(path = artifacts_path(req, bad ? NULL : text, tree ? PATH_ANY : PATH_FILE)))
         return;
+    req->context = arena_memdup(&req->arena, &(struct deletion){ path, tree }, sizeof(struct deletion));
     if (force && !json_is_boolean(force))
         reply_fail_text(req, ERR_BAD_REQUEST, "'force' must be true or false");
     else if (!reach_admits_deletion(req, repo, path, tree, reply_changed))
         return;
-    else if (!json_is_true(force) && (e = internal_check(req, repo, path, &why)))
+    else if (json_is_true(force) || repository_kind(repo) != REPO_LOCAL) /* a proxy fetches files again */
+        format_remove(req, repo, path, tree, reply_changed);
+    else if ((e = internal_check(req, repo, path, &why)))
         reply_refuse(req, e, &why);
     else
-        format_remove(req, repo, path, tree, reply_changed);
+        format_whole_of(req, repo, path, delete_unless_part);
 }
 
 static void file_body(struct http_request *req, json_t *body)

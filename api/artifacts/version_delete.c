@@ -4,6 +4,7 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "pantera/base/text.h"
+#include "pantera/format/view.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/notation.h"
 #include "pantera/registry/document.h"
@@ -54,6 +55,16 @@ static bool is_unseen(struct http_request *req, const struct repo *repo, const c
            !reach_has_stored(readable, worker_of(req), repo, path);
 }
 
+static void remove_unless_part(struct http_request *req, enum err e, const char *whole)
+{
+    struct why why = { "" };
+
+    if (!e && whole)
+        e = fail(&why, ERR_CONFLICT,
+                 "%.100s lists this version and would break without it: delete that first", whole);
+    on_removed(req, e, &why);
+}
+
 void packages_version_delete(struct http_request *req)
 {
     const struct repo *repo = artifacts_part(req, REPO_DELETE);
@@ -71,5 +82,5 @@ void packages_version_delete(struct http_request *req)
     else if (!(first = removal_next(req, repo)).path || is_unseen(req, repo, first.path))
         artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));
     else
-        format_remove(req, repo, first.path, first.tree, on_removed);
+        format_whole_of(req, repo, first.path, remove_unless_part);
 }

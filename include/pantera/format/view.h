@@ -20,6 +20,12 @@ const char *format_title(struct arena *a, const char *format, const char *stored
 /* True if `path` is a file or folder that versions consist of, such as the layers of images. Deleting it
  * would break versions that stay listed. */
 bool format_path_is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path);
+/* Finds out whether a stored version lists the file at `path` as its part, as the index of an image lists the
+ * manifest of each platform. `whole` names that version for people, or is NULL. `done` runs once, possibly
+ * inside the call, but not if the request ends first. */
+typedef void format_whole_cb(struct http_request *req, enum err e, const char *whole);
+void format_whole_of(struct http_request *req, const struct repo *repo, const char *path,
+                     format_whole_cb *done);
 
 bool format_has_images(const char *format);
 /* Describes the stored images with the name `name`, newest first, as the schema Image in

@@ -48,6 +48,9 @@ struct format_clients {
                    format_images_cb *done, void *arg);
     /* True if versions consist of what is at `path`, so deleting it would break them. Or NULL. */
     bool (*is_part)(struct registry *r, struct arena *a, const struct repo *repo, const char *path);
+    /* For a format with parts that only the content of a version names (format_whole_of), or NULL. */
+    void (*whole_of)(struct http_request *req, const struct repo *repo, const char *path,
+                     format_whole_cb *done);
 };
 
 #define FORMAT(name)                                                                                         \

@@ -25,6 +25,17 @@ bool format_path_is_part(struct registry *r, struct arena *a, const struct repo 
     return clients->is_part && clients->is_part(r, a, repo, path);
 }
 
+void format_whole_of(struct http_request *req, const struct repo *repo, const char *path,
+                     format_whole_cb *done)
+{
+    const struct format_clients *clients = format_clients(repo->format);
+
+    if (clients->whole_of)
+        clients->whole_of(req, repo, path, done);
+    else
+        done(req, OK, NULL);
+}
+
 bool format_has_images(const char *format)
 {
     return format_clients(format)->images != NULL;

@@ -43,7 +43,7 @@ static void read_docker(struct arena *a, const char *path, struct coordinates *r
 }
 
 /* Layers, and the folders with all layers or manifests, as long as the image has a manifest. A single
- * manifest is no part, because deleting it also deletes its tags. */
+ * manifest is a part only if an index lists it (oci_index_of), because deleting it also deletes its tags. */
 static bool is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
 {
     const char *own = strstr(path, "/_"), *image;
@@ -61,6 +61,7 @@ static bool is_part(struct registry *r, struct arena *a, const struct repo *repo
 const struct format_clients docker_clients = {
     .images = oci_images,
     .is_part = is_part,
+    .whole_of = oci_index_of,
     .index_path = "/v2/{repo}/{name}/tags/list",
     .coordinates = read_docker,
     .ecosystem = { "docker", "", "/", "" },

@@ -24,5 +24,7 @@ json_t *images_describe(struct image_files *f);
 /* For format_clients.images. */
 void oci_images(struct http_request *req, const struct repo *repo, const char *name, const char *reference,
                 format_images_cb *done, void *arg);
+/* For format_clients.whole_of. */
+void oci_index_of(struct http_request *req, const struct repo *repo, const char *path, format_whole_cb *done);
 
 #endif

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds an index that lists a manifest. No row records this, so it reads the indexes of the image.
+ *
+ *   LIST the manifests → LOAD the next index → SEARCH it (pool) → done
+ *                          ↑_____________________| it does not list the manifest */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/stage.h"
+#include "src/formats/docker/image/image.h"
+
+struct finding {
+    struct http_request *req; /* NULL: the client has gone */
+    struct worker *worker;
+    struct work work;
+    struct repo_ref repo;
+    struct arena arena, loaded; /* `loaded` holds `text` */
+    const char *folder, *digest, *text;
+    size_t size;
+    const char **indexes; /* their names in `folder` */
+    size_t count, next;
+    bool found;
+    format_whole_cb *done;
+};
+
+static void finding_end(struct finding *f, enum err e)
+{
+    struct http_request *req = f->req;
+    format_whole_cb *done = f->done;
+    const char *whole =
+        req && f->found ? arena_printf(&req->arena, "the index sha256:%s", f->indexes[f->next - 1]) : NULL;
+
+    arena_release(&f->loaded);
+    arena_release(&f->arena);
+    tether_free(f);
+    if (req)
+        done(req, e, whole);
+}
+
+/* --- LOAD, SEARCH --- */
+
+static void load_next(struct finding *f);
+
+static void search(struct work *work)
+{
+    struct finding *f = container_of(work, struct finding, work);
+    json_t *index = json_read_foreign(f->text, f->size, 0, NULL), *listed;
+    size_t i;
+
+    json_array_foreach (json_object_get(index, "manifests"), i, listed)
+        f->found = f->found || strcmp(json_get_text(listed, "digest"), f->digest) == 0;
+    json_decref(index);
+}
+
+static void on_searched(struct work *work)
+{
+    load_next(container_of(work, struct finding, work));
+}
+
+static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
+                      const struct digest_values *digests, void *arg)
+{
+    struct finding *f = arg;
+
+    if (e && e != ERR_NOT_FOUND) {
+        finding_end(f, e);
+        return;
+    }
+    arena_reset(&f->loaded);
+    f->size = e ? 0 : size; /* an index that was deleted meanwhile lists nothing */
+    f->text = e ? "" : arena_memdup(&f->loaded, data, size);
+    work_submit(&f->work, &f->worker->loop, search, on_searched);
+}
+
+static void load_next(struct finding *f)
+{
+    const struct repo *repo = repo_ref_get(f->worker->registry, &f->repo);
+
+    if (!f->req || !repo || f->found || f->next == f->count)
+        finding_end(f, OK);
+    else
+        registry_load(f->worker, repo, arena_printf(&f->arena, "%s/%s", f->folder, f->indexes[f->next++]),
+                      MANIFEST_LIMIT, on_loaded, f);
+}
+
+/* --- LIST --- */
+
+static void on_entries(const struct repo *repo, const struct registry_entry *entries, unsigned count,
+                       struct arena *a, void *arg)
+{
+    struct finding *f = arg;
+    struct registry_stat stat;
+
+    for (unsigned i = 0; i < count; i++) {
+        const char *path = arena_printf(a, "%s/%s", f->folder, entries[i].name);
+        if (registry_stat(f->worker->registry, a, repo, path, &stat) || !stat.content_type ||
+            (strcmp(stat.content_type, TYPE_OCI_INDEX) != 0 &&
+             strcmp(stat.content_type, TYPE_DOCKER_LIST) != 0))
+            continue;
+        f->indexes = arena_grow(&f->arena, f->indexes, f->count, sizeof *f->indexes);
+        f->indexes[f->count++] = arena_strdup(&f->arena, entries[i].name);
+    }
+}
+
+static void on_listed(const struct repo *repo, enum err e, void *arg)
+{
+    if (e && e != ERR_NOT_FOUND)
+        finding_end(arg, e);
+    else
+        load_next(arg);
+}
+
+void oci_index_of(struct http_request *req, const struct repo *repo, const char *path, format_whole_cb *done)
+{
+    struct registry_stat stat;
+    struct oci_digest digest;
+    const char *image;
+
+    if (!oci_manifest_at(&req->arena, path, &image, &digest) ||
+        registry_stat(worker_of(req)->registry, &req->arena, repo, path, &stat)) {
+        done(req, OK, NULL);
+        return;
+    }
+    struct finding *f = tether_new(sizeof *f);
+    arena_init(&f->arena);
+    arena_init(&f->loaded);
+    f->worker = worker_of(req);
+    f->repo = repo_ref_of(repo);
+    f->folder = arena_printf(&f->arena, "%s/_manifests/sha256", image);
+    f->digest = oci_digest_text(&f->arena, &digest);
+    f->done = done;
+    tether_tie(f, req, &f->req);
+    registry_list_all(f->worker, repo, f->folder, on_entries, on_listed, f);
+}
