@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/notation.h"
+#include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 
@@ -141,6 +142,11 @@ static json_t *hit_json(const struct search_repo *repo, const struct search_hit 
                      "owner", h->owner);
 }
 
+static void count_add(json_t *counts, const char *key, json_int_t more)
+{
+    json_object_set_new(counts, key, json_integer(json_integer_value(json_object_get(counts, key)) + more));
+}
+
 /* Adds the number of hits per repository and per type (without -proxy and -group), as the filters
  * repo: and type: would give them. */
 static void facets_add(json_t *body, struct search_job *j)
@@ -152,10 +158,8 @@ static void facets_add(json_t *body, struct search_job *j)
         if (!j->result.repo_counts || !j->result.repo_counts[i])
             continue;
         type = arena_strndup(&j->arena, type, type_format_length(type));
-        json_object_set_new(by_repo, j->repos[i].name, json_integer(j->result.repo_counts[i]));
-        json_object_set_new(
-            by_type, type,
-            json_integer(json_integer_value(json_object_get(by_type, type)) + j->result.repo_counts[i]));
+        count_add(by_repo, j->repos[i].name, j->result.repo_counts[i]);
+        count_add(by_type, type, j->result.repo_counts[i]);
     }
     json_object_set_new(body, "repo_counts", by_repo);
     json_object_set_new(body, "type_counts", by_type);
@@ -181,8 +185,39 @@ static void search_done(struct search_job *j)
     reply_json(j->req, 200, body);
 }
 
+/* A group has no files of its own, and reading it needs no permission for its members. So a member that the
+ * caller may not read is searched under the name of the first wholly readable group that has it. */
+static void members_add(struct http_request *req, struct search_job *j)
+{
+    struct registry *registry = worker_of(req)->registry;
+    json_t *added = json_in(&req->arena, json_object());
+    struct search_repo *all = NULL;
+    unsigned count = 0;
+
+    for (const struct search_repo *own = j->repos; own < j->repos + j->repo_count; own++) {
+        const struct repo *repo = registry_repo(registry, own->name);
+        all = arena_grow(&j->arena, all, count, sizeof *all);
+        all[count++] = *own;
+        if (!repo || own->reach || repository_kind(repo) != REPO_GROUP)
+            continue;
+        for (const struct repo **m = registry_members(registry, &req->arena, repo, REPO_GROUP); *m; m++) {
+            if (may_part(req->principal, (*m)->name, REPO_READ) || json_object_get(added, (*m)->name))
+                continue;
+            json_object_set_new(added, (*m)->name, json_true());
+            all = arena_grow(&j->arena, all, count, sizeof *all);
+            all[count++] = (struct search_repo){ .id = (*m)->id, .name = own->name, .type = own->type };
+        }
+    }
+    if (count > j->repo_count) {
+        j->query.repos = j->repos = all;
+        j->query.repo_count = j->repo_count = count;
+    }
+}
+
 enum err search_query_read(struct http_request *req, struct search_job *j, const char *text)
 {
+    if (!j->query.everything)
+        members_add(req, j);
     if (!(j->err = search_parse(&j->arena, text, &j->query.root, &j->why)))
         j->query.root = narrowed(req, &j->arena, with_spellings(j, j->query.root));
     return j->err;

@@ -18,6 +18,7 @@ enum { FILES_GROUPED = 5000 };
 struct place { /* a repository that has the package */
     const struct search_repo *repo;
     const struct search_hit *hit; /* its best match */
+    bool repeats;                 /* an earlier place is a member that is shown as the same group */
 };
 
 struct found {
@@ -83,12 +84,16 @@ static void hit_add(struct search_job *j, json_t *positions, const struct search
         count_add(g->type_counts, g->list[g->count++].format);
     }
     struct found *f = &g->list[json_integer_value(json_object_get(positions, id))];
-    for (unsigned i = 0; i < f->place_count; i++)
+    bool repeats = false;
+    for (unsigned i = 0; i < f->place_count; i++) {
         if (f->places[i].repo == repo)
             return;
+        repeats = repeats || strcmp(f->places[i].repo->name, repo->name) == 0;
+    }
     f->places = arena_grow(a, f->places, f->place_count, sizeof *f->places);
-    f->places[f->place_count++] = (struct place){ repo, hit };
-    count_add(g->repo_counts, repo->name);
+    f->places[f->place_count++] = (struct place){ repo, hit, repeats };
+    if (!repeats)
+        count_add(g->repo_counts, repo->name);
 }
 
 static int closest_first(const void *left, const void *right)
@@ -113,7 +118,8 @@ static json_t *found_describe(struct arena *a, struct meta_reader *r, const stru
         if (!package_list(r, a, p->repo->id, p->hit->name, NULL, 1, &row) ||
             strcmp(row.name, p->hit->name) != 0)
             row = (struct package_row){ p->hit->name, "", p->hit->created_ms, p->hit->path };
-        json_array_append_new(repositories, json_string(p->repo->name));
+        if (!p->repeats)
+            json_array_append_new(repositories, json_string(p->repo->name));
         if (!best ||
             (rules->version_compare && version_latest_compare(rules, row.latest, latest.latest) > 0)) {
             best = p;
