@@ -8,6 +8,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/artifact.h"
@@ -17,11 +18,13 @@
 static struct pull_place place_of(struct http_request *req, const struct repo *repo)
 {
     const char *url = api_repository_url(req), *host = strstr(url, "://");
+    const json_t *known_as = json_object_get(json_object_get(repo->config, "repo"), "repository");
 
     host = host ? host + 3 : url;
     return (struct pull_place){ .url = url,
                                 .host = arena_strndup(&req->arena, host, strcspn(host, "/")),
-                                .upstream = repository_kind(repo) != REPO_LOCAL };
+                                .upstream = repository_kind(repo) != REPO_LOCAL,
+                                .known_as = json_string_value(known_as) };
 }
 
 static const struct repo **members_of(struct http_request *req, const struct repo *repo, enum repo_kind kind)
@@ -88,27 +91,79 @@ static json_t *token_scopes(const struct repo *repo, const struct repo *target)
     return scopes;
 }
 
-/* The member `files`, which older command lines read. They can merge only keys and JSON. */
-static json_t *files_of(const json_t *clients)
+/* --- the member `files`, for programs that can only write files --- */
+
+/* Such programs can merge only keys and JSON. */
+static const char *how_of(const char *syntax)
 {
-    json_t *files = json_array(), *client, *step;
-    size_t i, k;
+    if (strcmp(syntax, "ini") == 0 || strcmp(syntax, "env") == 0 || strcmp(syntax, "toml") == 0)
+        return "keys";
+    return strcmp(syntax, "json") == 0 ? "json" : "own";
+}
+
+static void file_add(json_t *files, const json_t *client, const char *path, const char *how, const char *text)
+{
+    json_array_append_new(files, json_pack("{s:s, s:s, s:s, s:s}", "client", json_get_text(client, "name"),
+                                           "path", path, "how", how, "text", text));
+}
+
+/* Adds a step that is no file to a shell script: a command as it is, and other steps as comments. */
+static void script_add(struct strbuf *script, const json_t *step)
+{
+    const char *type = json_get_text(step, "type"), *text = json_get_text(step, "text");
+
+    if (strcmp(type, "command") == 0) {
+        strbuf_printf(script, "%s\n", text);
+        return;
+    }
+    if (strcmp(type, "snippet") == 0)
+        strbuf_printf(script, "# Add to %s:\n", json_get_text(step, "path"));
+    for (size_t length; *text; text += length + (text[length] == '\n')) {
+        length = strcspn(text, "\n");
+        strbuf_printf(script, "# %.*s\n", (int)length, text);
+    }
+}
+
+/* The script is a file that cannot be merged, so it makes a second set-up fail. A client whose files can be
+ * merged therefore gets one only if it has commands. */
+static void client_files_add(struct arena *a, const struct repo *repo, const json_t *client, json_t *files)
+{
+    const char *name = json_get_text(client, "name");
+    struct strbuf script = strbuf_in(a);
+    bool has_command = false, has_snippet = false, merges = false;
+    json_t *step;
+    size_t i;
+
+    strbuf_printf(&script, "# Run this file with sh to configure %s, and then delete it.\nset -e\n", name);
+    json_array_foreach (json_object_get(client, "configure"), i, step) {
+        const char *type = json_get_text(step, "type"), *how = how_of(json_get_text(step, "syntax"));
+
+        if (strcmp(type, "file") == 0)
+            file_add(files, client, json_get_text(step, "path"), how, json_get_text(step, "text"));
+        else
+            script_add(&script, step);
+        has_command = has_command || strcmp(type, "command") == 0;
+        has_snippet = has_snippet || strcmp(type, "snippet") == 0;
+        merges = merges || strcmp(how, "own") != 0;
+    }
+    if (has_command || (has_snippet && !merges))
+        file_add(files, client,
+                 arena_printf(a, "~/.config/pantera/run-to-set-up-%s-%s.sh", name,
+                              percent_encode(a, repo->name, false)),
+                 "own", script.text);
+}
+
+static json_t *files_of(struct arena *a, const struct repo *repo, const json_t *clients)
+{
+    json_t *files = json_array(), *client;
+    size_t i;
 
     json_array_foreach (clients, i, client)
-        json_array_foreach (json_object_get(client, "configure"), k, step) {
-            const char *syntax = json_get_text(step, "syntax");
-            bool keys =
-                strcmp(syntax, "ini") == 0 || strcmp(syntax, "env") == 0 || strcmp(syntax, "toml") == 0;
-            const char *how = keys ? "keys" : strcmp(syntax, "json") == 0 ? "json" : "own";
-
-            if (*syntax)
-                json_array_append_new(files, json_pack("{s:s, s:s, s:s, s:s}", "client",
-                                                       json_get_text(client, "name"), "path",
-                                                       json_get_text(step, "path"), "how", how, "text",
-                                                       json_get_text(step, "text")));
-        }
+        client_files_add(a, repo, client, files);
     return files;
 }
+
+/* --- the route --- */
 
 void artifacts_setup(struct http_request *req)
 {
@@ -137,6 +192,7 @@ void artifacts_setup(struct http_request *req)
     reply_json(req, 200,
                json_pack("{s:s, s:s, s:s, s:s++, s:o, s:o, s:o}", "type", repo->type, "format", repo->format,
                          "kind", kinds[repository_kind(repo)], "url", place.url, "/",
-                         percent_encode(&req->arena, repo->name, false), "files", files_of(clients),
-                         "clients", clients, "scopes", token_scopes(repo, about.no_uploads ? NULL : target)));
+                         percent_encode(&req->arena, repo->name, false), "files",
+                         files_of(&req->arena, repo, clients), "clients", clients, "scopes",
+                         token_scopes(repo, about.no_uploads ? NULL : target)));
 }

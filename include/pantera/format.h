@@ -166,7 +166,8 @@ struct pull_place {
     const char *host;           /* the "host:port" of `url` */
     const char *name, *version; /* only without a path */
     bool upstream;              /* the repository is a proxy or a group */
-    bool own; /* the package, or for a set-up some packages, come from a hosted repository */
+    bool own;             /* the package, or for a set-up some packages, come from a hosted repository */
+    const char *known_as; /* the repository's setting `repository`; NULL: clients know it by its name */
 };
 unsigned format_pull(struct arena *a, const char *format, const struct pull_place *place, const char *repo,
                      const char *path, const char *ret[PULL_LINES]);

@@ -158,6 +158,7 @@ static json_t *values_of_package(struct arena *a, const char *format, const stru
                                                  percent_encode(a, path, true))
                                   : NULL);
     values_set(values, "repo", repo);
+    values_set(values, "known_as", place->known_as ? place->known_as : repo);
     values_set(values, "group", unless_empty(at.group));
     values_set(values, "name", unless_empty(at.name));
     values_set(values, "version", unless_empty(at.version));
