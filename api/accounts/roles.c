@@ -80,7 +80,12 @@ static void missing_add(struct http_request *req, const json_t *permissions, jso
 static void put_done(struct http_request *req, json_t *result)
 {
     json_t *warnings = json_array();
+    struct role role;
     missing_add(req, req->context, warnings);
+    if (!role_get(worker_of(req)->reader, &req->arena, role_name(req), &role, NULL) && !role.enabled)
+        json_array_append_new(
+            warnings,
+            json_sprintf("the role '%s' is disabled, and grants nothing until you enable it", role.name));
     if (json_array_size(warnings)) {
         reply_done(req, 201, json_pack("{s:o}", "warnings", warnings));
         return;

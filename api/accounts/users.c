@@ -135,11 +135,14 @@ static enum err put_check(struct http_request *req, const char *name, json_t *bo
     const char *email = api_string(body, "email", &bad), *type = api_string(body, "type", &bad);
     const json_t *roles = json_object_get(body, "roles");
     const json_t *must = json_object_get(body, "must_change_password");
+    const json_t *enabled = json_object_get(body, "enabled");
     const char *password = *ret_password = pass ? pass : alias;
     if (!name_valid(name))
         return fail(why, ERR_BAD_REQUEST, "not a user name");
     if (bad || (roles && !json_is_array(roles)) || (must && !json_is_boolean(must)))
         return fail(why, ERR_BAD_REQUEST, "type, pass and email are texts, roles an array of texts");
+    if (enabled && !json_is_boolean(enabled) && !json_is_null(enabled))
+        return fail(why, ERR_BAD_REQUEST, "'enabled' must be true or false");
     if (json_array_size(roles) > 1000 || (email && strlen(email) > 320))
         return fail(why, ERR_BAD_REQUEST, "too many roles, or too long an email");
     if (type && strcmp(type, "plain") != 0 && strcmp(type, "local") != 0)
@@ -191,6 +194,10 @@ void user_put(struct http_request *req, const char *name, json_t *body, bool onl
     if (!e) {
         bool update = !only_new && (known || may_everything(req->principal));
         *p = (struct put){ json_in(&req->arena, put_args(req, name, body, update)), password, then };
+        /* Only a change needs the permission to enable, so that a caller can send back what GET gave. */
+        json_t *enabled = json_object_get(body, "enabled");
+        if (json_is_boolean(enabled) && json_is_true(enabled) != (!known || old.enabled))
+            json_object_set(p->args, "enabled", enabled);
         e = put_allowed(req, p, &why);
     }
     if (e) {

@@ -154,6 +154,8 @@ static enum err judge_put(const struct change *c, const struct rule *r, struct w
         if (!(e = judge(c, &update, why)) && password)
             e = permitted(c, PERM_USER_PASSWORD, why);
     }
+    if (!e && json_object_get(c->args, "enabled"))
+        e = permitted(c, PERM_USER_ENABLE, why);
     return e ? e : roles_covered(c->req, json_object_get(c->args, "roles"), why);
 }
 

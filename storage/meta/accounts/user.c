@@ -245,6 +245,8 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
     const json_t *roles = json_object_get(args, "roles");
     if (!e && roles)
         e = roles_replace(t, name, roles, why);
+    if (!e && json_object_get(args, "enabled"))
+        e = op_user_enable(t, args, ret_result, why);
     if (!e && had_admin && !admin_remains(t))
         e = fail(why, ERR_CONFLICT, "'%s' is the last enabled administrator", name);
     if (!e)
@@ -254,7 +256,7 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
 
 enum err op_user_service(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    json_t *put = json_in(txn_arena(t), json_copy((json_t *)args)), *ignored = NULL;
+    json_t *put = json_in(txn_arena(t), json_copy((json_t *)args));
     const char *name, *description = arg_text(args, "description");
     struct current old;
     enum err e = name_arg(args, &name, why);
@@ -267,9 +269,6 @@ enum err op_user_service(struct txn *t, const json_t *args, json_t **ret_result,
     e = op_user_put(t, put, ret_result, why);
     if (!e && description)
         e = sql_do(t, "UPDATE user SET full_name = ? WHERE name = ?", "ss", description, name);
-    if (!e && json_object_get(args, "enabled"))
-        e = op_user_enable(t, args, &ignored, why);
-    json_decref(ignored);
     return e;
 }
 
