@@ -8,6 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/dashboard.h"
 #include "pantera/meta/repositories/usage.h"
 
@@ -89,6 +90,13 @@ static json_t *upstream_json(struct meta_reader *r, int64_t repo_id)
     return json_pack("{s:s, s:s*}", "state", states[health], "time", ms ? clock_rfc3339(ms, time) : NULL);
 }
 
+static unsigned suspended_rules(struct http_request *req, const char *repo)
+{
+    const struct retention *rules = retention_of(worker_of(req)->reader, &req->arena, repo);
+
+    return rules ? rules->warning_count : 0;
+}
+
 static json_t *item_json(struct http_request *req, const struct repository_figures *f, int64_t packages)
 {
     json_t *config = json_loads(f->config, 0, NULL), *repo = json_object_get(config, "repo");
@@ -106,6 +114,8 @@ static json_t *item_json(struct http_request *req, const struct repository_figur
         json_object_set(item, "order", json_object_get(repo, "order"));
     if (json_object_get(repo, "remotes"))
         json_object_set_new(item, "upstream", upstream_json(worker_of(req)->reader, f->id));
+    if (json_object_get(repo, "retention"))
+        json_object_set_new(item, "suspended_rules", json_integer(suspended_rules(req, f->name)));
     json_decref(config);
     return item;
 }

@@ -214,6 +214,7 @@ void remotes_test_post(struct http_request *req)
 struct probing {
     struct http_request *req; /* NULL: the client is gone */
     const json_t *repo;       /* the request's */
+    remotes_probed_cb *done;
 };
 
 /* Saving sends no request, so it notices only the plainest slip: the name of a server without any path. */
@@ -235,20 +236,19 @@ static void on_probed(json_t *warnings, void *arg)
 {
     struct probing *p = arg;
 
-    if (p->req)
+    if (p->req) {
         bare_hosts_warn(&p->req->arena, p->repo, warnings);
-    if (p->req && json_array_size(warnings))
-        reply_json(p->req, 200, json_pack("{s:O}", "warnings", warnings));
-    else if (p->req)
-        http_reply(p->req, 200, NULL, NULL, 0);
+        p->done(p->req, warnings);
+    }
     tether_free(p);
 }
 
-void remotes_warn(struct http_request *req, const json_t *repo)
+void remotes_probe(struct http_request *req, const json_t *repo, remotes_probed_cb *done)
 {
     struct probing *p = tether_new(sizeof *p);
 
     p->repo = repo;
+    p->done = done;
     tether_tie(p, req, &p->req);
     upstream_probe(worker_of(req)->client, repo, on_probed, p);
 }

@@ -168,13 +168,28 @@ struct put {
     const json_t *repo; /* in the body, which lives as long as the request */
 };
 
+static void saved_reply(struct http_request *req, json_t *warnings)
+{
+    const struct put *put = req->context;
+
+    retention_warn(json_object_get(put->repo, "retention"), warnings);
+    if (json_array_size(warnings))
+        reply_json(req, 200, json_pack("{s:O}", "warnings", warnings));
+    else
+        http_reply(req, 200, NULL, NULL, 0);
+}
+
 /* After saving, tries to reach the remotes, so that the administrator sees warnings now and not
  * when the first build fails. */
 static void saved(struct http_request *req)
 {
     const struct put *put = req->context;
+    const char *probe = query_get(&req->arena, req->query, "probe");
 
-    remotes_warn(req, put->repo);
+    if (probe && strcmp(probe, "false") == 0)
+        saved_reply(req, json_in(&req->arena, json_array()));
+    else
+        remotes_probe(req, put->repo, saved_reply);
 }
 
 /* Repeats cooldown.review until it has updated all blocks of this repository, because its cooldown

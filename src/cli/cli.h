@@ -77,7 +77,7 @@ struct cli_request {
     const char *location; /* out: that header, or NULL */
 };
 json_t *cli_send(struct cli *cli, struct cli_request *r); /* the response's JSON, or NULL */
-int cli_transfer(struct cli *cli, struct cli_request r);  /* prints the error; returns the exit code */
+int cli_transfer(struct cli *cli, struct cli_request r);  /* prints errors and warnings; the exit code */
 /* Sends a request; takes body. Returns the response's JSON, or NULL. *ret_status 0: there was no
  * response, and the error was printed. */
 json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status);

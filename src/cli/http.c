@@ -149,6 +149,7 @@ int cli_transfer(struct cli *cli, struct cli_request r)
 {
     json_t *answer = cli_send(cli, &r);
     int code = exit_code(cli, r.status, answer);
+    cli_warn(answer);
     json_decref(answer);
     return code;
 }

@@ -151,6 +151,7 @@ def test_a_stored_rule_with_an_ambiguous_age_is_suspended(make_node, tmp_path):
     cli = Cli(tmp_path, f"http://127.0.0.1:{node.api_port}").login()
     assert cli.json("retention", "show", "files") == []
     assert "rule 1 of repository 'files' is suspended" in cli.err and "months or minutes" in cli.err
+    assert admin.must("GET", "/dashboard/repositories")["items"][0]["suspended_rules"] == 1
     wait_until("the cluster's time", lambda: reasons(admin) == ["no rule matches its path"])
     started = wait_until("a run", lambda: admin.api("POST", "/retention").json().get("id"))
     job = wait_job([node], started, admin.authorization)

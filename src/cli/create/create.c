@@ -130,14 +130,12 @@ static bool remotes_test(struct cli *cli, json_t *repo, const char *existing)
 
 /* --- the command --- */
 
-/* After a test, the warnings of saving would only repeat it. */
+/* After a test, the server's probe of the remotes would only repeat its warnings. */
 static int save(struct cli *cli, struct cli_request request, json_t *repo, bool tested)
 {
-    json_t *body = json_pack("{s:O}", "repo", repo);
-
-    if (!tested && !request.header)
-        return cli_do(cli, request.method, request.path, body);
-    request.text = json_text(&cli->arena, body);
+    if (tested)
+        request.path = arena_printf(&cli->arena, "%s?probe=false", request.path);
+    request.text = json_text(&cli->arena, json_pack("{s:O}", "repo", repo));
     return cli_transfer(cli, request);
 }
 
