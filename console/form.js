@@ -9,16 +9,6 @@ import {t, translated} from './texts.js';
 
 const labelOf = (field) => field.label ?? translated(`field.${field.name}`) ?? field.name;
 const valueText = (value) => translated(`value.${value}`) ?? value;
-const SIZE = /^(\d+(?:[.,]\d+)?)\s*([kmgt]?)(i?)b?$/i;
-
-// "10 GB" or "1 GiB" as a number of bytes.
-function bytes(text) {
-  const match = text.match(SIZE);
-  if (!match) throw new Error(t('wrong size', {text}));
-  return Math.round(
-      match[1].replace(',', '.') * (match[3] ? 1024 : 1000) ** ' kmgt'.indexOf(match[2].toLowerCase() || ' '),
-  );
-}
 
 function bytesText(number) {
   const power = [4, 3, 2, 1].find((p) => number % 1000 ** p === 0);
@@ -125,7 +115,7 @@ const widgets = {
   password: input('password', {autocomplete: 'new-password'}),
   url: input('url'),
   number: input('number', {min: 0}, {read: Number}),
-  bytes: input('text', {inputmode: 'text'}, {show: (value) => value && bytesText(value), read: bytes}),
+  bytes: input('text', {inputmode: 'text'}, {show: (value) => value && bytesText(value)}),
   duration: input('text'),
   time: input('datetime-local', null, utc),
   word: choice,

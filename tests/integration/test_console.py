@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The web console: its files, its session, and a reader who uses it in a real browser."""
+import contextlib
 import gzip
 import json
 import os
+import re
 import shutil
+import sqlite3
 import subprocess
 from collections import Counter
 from pathlib import Path
@@ -82,6 +85,12 @@ def test_languages_have_the_same_texts():
     english, german = text_keys("en"), text_keys("de")
     # The server has the English help about the configuration of repositories.
     assert not english - german and all(key.startswith("help.") for key in german - english)
+
+
+def test_every_audited_action_has_a_sentence():
+    table = Path(ROOT, "storage/meta/audit/audit.def").read_text(encoding="utf-8")
+    actions = re.findall(r'^(?:AUDIT|ASKED)\("([^"]+)"', table, re.MULTILINE)
+    assert actions and {f"audit.{action}" for action in actions} - text_keys("en") == set()
 
 
 def test_forms_have_german_texts(make_node):
@@ -215,6 +224,19 @@ def test_first_hour(make_node, tmp_path):
     token = admin.must("POST", "/auth/token/generate", {"label": "upstream"})["token"]
     use("first_hour", [node], tmp_path, upstream=f"http://127.0.0.1:{origin.port}/npm", token=token)
     assert node.admin().must("GET", "/repositories/npm-proxy/packages")["items"][0]["name"] == "pad"
+
+
+@pytest.mark.long
+def test_typed_values(make_node, tmp_path):
+    """A suspended retention rule is shown and corrected, and the server reads the sizes of a form."""
+    node = make_node()
+    repo = {"type": "file", "storage": "default", "retention": [{"older_than": "1d"}]}
+    node.admin().must("PUT", "/repositories/files", {"repo": repo})
+    node.stop()
+    with contextlib.closing(sqlite3.connect(os.path.join(node.data, "replica.db"))) as db, db:
+        db.execute("UPDATE repository SET config = json_set(config, '$.repo.retention[0].older_than', '6M')")
+    use("typed_values", [node.start()], tmp_path)
+    assert node.admin().must("GET", "/repositories/files")["repo"]["quota"] == 3 << 29
 
 
 def test_account(make_node, tmp_path):

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// What needs attention: failing upstreams, and for operators also backups, certificates, disks and members.
+// What needs attention: failing upstreams, suspended retention rules, and for operators also backups,
+// certificates, disks and members.
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
@@ -28,6 +29,18 @@ const upstreams = (all) => all.filter((r) => r.upstream?.state === 'failing')
                                       text: t('attention.upstream.why', {when: when(r.upstream.time)}),
                                       href: repositoryUrl(r.name),
                                     }));
+
+/** @type {(all: Json[], reader: Reader) => Problem[]} */
+function suspendedRules(all, reader) {
+  if (!reader.may('api_repository_permissions', 'update')) return [];
+  return all.filter((r) => r.suspended_rules).map((r) => ({
+                                                    tone: 'warn',
+                                                    icon: 'trash',
+                                                    title: t('attention.retention', {name: r.name}),
+                                                    text: t('attention.retention.why'),
+                                                    href: `${repositoryUrl(r.name)}/settings`,
+                                                  }));
+}
 
 /** @type {(metrics: Metrics) => Problem[]} */
 function backups(metrics) {
@@ -92,7 +105,7 @@ export async function attention(all, stats, reader) {
   const [metrics, status] = await Promise.all([operator && readMetrics(reader), operator && get('/cluster')]);
   const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
-    ...upstreams(all), ...(status ? members(status) : []),
+    ...upstreams(all), ...suspendedRules(all, reader), ...(status ? members(status) : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : [])
   ];
   const items = problems.map(

@@ -37,14 +37,19 @@ function firstSteps(all, reader) {
       next: reader.may('api_user_permissions', 'create') && linkButton(t('users'), '/console/users')
     },
   ];
-  const items = steps.map(
-      ({name, done, next}, i) =>
-          row(h('span', {class: done ? 'symbol good' : 'symbol'},
-                done ? [icon('check'), h('span', {class: 'offscreen'}, t('state.done'))] : i + 1),
-              h('span', {class: 'stack grow'}, h('strong', null, t(`first.${name}`)),
-                h('small', null, t(`first.${name}.why`))),
-              next));
-  return card({title: t('first steps'), lead: t('about first steps')}, h('ol', {class: 'rows steps'}, items));
+  const items =
+      steps.filter(({next}) => next || mayCreate(reader))
+          .map(
+              ({name, done, next}, i) =>
+                  row(h('span', {class: done ? 'symbol good' : 'symbol'},
+                        done ? [icon('check'), h('span', {class: 'offscreen'}, t('state.done'))] : i + 1),
+                      h('span', {class: 'stack grow'}, h('strong', null, t(`first.${name}`)),
+                        h('small', null, t(`first.${name}.why`))),
+                      next));
+  // Readers of a group see none of its members' figures, so they cannot be told that there are no packages.
+  const lead =
+      mayCreate(reader) ? t('about first steps') : t(target ? 'about first steps.reader' : 'none.readable');
+  return card({title: t('first steps'), lead}, items.length > 0 && h('ol', {class: 'rows steps'}, items));
 }
 
 /** @type {(stats: Json, data: Json[], reader: Reader) => HTMLElement} */

@@ -43,6 +43,17 @@ async function preview(repository, rules) {
 }
 
 /**
+ * Names the stored rules that are suspended, and unfolds their section. The answer can take a while, so the
+ * form neither waits for it nor fails with it.
+ * @type {(repository: string, place: HTMLElement) => Promise<void>}
+ */
+async function showSuspended(repository, place) {
+  const {warnings = []} = await get(`${repositoryApi(repository)}/retention`).catch(() => ({}));
+  place.append(...warnings.map((/** @type {string} */ text) => notice('warn', text)));
+  if (warnings.length) place.closest('details')?.setAttribute('open', '');
+}
+
+/**
  * `field.repository`: the name, if the repository exists. A new one has nothing to preview.
  * @type {(field: Field, value?: Json[]) => Widget}
  */
@@ -77,8 +88,10 @@ export function retentionWidget(field, value = []) {
       },
         t('preview'));
   value.forEach(add);
+  const suspended = h('div', {role: 'status'});
   const element =
-      h('fieldset', null, h('legend', null, t('field.retention')), list,
+      h('fieldset', null, h('legend', null, t('field.retention')), suspended, list,
         buttons(adder, field.repository && previewer), result);
+  if (field.repository && value.length) showSuspended(field.repository, suspended);
   return {element, group: true, read: () => (rules().length ? rules() : undefined)};
 }

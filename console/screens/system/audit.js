@@ -20,7 +20,10 @@ const ICONS = {
   job: 'activity',
   setting: 'settings',
   member: 'server',
-  provider: 'lock'
+  provider: 'lock',
+  webhook: 'bolt',
+  trust_rule: 'key',
+  signing_key: 'key'
 };
 
 /**
