@@ -47,9 +47,11 @@ static enum err next(struct reader *r)
     if (r->have_event)
         return OK;
     unsigned long line = (unsigned long)r->parser.problem_mark.line + 1;
+    bool at_tab = r->parser.error == YAML_SCANNER_ERROR && *r->parser.buffer.pointer == '\t';
     memset(&r->event, 0, sizeof r->event);
-    return fail(r->why, ERR_BAD_REQUEST, "%.80s:%lu: not YAML: %s", r->name, line,
-                r->parser.problem ? r->parser.problem : "out of memory");
+    return fail(r->why, ERR_BAD_REQUEST, "%.80s:%lu: not YAML: %s%s", r->name, line,
+                r->parser.problem ? r->parser.problem : "out of memory",
+                at_tab ? "; indent with spaces, not with tabs" : "");
 }
 
 /* The current event as text, NULL for YAML's null. Refuses lists, sections, tags and anchors. */

@@ -202,7 +202,8 @@ static void yaml_beyond_our_small_part_is_refused(void **state)
     assert_refused("meta: {}\n---\nmeta: {}\n", "pantera.yml:2: a second document");
     assert_refused("meta:\n  home: \"a\\0b\"\n", "pantera.yml:2: meta.home: holds a NUL");
     assert_refused("meta:\n\tport: 1\n",
-                   "pantera.yml:2: not YAML: found character that cannot start any token");
+                   "pantera.yml:2: not YAML: found character that cannot start any token; "
+                   "indent with spaces, not with tabs");
 }
 
 static void durations_and_sizes_have_units(void **state)
