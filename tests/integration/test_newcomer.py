@@ -55,7 +55,7 @@ def test_files_alone_configure_every_client_of_every_type(admin):
 
 def test_the_command_for_a_hex_package_has_the_name_that_mix_knows(admin):
     create(admin, "beam", "hexpm", repository="acme")
-    assert drivers.Hexpm.publish(admin, "beam", "lib", "1.0.0").status < 300
+    assert drivers.Hexpm().publish(admin, "beam", "lib", "1.0.0").status < 300
     [version] = admin.must("GET", "/repositories/beam/packages/lib?version=1.0.0")["versions"]
     assert version["install"] == ["mix hex.package fetch lib 1.0.0 --repo=acme"]
 
@@ -96,7 +96,7 @@ def test_saving_a_disabled_role_says_that_it_grants_nothing(admin):
 def test_the_reader_of_a_group_finds_its_packages_under_its_name(admin):
     for name, version in ("npm", "1.0.0"), ("second", "2.0.0"), ("outside", "3.0.0"):
         create(admin, name, "npm")
-        assert drivers.Npm.publish(admin, name, "findme", version).status < 300
+        assert drivers.Npm().publish(admin, name, "findme", version).status < 300
     create(admin, "team", "npm-group", members=["npm", "second"])
     reader = user_with(admin, "reader", {"team": ["read"], "api_search_permissions": ["read"]})
     wait_until("the index", lambda: len(admin.must("GET", "/search?q=findme")["repo_counts"]) == 3)
