@@ -54,6 +54,34 @@ function block(subject) {
 }
 
 /**
+ * Offers the other hosted repositories of this format that the reader may write to.
+ * @param {Subject} subject
+ */
+function copy({about, version, reader, name}) {
+  const which =
+      version.version ? {package: about.name, version: version.version} : {path: version.files[0].path};
+  /** @param {Json} value */
+  async function run({to, move}) {
+    await call('POST', `/repositories/${encodeURIComponent(about.repository)}/copy`, {to, move, ...which});
+    await reader.go(packageUrl(to, about.title, version.version));
+    tell(t(move ? 'package.moved' : 'package.copied', {name, to}));
+  }
+  return action(t('package.copy'), async () => {
+    const {items} = await call('GET', `/repositories?type=${encodeURIComponent(about.type)}&size=100`);
+    const fits = (/** @type {Json} */ item) =>
+        item.type === about.type && item.name !== about.repository && reader.mayRepo(item.name, 'write');
+    const targets = items.filter(fits).map((/** @type {Json} */ item) => item.name);
+    if (targets.length === 0) return tell(t('package.no target'));
+    const fields = [
+      {name: 'to', type: 'word', label: t('package.copy to'), required: true, values: targets},
+      reader.mayRepo(about.repository, 'delete') &&
+          {name: 'move', type: 'switch', label: t('package.move'), default: false},
+    ];
+    return formDialog(t('package.ask copy', {name}), fields.filter(Boolean), run, t('package.copy'));
+  });
+}
+
+/**
  * Says exactly what goes. For an image, people choose between one tag and the image with all its tags.
  * @param {Subject} subject
  */
@@ -97,6 +125,8 @@ export function versionActions(repository, about, version, reader) {
   const list = [
     may('yank') && version.files && yank(subject),
     may('block') && !version.blocked && (version.version || version.files) && block(subject),
+    about.type === formatOf(about.type) && version.files && reader.mayRepo(about.repository, 'read') &&
+        copy(subject),
     may('delete') && version.files && remove(subject),
   ].filter(Boolean);
   return list.length > 0 && list;

@@ -52,6 +52,14 @@ async function versions() {
   await inspect('crate-blocked');
   await follow('1.2.0');
   await shown('1.2.0');
+  await press('Copy or move');
+  await page.getByLabel('Target repository').selectOption('released');
+  await inspect('copy-version');
+  await confirm('Copy or move');
+  await see('pad 1.2.0 was copied to released.');
+  await page.goto(`${home}/console/repositories/crates/packages/pad`);
+  await follow('1.2.0');
+  await shown('1.2.0');
   await press('Delete');
   await page.getByRole('dialog').getByText('pad/1.2.0/pad-1.2.0.crate').waitFor();
   await inspect('delete-version');
