@@ -15,6 +15,8 @@
 #include "pantera/base/err.h"
 #include "pantera/base/log.h"
 
+enum { CONFIG_DOCKER_PORTS = 64 };
+
 struct config_peer {
     int id;
     const char *address;
@@ -76,6 +78,8 @@ struct config {
     uint64_t gc_grace_ms;           /* default 10 min: how long the object of a deleted blob stays */
     uint64_t gc_interval_ms;        /* default 30 s */
     uint64_t dashboard_interval_ms; /* default 10 s */
+    /* meta.docker: "PLACE=REPOSITORY"; NULL-terminated, or NULL */
+    const char **docker_ports, **docker_hosts, **docker_mirrors;
     /* meta.dialects */
     struct config_dialect packyard, denia, panguard;
     bool nexus, artifactory;       /* their addresses answer on the repository port */

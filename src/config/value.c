@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/address.h"
 #include "pantera/base/buf.h"
@@ -69,6 +70,8 @@ void value_expected(const struct key *k, char *ret, size_t size)
         [KIND_LEVEL] = "debug, info, warn or error",
         [KIND_NAMES] = "a list of names",
         [KIND_NETWORKS] = "a list of networks like 10.0.0.0/8 or fd00::/8",
+        [KIND_PORT_ROOTS] = "a list like 5000=images, with each port once",
+        [KIND_HOST_ROOTS] = "a list like docker.example.com=images, with each host once",
         [KIND_PEERS] = "a list of {id, address}",
     };
     if (k->kind == KIND_DURATION)
@@ -250,6 +253,21 @@ enum err value_set(struct build *b, const struct key *k, const char *typed, cons
     return OK;
 }
 
+/* True if names[i] is PLACE=REPOSITORY, and no earlier name has that place. */
+static bool root_fits(const struct key *k, const char **names, unsigned i)
+{
+    static const char host[] = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-_:";
+    const char *text = names[i];
+    size_t n = strspn(text, k->kind == KIND_PORT_ROOTS ? "0123456789" : host);
+
+    if (!n || text[n] != '=' || !name_valid(text + n + 1) || strchr(text, ' '))
+        return false;
+    for (unsigned j = 0; j < i; j++)
+        if (strncasecmp(names[j], text, n + 1) == 0)
+            return false;
+    return k->kind != KIND_PORT_ROOTS || (*text != '0' && strtol(text, NULL, 10) <= UINT16_MAX);
+}
+
 enum err value_set_names(struct build *b, const struct key *k, const char **names, unsigned count,
                          const char *where, struct why *why)
 {
@@ -259,6 +277,8 @@ enum err value_set_names(struct build *b, const struct key *k, const char **name
         return fail(why, ERR_BAD_REQUEST, "%s: expected at most %lld of them", where, k->max);
     for (unsigned i = 0; i < count; i++) {
         if (k->kind == KIND_NETWORKS && !network_parse(names[i], &network))
+            return refuse(k, names[i], where, why);
+        if ((k->kind == KIND_PORT_ROOTS || k->kind == KIND_HOST_ROOTS) && !root_fits(k, names, i))
             return refuse(k, names[i], where, why);
         if (k->kind == KIND_NAMES && !name_valid(names[i]))
             return fail(why, ERR_BAD_REQUEST, "%s: expected names without / \\ %% ? # :", where);

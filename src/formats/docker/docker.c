@@ -125,6 +125,12 @@ struct principal oci_user(const struct http_request *req)
     return user;
 }
 
+/* The name of an image as the client writes it. */
+static const char *client_name(struct http_request *req, const struct repo *repo, const char *image)
+{
+    return oci_root_of(req).repo ? image : arena_printf(&req->arena, "%s/%s", repo->name, image);
+}
+
 /* If only the token's scope is too narrow, the reply says which scope to request. `target`: the repository
  * whose permissions count for this request to `repo`. */
 static void refuse(struct http_request *req, const struct repo *repo, const struct repo *target,
@@ -139,7 +145,7 @@ static void refuse(struct http_request *req, const struct repo *repo, const stru
     unlimited.scope = NULL;
     bool roles_allow = may_image(&unlimited, target->name, image, image_action(action));
     if (may_image(&user, target->name, image, image_action(action)))
-        oci_narrow(req, arena_printf(&req->arena, "%s/%s", repo->name, image), action);
+        oci_narrow(req, client_name(req, repo, image), action);
     else if (user.anonymous)
         reply_fail(req, refusal(&user, PERM_SCOPED, &why), &why);
     else
@@ -224,17 +230,18 @@ static void call(struct http_request *req, const struct repo *repo, const char *
     }
     c->base = base;
     c->repo = repo_ref_of(target);
-    c->name = arena_printf(&req->arena, "%s/%s", repo->name, c->image);
+    c->name = client_name(req, repo, c->image);
     verbs[what](c, target);
 }
 
 /* --- entry points --- */
 
-/* Handles paths below /v2/. Their first segment is a repository. */
+/* Handles paths below /v2/. Their first segment is a repository, unless the request has a root. */
 static void docker_root(struct http_request *req, const char *base, const char *path)
 {
-    size_t n = strcspn(path, "/");
-    const char *name = arena_strndup(&req->arena, path, n);
+    const char *full = oci_full_name(&req->arena, oci_root_of(req), path);
+    size_t n = strcspn(full, "/");
+    const char *name = arena_strndup(&req->arena, full, n);
     const struct principal *user = req->principal;
     const struct repo *repo;
     struct why why;
@@ -256,7 +263,7 @@ static void docker_root(struct http_request *req, const char *base, const char *
         oci_fail_as(req, refusal_repo(req->principal, name, false, REPO_READ, &why), &why, "NAME_UNKNOWN");
     } else {
         registry_count(req, repo);
-        call(req, repo, base, path[n] ? path + n + 1 : "");
+        call(req, repo, base, full[n] ? full + n + 1 : "");
     }
 }
 

@@ -121,13 +121,24 @@ enum err referrers_remove(const char *data, size_t size, const char *digest, str
 enum err referrers_join(const struct document_source *sources, unsigned count, const char *artifact_type,
                         struct buf *ret, struct why *why);
 
+/* --- roots.c --- */
+
+struct oci_root {
+    const char *repo;  /* NULL: the first segment of a name is its repository */
+    const char *query; /* brings a request for a token back to this root: "?port=5000", or "" */
+};
+struct oci_root oci_root_of(struct http_request *req);
+struct oci_root oci_root_of_token(struct http_request *req);
+/* "<repo>/<image>" for a name as the client writes it. */
+const char *oci_full_name(struct arena *a, struct oci_root root, const char *name);
+
 /* --- one request: docker.c --- */
 
 struct oci_call { /* in the request's arena, like all that its members point to */
     struct http_request *req;
     const char *base; /* "/v2", with the prefix of the request's path */
     struct repo_ref repo;
-    const char *image, *name; /* name: "<repo>/<image>" */
+    const char *image, *name; /* name: as the client writes it, mostly "<repo>/<image>" */
     const char *reference;
     /* library.c: the image as the client wrote it, once `image` is the one below library/; else NULL */
     const char *short_image;

@@ -95,6 +95,7 @@ struct catalog {
     struct http_request *req;
     struct registry *registry;
     const char *last; /* "repository/image"; or NULL */
+    size_t prefix;    /* of each name, which a client at the root of a repository does not see */
     unsigned limit, looks, depth;
     json_t *names;
     bool full; /* another page follows */
@@ -125,7 +126,7 @@ static void catalog_add(struct catalog *k, const struct repo *repo, const char *
     if (json_array_size(k->names) >= k->limit)
         k->full = true;
     else
-        json_array_append_new(k->names, json_string(name));
+        json_array_append_new(k->names, json_string(name + k->prefix));
 }
 
 static void catalog_walk(struct catalog *k, const struct repo *repo, const char *folder);
@@ -188,6 +189,7 @@ void oci_catalog(struct http_request *req, const char *base)
 {
     struct catalog k = { .req = req, .registry = worker_of(req)->registry };
     struct oci_names names = { .arena = &req->arena };
+    struct oci_root root = oci_root_of(req);
 
     if (!(req->method & (HTTP_M_GET | HTTP_M_HEAD))) {
         oci_not_allowed(req, "GET");
@@ -199,7 +201,8 @@ void oci_catalog(struct http_request *req, const char *base)
     }
     k.user = oci_user(req);
     k.last = query_get(&req->arena, req->query, "last");
-    k.last = k.last && *k.last ? k.last : NULL;
+    k.last = k.last && *k.last ? oci_full_name(&req->arena, root, k.last) : NULL;
+    k.prefix = root.repo ? strlen(root.repo) + 1 : 0;
     k.limit = page_size(req);
     k.names = json_array();
     registry_each(k.registry, on_repo, &names);
@@ -208,6 +211,8 @@ void oci_catalog(struct http_request *req, const char *base)
     for (unsigned i = 0; i < names.count && !k.full; i++) {
         const struct repo *repo = registry_repo(k.registry, names.list[i]);
         size_t n = strlen(names.list[i]);
+        if (root.repo && strcmp(names.list[i], root.repo) != 0)
+            continue;
         /* Skips repositories that come completely before ?last=. */
         if (k.last && behind(&k, names.list[i]) < 0 &&
             (strncmp(k.last, names.list[i], n) != 0 || k.last[n] != '/'))

@@ -68,9 +68,10 @@ static void challenge(struct http_request *req, const char *scope, const char *e
         http_set_header(req, "WWW-Authenticate", "Basic realm=\"pantera\"");
     if (at)
         http_set_header(req, "WWW-Authenticate",
-                        arena_printf(&req->arena, "Bearer realm=\"%s/v2/token\",service=\"pantera\"%s%s%s%s",
-                                     at, scope ? ",scope=\"" : "", scope ? scope : "", scope ? "\"" : "",
-                                     error ? error : ""));
+                        arena_printf(&req->arena,
+                                     "Bearer realm=\"%s/v2/token%s\",service=\"pantera\"%s%s%s%s", at,
+                                     oci_root_of(req).query, scope ? ",scope=\"" : "", scope ? scope : "",
+                                     scope ? "\"" : "", error ? error : ""));
 }
 
 void oci_challenge(struct http_request *req)
@@ -190,7 +191,7 @@ static void grant(struct http_request *req, struct buf *b, const char *asked)
         return;
     name = arena_strndup(&req->arena, name + 1, (size_t)(actions - name - 1));
     if (type == 10 && strncmp(asked, "repository", 10) == 0)
-        grant_image(req, b, name, actions + 1);
+        grant_image(req, b, oci_full_name(&req->arena, oci_root_of_token(req), name), actions + 1);
     else if (type == 8 && strncmp(asked, "registry", 8) == 0 && strcmp(name, "catalog") == 0 &&
              may_catalog(req->principal, NULL))
         (void)buf_printf(b, "%sregistry:catalog:*", b->length ? " " : "");

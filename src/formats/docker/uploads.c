@@ -280,7 +280,9 @@ static void upload_mount(struct oci_call *c, const struct repo *repo, const char
         return;
     }
     from = query_get(&req->arena, req->query, "from");
-    source = mount_source(c, from ? from : mount_anywhere(c, repo, &d), &d, &path, &stat);
+    source = mount_source(
+        c, from ? oci_full_name(&req->arena, oci_root_of(req), from) : mount_anywhere(c, repo, &d), &d, &path,
+        &stat);
     if (!source) {
         upload_open(c, repo);
         return;

@@ -8,6 +8,7 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/stage.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
@@ -97,11 +98,37 @@ static void file_get_elsewhere(struct http_request *req, const struct repo *repo
         format_folder_get(req, repo, path);
 }
 
+/* Serves the index.html of a folder, if the repository does that. Programs that ask for JSON, and requests
+ * for a page of the listing, still get the listing. False: nothing was sent. */
+static bool index_served(struct http_request *req, const struct repo *repo, const char *path)
+{
+    static const struct registry_as page = { .content_type = "text/html; charset=utf-8" };
+    const char *accept = http_header(req, "accept"), *index;
+    bool has_slash = req->target[strlen(req->target) - 1] == '/';
+    struct registry_stat stat;
+
+    if (!json_is_true(json_object_get(json_object_get(repo->config, "repo"), "index_html")) ||
+        (accept && strstr(accept, "application/json")) || query_get(&req->arena, req->query, "limit"))
+        return false;
+    index = arena_printf(&req->arena, "%s%sindex.html", path, has_slash || !*path ? "" : "/");
+    if (!reach_has(req->reach, index, NULL) ||
+        registry_stat(worker_of(req)->registry, &req->arena, repo, index, &stat))
+        return false;
+    http_set_header(req, "Vary", "Accept");
+    if (has_slash)
+        return registry_get_as(req, repo, index, &page, reply_fail);
+    /* Relative links in the page need the slash. */
+    http_set_header(req, "Location", arena_printf(&req->arena, "./%s/", path_file_name(req->target)));
+    http_reply(req, 302, NULL, NULL, 0);
+    return true;
+}
+
 static void file_get(struct http_request *req, const struct repo *repo, const char *path)
 {
     if (repository_kind(repo) != REPO_LOCAL)
         file_get_elsewhere(req, repo, path);
-    else if (!registry_get(req, repo, path, reply_fail) && !format_listing(req, repo, path))
+    else if (!registry_get(req, repo, path, reply_fail) && !index_served(req, repo, path) &&
+             !format_listing(req, repo, path))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 
@@ -123,6 +150,12 @@ static void file_handle(struct http_request *req, const struct repo *repo, const
     format_dispatch(req, repo, path, verbs, reply_fail);
 }
 
+static const struct repo_field file_fields[] = {
+    { "index_html", FIELD_SWITCH, IN_LOCAL, .standard = "false",
+      .help = "A folder that has an index.html serves it instead of a listing" },
+    { 0 },
+};
+
 static const char *const file_aliases[] = { "storage", NULL };
 
 const struct format_clients file_clients = {
@@ -141,5 +174,6 @@ const struct format file_format = {
     .keys = KEY_ALONE | KEY_TOKEN | KEY_IN_HEADER | KEY_IN_PATH,
     .error = reply_error_text,
     .handle = file_handle,
+    .fields = file_fields,
     .retention = &file_retention,
 };
