@@ -27,7 +27,8 @@ SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,
 def offered_options(site):
     """A line for each command and for each of its options, from `pantera help` and `panterad --help`."""
     found, command = set(), "pantera"
-    for line in site.cli("help").stdout.splitlines():
+    without_examples = re.sub(r"\n\n.*(?=\noptions of all)", "", site.cli("help").stdout, flags=re.S)
+    for line in without_examples.splitlines():
         if row := re.match(r"  (pantera(?: completion|(?: [a-z][a-z-]*(?= |$))+))", line):
             command = row[1]
             found.add(command)

@@ -88,6 +88,8 @@ ACCEPTED = [
     Accepted("0.1.0", r"\.files\[\]\.hashes\.(md5|blake2b_256) is gone", "blake2b_256"),
     Accepted("0.1.0", r"/referrers/\S+: header (Last-Modified|Accept-Ranges|X-Checksum-Sha256) is gone",
              "/referrers/DIGEST"),
+    Accepted("0.2.0", r"/docker-hosted/packages\.items\[\]\.latest was 'sha256:",
+             "`latest` of an image is a tag"),
 ]
 
 

@@ -335,7 +335,8 @@ def test_a_group_does_not_ask_upstream_for_denied_names(place, kind):
             assert kind.download(place.admin, group, there, "1.0.0").status == status, (package, denied)
 
 
-SHOW_DEPENDENCIES = {"cargo", "conda", "deb", "go", "helm", "npm", "nuget", "php", "pypi"}
+# The test packages of maven and gradle have no POM.
+WITHOUT_DEPENDENCIES = {"docker", "file", "gradle", "maven"}
 
 
 def pages(place, repo, version):
@@ -364,7 +365,9 @@ def test_packages_have_a_page(place, kind):
                     release, = page["versions"]
                     assert release["install"] and release["by"] == "admin" and page["repository"] == repo
                     assert all(f["checksums"]["sha256"] and f["size"] for f in release["files"])
-                    assert ("dependencies" in release) == (kind.name in SHOW_DEPENDENCIES)
+                    is_provider = release["files"][0]["path"].startswith("providers/")  # of terraform
+                    expected = kind.name not in WITHOUT_DEPENDENCIES and not is_provider
+                    assert ("dependencies" in release) == expected
 
 
 @pytest.mark.parametrize("kind", [f for f in FORMATS if f.has_index], ids=str)

@@ -439,6 +439,20 @@ def test_login_with_a_browser(server, new, allow):
     cli("whoami", code=OK if allow else SIGN_IN)
 
 
+def test_copies_moves_and_properties(cli):
+    for name in ("staged", "tested", "released"):
+        cli("repo", "create", name, "file")
+    cli("file", "upload", "staged", "-", "app/1.0/app-1.0.bin", stdin="bytes")
+    cli("file", "properties", "staged", "app/1.0/app-1.0.bin", "build=7")
+    cli("package", "copy", "staged", "app", "1.0", "tested")
+    cli("package", "move", "tested", "app", "1.0", "released")
+    cli("file", "copy", "released", "app/1.0/app-1.0.bin", "tested", "copy.bin")
+    cli("file", "move", "tested", "copy.bin", "released")
+    assert cli("file", "download", "released", "copy.bin", "-") == "bytes"
+    assert "7" in cli("file", "properties", "released", "copy.bin")
+    assert cli.json("file", "list", "tested") == []
+
+
 def test_files_and_packages(server, cli):
     home, data = pathlib.Path(cli.home), os.urandom(3 << 20)
     (home / "a b&c.bin").write_bytes(data)

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from pantera import Client, figure, scale, wait_until
+from pantera import Client, figure, figure_of, scale, wait_until
 
 CLIENTS = 16
 
@@ -135,6 +135,9 @@ def test_leader_killed_and_started_at_once(cluster):
         leader = cluster.leader()
         admins = [node.admin() for node in cluster.others(leader)]
         leader.kill()
+        # A write that a node sends before it has seen the connection end is rightly called "unknown".
+        for other in (Client(admin.node) for admin in admins):
+            wait_until("the loss", lambda c=other: figure_of(c, "pantera_cluster_reachable") < 2, pause=0.002)
         threads = [threading.Thread(target=write, args=(a.at(a.node), f"w{n}-{i}"), daemon=True)
                    for i, a in enumerate(admins * 2)]
         for t in threads:

@@ -46,7 +46,7 @@ READING_A_FORMAT = "cargo.login_page hexpm.user_get file.file_sign pakx.version_
 NAMING_THE_USER = "conan.authenticate conan.credentials_check npm.npm_whoami pakx.pakx_whoami"
 READING_THE_API = """repositories_list repositories_get deleted_get retention_get artifacts_tree
     artifacts_get artifacts_pull artifacts_setup artifacts_download artifacts_download_token packages_list
-    search_packages_get
+    search_packages_get properties_show
     packages_get signing_keys_list search_get search_locate_get denia_images_list denia_registry_status
     denia_cache_status markdown_post"""
 # These answers are filtered, or are not about packages.
