@@ -188,7 +188,7 @@ void user_put(struct http_request *req, const char *name, json_t *body, bool onl
     struct user old;
     enum err e = put_check(req, name, body, &password, &why);
     bool known = !e && user_get(worker_of(req)->reader, &req->arena, name, &old, NULL) == OK;
-    if (!e && !password && !known)
+    if (!e && !password && !known && !json_is_true(json_object_get(body, "password_at_old_server")))
         e = fail(&why, ERR_BAD_REQUEST, "a new user needs a password: \"pass\"");
     struct put *p = arena_alloc(&req->arena, sizeof *p);
     if (!e) {

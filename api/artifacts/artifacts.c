@@ -142,6 +142,20 @@ static unsigned tree_limit(struct http_request *req)
     return n < 1 || n > TREE_LIMIT ? TREE_LIMIT : (unsigned)n;
 }
 
+/* ?details=true saves programs that compare or copy a repository one request for each file. */
+static void details_add(struct http_request *req, const struct repo *repo, const char *path, json_t *item)
+{
+    const char *wanted = query_get(&req->arena, req->query, "details");
+    struct artifact_row row;
+    char time[32];
+
+    if (!wanted || strcmp(wanted, "true") != 0 ||
+        artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row))
+        return;
+    json_object_set_new(item, "created", json_string(clock_rfc3339(row.created_ms, time)));
+    json_object_set_new(item, "checksums", artifacts_checksums(&row.digests));
+}
+
 static json_t *tree_item(struct http_request *req, const struct repo *repo, const char *folder,
                          const struct registry_entry *e)
 {
@@ -156,6 +170,7 @@ static json_t *tree_item(struct http_request *req, const struct repo *repo, cons
     if (!e->directory) {
         json_object_set_new(item, "size", json_integer(e->size));
         json_object_set_new(item, "modified", json_string(clock_rfc3339(e->modified_ms, time)));
+        details_add(req, repo, path, item);
     }
     return item;
 }

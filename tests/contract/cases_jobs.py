@@ -86,6 +86,25 @@ def _(s):
     s.expect(409, "POST", "/restore", {"storage": "default", "without_secrets": True})
 
 
+# --- passwords of users who have moved in ---
+
+@case("GET /old-server", "200")
+def _(s):
+    s.expect(200, "GET", "/old-server", shape={"active": bool, "waiting": list})
+
+
+@case("PUT /old-server", "204, 400")
+def _(s):
+    s.expect(400, "PUT", "/old-server", {"url": "ftp://old.example/", "period": "1d"})
+    s.expect(400, "PUT", "/old-server", {"url": "http://127.0.0.1:9/", "period": "2y"})
+    s.expect(204, "PUT", "/old-server", {"url": "http://127.0.0.1:9/", "period": "1s"}, "")
+
+
+@case("DELETE /old-server", "204")
+def _(s):
+    s.expect(204, "DELETE", "/old-server", shape="")
+
+
 # --- read-only mode ---
 
 @case("GET /read-only", "200")

@@ -466,6 +466,7 @@ EXAMPLES = {
     "users_tokens_delete": lambda s: Example(last=s.victims_token),
     "roles_put": Example({"permissions": {"all_permission": {}}}),
     "admin_auth_settings_put": Example({"allow_permanent_tokens": True}),
+    "old_server_put": Example({"url": "http://127.0.0.1:9/", "period": "1s"}),
     "settings_prefixes_put": Example({"prefixes": ["prefix"]}),
     "settings_section_put": Example({"connection_timeout": 15000}),
     "cooldown_config_put": Example({"enabled": False, "minimum_allowed_age": "5d"}),

@@ -130,4 +130,4 @@ static void ask(struct auth *a, struct remote_question *q, const char *name, con
         attempt_end(t, e, &t->why, NULL);
 }
 
-const struct password_source directory_source = { PROVIDER_LDAP, stamp_of, ask };
+const struct password_source directory_source = { .context = PROVIDER_LDAP, .stamp = stamp_of, .ask = ask };

@@ -202,6 +202,16 @@ static void hash_start(struct login *l)
     password_hash_start(&l->hash, l->auth->o.loop);
 }
 
+static void hash_read(struct login *l)
+{
+    struct identity *i = identity_get(l->auth, l->name);
+    if (hash_of(i)) {
+        l->encoded = strdup(i->password);
+        l->provider = strdup(i->provider);
+    }
+    identity_unref(i);
+}
+
 static void on_remote(struct remote_check *check)
 {
     struct login *l = container_of(check, struct login, remote);
@@ -219,6 +229,10 @@ static void on_remote(struct remote_check *check)
             l,
             fail(&why, ERR_UNAVAILABLE, "the server that checks this password cannot be used at the moment"),
             &why, v->why.text);
+    } else if (v->proof.source->stores_hash && !l->encoded) {
+        l->remote.verdict = (struct remote_verdict){ .err = OK };
+        hash_read(l);
+        hash_start(l);
     } else {
         login_end(l, OK, &why, NULL);
     }
@@ -256,17 +270,12 @@ static struct login *login_new(struct auth *a, struct http_request *req, const c
 {
     struct login *l = calloc(1, sizeof *l);
     check(l != NULL);
-    struct identity *i = identity_get(a, name);
     l->auth = a;
     l->tail = &l->waiters;
     memcpy(l->key, key, 32);
     l->name = strdup(name);
     l->address = strdup(req->peer ? req->peer : "");
-    if (hash_of(i)) {
-        l->encoded = strdup(i->password);
-        l->provider = strdup(i->provider);
-    }
-    identity_unref(i);
+    hash_read(l);
     snprintf(l->password, sizeof l->password, "%s", password);
     l->hash.verify = true;
     l->hash.done = on_hashed;

@@ -17,7 +17,7 @@
 #include "src/auth/internal.h"
 #include "src/auth/ldap/directory.h"
 
-static const struct password_source *const sources[] = { &directory_source };
+static const struct password_source *const sources[] = { &directory_source, &old_server_source };
 
 enum { SETS = 1024, WAYS = 4 };
 

@@ -21,7 +21,10 @@ struct password_source {
     uint64_t (*stamp)(struct auth *a, const char *name);
     /* Must not block. Ends in remote_answer on the same loop, perhaps inside the call. */
     void (*ask)(struct auth *a, struct remote_question *q, const char *name, const char *password);
+    /* Before it answers OK, the source has stored the password's hash. login.c then checks that hash. */
+    bool stores_hash;
 };
+extern const struct password_source old_server_source;
 
 struct remote_answer {
     enum err err; /* UNAUTHORIZED: refused. Another error: there is no verdict */

@@ -400,6 +400,20 @@ enum err op_user_password(struct txn *t, const json_t *args, json_t **ret_result
     return e ? e : sessions_replace(t, name, args, ret_result, why);
 }
 
+enum err op_user_first_password(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *name, *password = arg_text(args, "password");
+    enum err e = name_arg(args, &name, why);
+    if (e)
+        return e;
+    if (!password)
+        return fail(why, ERR_BAD_REQUEST, "password is missing");
+    return sql_do(t,
+                  "UPDATE user SET password = ?, version = version + 1, updated_ms = ?"
+                  " WHERE name = ? AND password IS NULL AND provider = 'local'",
+                  "sis", password, txn_now(t), name);
+}
+
 enum err op_user_revoke(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *name;

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* /old-server: the registry that checks the first password of users who have moved in, and until when. */
+#include "pantera/auth/old_server.h"
+
+#include "api/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/typed.h"
+#include "pantera/client.h"
+#include "pantera/meta/setting.h"
+
+#define PERIOD_MOST_MS (366LL * 24 * 3600 * 1000)
+enum { PAGE = 1000 };
+
+static json_t *awaited_users(struct http_request *req)
+{
+    json_t *names = json_array();
+    struct user_query query = { .limit = PAGE };
+    struct user *users;
+    unsigned count = PAGE;
+    int64_t total;
+
+    for (; count == PAGE; query.offset += PAGE) {
+        user_list(worker_of(req)->reader, &req->arena, &query, &users, &count, &total);
+        for (unsigned i = 0; i < count; i++)
+            if (users[i].enabled && old_server_awaits(&users[i]))
+                json_array_append_new(names, json_string(users[i].name));
+    }
+    return names;
+}
+
+void old_server_get(struct http_request *req)
+{
+    const json_t *setting = json_in(&req->arena, setting_get(worker_of(req)->reader, OLD_SERVER_SETTING));
+    int64_t until_ms = json_integer_value(json_object_get(setting, "until_ms"));
+    char until[32];
+
+    reply_json(req, 200,
+               json_pack("{s:O?, s:s?, s:b, s:o}", "url", json_object_get(setting, "url"), "until",
+                         until_ms ? clock_rfc3339(until_ms, until) : NULL, "active",
+                         until_ms > clock_wall_ms(), "waiting", awaited_users(req)));
+}
+
+static void period_save(struct http_request *req, json_t *patch)
+{
+    api_propose(req, "setting.merge",
+                json_pack("{s:s, s:o, s:s}", "name", OLD_SERVER_SETTING, "patch", patch, "by",
+                          principal_of(req)->name),
+                api_done_204);
+}
+
+static void put_body(struct http_request *req, json_t *body)
+{
+    struct why why = { "" };
+    struct client_url url;
+    int64_t period_ms;
+
+    if (client_url(&req->arena, NULL, json_get_text(body, "url"), &url, &why))
+        reply_fail_text(req, ERR_BAD_REQUEST, "'url' must be an http or https address without a user name");
+    else if (typed_duration_check("period", json_get_text(body, "period"), 1000, PERIOD_MOST_MS, &period_ms,
+                                  &why))
+        reply_fail(req, ERR_BAD_REQUEST, &why);
+    else
+        period_save(req, json_pack("{s:s, s:I}", "url", url.text, "until_ms",
+                                   (json_int_t)(clock_wall_ms() + period_ms)));
+}
+
+/* The server at this address can sign in as every waiting user, and some of those are administrators. */
+void old_server_put(struct http_request *req)
+{
+    if (may_everything(req->principal))
+        api_body(req, put_body);
+    else
+        reply_fail_text(req, ERR_FORBIDDEN, "no permission: naming the old server needs 'all_permission'");
+}
+
+void old_server_delete(struct http_request *req)
+{
+    period_save(req, json_pack("{s:I}", "until_ms", (json_int_t)clock_wall_ms()));
+}
