@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/dialects/dialect.h"
+#include "api/dialects/stand_in/stand_in.h"
 #include "api/internal.h"
 #include "api/settings.h"
 #include "pantera/base/limits.h"
@@ -19,6 +20,7 @@ void api_init(void)
     for (unsigned i = 0; i < api_routes_count; i++)
         http_router_add(router, api_routes[i].method, api_routes[i].pattern, &api_routes[i]);
     dialects_init();
+    stand_ins_init();
 }
 
 /* A user who must change the password may only do that and read /auth/me. The server enforces this,
@@ -36,7 +38,7 @@ bool must_change_first(const struct http_request *req)
     return route->handler != users_password || strcmp(req->params[0], p->name) != 0;
 }
 
-static void guarded(struct http_request *req, enum err e, const struct why *why, void *arg)
+void api_guarded(struct http_request *req, enum err e, const struct why *why, void *arg)
 {
     const struct api_route *route = req->route;
     if (e) {
@@ -71,9 +73,9 @@ static void entered(struct http_request *req)
     const char *user = need == PERM_PUBLIC ? NULL : dialect_user(req);
     settings_apply(worker_of(req));
     if (user)
-        auth_as(worker_of(req)->auth, req, user, need, guarded, NULL);
+        auth_as(worker_of(req)->auth, req, user, need, api_guarded, NULL);
     else
-        auth_guard(worker_of(req)->auth, req, need, NULL, guarded, NULL);
+        auth_guard(worker_of(req)->auth, req, need, NULL, api_guarded, NULL);
 }
 
 void api_on_request(struct http_request *req)

@@ -65,6 +65,8 @@ void webhooks_metrics(struct buf *b, struct meta_reader *r, bool names);
 /* --- access_log.c --- */
 void access_log_write(struct http_request *req);
 
+/* dispatch.c: the steps of a request to req->route after auth_guard (auth_guard_cb). */
+void api_guarded(struct http_request *req, enum err e, const struct why *why, void *arg);
 /* The user must change the password before doing what this request asks for. */
 bool must_change_first(const struct http_request *req);
 static inline const struct principal *principal_of(const struct http_request *req)

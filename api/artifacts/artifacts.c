@@ -311,17 +311,18 @@ static enum err internal_check(struct http_request *req, const struct repo *repo
 }
 
 struct deletion {
-    const char *path;
+    const char *repo, *path;
     bool tree;
+    registry_done_cb *done;
 };
 
 static void delete_unless_part(struct http_request *req, enum err e, const char *whole)
 {
     const struct deletion *d = req->context;
-    const struct repo *repo = artifacts_part(req, REPO_DELETE);
+    const struct repo *repo = artifacts_part_named(req, d->repo, REPO_DELETE);
     struct why why;
 
-    if (!repo || !reach_admits_deletion(req, repo, d->path, d->tree, reply_changed))
+    if (!repo || !reach_admits_deletion(req, repo, d->path, d->tree, d->done))
         return;
     if (e)
         reply_fail(req, e, NULL);
@@ -333,7 +334,25 @@ static void delete_unless_part(struct http_request *req, enum err e, const char 
                           whole),
                      &why);
     else
-        format_remove(req, repo, d->path, d->tree, reply_changed);
+        format_remove(req, repo, d->path, d->tree, d->done);
+}
+
+void artifacts_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
+                      registry_done_cb *done)
+{
+    const struct deletion d = { arena_strdup(&req->arena, repo->name), path, tree, done };
+    struct why why;
+    enum err e;
+
+    req->context = arena_memdup(&req->arena, &d, sizeof d);
+    if (!reach_admits_deletion(req, repo, path, tree, done))
+        return;
+    if (repository_kind(repo) != REPO_LOCAL) /* a proxy fetches files again */
+        format_remove(req, repo, path, tree, done);
+    else if ((e = internal_check(req, repo, path, &why)))
+        reply_refuse(req, e, &why);
+    else
+        format_whole_of(req, repo, path, delete_unless_part);
 }
 
 static void delete_body(struct http_request *req, json_t *body, bool tree)
@@ -342,22 +361,15 @@ static void delete_body(struct http_request *req, json_t *body, bool tree)
     bool bad = false;
     const char *text = api_string(body, "path", &bad), *path;
     const json_t *force = json_object_get(body, "force");
-    struct why why;
-    enum err e;
 
     if (!repo || !(path = artifacts_path(req, bad ? NULL : text, tree ? PATH_ANY : PATH_FILE)))
         return;
-    req->context = arena_memdup(&req->arena, &(struct deletion){ path, tree }, sizeof(struct deletion));
     if (force && !json_is_boolean(force))
         reply_fail_text(req, ERR_BAD_REQUEST, "'force' must be true or false");
-    else if (!reach_admits_deletion(req, repo, path, tree, reply_changed))
-        return;
-    else if (json_is_true(force) || repository_kind(repo) != REPO_LOCAL) /* a proxy fetches files again */
+    else if (json_is_true(force))
         format_remove(req, repo, path, tree, reply_changed);
-    else if ((e = internal_check(req, repo, path, &why)))
-        reply_refuse(req, e, &why);
     else
-        format_whole_of(req, repo, path, delete_unless_part);
+        artifacts_remove(req, repo, path, tree, reply_changed);
 }
 
 static void file_body(struct http_request *req, json_t *body)

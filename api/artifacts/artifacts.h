@@ -28,6 +28,9 @@ enum err artifacts_row(struct http_request *req, const struct repo *repo, const 
 /* As reach_has, for a package of which no file is known. */
 bool artifacts_reach_has_name(struct arena *a, const struct reach *reach, const struct repo *repo,
                               const char *package);
+/* Deletes a file, or with `tree` a folder, within the request's reach, unless packages need it. */
+void artifacts_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
+                      registry_done_cb *done);
 void artifacts_missing(struct http_request *req, const char *path); /* 404 */
 /* {"sha256": hex, ...}; a new reference. */
 json_t *artifacts_checksums(const struct digest_values *d);

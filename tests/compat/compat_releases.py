@@ -50,6 +50,8 @@ class Release:
         files = run("git", "-C", ROOT, "ls-tree", "-r", "--name-only", self.commit, "api")
         found = []
         for path, dialect in re.findall(r"^(api(?:/dialects(/\w+))?/routes\.def)$", files, re.M):
+            if dialect in ("/nexus", "/artifactory"):  # they are on the repository port
+                continue
             for method, pattern, rest in ROUTE.findall(self.source(path)):
                 works = "," in rest and "dialect_not_here" not in rest
                 found.append(Route(method, dialect + pattern, works))

@@ -8,8 +8,8 @@ import pytest
 
 from drivers import FORMATS
 from pantera import Client, Node
+from stand_ins import BOTH
 
-BOTH = {"dialects": {"nexus": {"enabled": True}, "artifactory": {"enabled": True}}}
 KINDS = {kind.name: kind for kind in FORMATS}
 API_WORDS = {"php": "composer", "gem": "gems", "hexpm": "hex"} | {
     name: name for name in ("cargo", "conan", "conda", "go", "helm", "npm", "nuget", "pypi", "terraform")

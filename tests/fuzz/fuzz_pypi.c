@@ -7,7 +7,7 @@
 #include "src/formats/pypi/form.h"
 #include "pantera/base/json.h"
 #include "src/formats/pypi/page.h"
-#include "src/packages/publish/multipart.h"
+#include "pantera/packages/multipart.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -76,6 +76,7 @@ class Scene:
         """The administrator's request can destroy the hidden repository, so a change gets a new one."""
         route = self.route
         kind = REPOSITORY_TYPES.get(route.handler, route.table if route.is_format else "file")
+        kind = "docker" if route.handler == "artifactory_promote" else kind
         kind = "project" if route.table == "denia" else kind
         fresh = self.visibility == "hidden" and route.method != "GET" and not route.is_format
         return self.world.repository(f"{self.visibility}-{kind}" + (f"-{self.new}" if fresh else ""))
@@ -434,6 +435,12 @@ def with_basic(s):
 
 
 FILE = Example(query="path=dir/f")
+def nexus_item(scene, kind):
+    """The id hides the repository's name, so the query repeats it: an answer may name what was asked for."""
+    listed = scene.world.admin.repo("GET", f"/service/rest/v1/{kind}?repository={scene.repo}")
+    return Example(query=f"of={scene.repo}", last=json.loads(listed.body)["items"][0]["id"])
+
+
 EXAMPLES = {
     "auth_token_post": sign_in("name", "pass"),
     "auth_refresh_post": lambda s: Example(
@@ -552,6 +559,28 @@ EXAMPLES = {
     "denia_members_post": lambda s: Example({"user_id": s.victim, "role": "admin"}),
     "denia_registries_post": lambda s: Example({"name": s.new, **s.registry_config}),
     "denia_registries_put": lambda s: Example(s.registry_config),
+    "nexus_components_list": lambda s: Example(query=f"repository={s.repo}"),
+    "nexus_assets_list": lambda s: Example(query=f"repository={s.repo}"),
+    "nexus_components_post": lambda s: Example(
+        b'--b\r\nContent-Disposition: form-data; name="raw.asset1"; filename="f"\r\n\r\nx\r\n--b--\r\n',
+        f"repository={s.repo}",
+        {"Content-Type": "multipart/form-data; boundary=b"},
+    ),
+    "nexus_components_get": lambda s: nexus_item(s, "components"),
+    "nexus_components_delete": lambda s: nexus_item(s, "components"),
+    "nexus_assets_get": lambda s: nexus_item(s, "assets"),
+    "nexus_assets_delete": lambda s: nexus_item(s, "assets"),
+    "nexus_search_download": lambda s: Example(query=f"repository={s.repo}&name=dir/f"),
+    "nexus_browse": lambda s: Example(last="dir/" if "*" in s.route.pattern else None),
+    "artifactory_storage_get": lambda s: Example(last="dir/f" if "*" in s.route.pattern else None),
+    "artifactory_properties_put": Example(query="properties=a=1", last="dir/f"),
+    "artifactory_properties_delete": Example(query="properties=a", last="dir/f"),
+    "artifactory_copy": lambda s: Example(query=f"to={s.repo}/copy", last="dir/f"),
+    "artifactory_move": lambda s: Example(query=f"to={s.repo}/moved", last="dir/f"),
+    "artifactory_promote": lambda s: Example(
+        {"targetRepo": s.repo, "dockerRepository": "lts-basic", "tag": "v1", "targetTag": "v2", "copy": True}
+    ),
+    "artifactory_aql": Example(b"items.find({})"),
     "packyard_auth": lambda s: Example(
         headers={
             "X-Original-URI": f"/rpm/{s.component}/x",
@@ -610,6 +639,8 @@ EXAMPLES = {
 def parameter(scene, before, name):
     if scene.route.handler == "dialect_not_here":
         return "x"
+    if scene.route.handler == "artifactory_promote" and name == ":format":
+        return "docker"
     if before.endswith("org.couchdb.user:"):
         return scene.user
     thing = PARAMETERS.get(f"{before}{name}") or PARAMETERS.get(f"/{name}")

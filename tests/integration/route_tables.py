@@ -9,6 +9,8 @@ from typing import NamedTuple
 
 from pantera import ROOT
 
+STAND_INS = ("nexus", "artifactory")  # dialects of the repository port, whose patterns are whole paths
+
 
 class Route(NamedTuple):
     table: str  # "api", or the name of a dialect or a format
@@ -19,6 +21,10 @@ class Route(NamedTuple):
     @property
     def is_format(self):
         return "." in self.handler
+
+    @property
+    def is_on_repository_port(self):
+        return self.is_format or self.table in STAND_INS
 
     def __str__(self):
         return f"{self.table} {self.method} {self.pattern}"
@@ -42,7 +48,7 @@ def all_routes():
     for path in sorted(root.glob("api/dialects/*/routes.def")):
         name = path.parent.name
         for method, pattern, columns in rows(path):
-            yield Route(name, method, f"/{name}{pattern}", columns[1])
+            yield Route(name, method, pattern if name in STAND_INS else f"/{name}{pattern}", columns[1])
     for path in sorted(root.glob("src/formats/*/routes.def")):
         name = path.parent.name
         for method, pattern, columns in rows(path):

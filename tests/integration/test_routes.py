@@ -17,7 +17,7 @@ import pytest
 from mailbox_server import Mailbox
 from pantera import Node
 from route_examples import API, EXAMPLES, Scene, request_of
-from route_tables import Route, all_routes, formats_that_call
+from route_tables import STAND_INS, Route, all_routes, formats_that_call
 from route_world import World
 
 # Routes about packages are in the code of their formats. These hand out signed URLs, which are credentials.
@@ -40,9 +40,13 @@ PUBLIC = """auth_token_post auth_refresh_post auth_session_delete devices_post d
     packyard_health panguard_health panguard_register panguard_login panguard_forgot panguard_reset
     npm.npm_sign_in pakx.pakx_device_begin pakx.pakx_device_poll auth_exchange_post npm.npm_job_exchange
     pypi.audience_get pypi.token_mint pypi.token_burn gem.key_exchange cargo.token_exchange
-    nuget.key_exchange"""
-WITH_ANY_CREDENTIAL = "docker.oci_token"
-READING_A_FORMAT = "cargo.login_page hexpm.user_get file.file_sign pakx.version_get terraform.module_download"
+    nuget.key_exchange nexus_status nexus_writable artifactory_ping artifactory_version"""
+WITH_ANY_CREDENTIAL = """docker.oci_token nexus_repositories_list nexus_search nexus_search_assets
+    artifactory_repositories_list artifactory_aql"""
+READING_A_FORMAT = """cargo.login_page hexpm.user_get file.file_sign pakx.version_get
+    terraform.module_download nexus_repositories_get nexus_browse artifactory_repositories_get
+    artifactory_storage_get nexus_components_list nexus_components_get nexus_assets_list nexus_assets_get
+    nexus_search_download"""
 NAMING_THE_USER = "conan.authenticate conan.credentials_check npm.npm_whoami pakx.pakx_whoami"
 READING_THE_API = """repositories_list repositories_get deleted_get retention_get artifacts_tree
     artifacts_get artifacts_pull artifacts_setup artifacts_download artifacts_download_token packages_list
@@ -52,7 +56,8 @@ READING_THE_API = """repositories_list repositories_get deleted_get retention_ge
 # These answers are filtered, or are not about packages.
 READING_A_PART = """cargo.login_page hexpm.user_get repositories_list repositories_get artifacts_tree
     artifacts_setup packages_list search_packages_get search_get search_locate_get denia_images_list
-    denia_registry_status denia_cache_status markdown_post"""
+    denia_registry_status denia_cache_status markdown_post nexus_repositories_get nexus_browse
+    artifactory_repositories_get artifactory_storage_get nexus_components_list nexus_assets_list"""
 OWN_ACCOUNT = """auth_sessions_get auth_me_get auth_generate_post auth_tokens_get devices_get devices_put
     mfa_status_get mfa_enrol_post mfa_confirm_post mfa_backup_codes_post mfa_disable_post denia_me
     denia_tokens_list denia_tokens_post panguard_logout panguard_me panguard_totp_setup panguard_totp_verify
@@ -119,7 +124,8 @@ def world(tmp_path_factory):
             config={
                 "http_server": {"trusted_proxies": ["127.0.0.1/32"]},
                 "mail": mailbox.config,
-                "dialects": {"panguard": {"registration_role": "registered"}},
+                "dialects": {"panguard": {"registration_role": "registered"}}
+                | {name: {"enabled": True} for name in STAND_INS},
             },
         )
         try:
@@ -218,7 +224,7 @@ def check_credentials(scene, credentials):
 def send(scene):
     """Returns the response, and the request and the answer as texts."""
     target, body, headers = request_of(scene)
-    port = scene.world.node.port if scene.route.is_format else scene.world.node.api_port
+    port = scene.world.node.port if scene.route.is_on_repository_port else scene.world.node.api_port
     response = scene.caller.send(port, scene.route.method, target, body, headers)
     return (
         response,

@@ -7,6 +7,7 @@
 #include "pantera/format/foreign.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
 
 bool layout_has(struct http_request *req, const struct repo *repo, const char *path)
 {
@@ -22,8 +23,16 @@ const char *layout_translate(struct http_request *req, const struct repo *repo, 
     return foreign->path ? foreign->path(req, repo, path) : path;
 }
 
-/* The repository, or the member of a group, that has a file at `path`; or NULL. */
-static const struct repo *holder_of(struct http_request *req, const struct repo *repo, const char *path)
+bool layout_has_folder(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct registry_entry *first;
+    unsigned count;
+    bool more;
+
+    return !registry_list(worker_of(req)->registry, &req->arena, repo, path, NULL, 1, &first, &count, &more);
+}
+
+const struct repo *layout_holder(struct http_request *req, const struct repo *repo, const char *path)
 {
     for (const struct repo **m = registry_members(worker_of(req)->registry, &req->arena, repo, REPO_GROUP);
          *m; m++)
@@ -38,9 +47,10 @@ static void stored_send(struct http_request *req, const struct repo *repo, const
     struct registry *registry = worker_of(req)->registry;
     struct why why;
 
-    if (!artifacts_repo_named(req, repo->name, REPO_READ))
+    if (!artifacts_part_named(req, repo->name, REPO_READ))
         return;
-    if (registry_allowed(registry, holder, path, &why))
+    if (reach_has_stored(req->reach, worker_of(req), holder, path) &&
+        registry_allowed(registry, holder, path, &why))
         reply_fail(req, ERR_FORBIDDEN, &why);
     else if (!registry_get(req, holder, path, reply_fail))
         artifacts_missing(req, path);
@@ -50,7 +60,7 @@ void layout_serve(struct http_request *req, const struct repo *repo, const char 
 {
     bool by_stored_path =
         req->method & (HTTP_M_GET | HTTP_M_HEAD) && format_foreign(repo->format)->has_other_urls;
-    const struct repo *holder = by_stored_path ? holder_of(req, repo, path) : NULL;
+    const struct repo *holder = by_stored_path ? layout_holder(req, repo, path) : NULL;
 
     if (holder)
         stored_send(req, repo, holder, path);

@@ -4,7 +4,7 @@
 #ifndef PACKAGES_BODY_H
 #define PACKAGES_BODY_H
 
-#include "src/packages/publish/multipart.h"
+#include "pantera/packages/multipart.h"
 #include "pantera/packages/package.h"
 #include "src/packages/publish/json_file.h"
 

@@ -2,7 +2,7 @@
 /* Searches for the delimiter: CRLF, two dashes and the boundary. A CR
  * occurs only at its start, so after a mismatch the matched bytes cannot contain the start of
  * another match. */
-#include "src/packages/publish/multipart.h"
+#include "pantera/packages/multipart.h"
 
 #include <string.h>
 #include <strings.h>

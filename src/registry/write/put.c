@@ -14,6 +14,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/put_stage.h"
 #include "pantera/registry/reach.h"
 #include "src/registry/write/staging.h"
 
@@ -179,15 +180,13 @@ static enum err put_check(struct http_request *req, const struct repo *repo, str
     return put_conditions(req, r, why);
 }
 
-void registry_put_as(struct http_request *req, const struct repo *repo, const char *path,
-                     const char *content_type, unsigned digest_kinds, const struct registry_put_order *order,
-                     registry_put_cb *done)
+static struct receive *receive_new(struct http_request *req, const struct repo *repo, const char *path,
+                                   const char *content_type, const struct registry_put_order *order,
+                                   registry_put_cb *done)
 {
     struct arena *a = &req->arena;
     struct receive *r = arena_alloc(a, sizeof *r);
     const char *owner = order->owner ? order->owner : req->user;
-    struct why why = { "" };
-    enum err e;
 
     *r = (struct receive){
         .repo = repo_ref_of(repo),
@@ -204,6 +203,32 @@ void registry_put_as(struct http_request *req, const struct repo *repo, const ch
     if (order->session)
         json_in(a, order->session);
     /* With `take`, the format finds the package in the bytes, and the publication checks it. */
+    return r;
+}
+
+void registry_put_stage(struct http_request *req, const struct repo *repo, const char *path, struct stage *s,
+                        const struct registry_put_order *order, registry_put_cb *done)
+{
+    struct receive *r = receive_new(req, repo, path, NULL, order, done);
+    struct why why = { "" };
+
+    if (order->take || reach_has(req->reach, path, NULL)) {
+        r->expected = order->expected;
+        on_received(req, s, OK, NULL, r);
+        return;
+    }
+    stage_drop(s);
+    done(req, reach_refusal(req->reach, req, path, &why), &why, NULL);
+}
+
+void registry_put_as(struct http_request *req, const struct repo *repo, const char *path,
+                     const char *content_type, unsigned digest_kinds, const struct registry_put_order *order,
+                     registry_put_cb *done)
+{
+    struct receive *r = receive_new(req, repo, path, content_type, order, done);
+    struct why why = { "" };
+    enum err e;
+
     if (!order->take && !reach_has(req->reach, path, NULL))
         done(req, reach_refusal(req->reach, req, path, &why), &why, NULL);
     else if ((e = put_check(req, repo, r, &order->expected, &why)))

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "pantera/base/limits.h"
-#include "src/packages/publish/multipart.h"
+#include "pantera/packages/multipart.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail

@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Describes a stored file as an asset of Nexus, and its version as a component. */
+#include <string.h>
+
+#include "api/dialects/nexus/nexus.h"
+#include "pantera/base/text.h"
+
+enum {
+    ID_BYTES = LIMIT_PATH_SEGMENT / 4 * 3, /* before base64 */
+    ID_DIGEST_BYTES = 12,
+};
+
+struct asset asset_of(const struct catalog_item *item)
+{
+    const struct foreign_format *foreign = format_foreign(item->shelf->format);
+    const struct artifact_row *row = item->row;
+    bool is_of_version = row->name && row->version && *row->version;
+    struct asset asset = { .item = item, .format = nexus_format(item->shelf->format) };
+    struct foreign_names *names = &asset.names;
+
+    *names = (struct foreign_names){
+        "", is_of_version ? row->name : "", is_of_version ? row->version : "", "", "", "", false
+    };
+    if (foreign->names)
+        foreign->names(item->scratch, item->path, names);
+    if (*names->name)
+        asset.component =
+            arena_printf(item->scratch, "%s\n%s\n%s", names->group, names->name, names->version);
+    return asset;
+}
+
+/* --- ids --- */
+
+static const char *id_digest(const struct asset *a, bool component)
+{
+    const char *text = component ? a->component : a->item->path;
+    unsigned char digest[32];
+    char hex[2 * ID_DIGEST_BYTES + 1];
+
+    sha256(text, strlen(text), digest);
+    hex_encode(digest, ID_DIGEST_BYTES, hex);
+    return arena_strdup(a->item->scratch, hex);
+}
+
+static const char *id_of(const struct asset *a, bool component)
+{
+    const char *path = a->item->path;
+    bool has_siblings = component && *a->names.version;
+    size_t start = has_siblings ? (size_t)(path_file_name(path) - path) : strlen(path);
+    const char *head =
+        arena_printf(a->item->scratch, "%s:%s:", a->item->shelf->name, id_digest(a, component));
+    size_t room = strlen(head) < ID_BYTES ? ID_BYTES - strlen(head) : 0;
+    const char *text =
+        arena_printf(a->item->scratch, "%s%.*s", head, (int)(start < room ? start : room), path);
+
+    return base64url_encode(a->item->scratch, text, strlen(text));
+}
+
+bool nexus_id_read(struct arena *a, const char *text, struct nexus_id *ret)
+{
+    size_t size;
+    char *rest = base64_decode(a, text, strlen(text), &size);
+
+    if (!rest || strlen(rest) != size)
+        return false;
+    ret->repo = strsep(&rest, ":");
+    ret->digest = strsep(&rest, ":");
+    ret->start = rest;
+    return rest && name_valid(ret->repo);
+}
+
+bool nexus_id_is_of(const struct nexus_id *id, const struct asset *a, bool component)
+{
+    return (!component || a->component) && strcmp(id->digest, id_digest(a, component)) == 0;
+}
+
+/* --- JSON --- */
+
+static const char *or_null(const char *text)
+{
+    return *text ? text : NULL;
+}
+
+const char *asset_url(const struct catalog *c, const struct asset *a)
+{
+    struct arena *scratch = a->item->scratch;
+
+    return arena_printf(scratch, "%s/repository/%s/%s", c->url,
+                        percent_encode(scratch, a->item->shelf->name, false),
+                        percent_encode(scratch, a->item->path, true));
+}
+
+/* The member that is named after the format. */
+static json_t *details_json(const struct asset *a)
+{
+    if (*a->names.base_version)
+        return json_pack("{s:s, s:s, s:s*, s:s, s:s}", "extension", a->names.extension, "groupId",
+                         a->names.group, "classifier", or_null(a->names.classifier), "artifactId",
+                         a->names.name, "version", a->names.version);
+    if (*a->names.version)
+        return json_pack("{s:s, s:s}", "name", a->item->row->name, "version", a->names.version);
+    return json_object();
+}
+
+json_t *asset_json(const struct catalog *c, const struct asset *a)
+{
+    struct arena *scratch = a->item->scratch;
+    const struct artifact_row *row = a->item->row;
+    const struct digest_values *d = &row->digests;
+    json_t *checksums =
+        json_pack("{s:s*, s:s*, s:s*, s:s*}", "sha1", digest_text(scratch, d, DIGEST_SHA1), "sha256",
+                  digest_text(scratch, d, DIGEST_SHA256), "sha512", digest_text(scratch, d, DIGEST_SHA512),
+                  "md5", digest_text(scratch, d, DIGEST_MD5));
+
+    return json_pack("{s:s, s:s+, s:s, s:s, s:s, s:o, s:s, s:s, s:n, s:s?, s:n, s:I, s:s, s:o}",
+                     "downloadUrl", asset_url(c, a), "path", "/", a->item->path, "id", id_of(a, false),
+                     "repository", a->item->shelf->name, "format", a->format, "checksum", checksums,
+                     "contentType", row->content_type ? row->content_type : "application/octet-stream",
+                     "lastModified", time_text(scratch, row->modified_ms, "+00:00"), "lastDownloaded",
+                     "uploader", row->owner, "uploaderIp", "fileSize", (json_int_t)row->size, "blobCreated",
+                     time_text(scratch, row->created_ms, "+00:00"), a->format, details_json(a));
+}
+
+json_t *component_json(const struct asset *first)
+{
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:[]}", "id", id_of(first, true), "repository",
+                     first->item->shelf->name, "format", first->format, "group", first->names.group, "name",
+                     first->names.name, "version", first->names.version, "assets");
+}

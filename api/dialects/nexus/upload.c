@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Uploads a component: gives each file of the form its path, and stores one after the other. */
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/dialects/nexus/form.h"
+#include "api/dialects/nexus/nexus.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/http/tether.h"
+#include "pantera/registry/put_stage.h"
+
+#define DESCRIPTOR_BYTES MIB(4)
+
+/* The text of the field "ASSET.PROPERTY", or "". */
+static const char *file_text(struct form *f, const struct form_file *file, const char *property)
+{
+    return json_get_text(f->texts, arena_printf(&f->req->arena, "%s.%s", file->field, property));
+}
+
+/* --- storing --- */
+
+static void store_next(struct form *f);
+
+static void on_stored(struct http_request *req, enum err e, const struct why *why,
+                      const struct registry_put_result *result)
+{
+    if (e)
+        reply_fail(req, e, why);
+    else
+        store_next(req->context);
+}
+
+static void store_next(struct form *f)
+{
+    struct form_file *file = f->files;
+    struct registry_put_order order;
+    struct why why;
+
+    while (file < f->files + f->file_count && !file->stage)
+        file++;
+    if (file == f->files + f->file_count) {
+        reply_changed(f->req, OK, NULL);
+        return;
+    }
+    const struct repo *repo = form_repo(f);
+    enum err e = repo ? upload_order(f->req, repo, file->path, &order, &why) : OK;
+    if (e)
+        reply_fail(f->req, e, &why);
+    if (e || !repo)
+        return;
+    struct stage *stage = file->stage;
+    file->stage = NULL;
+    f->req->context = f;
+    registry_put_stage(f->req, repo, file->path, stage, &order, on_stored);
+}
+
+/* All paths are checked before the first file is stored. False: the error has been sent. */
+static bool path_set(struct form *f, struct form_file *file, const char *path)
+{
+    if (!(file->path = artifacts_path(f->req, path, PATH_FILE)))
+        return false;
+    for (const struct form_file *other = f->files; other < file; other++)
+        if (strcmp(other->path, file->path) == 0) {
+            reply_fail_text(f->req, ERR_BAD_REQUEST, "two files of the form have the path '%.150s'", path);
+            return false;
+        }
+    return true;
+}
+
+/* --- formats whose files have a name and perhaps a folder --- */
+
+static void named_store(struct form *f)
+{
+    const char *folder = json_get_text(f->texts, "directory");
+    size_t length = strlen(folder += *folder == '/');
+
+    for (struct form_file *file = f->files; file < f->files + f->file_count; file++) {
+        const char *name = *file_text(f, file, "filename") ? file_text(f, file, "filename") : file->name;
+        const char *slash = length && folder[length - 1] != '/' ? "/" : "";
+        if (!*name) {
+            reply_fail_text(f->req, ERR_BAD_REQUEST, "the field '%.100s.filename' is required", file->field);
+            return;
+        }
+        if (!path_set(f, file, arena_printf(&f->req->arena, "%s%s%s", folder, slash, name)))
+            return;
+    }
+    store_next(f);
+}
+
+/* --- formats whose forms name coordinates --- */
+
+static struct form_file *descriptor_of(struct form *f, const struct foreign_form *kind)
+{
+    for (struct form_file *file = f->files; file < f->files + f->file_count; file++)
+        if (strcmp(file_text(f, file, "extension"), kind->descriptor) == 0 &&
+            !*file_text(f, file, "classifier"))
+            return file;
+    return NULL;
+}
+
+static void coordinates_store(struct form *f, const struct foreign_form *kind)
+{
+    struct arena *a = &f->req->arena;
+    const char *path;
+    struct why why;
+
+    for (struct form_file *file = f->files; file < f->files + f->file_count; file++) {
+        const char *extension = file_text(f, file, "extension");
+        enum err e =
+            *extension ? kind->place(a, f->texts, file_text(f, file, "classifier"), extension, &path, &why)
+                       : fail(&why, ERR_BAD_REQUEST, "the field '%.100s.extension' is required", file->field);
+        if (e)
+            reply_fail(f->req, e, &why);
+        if (e || !path_set(f, file, path))
+            return;
+    }
+    if (descriptor_of(f, kind) || strcmp(json_get_text(f->texts, kind->generate), "true") != 0 ||
+        kind->place(a, f->texts, "", kind->descriptor, &path, &why))
+        store_next(f);
+    else
+        form_add(f, path, kind->make(a, f->texts), store_next);
+}
+
+struct reading { /* of a descriptor; can outlive the request */
+    struct http_request *req;
+    struct form *form;
+    const struct foreign_form *kind;
+    struct stage *stage;
+    json_t *fields;
+};
+
+static enum err descriptor_read(int fd, struct why *why, void *arg)
+{
+    struct reading *r = arg;
+    struct buf text;
+
+    buf_init(&text, DESCRIPTOR_BYTES);
+    enum err e = look_read(fd, &text, why);
+    if (!e)
+        e = r->kind->read(text.data, text.length, r->fields, why);
+    buf_free(&text);
+    return e;
+}
+
+static void on_descriptor_read(enum err e, const struct why *why, void *arg)
+{
+    struct reading *r = arg;
+
+    if (!r->req) {
+        stage_drop(r->stage);
+    } else {
+        descriptor_of(r->form, r->kind)->stage = r->stage;
+        json_object_update_missing(r->form->texts, r->fields);
+        if (e)
+            reply_fail(r->req, e, why);
+        else
+            coordinates_store(r->form, r->kind);
+    }
+    json_decref(r->fields);
+    tether_free(r);
+}
+
+/* The coordinates that the form lacks come from its descriptor. */
+static void coordinates_begin(struct form *f, const struct foreign_form *kind)
+{
+    struct form_file *descriptor = descriptor_of(f, kind);
+
+    if (!descriptor) {
+        coordinates_store(f, kind);
+        return;
+    }
+    struct reading *r = tether_new(sizeof *r);
+    *r = (struct reading){ .form = f, .kind = kind, .stage = descriptor->stage, .fields = json_object() };
+    descriptor->stage = NULL;
+    tether_tie(r, f->req, &r->req);
+    stage_look(r->stage, (int64_t)DESCRIPTOR_BYTES, descriptor_read, on_descriptor_read, r);
+}
+
+/* --- the request --- */
+
+static void on_form(struct form *f)
+{
+    const struct repo *repo = form_repo(f);
+    const char *format = repo ? nexus_format(repo->format) : NULL;
+
+    if (!repo)
+        return;
+    if (!f->file_count)
+        reply_fail_text(f->req, ERR_BAD_REQUEST, "the form has no file: send it as %s.asset or %s.asset1",
+                        format, format);
+    else if (*json_get_text(f->texts, "tag"))
+        reply_fail_text(f->req, ERR_NOT_IMPLEMENTED, "components have no tags here: upload without %s.tag",
+                        format);
+    else if (format_foreign(repo->format)->form)
+        coordinates_begin(f, format_foreign(repo->format)->form);
+    else
+        named_store(f);
+}
+
+void nexus_components_post(struct http_request *req)
+{
+    const char *name = nexus_repository_name(req);
+    const struct repo *repo = name ? upload_repo(req, name) : NULL;
+
+    if (repo && !upload_is_possible(repo))
+        reply_fail_text(req, ERR_BAD_REQUEST, "%s repositories take uploads only from their own clients",
+                        repo->format);
+    else if (repo)
+        form_receive(req, repo, on_form);
+}
