@@ -24,7 +24,8 @@ if(NOT PANTERA_FUZZ)
     add_executable(${name} ${source})
     target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
     # config api formats registry auth sit above; a base test links base only, and so on.
-    if(area STREQUAL "base" OR area STREQUAL "http" OR area STREQUAL "client" OR area STREQUAL "config")
+    if(area STREQUAL "base" OR area STREQUAL "http" OR area STREQUAL "client" OR area STREQUAL "config"
+       OR area STREQUAL "sandbox")
       target_link_libraries(${name} PRIVATE ${area} PkgConfig::cmocka)
     elseif(area STREQUAL "storage" OR area STREQUAL "cluster" OR area STREQUAL "upstream")
       target_link_libraries(${name} PRIVATE ${area} PkgConfig::cmocka)

@@ -115,6 +115,11 @@ enum err budget_end(enum err e, const char *what, struct why *why)
     return budget.spent ? refuse(what, why) : e;
 }
 
+unsigned budget_time_ms(void)
+{
+    return budget.depth ? (unsigned)(budget.cpu_allowed_us / 1000) : 0;
+}
+
 void budget_take(size_t bytes)
 {
     budget.memory_used += (int64_t)bytes;

@@ -31,11 +31,18 @@ uint64_t clock_uptime_ms(void)
     return clock_mono_ms() - started_ms;
 }
 
+static int64_t wall_offset_ms;
+
 int64_t clock_wall_ms(void)
 {
     struct timespec t;
     clock_gettime(CLOCK_REALTIME, &t);
-    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
+    return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000 + wall_offset_ms;
+}
+
+void clock_wall_follow(int64_t wall_ms)
+{
+    wall_offset_ms += wall_ms - clock_wall_ms();
 }
 
 char *clock_rfc3339(int64_t wall_ms, char ret_text[32])

@@ -35,6 +35,10 @@ bool budget_spent(void);
 /* The same as an error: TOO_BIG. */
 MUST_USE enum err budget_check(const char *what, struct why *why);
 
+/* The processor time that the thread's budget allows so far; 0: there is no budget. Safe in a signal
+ * handler. */
+unsigned budget_time_ms(void);
+
 /* For allocators: `bytes` were allocated, or freed. */
 void budget_take(size_t bytes);
 void budget_return(size_t bytes);

@@ -15,6 +15,8 @@ uint64_t clock_mono_ms(void);
 uint64_t clock_mono_us(void);
 uint64_t clock_uptime_ms(void); /* since the process started */
 int64_t clock_wall_ms(void);    /* since 1970 UTC */
+/* For a process with one thread: from now on clock_wall_ms continues from the time of another process. */
+void clock_wall_follow(int64_t wall_ms);
 
 /* RFC 3339 UTC to the second ("2026-03-22T10:00:00Z"); needs 21 bytes. */
 char *clock_rfc3339(int64_t wall_ms, char ret_text[32]);

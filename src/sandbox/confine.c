@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Takes from a helper everything that computing does not need. That needs neither root nor namespaces, so it
+ * also works in a restricted pod and under a filter of systemd. */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <seccomp.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "pantera/base/spool.h"
+#include "src/sandbox/internal.h"
+
+#define MEMORY_USUAL MIB(1536)
+#define MEMORY_LARGE MIB(3072)
+enum { DESCRIPTORS_MOST = 4096, INSTRUCTIONS_MOST = 512 };
+
+static struct sock_filter instructions[INSTRUCTIONS_MOST];
+static struct sock_fprog filter = { .filter = instructions };
+
+/* libseccomp leaves out the calls that an architecture lacks. */
+static const int allowed[] = {
+    /* descriptors that the helper has, and files in memory for nested archives */
+    SCMP_SYS(recvmsg), SCMP_SYS(read), SCMP_SYS(pread64), SCMP_SYS(write), SCMP_SYS(writev),
+    SCMP_SYS(pwrite64), SCMP_SYS(lseek), SCMP_SYS(close), SCMP_SYS(fstat), SCMP_SYS(fstatfs),
+    SCMP_SYS(memfd_create),
+    /* memory; qsort asks sysinfo how much there is */
+    SCMP_SYS(brk), SCMP_SYS(munmap), SCMP_SYS(mremap), SCMP_SYS(madvise), SCMP_SYS(sysinfo),
+    /* clocks, locks, and seeds of hash tables */
+    SCMP_SYS(clock_gettime), SCMP_SYS(gettimeofday), SCMP_SYS(time), SCMP_SYS(futex), SCMP_SYS(sched_yield),
+    SCMP_SYS(getrandom), SCMP_SYS(getpid), SCMP_SYS(gettid),
+    /* the timer's signal, and the end */
+    SCMP_SYS(rt_sigreturn), SCMP_SYS(rt_sigprocmask), SCMP_SYS(restart_syscall), SCMP_SYS(exit),
+    SCMP_SYS(exit_group)
+};
+
+/* Honest code makes these calls and can do without them, so they fail and the helper continues. The log asks
+ * whether it writes to a terminal. abort() tries a signal, and then ends with a bad instruction. */
+static const int refused[] = { SCMP_SYS(ioctl), SCMP_SYS(tgkill), SCMP_SYS(rt_sigaction) };
+
+bool confine_is_possible(void)
+{
+    /* A kernel with filters tries to read this one. */
+    return prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, NULL, 0, 0) < 0 && errno == EFAULT;
+}
+
+static bool rules_add(scmp_filter_ctx rules)
+{
+    const struct scmp_arg_cmp no_code = SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0);
+    const struct scmp_arg_cmp of_descriptor = SCMP_A3(SCMP_CMP_EQ, AT_EMPTY_PATH); /* glibc's fstat */
+    bool good = !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1, no_code) &&
+                !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(mprotect), 1, no_code) &&
+                !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(newfstatat), 1, of_descriptor);
+
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        good = good && !seccomp_rule_add(rules, SCMP_ACT_ERRNO(EPERM), refused[i], 0);
+    for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++)
+        good = good && !seccomp_rule_add(rules, SCMP_ACT_ALLOW, allowed[i], 0);
+    return good;
+}
+
+/* Compiles the filter once, so that a new helper only has to load it. */
+bool confine_prepare(void)
+{
+    if (!confine_is_possible())
+        return true;
+    /* A sanitizer tries to open files while it reports, and the report is worth more than a quick end. */
+    scmp_filter_ctx rules = seccomp_init(SANITIZED ? SCMP_ACT_ERRNO(EPERM) : SCMP_ACT_KILL_PROCESS);
+    int fd = memfd_create("filter", MFD_CLOEXEC);
+    bool good = rules && fd >= 0 && rules_add(rules) && !seccomp_export_bpf(rules, fd);
+    ssize_t size = good ? pread(fd, instructions, sizeof instructions, 0) : -1;
+
+    seccomp_release(rules);
+    if (fd >= 0)
+        close(fd);
+    filter.len = (unsigned short)(size / (ssize_t)sizeof *instructions);
+    return size > 0 && filter.len < INSTRUCTIONS_MOST;
+}
+
+static bool limit(unsigned resource, rlim_t most)
+{
+    struct rlimit now;
+
+    if (getrlimit(resource, &now))
+        return false;
+    most = most < now.rlim_max ? most : now.rlim_max;
+    return setrlimit(resource, &(struct rlimit){ most, most }) == 0;
+}
+
+bool confine(bool large)
+{
+    /* Sanitizers reserve terabytes of addresses. pool.c gives them a limit of their own. */
+    return (SANITIZED || limit(RLIMIT_AS, large ? MEMORY_LARGE : MEMORY_USUAL)) && limit(RLIMIT_CORE, 0) &&
+           limit(RLIMIT_FSIZE, SPOOL_MOST) && limit(RLIMIT_NOFILE, DESCRIPTORS_MOST) &&
+           limit(RLIMIT_NPROC, 0) && !prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) &&
+           (!filter.len || !prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0));
+}

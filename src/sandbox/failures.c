@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reports helpers that have failed, and remembers their input for a minute. Clients repeat a failed request,
+ * and each repetition would otherwise cost a helper and its whole budget. */
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "src/sandbox/internal.h"
+
+enum { MEMORIES = 256, REMEMBER_MS = 60000, COUNTERS = 128, NAME_BYTES = 128 };
+
+static const struct {
+    const char *label, *text;
+} failures[FAILURES] = {
+    [FAILURE_CRASH] = { "crash", "its reader crashed" },
+    [FAILURE_TIME] = { "time", "it takes too much CPU time" },
+    [FAILURE_MEMORY] = { "memory", "it needs too much memory" },
+    [FAILURE_SYSTEM_CALL] = { "system_call", "its reader made a forbidden system call" },
+    [FAILURE_RESULT] = { "result", "its reader returned a path or value that is not allowed" },
+    [FAILURE_KILLED] = { "killed", "the system stopped its reader or lacks resources; try again" },
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static _Atomic uint64_t remember_until_ms; /* of the newest memory, so that usual jobs compute no key */
+static struct memory {
+    unsigned char key[32];
+    uint64_t until_ms;
+    enum failure failure;
+} memories[MEMORIES];
+static uint64_t totals[FAILURES];
+static struct counter { /* the first repositories that have failures */
+    char repo[NAME_BYTES];
+    uint64_t counts[FAILURES];
+} counters[COUNTERS];
+static unsigned counter_count;
+
+static struct memory *memory_of(const struct sandbox_job *job, const struct sandbox_order *o,
+                                unsigned char ret_key[32])
+{
+    const char *const names[] = { job->name, o->repo, o->file };
+    struct sha256_state state;
+
+    sha256_begin(&state);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        sha256_more(&state, names[i], strlen(names[i]) + 1);
+    sha256_more(&state, &o->input_bytes, sizeof o->input_bytes);
+    if (o->content_size)
+        sha256_more(&state, o->content, o->content_size);
+    sha256_end(&state, ret_key);
+    return &memories[ret_key[0] % MEMORIES];
+}
+
+/* The caller holds the lock. */
+static void count(const char *repo, enum failure failure)
+{
+    unsigned at = 0;
+
+    totals[failure]++;
+    while (at < counter_count && strncmp(counters[at].repo, repo, NAME_BYTES - 1) != 0)
+        at++;
+    if (at == COUNTERS)
+        return;
+    if (at == counter_count)
+        snprintf(counters[counter_count++].repo, NAME_BYTES, "%s", repo);
+    counters[at].counts[failure]++;
+}
+
+static enum err refuse(const struct sandbox_order *o, enum failure failure, struct why *why)
+{
+    bool costly = failure == FAILURE_TIME || failure == FAILURE_MEMORY;
+    enum err e = failure == FAILURE_KILLED ? ERR_UNAVAILABLE : o->blame;
+
+    return fail(why, e == ERR_BAD_REQUEST && costly ? ERR_TOO_BIG : e, "'%.150s' cannot be read: %s", o->file,
+                failures[failure].text);
+}
+
+enum err failure_report(const struct sandbox_job *job, const struct sandbox_order *o, enum failure failure,
+                        struct why *why)
+{
+    struct memory fresh = { .until_ms = clock_mono_ms() + REMEMBER_MS, .failure = failure };
+    struct memory *place = memory_of(job, o, fresh.key);
+
+    pthread_mutex_lock(&lock);
+    count(o->repo, failure);
+    if (failure != FAILURE_KILLED) {
+        *place = fresh;
+        remember_until_ms = fresh.until_ms;
+    }
+    pthread_mutex_unlock(&lock);
+    log_event(LOG_WARN, "sandbox", "a helper has failed", "job", "s", job->name, "reason", "s",
+              failures[failure].label, "repository", "s", o->repo, "file", "s", o->file, NULL);
+    return refuse(o, failure, why);
+}
+
+enum err failure_recall(const struct sandbox_job *job, const struct sandbox_order *o, struct why *why)
+{
+    uint64_t now_ms = clock_mono_ms();
+    unsigned char key[32];
+
+    if (now_ms >= remember_until_ms)
+        return OK;
+    const struct memory *place = memory_of(job, o, key);
+    pthread_mutex_lock(&lock);
+    struct memory known = *place;
+    bool repeated = now_ms < known.until_ms && memcmp(known.key, key, sizeof key) == 0;
+    if (repeated)
+        count(o->repo, known.failure);
+    pthread_mutex_unlock(&lock);
+    return repeated ? refuse(o, known.failure, why) : OK;
+}
+
+void failures_metrics(struct buf *b, bool names)
+{
+    (void)buf_puts(b,
+                   "# HELP pantera_sandbox_failures_total Jobs that were refused because a helper failed.\n"
+                   "# TYPE pantera_sandbox_failures_total counter\n");
+    pthread_mutex_lock(&lock);
+    for (unsigned f = 0; f < FAILURES; f++) {
+        uint64_t unnamed = totals[f];
+        for (unsigned i = 0; names && i < counter_count; i++) {
+            if (!counters[i].counts[f] || !*counters[i].repo)
+                continue;
+            unnamed -= counters[i].counts[f];
+            (void)buf_printf(b, "pantera_sandbox_failures_total{reason=\"%s\",repo=\"%s\"} %llu\n",
+                             failures[f].label, counters[i].repo, (unsigned long long)counters[i].counts[f]);
+        }
+        (void)buf_printf(b, "pantera_sandbox_failures_total{reason=\"%s\"} %llu\n", failures[f].label,
+                         (unsigned long long)unnamed);
+    }
+    pthread_mutex_unlock(&lock);
+}

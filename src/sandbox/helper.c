@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The life of a helper: it confines itself, and then runs one job after the other. Its standard input is the
+ * socket to the server. */
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "src/sandbox/internal.h"
+
+enum { TICK_MS = 50, LEAST_MS = 1000 };
+
+static struct parcel parcel = { .socket = STDIN_FILENO };
+static volatile sig_atomic_t running, follows_budget, used_ms, allowed_ms;
+
+void job_head_parcel(struct parcel *p, struct job_head *h)
+{
+    parcel_address(p, &h->job);
+    PARCEL_NUMBER(p, h->wall_ms);
+    PARCEL_NUMBER(p, h->cpu_ms);
+    PARCEL_NUMBER(p, h->fault);
+}
+
+/* A parser should notice the end of its budget, and refuse the input with a precise message. This ends the
+ * ones that do not. The budget grows while a job unpacks files, so only the helper knows the limit. */
+static void on_tick(int number)
+{
+    if (!running)
+        return;
+    sig_atomic_t twice_ms = 2 * (sig_atomic_t)budget_time_ms();
+    if (follows_budget && twice_ms > allowed_ms)
+        allowed_ms = twice_ms;
+    used_ms += TICK_MS;
+    if (used_ms > allowed_ms)
+        _exit(EXIT_NO_TIME);
+}
+
+static bool ticks_start(void)
+{
+    const struct timeval tick = { .tv_usec = TICK_MS * 1000L };
+
+    return !sigaction(SIGPROF, &(struct sigaction){ .sa_handler = on_tick, .sa_flags = SA_RESTART }, NULL) &&
+           !setitimer(ITIMER_PROF, &(struct itimerval){ tick, tick }, NULL);
+}
+
+static void message_begin(enum helper_message message)
+{
+    PARCEL_NUMBER(&parcel, message);
+}
+
+struct parcel *sandbox_ask(void)
+{
+    message_begin(HELPER_ASKS);
+    return &parcel;
+}
+
+static enum err job_run(const struct job_head *head, void *call, struct why *why)
+{
+    clock_wall_follow(head->wall_ms);
+    used_ms = 0;
+    follows_budget = !head->cpu_ms;
+    allowed_ms = follows_budget ? LEAST_MS : (sig_atomic_t)head->cpu_ms;
+    running = true;
+    fault_commit(head->fault);
+    enum err e = head->job->run(call, why);
+    running = false;
+    return e;
+}
+
+/* False: the server has closed the socket. */
+static bool job_serve(struct arena *a)
+{
+    struct job_head head = { 0 };
+    struct why why = { "" };
+
+    parcel_begin(&parcel, a, SIZE_MAX, 0);
+    job_head_parcel(&parcel, &head);
+    if (parcel.state)
+        return false;
+    void *call = arena_alloc(a, head.job->call_size);
+    head.job->arguments(&parcel, call);
+    if (!parcel_turn(&parcel))
+        return false;
+    enum err e = job_run(&head, call, &why);
+    message_begin(HELPER_DONE);
+    PARCEL_NUMBER(&parcel, e);
+    parcel_chars(&parcel, why.text, sizeof why.text);
+    head.job->results(&parcel, call, e);
+    return parcel_turn(&parcel);
+}
+
+void helper_main(bool large)
+{
+    struct arena a;
+
+    if (!ticks_start() || !confine(large))
+        _exit(EXIT_NOT_CONFINED);
+    arena_init(&a);
+    while (job_serve(&a))
+        arena_reset(&a);
+    _exit(EXIT_SUCCESS);
+}
