@@ -19,6 +19,7 @@
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/backup.h"
 #include "pantera/registry/document.h"
+#include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 
 enum { WORKERS = 256, METHODS = 8, STATUSES = 600, ROUTES = 256 };
@@ -298,6 +299,7 @@ static void metrics_render(struct http_request *req, bool names)
     if (names)
         upstream_metrics(&b);
     registry_metrics(&b, names);
+    sandbox_metrics(&b, names);
     directory_metrics(&b);
     process_metrics(&b);
     one(&b, "pantera_uptime_seconds", "gauge", "Since the process started.", clock_uptime_ms() / 1000);

@@ -21,8 +21,8 @@
 #include "pantera/jobs.h"
 #include "pantera/packages/rebuild.h"
 #include "pantera/packages/suite.h"
-#include "pantera/parse/markdown.h"
 #include "pantera/registry.h"
+#include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 #include "pantera/worker.h"
 #include "src/cli/cli.h"
@@ -390,6 +390,7 @@ static void watch_signals(struct program *p)
 static void on_refresh(uv_timer_t *timer)
 {
     tls_refresh(false);
+    sandbox_tidy(false);
 }
 
 static void run_until_stopped(struct program *p)
@@ -430,6 +431,7 @@ static void stop(struct program *p)
         _exit(0);
     }
     work_pool_stop(); /* the workers clean up on their own threads */
+    sandbox_tidy(true);
     for (unsigned i = 0; i < p->worker_count; i++)
         loop_stop(&p->workers[i]->worker.loop);
     for (unsigned i = 0; i < p->worker_count; i++) {
@@ -508,6 +510,13 @@ static bool config_apply(const struct config *config)
     return true;
 }
 
+/* The layers below the formats reach them through these functions, in the server and in the sandbox. */
+static void formats_connect(void)
+{
+    meta_set_formats(format_rules);
+    suite_set_kinds(format_suite);
+}
+
 static int run_server(const char *config_file, bool recover, bool replace_keys)
 {
     static struct program p;
@@ -535,6 +544,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     log_init(p.config->log_level, p.config->cluster_listen ? p.config->node_id : 0);
     log_start();
     fault_init();
+    sandbox_enable();
     work_pool_start(0);
     loop_init(&p.loop, "main", -1);
     watch_signals(&p);
@@ -546,8 +556,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     if (!e && p.tls)
         e = tls_context_watch(p.tls, "http", NULL, &why);
     meta_set_hidden(roles_hidden);
-    meta_set_formats(format_rules);
-    suite_set_kinds(format_suite);
+    formats_connect();
     registry_set_rebuild(format_rebuild);
     if (!e)
         e = start_cluster(&p, &why);
@@ -602,8 +611,10 @@ int main(int argc, char **argv)
     bool recover = false, replace_keys = false, prints_key = false;
     if (strcmp(basename(argv[0]), "pantera") == 0)
         return cli_main(argc, argv, panterad_commit);
-    if (strcmp(argv[0], MARKDOWN_PROGRAM) == 0)
-        markdown_main();
+    if (strcmp(argv[0], SANDBOX_PROGRAM) == 0) {
+        formats_connect();
+        sandbox_main();
+    }
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--version") == 0)
             return printf("panterad %s (%s)\n", PANTERA_VERSION, panterad_commit), 0;

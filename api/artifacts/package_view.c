@@ -400,6 +400,7 @@ struct opening {
     struct http_request *req; /* NULL: the client has gone */
     struct work work;
     const char *format; /* static */
+    struct repo_ref repo;
     json_t *body, *contents;
     bool brief;
     int fd;
@@ -410,7 +411,7 @@ static void open_run(struct work *work)
 {
     struct opening *o = container_of(work, struct opening, work);
 
-    o->contents = format_contents(o->format, o->path, o->fd);
+    o->contents = format_contents(o->format, o->repo.name, o->path, o->fd);
     close(o->fd);
 }
 
@@ -454,6 +455,7 @@ static void reply_with_contents(struct http_request *req, const struct repo *mem
         struct opening *o = tether_new(sizeof *o + strlen(path) + 1);
         memcpy(o->path, path, strlen(path) + 1);
         o->format = format_find(member->format)->name;
+        o->repo = repo_ref_of(member);
         o->body = body;
         o->brief = v->brief;
         tether_tie(o, req, &o->req);

@@ -192,7 +192,7 @@ const char *format_index(struct arena *a, const char *format, const char *repo, 
 bool format_has_contents(const char *format, const char *path); /* by the file's name */
 /* A new object {readme?, dependencies?: [{name, versions}]}; empty if the file cannot be read. Blocks, so
  * call it on a pool thread. */
-json_t *format_contents(const char *format, const char *path, int fd);
+json_t *format_contents(const char *format, const char *repo, const char *path, int fd);
 
 /* --- how security tools name packages (ecosystem.c). A subject is {format, package, versions}, as the
  *     operation block.add takes it. --- */

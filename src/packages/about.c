@@ -7,6 +7,7 @@
 #include "pantera/base/log.h"
 #include "pantera/http/tether.h"
 #include "pantera/packages/package.h"
+#include "pantera/sandbox.h"
 
 struct asking {
     struct http_request *req; /* NULL: the client is gone */
@@ -14,7 +15,7 @@ struct asking {
     struct work work;
     struct arena arena;
     const struct package_about_kind *kind;
-    const char *path;
+    const char *repo, *path;
     char *data;
     size_t size;
     struct package_about about;
@@ -55,14 +56,80 @@ static void asking_end(struct asking *k)
     tether_free(k);
 }
 
+/* --- in the sandbox --- */
+
+struct reading {
+    const struct package_about_kind *kind;
+    const char *data;
+    size_t size;
+    struct package_about about;
+};
+
+static void reading_arguments(struct parcel *p, void *call)
+{
+    struct reading *r = call;
+
+    if (parcel_arrives(p))
+        releases_init(&r->about.releases, parcel_arena(p));
+    parcel_address(p, &r->kind);
+    parcel_bytes(p, &r->data, &r->size);
+}
+
+static enum err reading_run(void *call, struct why *why)
+{
+    struct reading *r = call;
+
+    budget_begin(r->size);
+    return budget_end(r->kind->read(&r->about, r->data, r->size, why), "the stored index", why);
+}
+
+static void reading_results(struct parcel *p, void *call, enum err e)
+{
+    struct package_about *about = &((struct reading *)call)->about;
+    struct releases *all = &about->releases;
+
+    if (e)
+        return;
+    parcel_text_or_null(p, &about->summary);
+    parcel_text_or_null(p, &about->readme);
+    parcel_json(p, &about->tags);
+    parcel_list(p, &all->list, &all->count, sizeof *all->list);
+    for (unsigned i = 0; i < all->count; i++) {
+        parcel_text(p, &all->list[i].version);
+        parcel_text_or_null(p, &all->list[i].reason);
+        PARCEL_NUMBER(p, all->list[i].released_ms);
+        PARCEL_BELOW(p, all->list[i].state, RELEASE_STATES);
+    }
+}
+
+static const struct sandbox_job about_job = {
+    .name = "about",
+    .call_size = sizeof(struct reading),
+    .result_most = MIB(256),
+    .arguments = reading_arguments,
+    .run = reading_run,
+    .results = reading_results,
+};
+
 /* Pool thread. */
 static void about_run(struct work *work)
 {
     struct asking *k = container_of(work, struct asking, work);
+    struct reading r = { k->kind, k->data, k->size, k->about };
+    const struct sandbox_order order = { .repo = k->repo,
+                                         .file = k->path,
+                                         .arena = &k->arena,
+                                         .input_bytes = k->size,
+                                         .content = k->data,
+                                         .content_size = k->size,
+                                         .blame = ERR_INTERNAL };
 
-    budget_begin(k->size);
-    k->err = budget_end(k->kind->read(&k->about, k->data, k->size, &k->why), "the stored index", &k->why);
+    k->err = sandbox_run(&about_job, &r, &order, &k->why);
+    if (!k->err)
+        k->about = r.about;
 }
+
+/* --- on the loop --- */
 
 static void on_read(struct work *work)
 {
@@ -99,6 +166,7 @@ void package_about(struct http_request *req, const struct repo *repo, const char
     k->worker = worker_of(req);
     k->kind = kind ? kind : &by_default;
     k->path = k->kind->path(&k->arena, package);
+    k->repo = arena_strdup(&k->arena, repo->name);
     k->done = done;
     k->arg = arg;
     tether_tie(k, req, &k->req);

@@ -26,6 +26,7 @@
 
 #include "pantera/registry/document.h"
 #include "pantera/registry/stage.h"
+#include "pantera/sandbox/parcel.h"
 
 /* --- releases --- */
 
@@ -126,7 +127,7 @@ struct upload_file {
 /* One upload, as `inspect` sees it. */
 struct upload {
     struct arena arena;      /* for everything that inspect makes */
-    const json_t *config;    /* the repository's configuration: {"type", "storage", ...} */
+    const json_t *config;    /* the repository's configuration: {"type", ...} */
     const char *repo, *path; /* the request's path within the repository */
     const char *query;       /* the request's query string, or "" */
     const char *base;        /* the repository's URL as the publisher writes it; NULL: an import */
@@ -149,6 +150,8 @@ struct upload {
     bool already;         /* the repository has all of it, so nothing is stored */
     bool again;           /* one commit is not enough: package_document.change runs again afterwards */
 };
+/* u->format, which becomes a zeroed struct of that size if it is NULL. */
+void *upload_format(struct upload *u, size_t size);
 /* The text of a part, or NULL. */
 const char *upload_text(const struct upload *u, const char *name);
 /* Reads a part as a JSON object. BAD_REQUEST. The arena releases it. */
@@ -199,8 +202,13 @@ struct publish { /* static const: one for each kind of upload */
     /* Copies what the other functions need of the request into u->format, on the loop before the body
      * arrives. `req` NULL: an import. NULL: they need nothing else. */
     void (*begin)(struct upload *u, struct http_request *req, const struct repo *repo);
-    /* Checks the upload and describes it in `u`. `fd` reads the file; -1: there is none. */
+    /* Checks the upload and describes it in `u`. `fd` reads the file; -1: there is none. It works on a copy
+     * of `u` in another process, unless it has neither a file nor a part to read. */
     enum err (*inspect)(struct upload *u, int fd, struct why *why);
+    /* The members of u->format that `inspect` needs from `begin`, and those that later functions need from
+     * a successful `inspect` (parcel.h); or NULL. Never let a permission come back from `inspect`. */
+    void (*to_inspect)(struct parcel *p, struct upload *u);
+    void (*from_inspect)(struct parcel *p, struct upload *u);
     /* Compares the upload with the rows of the repository, on the loop. Runs again if another change came
      * first. Can set u->already. NULL: there is nothing to compare besides the files. */
     enum err (*compare)(struct upload *u, struct worker *w, const struct repo *repo, struct why *why);
@@ -292,7 +300,7 @@ void package_search_upstream(struct http_request *req, const struct repo *repo,
 
 /* What the publisher says about a package. Everything belongs to the arena of `releases`. */
 struct package_about {
-    struct releases releases;     /* dates, states and reasons; formats may leave out entries and files */
+    struct releases releases;     /* only a list of versions, dates, states and reasons */
     const char *summary, *readme; /* or NULL; the readme is Markdown */
     json_t *tags;                 /* {"latest": "1.2.0"}, or NULL */
 };

@@ -7,16 +7,14 @@
  * Threads:  markdown_read blocks, so call it on a pool thread.
  * Errors:   TOO_BIG: the text exceeds a limit below. UNAVAILABLE: no process could be started.
  *
- * md4c needs quadratic time for some texts, and nothing can interrupt it. So markdown_read starts this
- * program again under the name MARKDOWN_PROGRAM, and main() must then call markdown_main. */
+ * md4c needs quadratic time for some texts, and nothing can interrupt it. So markdown_read runs it in the
+ * sandbox, with a limit of its own. */
 #ifndef PANTERA_MARKDOWN_H
 #define PANTERA_MARKDOWN_H
 
 #include <jansson.h>
 
 #include "pantera/base/err.h"
-
-#define MARKDOWN_PROGRAM "pantera-markdown"
 
 enum {
     MARKDOWN_TEXT_BYTES = 1 << 20,
@@ -26,10 +24,8 @@ enum {
     MARKDOWN_CPU_MS = 250,
 };
 
-/* Parses valid UTF-8 in a process of its own. Gives *ret_tree. */
+/* Parses valid UTF-8 in the sandbox. Gives *ret_tree. */
 MUST_USE enum err markdown_read(const char *text, size_t size, json_t **ret_tree, struct why *why);
-/* The main function of that process. */
-_Noreturn void markdown_main(void);
 /* Parses in this process, without a limit of time. NULL: the tree exceeds a limit. */
 json_t *markdown_parse(const char *text, size_t size);
 

@@ -6,8 +6,8 @@
  *            members, ownership of names and cooldown. The format tells where files are, how to
  *            merge several indexes, and what an index says about a file.
  * Not here:  uploads (stage.h, registry_put); the URL layout of a format.
- * Threads:   registry_* run on the worker's loop; `compose`, `undated` and `locate` on a pool
- *            thread, where they may only use their arguments.
+ * Threads:   registry_* run on the worker's loop; `compose`, `parts`, `undated` and `locate` in the
+ *            sandbox, where they have only their arguments.
  *
  *   local   document → `source` gives the index ────────────────────────┐
  *   proxy   document → upstream's index, cached, revalidated after TTL ─┼→ compose → answer
@@ -22,6 +22,7 @@
 
 #include "pantera/base/spool.h"
 #include "pantera/registry.h"
+#include "pantera/sandbox/parcel.h"
 
 /* Tells whether a hosted repository has a package. If so, groups do not ask upstream for the
  * package, where anyone could publish the same name. Runs on the loop and only reads rows
@@ -250,6 +251,9 @@ struct document_kind { /* static const; one for each kind of index */
     bool (*instead)(const struct document *d, struct arena *a, struct document *ret);
 };
 
+/* Every kind that `parts` or `locate` can name needs this line, or the server refuses their result. */
+#define DOCUMENT_NAMED(kind) PARCEL_CONSTANT(document_kind, &(kind))
+
 /* For upstreams that say in one document where the others are, such as NuGet's service index. */
 struct document_link {           /* static const */
     const struct document *root; /* the JSON object that says it; static const */
@@ -344,6 +348,9 @@ struct file_want {
     const struct document *index;
     enum err (*locate)(const struct document_source *index, const struct file_want *want, struct arena *a,
                        struct file_facts *ret, struct why *why); /* NOT_FOUND: it has no such file */
+    /* `locate` only looks up a key in a large table that `compose` has made, and checks its bounds. It runs
+     * in the server, because copying the table for each file would cost much more than the search. */
+    bool looks_up;
     bool index_optional; /* a missing index is not an error; the facts are then unknown */
     /* Instead of `index`, if the path does not tell which index names the file: writes the candidates of one
      * proxy to `ret`, at most `room`, the most likely first. The first that names the file counts. Runs on

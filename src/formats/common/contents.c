@@ -15,6 +15,7 @@
 #include "pantera/config/yaml.h"
 #include "pantera/format.h"
 #include "pantera/parse/toml.h"
+#include "pantera/sandbox.h"
 #include "src/formats/common/clients.h"
 
 enum { DEPENDENCIES_MOST = 1000 };
@@ -217,14 +218,72 @@ static json_t *contents_read(const char *format, const char *path, int fd)
     return result;
 }
 
-json_t *format_contents(const char *format, const char *path, int fd)
+/* --- in the sandbox --- */
+
+struct opening {
+    const char *format, *path;
+    int fd;
+    size_t size;
+    struct arena *arena;
+    json_t *contents; /* the arena's */
+};
+
+static void opening_arguments(struct parcel *p, void *call)
 {
+    struct opening *o = call;
+
+    o->arena = parcel_arena(p);
+    parcel_text(p, &o->format);
+    parcel_text(p, &o->path);
+    PARCEL_NUMBER(p, o->size);
+    parcel_file(p, &o->fd);
+}
+
+static enum err opening_run(void *call, struct why *why)
+{
+    struct opening *o = call;
+
+    budget_begin(o->size);
+    o->contents = json_in(o->arena, contents_read(o->format, o->path, o->fd));
+    return budget_end(OK, "the package", why);
+}
+
+static void opening_results(struct parcel *p, void *call, enum err e)
+{
+    static const char *const members[] = { "readme", "dependencies", "summary", "license", "links" };
+    struct opening *o = call;
+    size_t known = 0;
+
+    if (e)
+        return;
+    parcel_json(p, &o->contents);
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++)
+        known += json_object_get(o->contents, members[i]) != NULL;
+    parcel_require(p, json_is_object(o->contents) && json_object_size(o->contents) == known);
+}
+
+static const struct sandbox_job contents_job = {
+    .name = "contents",
+    .call_size = sizeof(struct opening),
+    .result_most = MIB(64),
+    .arguments = opening_arguments,
+    .run = opening_run,
+    .results = opening_results,
+};
+
+json_t *format_contents(const char *format, const char *repo, const char *path, int fd)
+{
+    struct arena a;
     struct stat st;
+    struct opening o = { format, path, fd, fstat(fd, &st) == 0 ? (size_t)st.st_size : 0, &a, NULL };
+    const struct sandbox_order order = {
+        .repo = repo, .file = path, .arena = &a, .input_bytes = o.size, .blame = ERR_BAD_REQUEST
+    };
 
-    budget_begin(fstat(fd, &st) == 0 ? (size_t)st.st_size : 0);
-    json_t *contents = contents_read(format, path, fd);
-
-    if (budget_end(OK, "the package", &(struct why){ "" }))
-        json_object_clear(contents); /* the page still shows what the index says */
+    arena_init(&a);
+    enum err e = sandbox_run(&contents_job, &o, &order, &(struct why){ "" });
+    json_t *contents =
+        e ? json_object() : json_incref(o.contents); /* the page still shows the index's facts */
+    arena_release(&a);
     return contents;
 }

@@ -72,6 +72,26 @@ static void file_begin(struct upload *u, struct http_request *req, const struct 
     u->format = f;
 }
 
+static void file_to_inspect(struct parcel *p, struct upload *u)
+{
+    if (parcel_arrives(p))
+        file_begin(u, NULL, NULL);
+    struct file *f = u->format;
+    parcel_bool(p, &f->stored);
+    parcel_plain(p, f->stored_sha256, sizeof f->stored_sha256);
+}
+
+static void file_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct file *f = u->format;
+
+    parcel_text_or_null(p, &f->info);
+    parcel_text_or_null(p, &f->loose);
+    parcel_json(p, &f->members);
+    for (enum archive k = 0; k < NO_ARCHIVE; k++)
+        parcel_bool(p, &f->needs[k]);
+}
+
 static void file_put(struct upload *u, enum file_rule rule)
 {
     const struct file *f = u->format;
@@ -348,7 +368,7 @@ static enum err repeat_verify(struct upload *u, const char *data, size_t size, s
 
 #define CONAN_FILE_OF(limit)                                                                                 \
     .body = PUBLISH_FILE, .file_limit = (limit), .digests = DIGEST_SHA1, .begin = file_begin,                \
-    .fail = reply_fail
+    .to_inspect = file_to_inspect, .from_inspect = file_from_inspect, .fail = reply_fail
 
 static const struct package_document infos_document = { "application/json", CONAN_PACKAGES_LIMIT, info_add };
 static const struct package_document manifest_document = { BYTES, MANIFEST_LIMIT, repeat_verify };

@@ -36,6 +36,25 @@ static void changes_begin(struct upload *u, struct http_request *req, const stru
         c->dsc = arena_strdup(&u->arena, req->context);
 }
 
+static void changes_to_inspect(struct parcel *p, struct upload *u)
+{
+    struct changes *c = upload_format(u, sizeof *c);
+
+    parcel_text_or_null(p, &c->dsc);
+}
+
+static void changes_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct changes *c = u->format;
+
+    parcel_list(p, &c->files, &c->count, sizeof *c->files);
+    parcel_require(p, c->count <= FILES_MOST);
+    for (unsigned i = 0; i < c->count; i++) {
+        parcel_text(p, &c->files[i].name);
+        parcel_text(p, &c->files[i].digest);
+    }
+}
+
 static bool has_digest(const char *text, const char *hex)
 {
     unsigned char digest[32];
@@ -103,6 +122,8 @@ const struct publish deb_changes = {
     .text_limit = MIB(4),
     .begin = changes_begin,
     .inspect = changes_inspect,
+    .to_inspect = changes_to_inspect,
+    .from_inspect = changes_from_inspect,
     .compare = changes_compare,
     .answer = accepted,
     .fail = reply_fail,

@@ -119,6 +119,46 @@ static enum err inspect(struct upload *u, int fd, struct why *why)
     return OK;
 }
 
+static void to_inspect(struct parcel *p, struct upload *u)
+{
+    struct push *push = upload_format(u, sizeof *push);
+
+    parcel_text(p, &push->reference);
+    parcel_text(p, &push->query);
+    parcel_bool(p, &push->may_overwrite);
+}
+
+static void digest_parcel(struct parcel *p, struct oci_digest *digest)
+{
+    const char *text = parcel_arrives(p) ? NULL : oci_digest_text(parcel_arena(p), digest);
+
+    parcel_text(p, &text);
+    parcel_require(p, !parcel_arrives(p) || oci_digest_parse(text, digest));
+}
+
+static void from_inspect(struct parcel *p, struct upload *u)
+{
+    struct push *push = u->format;
+    struct oci_manifest *m = &push->m;
+
+    parcel_require(p, u->release.version != NULL);
+    PARCEL_BELOW(p, push->tag_count, TAGS_LIMIT + 1);
+    for (unsigned i = 0; i < push->tag_count && i < TAGS_LIMIT; i++) {
+        parcel_text(p, &push->tags[i]);
+        parcel_require(p, oci_tag_valid(push->tags[i]));
+    }
+    parcel_bool(p, &m->has_subject);
+    if (m->has_subject)
+        digest_parcel(p, &m->subject);
+    parcel_json(p, &push->descriptor);
+    parcel_list(p, &m->references, &m->reference_count, sizeof *m->references);
+    for (unsigned i = 0; i < m->reference_count; i++) {
+        digest_parcel(p, &m->references[i].digest);
+        parcel_bool(p, &m->references[i].manifest);
+        parcel_bool(p, &m->references[i].either);
+    }
+}
+
 /* --- what the manifest refers to must exist, unless the repository allows sparse manifests --- */
 
 static bool is_there(struct upload *u, struct worker *w, const struct repo *repo,
@@ -190,6 +230,8 @@ const struct publish oci_manifest_publish = {
     .digests = DIGEST_SHA512,
     .begin = begin,
     .inspect = inspect,
+    .to_inspect = to_inspect,
+    .from_inspect = from_inspect,
     .compare = compare,
     .document = &referrers,
     .answer = answer,

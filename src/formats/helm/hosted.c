@@ -92,6 +92,19 @@ static enum err inspect(struct upload *u, int fd, struct why *why)
     return e || c->chart ? e : fail(why, ERR_BAD_REQUEST, "neither a chart nor a provenance came");
 }
 
+static void from_inspect(struct parcel *p, struct upload *u)
+{
+    struct contents *c = upload_format(u, sizeof *c);
+
+    parcel_json(p, &c->entry);
+    parcel_path(p, &c->chart);
+    parcel_text_or_null(p, &c->sha256);
+    parcel_require(p, c->entry
+                          ? u->digests && u->package && u->release.version && text_of(c->entry, "name") &&
+                                text_of(c->entry, "version") && text_of(c->entry, "digest")
+                          : !u->document);
+}
+
 /* Checks that the provenance is of the chart's bytes. An import can bring the provenance first. */
 static enum err prov_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
 {
@@ -150,6 +163,7 @@ const struct publish helm_chart = {
     .file_limit = (int64_t)CHART_BYTES,
     .text_limit = PROV_BYTES,
     .inspect = inspect,
+    .from_inspect = from_inspect,
     .compare = prov_compare,
     .document = &index_add,
     .answer = answer,
@@ -160,6 +174,7 @@ const struct publish helm_provenance = {
     .body = PUBLISH_TEXT,
     .text_limit = PROV_BYTES,
     .inspect = inspect,
+    .from_inspect = from_inspect,
     .compare = prov_compare,
     .answer = answer,
     .fail = reply_fail,

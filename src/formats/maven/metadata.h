@@ -13,6 +13,9 @@ struct maven_snapshot { /* the newest file with a classifier and extension */
 struct maven_plugin {
     const char *name, *prefix, *artifact_id;
 };
+struct parcel;
+void maven_plugin_parcel(struct parcel *p, struct maven_plugin *plugin);
+
 struct maven_metadata { /* strings live as long as the arena */
     struct arena *arena;
     const char *group_id, *artifact_id, *version;

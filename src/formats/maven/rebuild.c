@@ -63,6 +63,12 @@ static enum err jar_inspect(struct upload *u, int fd, struct why *why)
     return e == ERR_NOT_FOUND || e == ERR_BAD_REQUEST ? OK : e; /* most jars are not plugins */
 }
 
+static void jar_from_inspect(struct parcel *p, struct upload *u)
+{
+    if (u->document)
+        maven_plugin_parcel(p, upload_format(u, sizeof(struct maven_plugin)));
+}
+
 static enum err plugin_add(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
 {
     struct maven_metadata m;
@@ -81,7 +87,9 @@ static enum err plugin_add(struct upload *u, const char *data, size_t size, stru
 static void uploads(struct rebuild *r, struct rebuild_upload *upload)
 {
     static const struct package_document plugins = { "text/xml", MAVEN_METADATA_LIMIT, plugin_add };
-    static const struct publish jar = { .inspect = jar_inspect, .document = &plugins };
+    static const struct publish jar = { .inspect = jar_inspect,
+                                        .from_inspect = jar_from_inspect,
+                                        .document = &plugins };
     unsigned slashes = 0;
 
     for (const char *at = upload->path + strlen(r->plan.package); *at; at++)

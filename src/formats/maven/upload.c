@@ -24,9 +24,11 @@
 
 struct contents { /* of an upload */
     struct maven_path path;
-    char hex[129];    /* of a checksum, lower case */
-    const char *etag; /* of a file */
-    bool wrong;       /* a wrong checksum, which this repository accepts */
+    char hex[129];                /* of a checksum, lower case */
+    const char *etag;             /* of a file */
+    bool wrong;                   /* a wrong checksum, which this repository accepts */
+    struct maven_plugin *plugins; /* of metadata */
+    unsigned plugin_count;
 };
 
 static bool is_word(const json_t *config, const char *key, const char *word)
@@ -156,6 +158,15 @@ static enum err checksum_inspect(struct upload *u, int fd, struct why *why)
     return e;
 }
 
+static void checksum_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct contents *c = upload_format(u, sizeof *c);
+
+    if (parcel_arrives(p))
+        maven_path_parse(&u->arena, u->path, &c->path);
+    parcel_chars(p, c->hex, sizeof c->hex);
+}
+
 static enum err checksum_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
 {
     struct contents *c = u->format;
@@ -203,30 +214,50 @@ static enum err metadata_inspect(struct upload *u, int fd, struct why *why)
 {
     struct contents *c;
     enum err e = contents_of(u, &c, why);
+    const char *text = upload_text(u, "");
+    struct maven_metadata given;
 
-    if (!e && strstr(upload_text(u, ""), "plugins"))
-        u->document = maven_plugins_path(&u->arena, c->path.folder);
+    if (e || !strstr(text, "plugins"))
+        return e;
+    maven_metadata_init(&given, &u->arena);
+    e = maven_metadata_read(&given, text, strlen(text), why);
+    c->plugins = given.plugins;
+    c->plugin_count = given.plugin_count;
+    u->document = maven_plugins_path(&u->arena, c->path.folder);
     return e;
+}
+
+static void metadata_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct contents *c = upload_format(u, sizeof *c);
+
+    parcel_list(p, &c->plugins, &c->plugin_count, sizeof *c->plugins);
+    for (unsigned i = 0; i < c->plugin_count; i++)
+        maven_plugin_parcel(p, &c->plugins[i]);
+}
+
+void maven_plugin_parcel(struct parcel *p, struct maven_plugin *plugin)
+{
+    parcel_text_or_null(p, &plugin->name);
+    parcel_text(p, &plugin->prefix);
+    parcel_text(p, &plugin->artifact_id);
 }
 
 /* Merges the stored plugins with the client's. */
 static enum err plugins_change(struct upload *u, const char *data, size_t size, struct buf *ret,
                                struct why *why)
 {
-    const char *text = upload_text(u, "");
-    struct maven_metadata m, given;
+    const struct contents *given = u->format;
+    struct maven_metadata m;
     struct arena a;
 
     arena_init(&a);
     maven_metadata_init(&m, &a);
-    maven_metadata_init(&given, &a);
-    enum err e = maven_metadata_read(&given, text, strlen(text), why);
-    if (!e && data)
-        e = maven_metadata_read(&m, data, size, why);
+    enum err e = data ? maven_metadata_read(&m, data, size, why) : OK;
     if (!e) {
         m.version_count = 0;
-        for (unsigned i = 0; i < given.plugin_count; i++)
-            maven_metadata_add_plugin(&m, &given.plugins[i]);
+        for (unsigned i = 0; i < given->plugin_count; i++)
+            maven_metadata_add_plugin(&m, &given->plugins[i]);
         maven_metadata_finish(&m);
         maven_metadata_render(&m, ret);
         e = !m.plugin_count ? ERR_AGAIN : buf_err(ret);
@@ -251,12 +282,14 @@ const struct publish *maven_publish(const struct maven_path *p)
     static const struct publish checksum = { .body = PUBLISH_TEXT,
                                              .text_limit = CHECKSUM_BYTES,
                                              .inspect = checksum_inspect,
+                                             .from_inspect = checksum_from_inspect,
                                              .compare = checksum_compare,
                                              .answer = checksum_answer,
                                              .fail = reply_fail };
     static const struct publish metadata = { .body = PUBLISH_TEXT,
                                              .text_limit = MAVEN_METADATA_LIMIT,
                                              .inspect = metadata_inspect,
+                                             .from_inspect = metadata_from_inspect,
                                              .document = &plugins,
                                              .fail = reply_fail };
 

@@ -38,6 +38,15 @@ static enum err packument_change(struct upload *u, const char *data, size_t size
 
 const struct package_document npm_packument = { "application/json", NPM_DOCUMENT_LIMIT, packument_change };
 
+struct npm_edit *npm_body_parcel(struct parcel *p, struct upload *u)
+{
+    struct npm_edit *edit = upload_format(u, sizeof *edit);
+
+    parcel_json(p, &edit->body);
+    parcel_require(p, u->package && edit->body);
+    return edit;
+}
+
 /* Starts a change without a body. */
 static struct upload *change_new(struct http_request *req, const struct repo *repo, const char *package,
                                  npm_edit_fn *apply, registry_done_cb *done)
@@ -101,6 +110,14 @@ static enum err tags_inspect(struct upload *u, int fd, struct why *why)
                 path.word ? "expected a version, as JSON text" : "expected {tag: version}");
 }
 
+static void tags_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct npm_edit *edit = npm_body_parcel(p, u);
+
+    parcel_text_or_null(p, &edit->tag);
+    edit->apply = edit_tags;
+}
+
 static void tags_answer(struct http_request *req, const struct upload *u)
 {
     (void)u;
@@ -112,6 +129,7 @@ void npm_tags(struct http_request *req, const struct repo *repo, const struct np
     static const struct publish tags = { .body = PUBLISH_TEXT,
                                          .text_limit = KIB(64),
                                          .inspect = tags_inspect,
+                                         .from_inspect = tags_from_inspect,
                                          .document = &npm_packument,
                                          .answer = tags_answer,
                                          .fail = reply_fail };

@@ -62,11 +62,20 @@ static enum err document_inspect(struct upload *u, int fd, struct why *why)
     return OK;
 }
 
+static void document_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct npm_edit *edit = npm_body_parcel(p, u);
+
+    edit->apply = edit_move;
+    edit->create = true;
+}
+
 void npm_import(struct imported *m)
 {
     static const struct publish document = { .body = PUBLISH_TEXT,
                                              .text_limit = NPM_DOCUMENT_LIMIT,
                                              .inspect = document_inspect,
+                                             .from_inspect = document_from_inspect,
                                              .document = &npm_packument };
 
     package_import(m, is_document(m->path) ? &document : &npm_tarball);

@@ -28,6 +28,8 @@ struct npm_edit { /* upload.format: what `apply` needs */
     struct npm_release release;
 };
 extern const struct package_document npm_packument;
+/* For publish.from_inspect: carries the edit's `body`, and returns the edit. */
+struct npm_edit *npm_body_parcel(struct parcel *p, struct upload *u);
 
 void npm_tags(struct http_request *req, const struct repo *repo, const struct npm_path *path);
 void npm_unpublish(struct http_request *req, const struct repo *repo, const struct npm_path *path);

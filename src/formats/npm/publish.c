@@ -46,19 +46,27 @@ static enum err tarball_check(const json_t *manifest, const struct npm_release *
     return OK;
 }
 
-/* Describes the change after all checks. */
-static void release_put(struct upload *u, struct npm_release *r)
+/* Adds to the release what the server knows without reading the upload. */
+static void edit_complete(struct upload *u)
 {
     struct npm_edit *edit = u->format;
 
-    r->user = u->user;
-    r->now_ms = u->released_ms;
-    r->facts.digests = *u->digests;
-    r->moved = u->imported;
+    edit->release.package = u->package;
+    edit->release.version = u->release.version;
+    edit->release.user = u->user;
+    edit->release.now_ms = u->released_ms;
+    edit->release.facts.digests = *u->digests;
+    edit->release.moved = u->imported;
     edit->create = true;
     edit->apply = edit_publish;
-    edit->release = *r;
+}
+
+/* Describes the change after all checks. */
+static void release_put(struct upload *u, const struct npm_release *r)
+{
+    ((struct npm_edit *)u->format)->release = *r;
     u->release.version = r->version;
+    edit_complete(u);
     u->document = npm_document_path(&u->arena, u->package);
     upload_put(u, &(struct upload_file){ .path = npm_tarball_path(&u->arena, r->package, r->version),
                                          .content_type = "application/octet-stream",
@@ -246,6 +254,43 @@ static void begin(struct upload *u, struct http_request *req, const struct repo 
     u->format = edit;
 }
 
+static void to_inspect(struct parcel *p, struct upload *u)
+{
+    struct npm_edit *edit = upload_format(u, sizeof *edit);
+
+    parcel_text_or_null(p, &edit->tag);
+}
+
+static void release_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct npm_release *r = &((struct npm_edit *)u->format)->release;
+
+    parcel_json(p, &r->manifest);
+    parcel_json(p, &r->tags);
+    parcel_text_or_null(p, &r->readme);
+    PARCEL_NUMBER(p, r->facts.file_count);
+    PARCEL_NUMBER(p, r->facts.unpacked_bytes);
+    parcel_bool(p, &r->facts.shrinkwrap);
+    parcel_bool(p, &r->facts.gyp);
+    parcel_text_or_null(p, &r->facts.predicate);
+    parcel_require(p, u->package && u->release.version && json_is_object(r->manifest));
+    edit_complete(u);
+}
+
+static void document_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct npm_edit *edit = u->format;
+
+    if (u->digests) {
+        release_from_inspect(p, u);
+        return;
+    }
+    parcel_text_or_null(p, &edit->revision);
+    npm_body_parcel(p, u);
+    if (u->package)
+        npm_replace(u, edit->revision, edit->body);
+}
+
 static void answer(struct http_request *req, const struct upload *u)
 {
     npm_ok(req, u->file_name ? 201 : 200, u->package);
@@ -260,6 +305,8 @@ static const struct publish document = {
     .digests = KINDS,
     .begin = begin,
     .inspect = document_inspect,
+    .to_inspect = to_inspect,
+    .from_inspect = document_from_inspect,
     .document = &npm_packument,
     .answer = answer,
     .fail = reply_fail,
@@ -271,6 +318,8 @@ const struct publish npm_tarball = {
     .digests = KINDS,
     .begin = begin,
     .inspect = tarball_inspect,
+    .to_inspect = to_inspect,
+    .from_inspect = release_from_inspect,
     .document = &npm_packument,
     .answer = answer,
     .fail = reply_fail,

@@ -100,9 +100,6 @@ enum err pakx_inspect(struct upload *u, int fd, struct why *why)
     u->release.entry = json_text(&u->arena, registered ? json_deep_copy(registered) : json_object());
     upload_name(u, strrchr(pakx_file(&u->arena, u->package, u->release.version), '/') + 1,
                 "application/gzip");
-    char sum[65];
-    hex_encode(u->digests->sha256, 32, sum);
-    u->format = arena_strdup(&u->arena, sum);
     return OK;
 }
 

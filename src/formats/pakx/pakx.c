@@ -205,6 +205,14 @@ static void publish_begin(struct upload *u, struct http_request *req, const stru
     u->format = r && r->known ? json_in(&u->arena, json_deep_copy(r->known)) : NULL;
 }
 
+static void registration_to_inspect(struct parcel *p, struct upload *u)
+{
+    json_t *registration = u->format;
+
+    parcel_json(p, &registration);
+    u->format = registration;
+}
+
 static void published(struct http_request *req, const struct upload *u)
 {
     struct registry *registry = worker_of(req)->registry;
@@ -212,15 +220,17 @@ static void published(struct http_request *req, const struct upload *u)
     const struct repo *addressed = req->base ? registry_repo(registry, path_file_name(req->base)) : NULL;
     const struct repo *repo = addressed ? addressed : registry_repo(registry, u->repo);
     const char *path = pakx_file(&req->arena, u->package, u->release.version);
+    char sum[65];
 
     if (!repo) {
         reply_fail(req, ERR_NOT_FOUND, NULL);
         return;
     }
+    hex_encode(u->digests->sha256, 32, sum);
     reply_done(req, 201,
                json_pack("{s:s++, s:s, s:s, s:I, s:s, s:s}", "id", u->package, "@", u->release.version,
-                         "version", u->release.version, "sha256", u->format, "sizeBytes",
-                         (json_int_t)u->file_size, "tarballKey", path, "tarballUrl",
+                         "version", u->release.version, "sha256", sum, "sizeBytes", (json_int_t)u->file_size,
+                         "tarballKey", path, "tarballUrl",
                          registry_signed_url(req, repo, HTTP_M_GET | HTTP_M_HEAD, path, URL_SECONDS)));
 }
 
@@ -229,6 +239,7 @@ const struct publish pakx_publish = {
     .file_limit = BUNDLE_BYTES,
     .begin = publish_begin,
     .inspect = pakx_inspect,
+    .to_inspect = registration_to_inspect,
     .answer = published,
     .fail = reply_fail,
 };
@@ -470,6 +481,7 @@ static void version_get(struct http_request *req, const struct repo *repo, const
 static const struct document_kind version_kind = { .name = "pakx-version",
                                                    .limit = KIB(64),
                                                    .compose = document_pass };
+DOCUMENT_NAMED(version_kind);
 
 static enum err bundle_locate(const struct document_source *index, const struct file_want *want,
                               struct arena *a, struct file_facts *ret, struct why *why)

@@ -23,7 +23,7 @@ const char *pakx_kind(const char *word);
 const char *pakx_package(struct arena *a, const char *owner, const char *name); /* "alice/pdf" */
 const char *pakx_file(struct arena *a, const char *package, const char *version);
 
-/* u->format: the package's registration, or NULL; afterwards the bundle's SHA-256, for the answer. */
+/* u->format: the package's registration, or NULL. */
 enum err pakx_inspect(struct upload *u, int fd, struct why *why);
 enum err pakx_parse(const struct document_source *s, const struct document_request *q, struct releases *ret,
                     struct why *why);

@@ -19,7 +19,7 @@ const char *project_status(const json_t *project, const char **ret_reason);
 /* The changes of a document. Each one finds its struct in upload.format. */
 struct project_file { /* adds the uploaded file */
     struct upload_facts facts;
-    const json_t *fields; /* of its metadata */
+    json_t *fields; /* of its metadata */
     unsigned char blake2[32], metadata_sha256[32];
     bool has_metadata, provenance;
 };

@@ -144,6 +144,22 @@ static enum err upload_inspect(struct upload *u, int fd, struct why *why)
     return OK;
 }
 
+static void upload_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct project_file *f = upload_format(u, sizeof *f);
+
+    parcel_require(p, u->package != NULL);
+    parcel_text(p, &f->facts.name);
+    parcel_text(p, &f->facts.file_name);
+    parcel_text(p, &f->facts.version.text);
+    parcel_text_or_null(p, &f->facts.requires_python);
+    parcel_json(p, &f->fields);
+    parcel_plain(p, f->blake2, sizeof f->blake2);
+    parcel_plain(p, f->metadata_sha256, sizeof f->metadata_sha256);
+    parcel_bool(p, &f->has_metadata);
+    parcel_bool(p, &f->provenance);
+}
+
 static void answer(struct http_request *req, const struct upload *u)
 {
     (void)u;
@@ -157,6 +173,7 @@ const struct publish pypi_upload = {
     .text_limit = FORM_BYTES,
     .digests = DIGEST_MD5,
     .inspect = upload_inspect,
+    .from_inspect = upload_from_inspect,
     .document = &project_upload,
     .answer = answer,
     .fail = reply_fail,

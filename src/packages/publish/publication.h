@@ -67,6 +67,9 @@ struct publication *publication_new(struct worker *w, const struct repo *repo, c
 void publication_free(struct publication *p);
 stage_look_fn publication_inspect; /* `arg` is the publication */
 
+/* inspect.c: runs publish.inspect in the sandbox. On a pool thread. */
+enum err inspect_run(struct publication *p, int fd, struct why *why);
+
 /* store.c */
 void publication_choose_document(struct publication *p); /* the list of releases, unless it has another */
 void compare_enter(struct publication *p);

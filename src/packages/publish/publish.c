@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/state.h"
@@ -19,6 +18,13 @@
 #include "src/packages/publish/publication.h"
 
 /* --- what `inspect` calls --- */
+
+void *upload_format(struct upload *u, size_t size)
+{
+    if (!u->format)
+        u->format = arena_alloc(&u->arena, size);
+    return u->format;
+}
 
 const char *upload_text(const struct upload *u, const char *name)
 {
@@ -261,14 +267,7 @@ enum err publication_inspect(int fd, struct why *why, void *arg)
     if (!e && text && strlen(u->parts->data) != u->parts->size)
         e = fail(why, ERR_BAD_REQUEST, "the upload is not a text: it has NUL bytes");
     u->release.released_ms = u->released_ms;
-    if (e)
-        return e;
-    budget_begin(u->file_size > 0 ? (size_t)u->file_size : 0);
-    for (unsigned i = 0; i < u->part_count; i++)
-        budget_add_input(u->parts[i].size);
-    e = budget_end(p->kind->inspect(u, text ? -1 : fd, why), "the upload", why);
-    check(e || !u->release.entry || (u->package && u->release.version));
-    return e;
+    return e ? e : inspect_run(p, text ? -1 : fd, why);
 }
 
 static void on_inspected(enum err e, const struct why *why, void *arg)

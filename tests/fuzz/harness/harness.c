@@ -65,7 +65,7 @@ static void contents_show(struct http_request *req, const char *path)
     int fd = node_descriptor(node_body()->data, node_body()->size);
 
     check(format_has_contents(node.repo.format, path));
-    json_t *contents = json_in(&req->arena, format_contents(node.repo.format, path, fd));
+    json_t *contents = json_in(&req->arena, format_contents(node.repo.format, node.repo.name, path, fd));
     close(fd);
     check(json_text(&req->arena, json_incref(contents)) != NULL);
     page_reply(req, json_object_get(contents, "readme") ||

@@ -45,7 +45,7 @@ static void expect(const char *format, const char *path, const char *bytes, size
 
     assert_true(fwrite(bytes, 1, size, file) == size && fflush(file) == 0 &&
                 format_has_contents(format, path));
-    json_t *contents = format_contents(format, path, fileno(file));
+    json_t *contents = format_contents(format, "hosted", path, fileno(file));
     json_array_foreach (json_object_get(contents, "dependencies"), i, item)
         sprintf(found + strlen(found), "%s %s|", json_string_value(json_object_get(item, "name")),
                 json_string_value(json_object_get(item, "versions")));

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs markdown_parse in the sandbox, which ends it when its processor time is used up. */
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/parse/markdown.h"
+#include "pantera/sandbox.h"
+
+struct reading {
+    const char *text;
+    size_t size;
+    struct arena *arena;
+    json_t *tree; /* the arena's */
+};
+
+static void reading_arguments(struct parcel *p, void *call)
+{
+    struct reading *r = call;
+
+    r->arena = parcel_arena(p);
+    parcel_bytes(p, &r->text, &r->size);
+}
+
+static enum err reading_run(void *call, struct why *why)
+{
+    struct reading *r = call;
+
+    r->tree = json_in(r->arena, markdown_parse(r->text, r->size));
+    return r->tree ? OK : ERR_TOO_BIG;
+}
+
+static void reading_results(struct parcel *p, void *call, enum err e)
+{
+    struct reading *r = call;
+
+    parcel_json(p, &r->tree);
+    parcel_require(p, e || json_is_array(r->tree));
+}
+
+static const struct sandbox_job readme_job = {
+    .name = "readme",
+    .call_size = sizeof(struct reading),
+    .result_most = MIB(64),
+    .arguments = reading_arguments,
+    .run = reading_run,
+    .results = reading_results,
+};
+
+enum err markdown_read(const char *text, size_t size, json_t **ret_tree, struct why *why)
+{
+    struct arena a;
+    struct reading r = { .text = text, .size = size, .arena = &a };
+    const struct sandbox_order order = { .repo = "",
+                                         .file = "the readme",
+                                         .arena = &a,
+                                         .input_bytes = size,
+                                         .content = text,
+                                         .content_size = size,
+                                         .cpu_ms = MARKDOWN_CPU_MS,
+                                         .blame = ERR_BAD_REQUEST };
+
+    if (size > MARKDOWN_TEXT_BYTES)
+        return fail(why, ERR_TOO_BIG, "the text is longer than %d MiB", MARKDOWN_TEXT_BYTES >> 20);
+    arena_init(&a);
+    enum err e = sandbox_run(&readme_job, &r, &order, why);
+    if (!e)
+        *ret_tree = json_incref(r.tree);
+    arena_release(&a);
+    if (e != ERR_TOO_BIG)
+        return e;
+    return fail(why, ERR_TOO_BIG,
+                "the text is too complex: at most %d elements, %d levels, %d MiB of texts and addresses and "
+                "%d ms of processor time are allowed",
+                MARKDOWN_ELEMENTS, MARKDOWN_DEPTH, MARKDOWN_TREE_BYTES >> 20, MARKDOWN_CPU_MS);
+}
