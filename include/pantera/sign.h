@@ -33,8 +33,14 @@ enum err signer_detached(const struct signer *s, const void *data, size_t size, 
 /* Appends the public keys, armoured, the newest first. */
 void signer_public(const struct signer *s, struct buf *ret);
 
-/* The same for one repository, without its private keys. On the loop; check the lease afterwards.
- * NOT_FOUND: it has no key yet; signer_get makes one. */
+/* Lets a job in the sandbox use a signer (or NULL) while the keys stay in the server. signer_parcel gives the
+ * helper a signer that asks the server for each signature, and the job's `serve` calls signer_serve. */
+struct parcel;
+void signer_parcel(struct parcel *p, const struct signer **s);
+void signer_serve(struct parcel *p, const struct signer *s);
+
+/* The same as signer_public for one repository, without its private keys. On the loop; check the lease
+ * afterwards. NOT_FOUND: it has no key yet; signer_get makes one. */
 enum err signer_public_now(struct worker *w, int64_t repo_id, struct buf *ret);
 
 /* The id of the repository's newest key, which makes the plain signatures; "" if it has none yet. On the

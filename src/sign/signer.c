@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/sign/signer.c: signs with all keys of a repository. */
+#include "pantera/sandbox.h"
 #include "src/sign/signer.h"
 
 #include <openssl/pem.h>
@@ -16,7 +17,12 @@ struct signer {
     } keys[SIGNER_KEYS]; /* the newest first */
     unsigned count;
     struct buf certificates; /* packets */
+    bool remote;             /* in a helper of the sandbox: the keys are in the server */
 };
+
+/* What a remote signer asks the server for. */
+enum signing { SIGN_BINARY, SIGN_TEXT, SIGN_RAW_SHA256, SIGN_RAW_SHA512, SIGNINGS };
+static enum err remote_sign(enum signing how, const char *data, size_t size, int64_t now_s, struct buf *ret);
 
 struct signer *signer_new(void)
 {
@@ -60,6 +66,8 @@ static enum err sign_all(const struct signer *s, enum openpgp_signature type, co
 {
     enum err e = OK;
 
+    if (s->remote)
+        return remote_sign(type == SIGNATURE_TEXT ? SIGN_TEXT : SIGN_BINARY, data, size, now_s, ret);
     for (unsigned i = 0; i < s->count && !e; i++)
         e = openpgp_sign(s->keys[i].rsa, s->keys[i].issuer, type, data, size, now_s, ret);
     return e;
@@ -124,12 +132,14 @@ void signer_public(const struct signer *s, struct buf *ret)
 enum err signer_raw(const struct signer *s, enum digest_kind hash, const void *data, size_t size,
                     struct buf *ret)
 {
-    EVP_MD_CTX *c = EVP_MD_CTX_new();
     EVP_PKEY_CTX *key = NULL;
     unsigned char out[2048];
     size_t length = sizeof out;
 
     check(hash == DIGEST_SHA256 || hash == DIGEST_SHA512);
+    if (s->remote)
+        return remote_sign(hash == DIGEST_SHA256 ? SIGN_RAW_SHA256 : SIGN_RAW_SHA512, data, size, 0, ret);
+    EVP_MD_CTX *c = EVP_MD_CTX_new();
     bool good = c &&
                 EVP_DigestSignInit(c, &key, hash == DIGEST_SHA256 ? EVP_sha256() : EVP_sha512(), NULL,
                                    s->keys[0].rsa) == 1 &&
@@ -151,4 +161,73 @@ enum err signer_public_pem(const struct signer *s, struct buf *ret)
     }
     BIO_free(bio);
     return e;
+}
+
+/* --- for the sandbox --- */
+
+static void buf_dispose(void *b)
+{
+    buf_free(b);
+}
+
+void signer_parcel(struct parcel *p, const struct signer **signer)
+{
+    if (!parcel_struct(p, signer, sizeof **signer))
+        return;
+    struct signer *s = (struct signer *)(uintptr_t)*signer;
+    if (parcel_arrives(p)) {
+        s->remote = true;
+        buf_init(&s->certificates, CERTIFICATES_MOST);
+        arena_on_release(parcel_arena(p), buf_dispose, &s->certificates);
+    }
+    parcel_buf(p, &s->certificates);
+}
+
+struct question {
+    enum signing how;
+    const char *data;
+    size_t size;
+    int64_t now_s;
+};
+
+static void question_parcel(struct parcel *p, struct question *q)
+{
+    PARCEL_BELOW(p, q->how, SIGNINGS);
+    PARCEL_NUMBER(p, q->now_s);
+    parcel_bytes(p, &q->data, &q->size);
+    parcel_require(p, q->data != NULL);
+}
+
+static enum err remote_sign(enum signing how, const char *data, size_t size, int64_t now_s, struct buf *ret)
+{
+    struct parcel *p = sandbox_ask();
+    enum err e = OK;
+
+    question_parcel(p, &(struct question){ how, size ? data : "", size, now_s });
+    parcel_turn(p);
+    PARCEL_NUMBER(p, e);
+    parcel_buf(p, ret);
+    return parcel_turn(p) ? e : ERR_INTERNAL;
+}
+
+void signer_serve(struct parcel *p, const struct signer *s)
+{
+    struct question q = { 0 };
+    struct buf signature;
+    enum err e;
+
+    question_parcel(p, &q);
+    parcel_require(p, s != NULL);
+    if (!parcel_turn(p))
+        return;
+    buf_init(&signature, SIGNATURES_MOST);
+    if (q.how == SIGN_BINARY || q.how == SIGN_TEXT)
+        e = sign_all(s, q.how == SIGN_TEXT ? SIGNATURE_TEXT : SIGNATURE_BINARY, q.data, q.size, q.now_s,
+                     &signature);
+    else
+        e = signer_raw(s, q.how == SIGN_RAW_SHA256 ? DIGEST_SHA256 : DIGEST_SHA512, q.data, q.size,
+                       &signature);
+    PARCEL_NUMBER(p, e);
+    parcel_buf(p, &signature);
+    buf_free(&signature);
 }

@@ -168,7 +168,8 @@ def ours(node, kind, files):
         seconds.append(time.monotonic() - sent)
         if not kind.has(index, number):
             raise SystemExit(f"scripts/bench: {file} is not in the index after its upload was answered")
-    return {"ms": round(1000 * statistics.median(seconds), 1), "mib": round(node.memory("VmHWM") / 2**20, 1)}
+    peak = node.memory("VmHWM") + node.sandbox_peak()
+    return {"ms": round(1000 * statistics.median(seconds), 1), "mib": round(peak / 2**20, 1)}
 
 
 # --- rivals ---

@@ -20,7 +20,7 @@ SHARE = 10 if QUICK else 1
 
 def cpu_seconds(node):
     with open(f"/proc/{node.process.pid}/stat", encoding="ascii") as f:
-        return sum(map(int, f.read().split()[13:15])) / os.sysconf("SC_CLK_TCK")
+        return sum(map(int, f.read().split()[13:15])) / os.sysconf("SC_CLK_TCK") + node.sandbox_seconds()
 
 
 def download(node, path, headers):
@@ -44,7 +44,7 @@ def measure(node, path, clients=1):
     in_threads(clients, lambda _: download(node, path, {"Authorization": admin.authorization}))
     return {
         "cpu_s": round(cpu_seconds(node) - before, 2),
-        "peak_mib": node.memory("VmHWM") >> 20,
+        "peak_mib": (node.memory("VmHWM") + node.sandbox_peak()) >> 20,
         "composed": int(figure_of(admin, "pantera_documents_made_total") - made),
     }
 

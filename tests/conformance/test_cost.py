@@ -3,7 +3,8 @@
 memory in proportion to its size, and beyond a limit only that request fails (docs/guide/limits.md).
 
 Every test has a new node, because the peak memory of a process never falls. The node may grow by 1 GiB, and
-ends if it needs more. Times are processor times of the node, so a busy machine changes them little."""
+ends if it needs more. Times are processor times of the node and its sandbox, so a busy machine changes them
+little."""
 import functools
 import re
 import resource
@@ -19,6 +20,7 @@ from upstream import Upstream
 
 FORMATS = re.findall(r"^FORMAT\((\w+)\)", Path(ROOT, "src/formats/formats.def").read_text("utf-8"), re.M)
 USUAL = 1000  # dependencies, files or versions
+HELPER_MIB = 6  # of a helper that has done nothing
 every_format = pytest.mark.parametrize("name", FORMATS)
 
 
@@ -32,7 +34,7 @@ def overhead():
 class Cost(NamedTuple):
     response: Response
     seconds: float
-    mebibytes: float  # by which the peak memory has grown since the meter began
+    mebibytes: float  # by which the peak memory of the server or a helper has grown since the meter began
 
 
 class Meter:
@@ -57,14 +59,16 @@ class Meter:
         return int(re.search(rf"{key}:\s*(\d+)", lines)[1]) / 1024
 
     def seconds(self):
-        return time.clock_gettime(~self.pid << 3 | 2)  # the id that clock_getcpuclockid(3) gives
+        server = time.clock_gettime(~self.pid << 3 | 2)  # the id that clock_getcpuclockid(3) gives
+        return server + self.node.sandbox_seconds()
 
     def measure(self, send):
         before = self.seconds()
         response = send()
         seconds = self.seconds() - before
         assert self.admin.repo("GET", "/.ready").status == 200
-        return Cost(response, seconds / self.factor, (self.status("VmHWM") - self.before) / self.factor)
+        grown = max(self.status("VmHWM") - self.before, self.node.sandbox_peak() / MIB - HELPER_MIB)
+        return Cost(response, seconds / self.factor, grown / self.factor)
 
     def send(self, *request):
         return self.measure(lambda: self.admin.repo(*request))

@@ -91,6 +91,25 @@ def wait_until(what, condition, seconds=30, pause=0.02):
     raise AssertionError(f"not within {seconds} s: {what} (last: {last!r})")
 
 
+def process_file(pid, name):
+    """A file of /proc/PID; "" if the process has ended."""
+    try:
+        with open(f"/proc/{pid}/{name}", encoding="utf-8", errors="replace") as f:
+            return f.read()
+    except (FileNotFoundError, ProcessLookupError):
+        return ""
+
+
+def process_stat(pid):
+    """The fields of /proc/PID/stat after the name, so the state has index 0. Zeros if it has ended."""
+    return process_file(pid, "stat").rpartition(")")[2].split() or ["0"] * 15
+
+
+def process_kib(pid, name, field):
+    found = re.search(rf"^{field}:\s+(\d+) kB", process_file(pid, name), re.M)
+    return int(found[1]) if found else 0
+
+
 def figure_of(client, metric):
     """The sum of all series whose lines begin so."""
     text = client.request(client.node.metrics_port, "GET", "/metrics").body.decode()
@@ -344,6 +363,25 @@ class Node:
         """Of /proc/PID/status, in bytes. VmHWM is the peak; reset_peak starts it anew."""
         with open(f"/proc/{self.process.pid}/status", encoding="ascii") as f:
             return int(re.search(rf"^{field}:\s+(\d+) kB", f.read(), re.M).group(1)) << 10
+
+    def descendants(self):
+        """The process ids of the sandbox: the starter, then its helpers."""
+        parents = {}
+        for name in filter(str.isdigit, os.listdir("/proc")):
+            parents.setdefault(int(process_stat(name)[1]), []).append(int(name))
+        starters = parents.get(self.process.pid, [])
+        return starters + [pid for starter in starters for pid in parents.get(starter, [])]
+
+    def sandbox_seconds(self):
+        """The processor time of the sandbox's processes, also of those that have ended."""
+        ticks = sum(map(int, process_stat(self.process.pid)[13:15]))
+        ticks += sum(int(n) for pid in self.descendants() for n in process_stat(pid)[11:15])
+        return ticks / os.sysconf("SC_CLK_TCK")
+
+    def sandbox_peak(self):
+        """The most memory that one helper has used, in bytes."""
+        living = [process_kib(pid, "status", "VmHWM") << 10 for pid in self.descendants()[1:]]
+        return int(max([figure_of(Client(self), "pantera_sandbox_peak_bytes"), *living]))
 
     def reset_peak(self):
         with open(f"/proc/{self.process.pid}/clear_refs", "w", encoding="ascii") as f:

@@ -112,6 +112,7 @@ static void index_get(struct http_request *req, const struct repo *repo, const c
 static const struct document_kind config_kind = { .name = "cargo-config",
                                                   .limit = KIB(64),
                                                   .compose = document_pass };
+DOCUMENT_NAMED(config_kind);
 
 /* Fills in the markers of `dl`. */
 static const char *download_url(struct arena *a, const char *dl, const struct file_want *want,

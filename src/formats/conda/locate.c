@@ -19,6 +19,7 @@
 
 static const struct document_kind shards_table, packed_table, plain_table;
 static const struct document_kind shard_kind = { .name = "conda-shard", .limit = CONDA_LIST_MOST };
+DOCUMENT_NAMED(shard_kind);
 
 /* --- tables --- */
 
@@ -129,6 +130,7 @@ static const struct document_kind packed_table = { .name = "conda-packed-table",
                                                    .streamed = true,
                                                    .compose = table_compose,
                                                    .instead = next_form };
+DOCUMENT_NAMED(packed_table);
 static const struct document_kind plain_table = {
     .name = "conda-table", .limit = CONDA_REPODATA_MOST, .streamed = true, .compose = table_compose
 };

@@ -49,6 +49,7 @@ static struct document index_part(struct arena *a, const char *subdir, const cha
     static const struct document_kind kind = { .name = "conda-index",
                                                .limit = CONDA_LIST_MOST,
                                                .parts = suite_index_parts };
+    DOCUMENT_NAMED(kind);
 
     return (
         struct document){ .kind = &kind, .path = conda_suite.path(a, subdir, index, NULL), .optional = true };

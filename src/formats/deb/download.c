@@ -242,9 +242,11 @@ static unsigned indexes_list(struct registry *r, struct arena *a, const struct r
 
 void deb_download(struct http_request *req, const struct repo *repo, const char *path)
 {
-    struct file_want want = {
-        .path = path, .indexes = indexes_list, .locate = suite_locate, .named_by_index = true
-    };
+    struct file_want want = { .path = path,
+                              .indexes = indexes_list,
+                              .locate = suite_locate,
+                              .looks_up = true,
+                              .named_by_index = true };
 
     identity_guess(&req->arena, &want);
     registry_file(req, repo, &want, reply_fail);

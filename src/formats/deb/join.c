@@ -189,3 +189,4 @@ const struct suite_joint deb_joint = {
     .next = deb_stanza_next,
     .compare = deb_version_compare,
 };
+DOCUMENT_NAMED(deb_joint.blocks);

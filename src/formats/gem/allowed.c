@@ -45,6 +45,7 @@ unsigned gem_dated_parts(const struct document_source *s, const struct document 
                          struct document *ret, unsigned room)
 {
     static const struct document_kind kind = { .name = "gem-dates", .limit = GEM_INFO_MOST, .resumed = true };
+    DOCUMENT_NAMED(kind);
     json_t *names = recent_gems(s, a), *unused;
     unsigned count = 0;
     const char *name;

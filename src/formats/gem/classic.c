@@ -83,6 +83,7 @@ static unsigned specification_parts(const struct document_source *s, const struc
                                     struct arena *a, struct document *ret, unsigned room)
 {
     static const struct document_kind kind = { .name = "gem-specification", .limit = MIB(4) };
+    DOCUMENT_NAMED(kind);
     struct list list;
     unsigned count = 0;
     struct why why;
@@ -106,6 +107,7 @@ static unsigned main_list_parts(const struct document_source *s, const struct do
     static const struct document_kind early = { .name = "gem-classic-early",
                                                 .limit = GEM_LIST_MOST,
                                                 .parts = specification_parts };
+    DOCUMENT_NAMED(early);
     unsigned count = specification_parts(s, d, a, ret, room - 1);
 
     ret[count] = (struct document){ .kind = &early,

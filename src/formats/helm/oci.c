@@ -12,6 +12,7 @@
 #define LAYER "application/vnd.cncf.helm.chart."
 
 const struct document_kind helm_oci_kind = { .name = "helm-oci", .limit = MIB(4) };
+DOCUMENT_NAMED(helm_oci_kind);
 
 /* "host[:port]" of a URL, and its length. */
 static const char *authority_of(const char *url, size_t *ret_length)

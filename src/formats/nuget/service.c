@@ -78,6 +78,7 @@ const char *nuget_resource(const struct document_source *service, const char *co
 static const struct document_kind page_kind = { .name = "nuget-plain",
                                                 .limit = MIB(16),
                                                 .compose = document_pass };
+DOCUMENT_NAMED(page_kind);
 
 struct document nuget_page(struct arena *a, const struct document_source *index, const char *folder,
                            const char *url, const char *state)

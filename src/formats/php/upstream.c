@@ -27,6 +27,7 @@ enum { NESTED_MOST = 32 }; /* files that one included file may name */
 static const struct document_kind root_kind = { .name = "php-root",
                                                 .limit = PHP_ROOT_LIMIT,
                                                 .compose = document_pass };
+DOCUMENT_NAMED(root_kind);
 const struct document php_upstream_root = { .kind = &root_kind,
                                             .path = ".index/" PHP_ROOT,
                                             .url_path = PHP_ROOT };
@@ -93,9 +94,11 @@ static unsigned included_parts(const struct document_source *s, const struct doc
 static const struct document_kind included_kind = {
     .name = "php-included", .limit = MIB(64), .compose = document_pass, .parts = included_parts
 };
+DOCUMENT_NAMED(included_kind);
 static const struct document_kind last_kind = { .name = "php-part",
                                                 .limit = MIB(64),
                                                 .compose = document_pass };
+DOCUMENT_NAMED(last_kind);
 
 /* A digest in the path lets all packages share one cached copy, which never needs revalidation. */
 static void part_add(struct listing *l, const struct document_kind *kind, const char *url,

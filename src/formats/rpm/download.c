@@ -108,6 +108,7 @@ void rpm_download(struct http_request *req, const struct repo *repo, const char 
         want = (struct file_want){ .path = path,
                                    .indexes = indexes_list,
                                    .locate = suite_locate,
+                                   .looks_up = true,
                                    .named_by_index = true,
                                    .owns = rpm_owns };
         identity_guess(&req->arena, &want);

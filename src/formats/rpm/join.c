@@ -152,3 +152,4 @@ const struct suite_joint rpm_joint = {
     .next = rpm_entry_next,
     .merge = rpm_merge,
 };
+DOCUMENT_NAMED(rpm_joint.blocks);

@@ -52,6 +52,7 @@ static const struct document_link versions_link = { &discovery_document, version
 static const struct document_kind download = {
     .name = "terraform-download", .limit = MIB(1), .body_header = "x-terraform-get", .compose = document_pass
 };
+DOCUMENT_NAMED(download);
 
 /* NULL: the object has no valid list. Clients refuse the whole answer if one version has another type. */
 static json_t *protocols_of(const json_t *object)

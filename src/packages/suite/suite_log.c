@@ -155,6 +155,7 @@ unsigned suite_log_parts(const struct document_source *s, const struct document 
                          struct document *ret, unsigned room)
 {
     static const struct document_kind piece = { .name = "log-piece", .limit = TEXT_MOST };
+    DOCUMENT_NAMED(piece);
     json_t *state = s->proxied ? NULL : json_loadb(s->data, s->size, 0, NULL);
     const json_t *log = json_object_get(state, "log");
     unsigned count = 0;

@@ -56,6 +56,7 @@ unsigned suite_member_documents(const struct suite_joint *j, const struct docume
     static const struct document_kind kind = {
         .name = "suite-part", .limit = SUITE_PART_MOST, .streamed = true, .parts = suite_index_parts
     };
+    DOCUMENT_NAMED(kind);
     struct suite_parts *parts = arena_alloc(a, sizeof *parts);
     struct why why;
 

@@ -14,6 +14,7 @@ unsigned suite_index_parts(const struct document_source *s, const struct documen
                            struct document *ret, unsigned room)
 {
     static const struct document_kind piece = { .name = "index-shard", .limit = SHARD_MOST };
+    DOCUMENT_NAMED(piece);
     struct shards shards = { 0 };
     unsigned count = 0;
 

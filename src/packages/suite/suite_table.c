@@ -112,18 +112,27 @@ enum err suite_table_compose(const struct document_request *q, const struct docu
 
 /* --- searching it --- */
 
+/* The table comes from the sandbox and is read in the server, so every offset in it is checked. */
 static const char *record_find(const struct document_source *table, const char *path)
 {
     struct slot wanted = slot_of(path, 0);
-    const char *end = table->data + table->size - sizeof(uint32_t);
     uint32_t count, record;
 
-    memcpy(&count, end, sizeof count);
-    const struct slot *slot = bsearch(&wanted, end - count * sizeof wanted, count, sizeof wanted, by_key);
+    if (table->size < sizeof count)
+        return NULL;
+    size_t size = table->size - sizeof count;
+    memcpy(&count, table->data + size, sizeof count);
+    if (count > size / sizeof wanted)
+        return NULL;
+    size -= count * sizeof wanted;
+    const struct slot *slot = bsearch(&wanted, table->data + size, count, sizeof wanted, by_key);
     if (!slot)
         return NULL;
     memcpy(&record, slot->record, sizeof record);
-    return table->data + record;
+    size_t end = record;
+    for (unsigned i = 0; i < COLUMNS && end <= size; i++)
+        end += strnlen(table->data + end, size - end) + 1;
+    return end <= size ? table->data + record : NULL;
 }
 
 static void facts_read(const char *record, struct arena *a, struct file_facts *ret)

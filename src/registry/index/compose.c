@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -15,6 +14,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
+#include "src/registry/index/readers.h"
 #include "src/registry/index/result_file.h"
 
 enum { BUCKETS = 1024, ENTRIES = 8192, FILES = 128 };
@@ -339,8 +339,6 @@ static enum err name_result(struct composing *m)
 /* Ends the result of a `compose` that returned `e`. An error of the file explains any other error. */
 static enum err result_finish(struct composing *m, enum err e)
 {
-    if (!e)
-        spool_finish(&m->spool, &m->out);
     if (m->spool.err && m->spool.err != ERR_TOO_BIG)
         return fail(&m->why, m->spool.err, "the index cannot be written into the cache folder: %s",
                     m->spool.err == ERR_NO_SPACE ? "its volume is nearly full" : "an error of the disk");
@@ -355,12 +353,8 @@ static enum err compose_these(struct composing *m, const struct document_source 
     buf_free(&m->out);
     buf_init(&m->out, DOCUMENT_MOST);
     m->spool = (struct spool){ .fd = m->fd < 0 || ftruncate(m->fd, 0) ? -1 : m->fd };
-    m->answer = (struct document_answer){ 0 };
-    budget_begin(0);
-    for (unsigned i = 0; i < count; i++)
-        source_add_to_budget(&parts[i]);
-    enum err e = m->document.kind->compose(&m->request, parts, count, &m->out, &m->answer, &m->why);
-    e = result_finish(m, budget_end(e, "the index", &m->why));
+    enum err e = reader_compose(&m->request, parts, count, m->composed->key, &m->out, &m->answer, &m->why);
+    e = result_finish(m, e);
     for (unsigned i = 0; i < count; i++)
         e = source_blame(&parts[i], e);
     return e;

@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#include "pantera/base/budget.h"
 #include "pantera/base/limits.h"
+#include "src/registry/index/readers.h"
 
 enum { AT_ONCE = 6 };
 #define UPSTREAM_MOST MIB(512) /* of all parts that are in memory at the same time */
@@ -89,11 +89,8 @@ static void parts_next(struct parts *p)
 static void list_run(struct work *work)
 {
     struct parts *p = container_of(work, struct parts, work);
-    struct source *s = p->whole;
 
-    budget_begin(s->pub.size);
-    p->count = s->document->kind->parts(&s->pub, s->document, &s->arena, p->documents, DOCUMENT_PARTS);
-    p->err = source_blame(&s->pub, budget_end(OK, "the index", &p->why));
+    p->err = reader_parts(p->whole, p->documents, DOCUMENT_PARTS, &p->count, &p->why);
 }
 
 static void on_listed(struct work *work)

@@ -263,6 +263,76 @@ void policy_view_flush(struct worker *w, const struct policy_view *v)
     cluster_propose(w->cluster, p);
 }
 
+/* --- for the sandbox --- */
+
+static void decisions_parcel(struct parcel *p, struct policy_view *v)
+{
+    parcel_list(p, &v->rows, &v->count, sizeof *v->rows);
+    for (unsigned i = 0; i < v->count; i++) {
+        struct policy_row *row = &v->rows[i];
+        parcel_text(p, &row->version);
+        parcel_text_or_null(p, &row->reason);
+        parcel_bool(p, &row->allowed);
+        parcel_bool(p, &row->by_age);
+        PARCEL_NUMBER(p, row->released_ms);
+        PARCEL_NUMBER(p, row->until_ms);
+        PARCEL_NUMBER(p, row->seen_ms);
+    }
+    parcel_list(p, &v->blocks, &v->block_count, sizeof *v->blocks);
+    for (unsigned i = 0; i < v->block_count; i++) {
+        struct policy_block *block = &v->blocks[i];
+        parcel_text(p, &block->key);
+        parcel_text(p, &block->versions);
+        parcel_text(p, &block->reason);
+        PARCEL_NUMBER(p, block->created_ms);
+        PARCEL_NUMBER(p, block->until_ms);
+    }
+    parcel_list(p, &v->exemptions, &v->exemption_count, sizeof *v->exemptions);
+    for (unsigned i = 0; i < v->exemption_count; i++) {
+        struct policy_exemption *exemption = &v->exemptions[i];
+        parcel_text_or_null(p, &exemption->what.key);
+        parcel_text_or_null(p, &exemption->what.versions);
+        parcel_text_or_null(p, &exemption->what.range);
+        PARCEL_NUMBER(p, exemption->until_ms);
+    }
+}
+
+static void unseen_dispose(void *unseen)
+{
+    unseen_free(unseen);
+}
+
+void policy_view_parcel(struct parcel *p, const struct policy_view **view)
+{
+    if (!parcel_struct(p, view, sizeof **view))
+        return;
+    struct policy_view *v = (struct policy_view *)(uintptr_t)*view;
+    parcel_text(p, &v->package);
+    parcel_text(p, &v->type);
+    parcel_bool(p, &v->rule.enabled);
+    PARCEL_NUMBER(p, v->rule.age_ms);
+    PARCEL_NUMBER(p, v->rule.unknown);
+    PARCEL_NUMBER(p, v->rule.frozen_ms);
+    decisions_parcel(p, v);
+    if (parcel_arrives(p)) {
+        v->unseen = unseen_new();
+        arena_on_release(parcel_arena(p), unseen_dispose, v->unseen);
+    }
+}
+
+void policy_notes_parcel(struct parcel *p, const struct policy_view *v)
+{
+    unsigned count = parcel_arrives(p) ? 0 : v->unseen->count;
+
+    PARCEL_BELOW(p, count, UNSEEN_MOST + 1);
+    for (unsigned i = 0; i < count && i < UNSEEN_MOST; i++) {
+        const char *version = parcel_arrives(p) ? NULL : v->unseen->versions[i];
+        parcel_text(p, &version);
+        if (parcel_arrives(p) && *version)
+            policy_view_note(v, version);
+    }
+}
+
 struct policy_cache *policies_new(void)
 {
     struct policy_cache *c = calloc(1, sizeof *c);

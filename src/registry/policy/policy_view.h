@@ -52,6 +52,9 @@ int64_t policy_view_until(const struct policy_view *v, int64_t now_ms);
  * policy_view_flush stores the notes. */
 void policy_view_note(const struct policy_view *v, const char *version);
 void policy_view_flush(struct worker *w, const struct policy_view *v);
+/* For the sandbox: gives a helper a copy of the view, and brings the notes about that copy back. */
+void policy_view_parcel(struct parcel *p, const struct policy_view **v);
+void policy_notes_parcel(struct parcel *p, const struct policy_view *v);
 struct policy_cache *policies_new(void);
 void policies_free(struct policy_cache *c);
 

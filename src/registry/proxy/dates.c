@@ -11,11 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/index/readers.h"
 #include "src/registry/proxy/dates.h"
 
 enum { AT_ONCE = 6 };         /* parallel requests for one source */
@@ -147,15 +147,9 @@ static void want_run(struct work *work)
 
     s->pub.dates = d->list;
     s->pub.date_count = d->count;
-    budget_begin(0);
-    source_add_to_budget(&s->pub);
-    d->wanted = s->document->kind->undated(&s->pub, s->document, &s->arena, d->list + d->count,
-                                           DOCUMENT_DATES - d->count);
-    enum err e = budget_end(OK, "the index", &s->why);
-    if (e) {
-        s->err = source_blame(&s->pub, e);
-        d->wanted = 0;
-    }
+    enum err e = reader_undated(s, d->list + d->count, DOCUMENT_DATES - d->count, &d->wanted, &s->why);
+    if (e)
+        s->err = e;
     s->pub.dates = NULL;
     s->pub.date_count = 0;
 }

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "pantera/base/arena.h"
-#include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "src/registry/index/readers.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 
@@ -66,10 +66,9 @@ struct locating {
     struct candidates levels[LOCATE_DEPTH];
     struct index_trail trail; /* its count is the number of levels in use */
     struct source *source;
-    const char *remote;          /* source->remote */
-    bool concealed;              /* source->concealed */
-    struct document_source part; /* what `locate` reads */
-    bool stale;                  /* upstream does not answer and may have a newer index */
+    const char *remote; /* source->remote */
+    bool concealed;     /* source->concealed */
+    bool stale;         /* upstream does not answer and may have a newer index */
     struct file_facts facts;
     enum err err, failure; /* of this document; of the search, if no other document names the file */
     struct why why, failure_why;
@@ -100,10 +99,7 @@ static void locate_run(struct work *work)
 {
     struct locating *l = container_of(work, struct locating, work);
 
-    budget_begin(0);
-    source_add_to_budget(&l->part);
-    enum err e = l->want.locate(&l->part, &l->want, &l->arena, &l->facts, &l->why);
-    l->err = source_blame(&l->part, budget_end(e, "the index", &l->why));
+    l->err = reader_locate(l->source, &l->want, &l->arena, &l->facts, &l->why);
     if (l->err == ERR_NOT_FOUND && l->stale) /* a newer index may have the file */
         l->err = fail(&l->why, ERR_UPSTREAM,
                       "the index that is here knows no '%.150s', and upstream can't "
@@ -111,7 +107,7 @@ static void locate_run(struct work *work)
                       l->want.path);
     l->facts.remote = l->remote;
     if (!l->err && l->facts.url)
-        l->facts.url = url_resolve(&l->arena, l->part.url ? l->part.url : "", l->facts.url);
+        l->facts.url = url_resolve(&l->arena, l->source->pub.url ? l->source->pub.url : "", l->facts.url);
 }
 
 static void on_index_opened(struct source *s, void *arg);
@@ -162,7 +158,7 @@ static void on_located(struct work *work)
     if (l->err)
         locate_failed(l, l->err, &l->why);
     else if (l->facts.next && l->trail.count < LOCATE_DEPTH)
-        locate_among(l, l->facts.next, l->facts.next_count ? l->facts.next_count : 1);
+        locate_among(l, l->facts.next, l->facts.next_count);
     else
         locating_end(l, OK, &l->why);
 }
@@ -184,7 +180,6 @@ static void on_index_read(struct source *s, void *arg)
     if (s->err) {
         locate_none(l, s->err, &s->why);
     } else {
-        l->part = s->pub;
         l->stale = s->stale;
         work_submit(&l->work, &l->worker->loop, locate_run, on_located);
     }
