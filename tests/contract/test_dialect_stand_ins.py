@@ -21,7 +21,7 @@ NOTES = {
     "nexus": {
         f"GET {REST}/repositories": "`remoteUrl` is null without the permission to read configurations",
         f"POST {REST}/components": "the files are stored one after the other; snapshots are accepted",
-        f"GET {REST}/assets": "`lastDownloaded` and `uploaderIp` are null",
+        f"GET {REST}/assets": "`lastDownloaded`, `uploaderIp` and `blobStoreName` are null",
         f"GET {REST}/search": "an unknown parameter is 400; `q` is a part of the coordinates or the path",
     },
     "artifactory": {
@@ -129,7 +129,7 @@ def test_pages_and_ids(admin):
         assert [row["path"] for row in items(admin, path)] == [f"/{path}" for path in paths]
     assert [row["name"] for row in items(admin, "components?repository=many")] == [f"/{p}" for p in paths]
     last = items(admin, "assets?repository=many")[-1]
-    assert admin.get(f"{REST}/assets/{last['id']}").json() == last
+    assert admin.get(f"{REST}/assets/{last['id']}").json() == last and last["blobStoreName"] is None
     assert [status(admin, "DELETE", f"{REST}/assets/{last['id']}") for _ in range(2)] == [204, 404]
     for query, expected in ("", 422), ("repository=no", 404), ("repository=many&continuationToken=x", 400):
         admin.get(f"{REST}/assets?{query}", expected)

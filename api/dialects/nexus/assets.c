@@ -112,13 +112,14 @@ json_t *asset_json(const struct catalog *c, const struct asset *a)
                   digest_text(scratch, d, DIGEST_SHA256), "sha512", digest_text(scratch, d, DIGEST_SHA512),
                   "md5", digest_text(scratch, d, DIGEST_MD5));
 
-    return json_pack("{s:s, s:s+, s:s, s:s, s:s, s:o, s:s, s:s, s:n, s:s?, s:n, s:I, s:s, s:o}",
+    return json_pack("{s:s, s:s+, s:s, s:s, s:s, s:o, s:s, s:s, s:n, s:s?, s:n, s:n, s:I, s:s, s:o}",
                      "downloadUrl", asset_url(c, a), "path", "/", a->item->path, "id", id_of(a, false),
                      "repository", a->item->shelf->name, "format", a->format, "checksum", checksums,
                      "contentType", row->content_type ? row->content_type : "application/octet-stream",
                      "lastModified", time_text(scratch, row->modified_ms, "+00:00"), "lastDownloaded",
-                     "uploader", row->owner, "uploaderIp", "fileSize", (json_int_t)row->size, "blobCreated",
-                     time_text(scratch, row->created_ms, "+00:00"), a->format, details_json(a));
+                     "uploader", row->owner, "uploaderIp", "blobStoreName", "fileSize", (json_int_t)row->size,
+                     "blobCreated", time_text(scratch, row->created_ms, "+00:00"), a->format,
+                     details_json(a));
 }
 
 json_t *component_json(const struct asset *first)
