@@ -88,7 +88,7 @@ static void role_put_refuses_unknown_words(void **state)
     refuses("{\"docker_registry_permissions\":{\"r\":[\"push\"]}}", "push");
     refuses("{\"repo\":\"read\"}", "array");
     refuses("{\"repo\":[1]}", "strings");
-    refuses("{\"a/b\":[\"read\"]}", "a/b");
+    refuses("{\"a?b\":[\"read\"]}", "a?b");
     refuses("{\"all_permission\":[]}", "all_permission");
     json_t *out = NULL, *array = json_array();
     struct why why;
