@@ -21,7 +21,8 @@ from test_mfa import totp
 OK, FAILED, USAGE, SIGN_IN, NOT_FOUND, UNAVAILABLE = range(6)
 OTHER = "Another-Pass-2!"
 # Commands that other files drive.
-ELSEWHERE = {"setup": "test_setup.py", "explain": "test_setup.py",
+ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
+             "setup": "test_setup.py", "explain": "test_setup.py",
              "audit": "test_audit.py", "import": "test_import.py", "backup": "test_backup.py",
              "job": "test_backup.py", "check": "test_check.py", "block": "test_blocks.py",
              "read-only": "test_read_only.py", "retention": "test_retention.py",

@@ -11,6 +11,8 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
+#include "src/cli/migrate/images.h"
 
 enum { JOBS = 8, TICK_MS = 100 };
 
@@ -18,7 +20,7 @@ enum { JOBS = 8, TICK_MS = 100 };
 
 /* Without --repo-url and PANTERA_REPO_URL: port 8080 if the management API is on 8086, otherwise
  * the same URL. */
-static const char *repo_url_of(struct cli *cli)
+const char *import_repo_url(struct cli *cli)
 {
     const char *set = cli_option(cli, "repo-url"), *port;
     if (!set)
@@ -79,29 +81,70 @@ static bool jobs_of(struct cli *cli, struct import *im)
     return true;
 }
 
+static bool rate_of(struct cli *cli, struct import *im)
+{
+    const char *text = cli_option(cli, "rate");
+    if (!text || (typed_size(text, &im->rate) == TYPED_GOOD && im->rate >= 1000))
+        return true;
+    cli_say("--rate is the bytes to download in a second, at least 1kB, such as 20MB");
+    return false;
+}
+
 /* --- the source --- */
+
+void import_list_add(struct import_list *list, struct arena *a, struct import_item item, int64_t size)
+{
+    list->items = arena_grow(a, list->items, list->count, sizeof item);
+    item.path = strdup(item.path);
+    item.from = strdup(item.from);
+    check(item.path && item.from);
+    list->items[list->count++] = item;
+    list->source.files++;
+    list->source.bytes += size;
+}
+
+static bool list_next(struct import_source *source, struct import_item *ret)
+{
+    struct import_list *list = container_of(source, struct import_list, source);
+    if (list->at == list->count)
+        return false;
+    *ret = list->items[list->at++];
+    return true;
+}
+
+void import_list_run(struct import *im, struct import_list *list)
+{
+    list->source.next = list_next;
+    if (list->count)
+        import_run(im, &list->source);
+    for (; list->at < list->count; im->failed++) /* the run has stopped early */
+        import_item_free(&list->items[list->at++]);
+}
 
 static bool is_url(const char *word)
 {
     return strncmp(word, "http://", 7) == 0 || strncmp(word, "https://", 8) == 0;
 }
 
-/* Credentials for the source. Sends the session's token only if the source is the same server. */
-static const char *authorization_of(struct cli *cli, const struct import *im, const char *url)
+const char *import_source_authorization(struct cli *cli, const char *user)
 {
-    const char *user = cli_option(cli, "source-user"), *token = getenv("PANTERA_SOURCE_TOKEN");
-    const char *pass = getenv("PANTERA_SOURCE_PASS");
-    size_t n = strlen(im->repo_url);
+    const char *token = getenv("PANTERA_SOURCE_TOKEN"), *pass = getenv("PANTERA_SOURCE_PASS");
     if (user) {
         const char *both = arena_printf(&cli->arena, "%s:%s", user, pass ? pass : "");
         return arena_printf(&cli->arena, "Authorization: Basic %s",
                             base64_encode(&cli->arena, both, strlen(both)));
     }
-    if (token && *token)
-        return arena_printf(&cli->arena, "Authorization: Bearer %s", token);
-    if (strncmp(url, im->repo_url, n) == 0 && url[n] == '/')
+    return token && *token ? arena_printf(&cli->arena, "Authorization: Bearer %s", token) : NULL;
+}
+
+/* Credentials for the source. Sends the session's token only if the source is the same server. */
+static const char *authorization_of(struct cli *cli, const struct import *im, const char *url)
+{
+    const char *given = import_source_authorization(cli, cli_option(cli, "source-user"));
+    size_t n = strlen(im->repo_url);
+    if (!given && strncmp(url, im->repo_url, n) == 0 && url[n] == '/')
         return arena_printf(&cli->arena, "Authorization: Bearer %s", cli->token);
-    return NULL;
+    return given;
 }
 
 static struct import_source *source_of(struct cli *cli, struct import *im, const char *word)
@@ -118,8 +161,15 @@ static void on_tick(uv_timer_t *timer)
 {
     struct import *im = timer->data;
     uint64_t now = clock_mono_ms();
+    int64_t share = im->rate * TICK_MS / 1000;
+    im->allowance = im->allowance > 0 ? share : im->allowance + share;
     for (unsigned i = 0; i < im->job_count; i++) {
-        struct import_job *job = &im->jobs[i];
+        /* Each tick begins with another job, so that no download waits until it times out. */
+        struct import_job *job = &im->jobs[(i + now / TICK_MS) % im->job_count];
+        if (job->step == JOB_FETCH && job->paused && im->allowance > 0) {
+            job->paused = false;
+            client_resume(&job->request);
+        }
         if (job->step == JOB_WAIT && job->due_ms <= now && !im->sign_in && !im->stop)
             import_job_again(job);
     }
@@ -137,9 +187,9 @@ static unsigned count_of(const struct import *im, bool running)
 /* Gives every idle job an artifact. False: the source has no more. */
 static bool fill(struct import *im)
 {
-    struct import_item item;
     for (unsigned i = 0; i < im->job_count && !im->stop && !im->sign_in; i++)
         while (im->jobs[i].step == JOB_IDLE && !im->stop && !im->sign_in) {
+            struct import_item item = { .path = NULL };
             if (!im->source->next(im->source, &item))
                 return false;
             import_job_start(&im->jobs[i], &item);
@@ -188,10 +238,13 @@ static void on_closed(uv_handle_t *handle)
     *(volatile bool *)handle->data = true;
 }
 
-static void run_ticking(struct import *im)
+void import_run(struct import *im, struct import_source *source)
 {
     uv_timer_t timer;
     volatile bool closed = false;
+    im->source = source;
+    im->files_before = im->created + im->present + im->failed;
+    im->bytes_before = im->bytes;
     uv_timer_init(&im->cli->loop.uv, &timer);
     timer.data = im;
     uv_timer_start(&timer, on_tick, TICK_MS, TICK_MS);
@@ -199,30 +252,53 @@ static void run_ticking(struct import *im)
     timer.data = (void *)(uintptr_t)&closed;
     uv_close((uv_handle_t *)&timer, on_closed);
     loop_run_until(&im->cli->loop, &closed);
+    im->source = NULL;
 }
 
-int cli_import(struct cli *cli, int argc, char **argv)
+struct import *import_new(struct cli *cli)
 {
     struct import *im = calloc(1, sizeof *im);
     check(im != NULL);
     im->cli = cli;
-    im->repo_url = repo_url_of(cli);
+    im->folder = "";
+    im->repo_url = import_repo_url(cli);
     im->terminal = isatty(STDERR_FILENO) && !cli->json;
     im->began_ms = clock_mono_ms();
     for (unsigned i = 0; i < IMPORT_JOBS; i++)
         im->jobs[i].im = im;
-    int code = jobs_of(cli, im) && target_of(cli, argv[1], im) ? type_of(cli, im) : CLI_USAGE;
-    if (!code && !(im->source = source_of(cli, im, argv[0])))
+    if (!jobs_of(cli, im) || !rate_of(cli, im)) {
+        free(im);
+        return NULL;
+    }
+    work_pool_start(0);
+    return im;
+}
+
+void import_free(struct import *im)
+{
+    work_pool_stop();
+    free(im);
+}
+
+int cli_import(struct cli *cli, int argc, char **argv)
+{
+    struct import *im = import_new(cli);
+    struct import_source *source = NULL;
+    if (!im)
+        return CLI_USAGE;
+    int code = target_of(cli, argv[1], im) ? type_of(cli, im) : CLI_USAGE;
+    if (!code && !(source = source_of(cli, im, argv[0])))
         code = CLI_USAGE;
     if (!code) {
-        work_pool_start(0);
-        run_ticking(im);
+        if (strcmp(im->type, "docker") == 0 && !source->remote)
+            layouts_import(im, source);
+        else
+            import_run(im, source);
         import_summary(im);
-        code = im->stop ? im->stop : im->failed || im->source->failed ? CLI_FAILED : CLI_OK;
-        work_pool_stop();
+        code = im->stop ? im->stop : im->failed || source->failed ? CLI_FAILED : CLI_OK;
     }
-    if (im->source)
-        im->source->close(im->source);
-    free(im);
+    if (source)
+        source->close(source);
+    import_free(im);
     return code;
 }

@@ -12,6 +12,10 @@ struct import_item {
     char *path;         /* in the repository, below the target folder; malloc'ed */
     char *from;         /* path or URL of the source file; malloc'ed */
     int64_t created_ms; /* -1: not known */
+    /* Optional. The strings are borrowed until import_run returns. */
+    const char *owner;         /* the publisher */
+    const char *sha256, *sha1; /* in hex, as the source lists them; the download must match */
+    bool is_blob;              /* a layer of the image that `path` names, up to its last slash */
 };
 void import_item_free(struct import_item *item);
 
@@ -46,7 +50,7 @@ struct import_job {
     int fd;             /* the file, or the temporary file with the download; -1: not open */
     int64_t size, sent;
     unsigned char sha256[32];
-    bool hashed, has_etag, broken, asked_again;
+    bool hashed, has_etag, broken, asked_again, paused;
     unsigned char etag[32]; /* the SHA-256 in the source's ETag */
     unsigned tries;
     uint64_t due_ms; /* in JOB_WAIT: time of the next attempt */
@@ -66,9 +70,29 @@ struct import {
     bool sign_in;                            /* the token has expired: sign in again */
     int stop;                                /* not 0: start no more jobs, and exit with this code */
     int64_t created, present, failed, bytes; /* bytes: without failed files */
-    bool terminal;
+    int64_t rate, allowance;                 /* bytes per second (0: no limit); bytes left to download */
+    int64_t files_before, bytes_before;      /* of earlier sources, for the progress bar */
+    bool terminal, names_repo;               /* names_repo: the output has the repository before each path */
     uint64_t began_ms, drawn_ms;
 };
+
+/* --- the run: import.c --- */
+const char *import_repo_url(struct cli *cli); /* the repository port's address */
+/* The header with --source-user and PANTERA_SOURCE_PASS, or with PANTERA_SOURCE_TOKEN, or NULL. */
+const char *import_source_authorization(struct cli *cli, const char *user);
+/* Reads --jobs, --rate and --repo-url. NULL: an option is wrong; the error was printed. */
+struct import *import_new(struct cli *cli);
+void import_free(struct import *im);
+/* Uploads everything that `source` gives to im->repo. The counters add up over several runs. */
+void import_run(struct import *im, struct import_source *source);
+/* A source for an array of items. Takes their `path` and `from`, but not the array. */
+struct import_list {
+    struct import_source source;
+    struct import_item *items;
+    size_t count, at;
+};
+void import_list_add(struct import_list *list, struct arena *a, struct import_item item, int64_t size);
+void import_list_run(struct import *im, struct import_list *list);
 
 void import_job_start(struct import_job *job, struct import_item *item); /* takes the item's strings */
 void import_job_again(struct import_job *job);         /* the next attempt of a job in JOB_WAIT */
@@ -76,7 +100,8 @@ bool import_job_running(const struct import_job *job); /* a request or a hash is
 
 /* --- output: import_show.c --- */
 void import_show(struct import *im, enum import_outcome outcome, const char *path, const char *message);
-void import_draw(struct import *im, bool now); /* the progress bar, at most ten times a second */
+void import_draw(struct import *im, bool now);           /* the progress bar, at most ten times a second */
+const char *import_sized(struct arena *a, double bytes); /* "1.5 MiB" */
 void import_summary(struct import *im);
 
 #endif

@@ -3,6 +3,7 @@
  *
  *   a file:  HASH ─────────────────────────→ PUT → done       any → WAIT → (again) after a 503 or no answer
  *   a URL:   HEAD ─→ TARGET ─→ FETCH ──────→ PUT → done
+ *   a URL with a known digest: ─→ FETCH → PUT; the caller has compared it with the repository's files
  *
  *   HASH     hashes the file on the thread pool: the server checks the digest, and the key depends on it
  *   HEAD     asks the source for the file's ETag, which may be a SHA-256, as in Pantera
@@ -15,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -161,6 +163,9 @@ static void put_answered(struct import_job *job, int status, const json_t *answe
 {
     const char *word = json_string_value(json_object_get(answer, "status"));
     const char *message = json_string_value(json_object_get(answer, "message"));
+    if (!message) /* the registry protocol's form */
+        message = json_string_value(
+            json_object_get(json_array_get(json_object_get(answer, "errors"), 0), "message"));
     if (!message)
         message = arena_printf(&job->arena, "HTTP %d", status);
     if (status == 201 || (status == 200 && word && strcmp(word, "ALREADY_PRESENT") == 0))
@@ -195,16 +200,33 @@ static const char *key_of(struct import_job *job, const char *sha256_hex)
     unsigned char digest[32];
     char hex[65];
     const char *text = arena_printf(&job->arena, "%s\n%s\n%s", job->im->repo, job->path, sha256_hex);
+    /* A registry that is still in use may get the earlier content of a file again. */
+    if (job->item.sha256 || job->item.sha1)
+        text = arena_printf(&job->arena, "%s\n%lld", text, (long long)job->item.created_ms);
     sha256(text, strlen(text), digest);
     hex_encode(digest, 32, hex);
     return arena_printf(&job->arena, "pantera-import-%s", hex);
+}
+
+/* Layers go to the registry protocol's upload in one piece, which compares the digest too. */
+static const char *blob_url(struct import_job *job)
+{
+    const char *digest = path_file_name(job->path);
+    return arena_printf(&job->arena, "%s/v2/%s/%.*sblobs/uploads/?digest=%s", job->im->repo_url,
+                        job->im->repo, (int)(digest - job->path), job->path, digest);
+}
+
+static bool fits_header(const char *text)
+{
+    size_t n = text ? strlen(text) : 0;
+    return n && n <= 255 && !strpbrk(text, "\r\n");
 }
 
 static void job_put(struct import_job *job)
 {
     char hex[65];
     struct arena *a = &job->arena;
-    const char **headers = arena_alloc(a, 9 * sizeof *headers);
+    const char **headers = arena_alloc(a, 10 * sizeof *headers);
     unsigned n = 0;
     hex_encode(job->sha256, 32, hex);
     headers[n++] = bearer(job);
@@ -215,13 +237,18 @@ static void job_put(struct import_job *job)
     headers[n++] = arena_printf(a, "X-Pantera-Artifact-Size: %lld", (long long)job->size);
     if (job->item.created_ms >= 0)
         headers[n++] = arena_printf(a, "X-Pantera-Artifact-Created: %lld", (long long)job->item.created_ms);
+    if (fits_header(job->item.owner))
+        headers[n++] = arena_printf(a, "X-Pantera-Artifact-Owner: %s", job->item.owner);
     if (job->size >= (int64_t)EXPECT_FROM)
         headers[n++] = "Expect: 100-continue";
     headers[n] = NULL;
     job->step = JOB_PUT;
     job->sent = 0;
     job->request = (struct client_request){ .read_body = put_read, .body_length = job->size };
-    request_send(job, "PUT", target_url(job, "/.import"), headers, put_done);
+    if (job->item.is_blob)
+        request_send(job, "POST", blob_url(job), headers, put_done);
+    else
+        request_send(job, "PUT", target_url(job, "/.import"), headers, put_done);
 }
 
 /* --- HASH --- */
@@ -281,6 +308,10 @@ static bool fetch_data(struct client_request *r, const void *data, size_t size)
     struct import_job *job = container_of(r, struct import_job, request);
     if (r->status != 200 || job->broken)
         return true;
+    job->paused = job->im->rate && job->im->allowance <= 0;
+    if (job->paused)
+        return false;
+    job->im->allowance -= (int64_t)size;
     for (size_t at = 0; at < size;) {
         ssize_t n = write(job->fd, (const char *)data + at, size - at);
         if (n <= 0) {
@@ -301,12 +332,25 @@ static const char *source_said(struct import_job *job)
                   : arena_printf(&job->arena, "source: HTTP %d", r->status);
 }
 
+static bool digest_differs(const char *listed, const unsigned char *digest, size_t size)
+{
+    char hex[65];
+    hex_encode(digest, size, hex);
+    return listed && strcasecmp(listed, hex) != 0;
+}
+
 static void fetch_done(struct client_request *r)
 {
     struct import_job *job = container_of(r, struct import_job, request);
     struct digest_values v;
     if (!r->err && r->status == 200 && !job->broken) {
         digester_final(job->digester, &v);
+        if (digest_differs(job->item.sha256, v.sha256, 32) || digest_differs(job->item.sha1, v.sha1, 20)) {
+            job_end(
+                job, IMPORT_FAILED,
+                "source: the download does not have the listed digest; the file has changed or is damaged");
+            return;
+        }
         memcpy(job->sha256, v.sha256, 32);
         job->hashed = true;
         digester_free(job->digester);
@@ -342,8 +386,10 @@ static void job_fetch(struct import_job *job)
     }
     job->step = JOB_FETCH;
     job->size = 0;
-    job->digester = digester_new(DIGEST_SHA256);
-    job->request = (struct client_request){ .on_data = fetch_data };
+    job->digester = digester_new(DIGEST_SHA256 | DIGEST_SHA1);
+    /* Registries send downloads to their object store. libcurl keeps the credentials from other hosts. */
+    job->request = (struct client_request){ .on_data = fetch_data,
+                                            .follow_redirects = job->item.sha256 || job->item.sha1 };
     request_send(job, "GET", job->item.from, source_headers(job), fetch_done);
 }
 
@@ -405,6 +451,8 @@ static void job_attempt(struct import_job *job)
         job_put(job);
     } else if (!job->im->source->remote) {
         job_hash(job);
+    } else if (job->item.sha256 || job->item.sha1) {
+        job_fetch(job);
     } else {
         job->step = JOB_HEAD;
         job->request = (struct client_request){ .on_data = NULL };

@@ -10,7 +10,7 @@
 
 static const char *const words[] = { "created", "present", "failed" };
 
-static const char *sized(struct arena *a, double bytes)
+const char *import_sized(struct arena *a, double bytes)
 {
     static const char *const units[] = { "B", "KiB", "MiB", "GiB", "TiB" };
     unsigned u = 0;
@@ -22,14 +22,16 @@ static const char *sized(struct arena *a, double bytes)
 void import_show(struct import *im, enum import_outcome outcome, const char *path, const char *message)
 {
     char text[LIMIT_PATH + 1];
-    snprintf(text, sizeof text, "%s", path);
+    snprintf(text, sizeof text, "%s%s%s", im->names_repo ? im->repo : "", im->names_repo ? "/" : "", path);
     cli_tame(text);
     if (im->terminal && message)
         fputs("\r\033[K", stderr);
     if (message)
         cli_say(outcome == IMPORT_FAILED ? "%s: %s" : "%s: imported without %s", text, message);
-    if (outcome != IMPORT_FAILED && !im->terminal && !im->cli->json)
+    if (outcome != IMPORT_FAILED && !im->terminal && !im->cli->json) {
         printf("%s %s\n", words[outcome], text);
+        (void)fflush(stdout); /* the log of a killed run says how far it got */
+    }
     import_draw(im, message != NULL);
 }
 
@@ -39,15 +41,17 @@ void import_draw(struct import *im, bool now)
     char bar[WIDTH + 1];
     uint64_t at = clock_mono_ms();
     struct arena a;
-    if (!im->terminal || (!now && at < im->drawn_ms + 100))
+    if (!im->terminal || !im->source || (!now && at < im->drawn_ms + 100))
         return;
     im->drawn_ms = at;
     arena_init(&a);
-    int64_t bytes = im->bytes, done = im->created + im->present + im->failed;
+    int64_t bytes = im->bytes, done = im->created + im->present + im->failed - im->files_before;
     for (unsigned i = 0; i < im->job_count; i++)
         bytes += im->jobs[i].step == JOB_PUT ? im->jobs[i].sent : 0;
     int64_t all = im->source->bytes, files = im->source->files;
-    double part = all > 0 ? (double)bytes / (double)all : files > 0 ? (double)done / (double)files : 0;
+    double part = all > 0     ? (double)(bytes - im->bytes_before) / (double)all
+                  : files > 0 ? (double)done / (double)files
+                              : 0;
     int full = (int)(WIDTH * (part > 1 ? 1 : part));
     memset(bar, '.', WIDTH);
     memset(bar, '#', (size_t)full);
@@ -55,8 +59,8 @@ void import_draw(struct import *im, bool now)
     double seconds = (double)(at - im->began_ms + 1) / 1000;
     const char *of = files >= 0 ? arena_printf(&a, "/%lld", (long long)files) : "";
     fprintf(stderr, "\r\033[K%s%s%s %lld%s files, %s, %s/s", files >= 0 ? "[" : "", files >= 0 ? bar : "",
-            files >= 0 ? "]" : "", (long long)done, of, sized(&a, (double)bytes),
-            sized(&a, (double)bytes / seconds));
+            files >= 0 ? "]" : "", (long long)done, of, import_sized(&a, (double)bytes),
+            import_sized(&a, (double)bytes / seconds));
     fflush(stderr);
     arena_release(&a);
 }
@@ -74,7 +78,7 @@ void import_summary(struct import *im)
         json_decref(sum);
     } else {
         printf("%lld created, %lld present already, %lld failed; %s in %.1f s\n", (long long)im->created,
-               (long long)im->present, (long long)im->failed, sized(&im->cli->arena, (double)im->bytes),
-               seconds);
+               (long long)im->present, (long long)im->failed,
+               import_sized(&im->cli->arena, (double)im->bytes), seconds);
     }
 }

@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the repositories and the content of Artifactory. Its free editions refuse most of the configuration,
+ * so only the list of repositories and the files are required. */
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+#include "src/cli/migrate/images.h"
+
+/* --- repositories --- */
+
+static bool has_patterns(const json_t *old)
+{
+    const char *includes = json_get_text(old, "includesPattern");
+
+    return *json_get_text(old, "excludesPattern") ||
+           (*includes && strcmp(includes, "**/*") != 0 && strcmp(includes, "**") != 0);
+}
+
+/* Why a copy of the repository would serve more than the original does. NULL: it would not. */
+static const char *restriction_of(const json_t *old, enum entry_kind kind)
+{
+    if (!old && kind == ENTRY_GROUP)
+        return "this edition or user cannot read its members";
+    if (json_is_true(json_object_get(old, "blackedOut")))
+        return "it is blacked out, so Artifactory does not serve its files";
+    if (json_is_true(json_object_get(old, "offline")))
+        return "Artifactory may not ask its upstream, but a proxy here would";
+    if (kind != ENTRY_HOSTED && has_patterns(old))
+        return "without its include and exclude patterns it would serve more names; create it by hand, in a "
+               "group "
+               "with deny_upstream";
+    return NULL;
+}
+
+static void hosted_plan(struct migration *m, const char *from, const json_t *old, json_t *config)
+{
+    const json_t *entry = plan_entry(m, from);
+
+    json_object_set_new(config, "write_policy", json_string("allow"));
+    if (entry_is(entry, "maven") || entry_is(entry, "gradle"))
+        json_object_update_new(config,
+                               json_pack("{s:b, s:b}", "releases",
+                                         !json_is_false(json_object_get(old, "handleReleases")), "snapshots",
+                                         !json_is_false(json_object_get(old, "handleSnapshots"))));
+    if (json_integer_value(json_object_get(old, "maxUniqueSnapshots")) ||
+        json_integer_value(json_object_get(old, "maxUniqueTags")))
+        plan_leave(m, "clean-up of repository", from,
+                   "its limit of snapshots or tags; write a retention rule by hand");
+    if (has_patterns(old))
+        plan_leave(m, "patterns of repository", from,
+                   "a repository here takes every path; limit its roles instead");
+}
+
+static void repository_plan(struct migration *m, const json_t *listed)
+{
+    struct arena *a = &m->cli->arena;
+    const char *from = json_get_text(listed, "key"), *type = json_get_text(listed, "type");
+    enum entry_kind kind = strcasecmp(type, "virtual") == 0  ? ENTRY_GROUP
+                           : strcasecmp(type, "remote") == 0 ? ENTRY_PROXY
+                                                             : ENTRY_HOSTED;
+
+    if (!entry_chosen(m, from))
+        return;
+    const json_t *old =
+        old_try(m, a, arena_printf(a, "/api/repositories/%s", percent_encode(a, from, false)));
+    if (restriction_of(old, kind)) {
+        plan_leave(m, "repository", from, "%s", restriction_of(old, kind));
+        return;
+    }
+    json_t *config = plan_repository(m, from, json_get_text(listed, "packageType"), kind);
+    if (!config)
+        return;
+    if (!old)
+        plan_leave(m, "settings of repository", from,
+                   "this edition or user cannot read them; it gets our defaults");
+    const char *index = entry_is(plan_entry(m, from), "pypi") ? json_get_text(old, "pyPIRegistryUrl") : "";
+    if (kind == ENTRY_HOSTED)
+        hosted_plan(m, from, old, config);
+    else if (kind == ENTRY_PROXY)
+        plan_upstream(m, from, *index ? index : json_get_text(old ? old : listed, "url"),
+                      *json_get_text(old, "username") != '\0',
+                      json_integer_value(json_object_get(old, "retrievalCachePeriodSecs")),
+                      json_integer_value(json_object_get(old, "missedRetrievalCachePeriodSecs")));
+    else
+        json_object_update_new(config,
+                               json_pack("{s:O?, s:s}", "members", json_object_get(old, "repositories"),
+                                         "upload_to", json_get_text(old, "defaultDeploymentRepo")));
+}
+
+static bool artifactory_plan(struct migration *m)
+{
+    struct arena *a = &m->cli->arena;
+    const json_t *listed;
+    size_t i;
+
+    if (!text_has_suffix(m->url, "/artifactory") && !old_try(m, a, "/api/repositories"))
+        m->url = arena_printf(a, "%s/artifactory", m->url);
+    const json_t *all = old_get(m, a, "/api/repositories");
+    json_array_foreach (all, i, listed)
+        repository_plan(m, listed);
+    plan_groups_finish(m);
+    if (all)
+        artifactory_access_plan(m);
+    return all != NULL;
+}
+
+/* --- files, by one query --- */
+
+/* [{key, value}] as {KEY: [VALUES]}. */
+static json_t *properties_of(const json_t *pairs)
+{
+    json_t *properties = json_object(), *pair;
+    size_t i;
+
+    json_array_foreach (pairs, i, pair) {
+        const char *key = json_get_text(pair, "key");
+        if (!json_object_get(properties, key))
+            json_object_set_new(properties, key, json_array());
+        json_array_append_new(json_object_get(properties, key), json_string(json_get_text(pair, "value")));
+    }
+    return properties;
+}
+
+static json_t *queried_file(const json_t *result)
+{
+    const char *folder = json_get_text(result, "path"), *name = json_get_text(result, "name");
+
+    return json_pack("{s:o, s:I, s:s, s:s, s:I, s:s, s:o}", "path",
+                     strcmp(folder, ".") == 0 ? json_string(name) : json_sprintf("%s/%s", folder, name),
+                     "size", json_integer_value(json_object_get(result, "size")), "sha256",
+                     json_get_text(result, "sha256"), "sha1", json_get_text(result, "actual_sha1"), "created",
+                     (json_int_t)rfc3339_ms(json_get_text(result, "modified")), "owner",
+                     json_get_text(result, "modified_by"), "properties",
+                     properties_of(json_object_get(result, "properties")));
+}
+
+/* False: the server refused the query or cut its answer. */
+static bool files_query(struct migration *m, const char *from, json_t *files)
+{
+    struct arena a;
+    size_t i;
+
+    arena_init(&a);
+    const char *query =
+        arena_printf(&a,
+                     "items.find(%s).include(\"repo\",\"path\",\"name\",\"size\",\"modified\","
+                     "\"modified_by\",\"sha256\",\"actual_sha1\",\"property\")",
+                     json_text(&a, json_pack("{s:s, s:s}", "repo", from, "type", "file")));
+    struct answer r = ask(m->cli, &a,
+                          (struct question){ .method = "POST",
+                                             .url = arena_printf(&a, "%s/api/search/aql", m->url),
+                                             .authorization = m->authorization,
+                                             .header = "Content-Type: text/plain",
+                                             .body = query,
+                                             .body_size = strlen(query) });
+    const json_t *body = answer_json(&a, &r), *results = json_object_get(body, "results"), *result;
+    bool complete =
+        json_is_array(results) && !json_object_get(json_object_get(body, "range"), "notification");
+    json_array_foreach (results, i, result)
+        if (complete)
+            json_array_append_new(files, queried_file(result));
+    arena_release(&a);
+    return complete;
+}
+
+/* --- files, one by one --- */
+
+/* Adds a file to `files`, or the children of a folder to `paths`. */
+static bool item_read(struct migration *m, struct arena *a, const char *from, const char *path, json_t *paths,
+                      json_t *files)
+{
+    const char *url =
+        arena_printf(a, "/api/storage/%s%s", percent_encode(a, from, false), percent_encode(a, path, true));
+    const json_t *item = old_get(m, a, url), *checksums = json_object_get(item, "checksums"), *child;
+    const json_t *size = json_object_get(item, "size");
+    size_t i;
+
+    json_array_foreach (json_object_get(item, "children"), i, child)
+        if (json_get_text(child, "uri")[0] == '/')
+            json_array_append_new(paths, json_sprintf("%s%s", path, json_get_text(child, "uri")));
+    if (checksums && *path)
+        json_array_append_new(
+            files,
+            json_pack("{s:s, s:I, s:s, s:s, s:I, s:s, s:O*}", "path", path + 1, "size",
+                      json_is_string(size) ? (json_int_t)strtoll(json_string_value(size), NULL, 10)
+                                           : json_integer_value(size),
+                      "sha256", json_get_text(checksums, "sha256"), "sha1", json_get_text(checksums, "sha1"),
+                      "created", (json_int_t)rfc3339_ms(json_get_text(item, "lastModified")), "owner",
+                      json_get_text(item, "modifiedBy"), "properties",
+                      json_object_get(old_try(m, a, arena_printf(a, "%s?properties", url)), "properties")));
+    return item != NULL;
+}
+
+static json_t *artifactory_files(struct migration *m, struct arena *a, const json_t *entry)
+{
+    json_t *files = json_in(a, json_array()), *paths = json_in(a, json_pack("[s]", ""));
+    const char *from = json_get_text(entry, "from");
+    struct arena of_item;
+    bool good = true;
+
+    if (files_query(m, from, files))
+        return files;
+    arena_init(&of_item);
+    for (size_t i = 0; good && i < json_array_size(paths); i++) {
+        good = item_read(m, &of_item, from, json_string_value(json_array_get(paths, i)), paths, files);
+        arena_release(&of_item);
+    }
+    return good ? files : NULL;
+}
+
+/* --- addresses --- */
+
+static const char *files_url(struct migration *m, struct arena *a, const json_t *entry)
+{
+    return arena_printf(a, "%s/%s/", m->url, percent_encode(a, json_get_text(entry, "from"), false));
+}
+
+static const char *protocol_url(struct migration *m, struct arena *a, const json_t *entry)
+{
+    static const char *const with_api[] = { "docker", "npm", "pypi", "go" };
+
+    for (size_t i = 0; i < sizeof with_api / sizeof *with_api; i++)
+        if (entry_is(entry, with_api[i]))
+            return arena_printf(a, "%s/api/%s/%s/%s", m->url, with_api[i],
+                                percent_encode(a, json_get_text(entry, "from"), false),
+                                entry_is(entry, "docker") ? "v2/" : "");
+    return files_url(m, a, entry);
+}
+
+const struct old_server artifactory_server = {
+    .kind = "artifactory",
+    .password_path = "/api/repositories",
+    .plan = artifactory_plan,
+    .files = artifactory_files,
+    .images = registry_catalog,
+    .files_url = files_url,
+    .client_url = protocol_url,
+};

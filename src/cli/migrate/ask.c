@@ -1,0 +1,207 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Single requests to the old server and to Pantera. A move takes hours and millions of requests, so unlike
+ * cli_send these use the caller's arena, wait out short failures, and renew an expired session. */
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pantera/archive.h"
+#include "pantera/base/limits.h"
+#include "src/cli/migrate/migrate.h"
+
+enum { TRIES = 6, STALL_MS = 300000 };
+#define ANSWER_BYTES MIB(1024) /* Artifactory lists a whole repository in one answer */
+
+struct call {
+    struct client_request request;
+    struct arena *arena;
+    struct answer answer;
+    struct buf body;
+    FILE *to;
+    volatile bool done;
+};
+
+static bool on_data(struct client_request *r, const void *data, size_t size)
+{
+    struct call *c = container_of(r, struct call, request);
+
+    if (c->to && r->status == 200)
+        (void)fwrite(data, 1, size, c->to); /* the caller checks ferror */
+    else
+        buf_add(&c->body, data, size);
+    return true;
+}
+
+static void on_done(struct client_request *r)
+{
+    struct call *c = container_of(r, struct call, request);
+
+    c->answer.type = arena_strdup_or_null(c->arena, client_header(r, "content-type"));
+    c->answer.link = arena_strdup_or_null(c->arena, client_header(r, "link"));
+    c->answer.challenge = arena_strdup_or_null(c->arena, client_header(r, "www-authenticate"));
+    c->answer.digest = arena_strdup_or_null(c->arena, client_header(r, "docker-content-digest"));
+    c->done = true;
+}
+
+static struct answer ask_once(struct cli *cli, struct arena *a, const struct question *q)
+{
+    struct call c = { .arena = a, .to = q->to };
+    char *bearer = NULL;
+    struct why why = { "" };
+
+    check(!q->ours || asprintf(&bearer, "Authorization: Bearer %s", cli->token) >= 0);
+    const char *headers[] = { q->header ? q->header : "Accept: */*", bearer ? bearer : q->authorization,
+                              NULL };
+    buf_init(&c.body, ANSWER_BYTES);
+    c.request =
+        (struct client_request){ .method = q->method ? q->method : "GET",
+                                 .url = q->url,
+                                 .headers = headers,
+                                 .body = q->body,
+                                 .body_size = q->body_size,
+                                 .stall_timeout_ms = STALL_MS,
+                                 .follow_redirects = !q->method, /* credentials stay with their host */
+                                 .ca_file = q->ours ? cli->ca : NULL,
+                                 .on_data = on_data,
+                                 .on_done = on_done };
+    enum err e = client_submit(cli->client, &c.request, &why);
+    if (!e) {
+        loop_run_until(&cli->loop, &c.done);
+        why = c.request.why;
+        e = c.request.err ? c.request.err : buf_err(&c.body);
+    }
+    c.answer.status = e ? 0 : c.request.status;
+    c.answer.size = e ? 0 : c.body.length;
+    char *body = arena_alloc(a, c.answer.size + 1);
+    if (c.answer.size)
+        memcpy(body, c.body.data, c.answer.size);
+    c.answer.body = e ? arena_strdup(a, why_text(&why, e)) : body;
+    buf_free(&c.body);
+    free(bearer);
+    return c.answer;
+}
+
+struct answer ask(struct cli *cli, struct arena *a, struct question q)
+{
+    for (unsigned tries = 1;; tries++) {
+        struct answer r = ask_once(cli, a, &q);
+        bool renewed = q.ours && r.status == 401 && tries == 1 && cli_sign_in(cli) == CLI_OK;
+        bool temporary = !r.status || r.status == 429 || (r.status >= 502 && r.status <= 504);
+        if (tries == TRIES || (!renewed && !temporary))
+            return r;
+        if (q.to && (fseek(q.to, 0, SEEK_SET) || ftruncate(fileno(q.to), 0)))
+            return r;
+        cli_pause(cli, 100U << tries);
+    }
+}
+
+json_t *answer_json(struct arena *a, const struct answer *r)
+{
+    return r->status == 200 ? json_in(a, json_loadb(r->body, r->size, 0, NULL)) : NULL;
+}
+
+struct answer answer_unpacked(struct arena *a, struct answer r)
+{
+    struct why why = { "" };
+    struct buf text;
+
+    if (r.status != 200)
+        return r;
+    buf_init(&text, ANSWER_BYTES);
+    if (archive_unpack(r.body, r.size, &text, &why))
+        r = (struct answer){ .body = arena_strdup(a, why.text) };
+    else
+        r = (struct answer){ .status = 200,
+                             .body = arena_strndup(a, text.data, text.length),
+                             .size = text.length };
+    buf_free(&text);
+    return r;
+}
+
+const char *answer_error(struct arena *a, const struct answer *r)
+{
+    if (!r->status)
+        return r->body;
+    if (r->status == 200)
+        return "the answer is not the expected JSON; is this the right address?";
+    const json_t *body = json_in(a, json_loadb(r->body, r->size, 0, NULL));
+    const json_t *first = json_array_get(json_object_get(body, "errors"), 0);
+    const char *message = json_get_text(first ? first : body, "message");
+    return arena_printf(a, "HTTP %d%s%.300s", r->status, *message ? ": " : "", message);
+}
+
+static struct answer old_ask(struct migration *m, struct arena *a, const char *path)
+{
+    return ask(
+        m->cli, a,
+        (struct question){ .url = arena_printf(a, "%s%s", m->url, path), .authorization = m->authorization });
+}
+
+json_t *old_try(struct migration *m, struct arena *a, const char *path)
+{
+    struct answer r = old_ask(m, a, path);
+
+    return answer_json(a, &r);
+}
+
+json_t *old_get(struct migration *m, struct arena *a, const char *path)
+{
+    struct answer r = old_ask(m, a, path);
+    json_t *value = answer_json(a, &r);
+
+    if (!value)
+        migration_fail(m, "%s%s: %s%s", m->url, path, answer_error(a, &r),
+                       r.status == 401 || r.status == 403
+                           ? "; give an administrator's name with --source-user, and the password in "
+                             "PANTERA_SOURCE_PASS"
+                           : "");
+    return value;
+}
+
+struct answer api_ask(struct cli *cli, struct arena *a, const char *method, const char *path, json_t *body)
+{
+    const char *text = body ? json_text(a, body) : NULL;
+
+    return ask(cli, a,
+               (struct question){ .method = method,
+                                  .url = arena_printf(a, "%s/api/v1%s", cli->url, path),
+                                  .header = "Content-Type: application/json",
+                                  .ours = true,
+                                  .body = text,
+                                  .body_size = text ? strlen(text) : 0 });
+}
+
+json_t *api_get(struct cli *cli, struct arena *a, const char *path)
+{
+    struct answer r = api_ask(cli, a, NULL, path, NULL);
+    json_t *value = answer_json(a, &r);
+
+    if (!value)
+        cli_say("%s/api/v1%s: %s", cli->url, path, answer_error(a, &r));
+    return value;
+}
+
+void migration_fail(struct migration *m, const char *fmt, ...)
+{
+    char text[2048];
+    va_list args;
+
+    va_start(args, fmt);
+    (void)vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    cli_tame(text);
+    cli_say("%s", text);
+    m->failed++;
+}
+
+bool texts_have(const json_t *array, const char *text)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (array, i, item)
+        if (json_is_string(item) && strcmp(json_string_value(item), text) == 0)
+            return true;
+    return false;
+}

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Copies one repository: lists both sides, and hands what is missing or differs to the import. */
+#include <string.h>
+
+#include "pantera/base/text.h"
+#include "src/cli/migrate/images.h"
+
+struct copy {
+    struct migration *m;
+    struct import *im;
+    struct arena *arena;
+    const json_t *entry, *files;
+    const struct file_rules *rules;
+    const char *files_url;
+    struct import_list list;
+};
+
+struct registry_end old_registry(struct migration *m, struct arena *a, const json_t *entry)
+{
+    return (struct registry_end){
+        .cli = m->cli,
+        .url = m->server->client_url(m, a, entry),
+        .credentials = m->authorization,
+        .auth_host = json_string_value(json_object_get(json_object_get(m->plan, "source"), "auth_host")),
+    };
+}
+
+static const char *text_or_null(const json_t *object, const char *key)
+{
+    return *json_get_text(object, key) ? json_get_text(object, key) : NULL;
+}
+
+static void file_add(struct copy *c, const json_t *file, const char *path)
+{
+    json_int_t created = json_integer_value(json_object_get(file, "created"));
+    char *from = arena_printf(c->arena, "%s%s", c->files_url,
+                              percent_encode(c->arena, json_get_text(file, "path"), true));
+
+    import_list_add(&c->list, c->arena,
+                    (struct import_item){ .path = arena_strdup(c->arena, path),
+                                          .from = from,
+                                          .created_ms = created > 0 ? created : -1,
+                                          .owner = text_or_null(file, "owner"),
+                                          .sha256 = text_or_null(file, "sha256"),
+                                          .sha1 = text_or_null(file, "sha1") },
+                    json_integer_value(json_object_get(file, "size")));
+}
+
+static void missing_add(struct copy *c, const struct inventory *here, const json_t *file)
+{
+    const char *path = json_get_text(file, "path");
+    const json_t *places = entry_is(c->entry, "deb") ? deb_places(c->arena, c->entry, file) : NULL, *place;
+    size_t i;
+
+    /* That a package is here does not tell whether it is in each of several suites. */
+    if (inventory_find(here, c->rules, file) && json_array_size(places) <= 1)
+        c->im->present++;
+    else if (!places)
+        file_add(c, file, path);
+    else
+        json_array_foreach (places, i, place)
+            file_add(c, file,
+                     arena_printf(c->arena, "%s/%s", json_string_value(place), path_file_name(path)));
+}
+
+/* Tags and deprecations are only in a package's document. */
+static void npm_documents_add(struct copy *c)
+{
+    const char *url = c->m->server->client_url(c->m, c->arena, c->entry);
+    json_t *seen = json_in(c->arena, json_object()), *file;
+    size_t i;
+
+    json_array_foreach (c->files, i, file) {
+        const char *package = npm_package_of(c->arena, json_get_text(file, "path"));
+        if (!package || json_object_get(seen, package))
+            continue;
+        json_object_set_new(seen, package, json_true());
+        import_list_add(&c->list, c->arena,
+                        (struct import_item){ .path = arena_printf(c->arena, "%s/meta.json", package),
+                                              .from = arena_printf(c->arena, "%s%s", url,
+                                                                   percent_encode(c->arena, package, true)),
+                                              .created_ms = -1 },
+                        0);
+    }
+}
+
+/* The prefixes of plugins are only in the maven-metadata.xml of a group. The other metadata is in the folders
+ * of artifacts and versions, which are the two folders above a file. */
+static void maven_prefixes_add(struct copy *c)
+{
+    json_t *generated = json_in(c->arena, json_object()), *file;
+    size_t i;
+
+    json_array_foreach (c->files, i, file) {
+        if (file_is_generated(c->rules, json_get_text(file, "path")))
+            continue;
+        char *folder = arena_strdup(c->arena, json_get_text(file, "path")), *slash;
+        for (unsigned up = 0; up < 2 && (slash = strrchr(folder, '/')); up++) {
+            *slash = '\0';
+            json_object_set_new(generated, folder, json_true());
+        }
+    }
+    json_array_foreach (c->files, i, file) {
+        const char *path = json_get_text(file, "path");
+        if (text_has_suffix(path, "/maven-metadata.xml") &&
+            !json_object_get(generated, text_without_suffix(c->arena, path, "/maven-metadata.xml")))
+            file_add(c, file, path);
+    }
+}
+
+static void file_properties_copy(struct copy *c, const char *path, json_t *properties)
+{
+    struct arena a;
+    const char *key;
+    json_t *values;
+
+    arena_init(&a);
+    const char *url = arena_printf(&a, "/repositories/%s/properties?path=%s",
+                                   percent_encode(&a, c->im->repo, false), percent_encode(&a, path, false));
+    json_t *changed = json_in(&a, json_object());
+    json_object_foreach (properties, key, values)
+        if (!property_is_generated(key))
+            json_object_set(changed, key, values);
+    const json_t *has =
+        json_object_size(changed) ? json_object_get(api_get(c->m->cli, &a, url), "properties") : NULL;
+    if (json_object_size(changed) && !json_equal(has, changed)) {
+        struct answer r = api_ask(c->m->cli, &a, "PATCH", url, json_pack("{s:O}", "set", changed));
+        if (r.status != 200)
+            migration_fail(c->m, "%s/%s: its properties: %s", c->im->repo, path, answer_error(&a, &r));
+    }
+    arena_release(&a);
+}
+
+static void properties_copy(struct copy *c)
+{
+    struct inventory here = { .by_path = NULL };
+    json_t *file;
+    size_t i;
+
+    json_array_foreach (c->files, i, file) {
+        json_t *properties = json_object_get(file, "properties");
+        if (!json_object_size(properties))
+            continue;
+        if (!here.by_path && !inventory_read(c->m->cli, c->arena, c->im->repo, &here)) {
+            c->m->failed++;
+            return;
+        }
+        const char *path = inventory_find(&here, c->rules, file);
+        if (path)
+            file_properties_copy(c, path, properties);
+    }
+}
+
+static void files_copy(struct migration *m, struct import *im, struct arena *a, const json_t *entry)
+{
+    struct copy c = { .m = m, .im = im, .arena = a, .entry = entry, .rules = file_rules_of(im->type) };
+    struct inventory here;
+    json_t *file;
+    size_t i;
+
+    c.files = m->server->files(m, a, entry);
+    if (!c.files || !inventory_read(m->cli, a, im->repo, &here)) {
+        m->failed++;
+        return;
+    }
+    c.files_url = m->server->files_url(m, a, entry);
+    c.list.source.remote = true;
+    im->source_authorization = m->authorization;
+    json_array_foreach (c.files, i, file)
+        if (!file_is_generated(c.rules, json_get_text(file, "path")))
+            missing_add(&c, &here, file);
+    import_list_run(im, &c.list);
+    /* A second list, because documents describe the files of the first. */
+    c.list = (struct import_list){ .source.remote = true };
+    if (entry_is(entry, "npm"))
+        npm_documents_add(&c);
+    if (entry_is(entry, "maven") || entry_is(entry, "gradle"))
+        maven_prefixes_add(&c);
+    import_list_run(im, &c.list);
+    if (!im->stop)
+        properties_copy(&c);
+}
+
+static void images_copy(struct migration *m, struct import *im, struct arena *a, const json_t *entry)
+{
+    json_t *images = m->server->images(m, a, entry), *untagged;
+    struct registry_end from = old_registry(m, a, entry);
+    struct arena of_image;
+    const char *name;
+
+    arena_init(&of_image);
+    json_object_foreach (images, name, untagged) {
+        if (im->stop)
+            break;
+        struct image image = image_read(&from, &of_image, name, untagged);
+        image_push(im, &image);
+        arena_release(&of_image);
+    }
+}
+
+static void write_policy_set(struct migration *m, const char *repo, const char *policy)
+{
+    struct arena *a = &m->cli->arena;
+    struct answer r = api_ask(m->cli, a, "PATCH", cli_path(m->cli, "repositories", repo, ""),
+                              json_pack("{s:{s:s}}", "repo", "write_policy", policy));
+
+    if (r.status != 200)
+        migration_fail(m, "%s: write_policy cannot be set to %s: %s", repo, policy, answer_error(a, &r));
+}
+
+void entry_copy(struct migration *m, struct import *im, const json_t *entry)
+{
+    /* The policy `never` also refuses imports. If the copy is killed, the next run closes the repository. */
+    bool closed = strcmp(json_get_text(json_object_get(entry, "repo"), "write_policy"), "never") == 0;
+    struct arena a;
+
+    arena_init(&a);
+    im->repo = json_get_text(entry, "name");
+    im->type = entry_type(entry);
+    if (closed)
+        write_policy_set(m, im->repo, "once");
+    if (entry_is(entry, "docker"))
+        images_copy(m, im, &a, entry);
+    else
+        files_copy(m, im, &a, entry);
+    if (closed)
+        write_policy_set(m, im->repo, "never");
+    arena_release(&a);
+}

@@ -1,0 +1,393 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Walks the manifests of an image, and pushes them in an order in which every part exists before its user. */
+#include "src/cli/migrate/images.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/text.h"
+
+#define ACCEPT_MANIFESTS                                                                                     \
+    "Accept: application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, "          \
+    "application/vnd.docker.distribution.manifest.list.v2+json, "                                            \
+    "application/vnd.docker.distribution.manifest.v2+json"
+enum { DEPTH_MOST = 16, TOKEN_MS = 30000 }; /* a registry's token lasts at least 60 seconds */
+
+/* --- requests --- */
+
+struct registry_end our_registry(struct cli *cli, const char *repo)
+{
+    return (struct registry_end){ .cli = cli,
+                                  .url = arena_printf(&cli->arena, "%s/v2/%s/", import_repo_url(cli), repo),
+                                  .ours = true };
+}
+
+static const char *challenge_value(struct arena *a, const char *challenge, const char *key)
+{
+    const char *start = arena_printf(a, "%s=\"", key), *at = strstr(challenge, start);
+
+    return at ? arena_strndup(a, at + strlen(start), strcspn(at + strlen(start), "\"")) : "";
+}
+
+static bool token_get(struct registry_end *r, struct arena *a)
+{
+    struct client_url realm, own;
+
+    if (client_url(a, r->url, challenge_value(a, r->challenge, "realm"), &realm, NULL) ||
+        client_url(a, NULL, r->url, &own, NULL))
+        return false;
+    bool trusted =
+        (strcmp(realm.host, own.host) == 0 || (r->auth_host && strcmp(realm.host, r->auth_host) == 0)) &&
+        (realm.secure || !own.secure);
+    const char *url =
+        arena_printf(a, "%s%cservice=%s&scope=%s", realm.text, strchr(realm.text, '?') ? '&' : '?',
+                     percent_encode(a, challenge_value(a, r->challenge, "service"), false),
+                     percent_encode(a, challenge_value(a, r->challenge, "scope"), false));
+    struct answer got =
+        ask(r->cli, a, (struct question){ .url = url, .authorization = trusted ? r->credentials : NULL });
+    const json_t *body = answer_json(a, &got);
+    const char *token = json_get_text(body, *json_get_text(body, "token") ? "token" : "access_token");
+    if (!*token || strpbrk(token, "\r\n"))
+        return false;
+    r->token = arena_printf(&r->cli->arena, "Authorization: Bearer %s", token);
+    r->token_ms = clock_mono_ms();
+    return true;
+}
+
+static struct answer url_ask(struct registry_end *r, struct arena *a, struct question q)
+{
+    q.ours = r->ours;
+    q.authorization = r->token ? r->token : r->credentials;
+    struct answer got = ask(r->cli, a, q);
+    if (r->ours || got.status != 401 || !got.challenge || strncasecmp(got.challenge, "Bearer ", 7) != 0)
+        return got;
+    r->challenge = arena_strdup(&r->cli->arena, got.challenge);
+    if (!token_get(r, a))
+        return got;
+    q.authorization = r->token;
+    return ask(r->cli, a, q);
+}
+
+struct answer registry_ask(struct registry_end *r, struct arena *a, const char *path, struct question q)
+{
+    q.url = arena_printf(a, "%s%s", r->url, path);
+    q.header = q.header ? q.header : ACCEPT_MANIFESTS;
+    return url_ask(r, a, q);
+}
+
+/* Follows the Link headers. Returns the status of the last page, or 0 if the list is not complete. */
+static int pages_read(struct registry_end *r, struct arena *a, const char *path, const char *member,
+                      json_t *to, const char **ret_error)
+{
+    struct client_url page, next;
+
+    *ret_error = "the link to the next page leads to another server or in a circle";
+    if (client_url(a, NULL, arena_printf(a, "%s%s", r->url, path), &page, NULL))
+        return 0;
+    for (;; page = next) {
+        struct answer got = url_ask(r, a, (struct question){ .url = page.text });
+        json_t *body = answer_json(a, &got);
+        if (!body) {
+            *ret_error = answer_error(a, &got);
+            return got.status == 200 ? 0 : got.status;
+        }
+        json_array_extend(to, json_object_get(body, member));
+        if (!got.link || *got.link != '<' || !strstr(got.link, "next"))
+            return 200;
+        if (client_url(a, page.text, arena_strndup(a, got.link + 1, strcspn(got.link + 1, ">")), &next,
+                       NULL) ||
+            strcmp(next.origin, page.origin) != 0 || strcmp(next.text, page.text) == 0)
+            return 0;
+    }
+}
+
+const char *registry_list_read(struct registry_end *r, struct arena *a, const char *path, const char *member,
+                               json_t *to)
+{
+    const char *error;
+
+    return pages_read(r, a, path, member, to, &error) == 200 ? NULL : error;
+}
+
+json_t *registry_catalog(struct migration *m, struct arena *a, const json_t *entry)
+{
+    struct registry_end r = old_registry(m, a, entry);
+    json_t *images = json_in(a, json_object()), *names = json_object_get(entry, "image_names"), *name;
+    const char *error = NULL;
+    size_t i;
+
+    if (!names)
+        error = registry_list_read(&r, a, "_catalog", "repositories", names = json_in(a, json_array()));
+    if (error)
+        migration_fail(m, "%s_catalog: %s", r.url, error);
+    json_array_foreach (names, i, name)
+        json_object_set_new(images, json_string_value(name), json_array());
+    return error ? NULL : images;
+}
+
+/* --- reading --- */
+
+static bool digest_valid(const char *digest)
+{
+    return strncmp(digest, "sha256:", 7) == 0 && strspn(digest + 7, "0123456789abcdef") == 64 && !digest[71];
+}
+
+static void image_error(struct image *image, const char *reference, const char *error)
+{
+    json_array_append_new(image->errors, json_sprintf("%s%c%s: %s", image->name,
+                                                      strchr(reference, ':') ? '@' : ':', reference, error));
+}
+
+static void blob_add(struct image *image, const json_t *descriptor)
+{
+    const char *digest = json_get_text(descriptor, "digest");
+
+    if (!descriptor ||
+        json_array_size(json_object_get(descriptor, "urls"))) /* another server has the layer */
+        return;
+    if (digest_valid(digest))
+        json_object_set_new(image->blobs, digest,
+                            json_integer(json_integer_value(json_object_get(descriptor, "size"))));
+    else
+        image_error(image, digest, "only SHA-256 digests can be copied");
+}
+
+static void manifest_read(struct image *image, const char *reference, const char *type, unsigned depth);
+
+static void descriptors_read(struct image *image, const json_t *descriptors, unsigned depth)
+{
+    const json_t *descriptor;
+    size_t i;
+
+    json_array_foreach (descriptors, i, descriptor)
+        if (digest_valid(json_get_text(descriptor, "digest")))
+            manifest_read(image, json_get_text(descriptor, "digest"), json_get_text(descriptor, "mediaType"),
+                          depth + 1);
+        else
+            image_error(image, json_get_text(descriptor, "digest"), "only SHA-256 digests can be copied");
+}
+
+/* Registries without this API keep signatures under tags like "sha256-...", which are copied like others. */
+static void referrers_read(struct image *image, const char *digest, unsigned depth)
+{
+    json_t *referrers = json_in(image->arena, json_array());
+    const char *error;
+
+    if (image->from->folder || image->no_referrers)
+        return;
+    int status = pages_read(image->from, image->arena,
+                            arena_printf(image->arena, "%s/referrers/%s", image->name, digest), "manifests",
+                            referrers, &error);
+    image->no_referrers = status == 404 || status == 400 || status == 405;
+    if (status != 200 && !image->no_referrers)
+        image_error(image, digest, arena_printf(image->arena, "its signatures cannot be listed: %s", error));
+    descriptors_read(image, referrers, depth);
+}
+
+static void parts_read(struct image *image, const json_t *manifest, unsigned depth)
+{
+    const json_t *layer;
+    size_t i;
+
+    descriptors_read(image, json_object_get(manifest, "manifests"), depth);
+    blob_add(image, json_object_get(manifest, "config"));
+    json_array_foreach (json_object_get(manifest, "layers"), i, layer)
+        blob_add(image, layer);
+}
+
+static void manifest_read(struct image *image, const char *reference, const char *type, unsigned depth)
+{
+    struct arena *a = image->arena;
+    char digest[72] = "sha256:";
+    unsigned char raw[32];
+    bool is_tag = !digest_valid(reference);
+
+    if (json_object_get(image->manifests, reference))
+        return;
+    struct answer got =
+        image->from->folder
+            ? layout_file(a, layout_blob_path(a, image->from->folder, reference))
+            : registry_ask(image->from, a,
+                           arena_printf(a, "%s/manifests/%s", image->name,
+                                        is_tag ? percent_encode(a, reference, false) : reference),
+                           (struct question){ .method = NULL });
+    const json_t *manifest = answer_json(a, &got);
+    sha256(got.body, got.size, raw);
+    hex_encode(raw, sizeof raw, digest + 7);
+    const char *error = !manifest                                   ? answer_error(a, &got)
+                        : !is_tag && strcmp(digest, reference) != 0 ? "the manifest does not have this digest"
+                        : json_integer_value(json_object_get(manifest, "schemaVersion")) != 2
+                            ? "manifests of schema 1 are obsolete; pull the image and push it again"
+                        : depth > DEPTH_MOST ? "the manifests are nested too deeply"
+                                             : NULL;
+    if (error) {
+        image_error(image, reference, error);
+        return;
+    }
+    if (is_tag)
+        json_object_set_new(image->tags, reference, json_string(digest));
+    if (json_object_get(image->manifests, digest))
+        return;
+    parts_read(image, manifest, depth);
+    type = *json_get_text(manifest, "mediaType") ? json_get_text(manifest, "mediaType")
+           : got.type                            ? got.type
+                                                 : type;
+    json_object_set_new(
+        image->manifests, digest,
+        json_pack("{s:s%, s:s%}", "type", type, strcspn(type, ";\r\n"), "text", got.body, got.size));
+    referrers_read(image, digest, depth);
+}
+
+struct image image_new(struct registry_end *from, struct arena *a, const char *name)
+{
+    return (struct image){ .from = from,
+                           .arena = a,
+                           .name = name,
+                           .tags = json_in(a, json_object()),
+                           .manifests = json_in(a, json_object()),
+                           .blobs = json_in(a, json_object()),
+                           .errors = json_in(a, json_array()) };
+}
+
+void image_add(struct image *image, const char *reference, const char *type)
+{
+    if (!reference || (image->from->folder && !digest_valid(reference)))
+        image_error(image, reference ? reference : "", "only SHA-256 digests can be copied");
+    else
+        manifest_read(image, reference, type, 0);
+}
+
+struct image image_read(struct registry_end *from, struct arena *a, const char *name, const json_t *untagged)
+{
+    struct image image = image_new(from, a, name);
+    json_t *tags = json_in(a, json_array()), *reference;
+    const char *error = "the name has characters that an image's name cannot have";
+    int status = 0;
+    size_t i;
+
+    if (strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-/") == strlen(name) && !strstr(name, ".."))
+        status = pages_read(from, a, arena_printf(a, "%s/tags/list", name), "tags", tags, &error);
+    if (status != 200 && !(status == 404 && json_array_size(untagged))) {
+        json_array_append_new(image.errors, json_sprintf("%s: %s", name, error));
+        return image;
+    }
+    json_array_foreach (tags, i, reference)
+        image_add(&image, json_string_value(reference), "");
+    json_array_foreach (untagged, i, reference)
+        image_add(&image, json_string_value(reference), "");
+    return image;
+}
+
+/* --- pushing --- */
+
+/* The layers of one image. Renews the registry's token between them. */
+struct layer_source {
+    struct import_source source;
+    struct import *im;
+    const struct image *image;
+    void *next_missing; /* an iterator over `missing` */
+    json_t *missing;
+};
+
+static bool layer_next(struct import_source *source, struct import_item *ret)
+{
+    struct layer_source *s = container_of(source, struct layer_source, source);
+    struct registry_end *from = s->image->from;
+    struct arena *a = s->image->arena;
+
+    if (!s->next_missing)
+        return false;
+    const char *digest = json_object_iter_key(s->next_missing), *name = s->image->name;
+    s->next_missing = json_object_iter_next(s->missing, s->next_missing);
+    if (from->token && clock_mono_ms() > from->token_ms + TOKEN_MS)
+        (void)token_get(from, a); /* with the old token the download reports the error */
+    s->im->source_authorization = from->token ? from->token : from->credentials;
+    *ret = (struct import_item){
+        .path = strdup(arena_printf(a, "%s/%s", name, digest)),
+        .from = strdup(from->folder ? layout_blob_path(a, from->folder, digest)
+                                    : arena_printf(a, "%s%s/blobs/%s", from->url, name, digest)),
+        .created_ms = -1,
+        .sha256 = digest + 7,
+        .is_blob = true,
+    };
+    check(ret->path && ret->from);
+    return true;
+}
+
+static void layers_push(struct import *im, struct registry_end *to, const struct image *image)
+{
+    struct arena *a = image->arena;
+    struct layer_source s = { .source = { .remote = !image->from->folder, .next = layer_next },
+                              .im = im,
+                              .image = image,
+                              .missing = json_in(a, json_object()) };
+    const char *digest;
+    json_t *size;
+
+    json_object_foreach (image->blobs, digest, size) {
+        const char *path = arena_printf(a, "%s/blobs/%s", image->name, digest);
+        if (registry_ask(to, a, path, (struct question){ .method = "HEAD" }).status == 200) {
+            im->present++;
+            continue;
+        }
+        json_object_set(s.missing, digest, size);
+        s.source.files++;
+        s.source.bytes += json_integer_value(size);
+    }
+    s.next_missing = json_object_iter(s.missing);
+    if (s.next_missing)
+        import_run(im, &s.source);
+}
+
+static void manifest_push(struct import *im, struct registry_end *to, const struct image *image,
+                          const char *reference, const char *digest)
+{
+    struct arena *a = image->arena;
+    const json_t *manifest = json_object_get(image->manifests, digest),
+                 *text = json_object_get(manifest, "text");
+    bool is_tag = !digest_valid(reference);
+    const char *path = arena_printf(a, "%s/manifests/%s", image->name,
+                                    is_tag ? percent_encode(a, reference, false) : reference);
+    const char *shown = arena_printf(a, "%s%c%s", image->name, is_tag ? ':' : '@', reference);
+    struct answer got = registry_ask(to, a, path, (struct question){ .method = "HEAD" });
+
+    if (got.status == 200 && got.digest && strcmp(got.digest, digest) == 0) {
+        im->present++;
+        return;
+    }
+    got = registry_ask(
+        to, a, path,
+        (struct question){ .method = "PUT",
+                           .header = arena_printf(a, "Content-Type: %s", json_get_text(manifest, "type")),
+                           .body = json_string_value(text),
+                           .body_size = json_string_length(text) });
+    im->created += got.status == 201;
+    im->failed += got.status != 201;
+    if (got.status == 201)
+        import_show(im, IMPORT_CREATED, shown, NULL);
+    else
+        import_show(im, IMPORT_FAILED, shown, answer_error(a, &got));
+}
+
+void image_push(struct import *im, const struct image *image)
+{
+    struct registry_end to = our_registry(im->cli, im->repo);
+    const char *key;
+    json_t *value;
+    size_t i;
+
+    json_array_foreach (image->errors, i, value) {
+        char *text = arena_printf(image->arena, "%s/%s", im->repo, json_string_value(value));
+        cli_tame(text);
+        cli_say("%s", text);
+        im->failed++;
+    }
+    layers_push(im, &to, image);
+    json_object_foreach (image->manifests, key, value)
+        if (!im->stop)
+            manifest_push(im, &to, image, key, key);
+    json_object_foreach (image->tags, key, value)
+        if (!im->stop)
+            manifest_push(im, &to, image, key, json_string_value(value));
+}

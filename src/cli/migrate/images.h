@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads, copies and compares container images: in a registry by the OCI distribution protocol, or in a folder
+ * as an OCI image layout. Manifests are passed on byte for byte, so digests and signatures stay valid. */
+#ifndef SRC_CLI_MIGRATE_IMAGES_H
+#define SRC_CLI_MIGRATE_IMAGES_H
+
+#include "src/cli/migrate/migrate.h"
+
+#define OCI_TAG_ANNOTATION "org.opencontainers.image.ref.name"
+
+struct registry_end {
+    struct cli *cli;
+    const char *url;               /* what comes before an image's name: ".../v2/" or ".../v2/PROJECT/" */
+    const char *folder;            /* instead of `url`: the layout of one image */
+    bool ours;                     /* Pantera, with the session's token */
+    const char *credentials;       /* the header, or NULL */
+    const char *auth_host;         /* another host that may get the credentials for a token, or NULL */
+    const char *token, *challenge; /* the header with a token of the registry, and what asked for it */
+    uint64_t token_ms;
+};
+struct registry_end our_registry(struct cli *cli, const char *repo);
+/* `path` follows the registry's URL. Gets a token if the registry asks for one. */
+struct answer registry_ask(struct registry_end *r, struct arena *a, const char *path, struct question q);
+/* Appends the array `member` of all pages to `to`. Returns NULL, or the error. */
+const char *registry_list_read(struct registry_end *r, struct arena *a, const char *path, const char *member,
+                               json_t *to);
+json_t *registry_catalog(struct migration *m, struct arena *a,
+                         const json_t *entry); /* as old_server.images */
+
+/* All tags of one image name, and everything that they lead to. */
+struct image {
+    struct registry_end *from;
+    struct arena *arena;
+    const char *name;
+    json_t *tags;      /* {TAG: DIGEST} */
+    json_t *manifests; /* {DIGEST: {type, text}}; each comes after the manifests that it lists */
+    json_t *blobs;     /* {DIGEST: size} */
+    json_t *errors;    /* texts: what could not be read */
+    bool no_referrers; /* the registry lacks the referrers API */
+};
+struct image image_new(struct registry_end *from, struct arena *a, const char *name);
+void image_add(struct image *image, const char *reference, const char *type); /* a tag or a digest */
+/* Reads all tags, the digests in `untagged`, the platforms of each index, and all referrers. */
+struct image image_read(struct registry_end *from, struct arena *a, const char *name, const json_t *untagged);
+/* Sends what im->repo lacks: the layers by the import's jobs, then manifests, then tags. */
+void image_push(struct import *im, const struct image *image);
+
+/* --- layouts.c --- */
+const char *layout_blob_path(struct arena *a, const char *folder, const char *digest);
+struct answer layout_file(struct arena *a, const char *path); /* as a server would answer */
+/* Imports each folder of `source` that has a file `oci-layout`, under the folder's name. */
+void layouts_import(struct import *im, struct import_source *source);
+
+#endif

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads images from folders in the OCI image layout, as `pantera export`, skopeo and oras write them. */
+#include <errno.h>
+#include <string.h>
+
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "src/cli/migrate/images.h"
+
+#define MANIFEST_BYTES MIB(16)
+
+const char *layout_blob_path(struct arena *a, const char *folder, const char *digest)
+{
+    return arena_printf(a, "%s/blobs/sha256/%s", folder, digest + strlen("sha256:"));
+}
+
+struct answer layout_file(struct arena *a, const char *path)
+{
+    FILE *file = fopen(path, "re");
+    long size = file && fseek(file, 0, SEEK_END) == 0 ? ftell(file) : -1;
+    const char *error = size < 0 ? strerror(errno) : "the file is too large or cannot be read";
+    struct answer r = { .body = arena_printf(a, "%s: %s", path, error) };
+
+    if (size >= 0 && size <= (long)MANIFEST_BYTES && fseek(file, 0, SEEK_SET) == 0) {
+        char *text = arena_alloc(a, (size_t)size + 1);
+        if (fread(text, 1, (size_t)size, file) == (size_t)size)
+            r = (struct answer){ .status = 200, .body = text, .size = (size_t)size };
+    }
+    if (file)
+        (void)fclose(file);
+    return r;
+}
+
+static void layout_import(struct import *im, struct arena *a, const char *folder, const char *name)
+{
+    struct registry_end from = { .cli = im->cli, .folder = folder };
+    struct image image = image_new(&from, a, name);
+    struct answer file = layout_file(a, arena_printf(a, "%s/index.json", folder));
+    const json_t *index = answer_json(a, &file), *descriptor;
+    size_t i;
+
+    if (!index)
+        json_array_append_new(image.errors, json_sprintf("%s: index.json is missing or is not JSON", name));
+    json_array_foreach (json_object_get(index, "manifests"), i, descriptor) {
+        const char *digest = json_get_text(descriptor, "digest");
+        const char *tag = json_get_text(json_object_get(descriptor, "annotations"), OCI_TAG_ANNOTATION);
+        image_add(&image, digest, json_get_text(descriptor, "mediaType"));
+        if (*tag && json_object_get(image.manifests, digest)) /* some tools write NAME:TAG */
+            json_object_set_new(image.tags, strrchr(tag, ':') ? strrchr(tag, ':') + 1 : tag,
+                                json_string(digest));
+    }
+    image_push(im, &image);
+}
+
+/* The path without its last segment and the slash before it. */
+static const char *folder_of(struct arena *a, const char *path)
+{
+    size_t n = (size_t)(path_file_name(path) - path);
+
+    return arena_strndup(a, path, n ? n - 1 : 0);
+}
+
+void layouts_import(struct import *im, struct import_source *source)
+{
+    const char *prefix = im->folder;
+    struct import_item item = { .path = NULL };
+    unsigned found = 0;
+    struct arena a;
+
+    arena_init(&a);
+    im->folder = ""; /* it becomes a part of each image's name */
+    for (; !im->stop && source->next(source, &item); import_item_free(&item)) {
+        if (strcmp(path_file_name(item.path), "oci-layout") != 0)
+            continue;
+        const char *below = folder_of(&a, item.path);
+        const char *name = arena_printf(&a, "%s%s%s", prefix, *prefix && *below ? "/" : "", below);
+        if (*name) {
+            layout_import(im, &a, folder_of(&a, item.from), name);
+            found++;
+        }
+        arena_release(&a);
+    }
+    if (!found) {
+        cli_say(
+            "found no image: expected folders with a file oci-layout, or one layout and REPOSITORY/IMAGE");
+        source->failed++;
+    }
+}

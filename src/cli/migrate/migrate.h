@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of `pantera migrate`. An old server is read into a plan, JSON that the operator can edit:
+ *
+ *   source            {kind, url, user, auth_host}
+ *   passwords         the period in which the old server checks first passwords, or null
+ *   repositories      [{from, name, copy, files, bytes, images, repo: the configuration}], called entries
+ *   roles             {NAME: permissions}; "anonymous" adds to the built-in role
+ *   users             [{name, email, roles, enabled}]
+ *   service_accounts  [{name, roles, enabled}]
+ *   not_carried       [{what, why}]
+ *
+ * Nothing else is stored between runs: each run compares the two servers. */
+#ifndef SRC_CLI_MIGRATE_H
+#define SRC_CLI_MIGRATE_H
+
+#include "pantera/base/json.h"
+#include "src/cli/import/import.h"
+
+struct old_server;
+struct registry_end;
+
+struct migration {
+    struct cli *cli;
+    const struct old_server *server;
+    const char *url, *authorization; /* of the old server; the URL has no slash at its end */
+    json_t *plan;
+    int64_t failed; /* errors and differences; each was printed */
+};
+
+/* Functions that return false or NULL have printed the error. Results belong to the arena. */
+struct old_server {
+    const char *kind;
+    const char *password_path; /* answers 200 to every user's right password; NULL: users are not read */
+    bool (*plan)(struct migration *m);
+    /* [{path, size, sha256, sha1, created (ms), owner, properties}]; only path and size are always there */
+    json_t *(*files)(struct migration *m, struct arena *a, const json_t *entry);
+    /* {IMAGE: [digests of manifests that may have no tag]} */
+    json_t *(*images)(struct migration *m, struct arena *a, const json_t *entry);
+    /* Addresses that end in a slash: of the files; of the format's protocol, for images with "/v2/". */
+    const char *(*files_url)(struct migration *m, struct arena *a, const json_t *entry);
+    const char *(*client_url)(struct migration *m, struct arena *a, const json_t *entry);
+};
+extern const struct old_server nexus_server, artifactory_server, harbor_server, oci_server;
+bool nexus_access_plan(struct migration *m);
+void artifactory_access_plan(struct migration *m);
+
+/* --- ask.c --- */
+struct question {
+    const char *method, *url;           /* method NULL: GET */
+    const char *authorization, *header; /* whole lines, or NULL */
+    bool ours;                          /* to Pantera, with the session's token */
+    const char *body;
+    size_t body_size;
+    FILE *to; /* takes the body of a 200, or NULL */
+};
+struct answer {
+    int status;       /* 0: there was no answer */
+    const char *body; /* never NULL; without an answer it has the reason */
+    size_t size;
+    const char *type, *link, *challenge, *digest; /* headers, or NULL */
+};
+/* Tries again after errors that may be temporary. Prints nothing. */
+struct answer ask(struct cli *cli, struct arena *a, struct question q);
+json_t *answer_json(struct arena *a, const struct answer *r);      /* NULL unless it is a 200 with JSON */
+const char *answer_error(struct arena *a, const struct answer *r); /* "HTTP 403: the server's message" */
+struct answer answer_unpacked(struct arena *a, struct answer r);   /* a 200 without its compression */
+/* GETs JSON from a path of the old server. old_try prints nothing. */
+json_t *old_get(struct migration *m, struct arena *a, const char *path);
+json_t *old_try(struct migration *m, struct arena *a, const char *path);
+/* A request to our management API. Takes `body`. */
+struct answer api_ask(struct cli *cli, struct arena *a, const char *method, const char *path, json_t *body);
+json_t *api_get(struct cli *cli, struct arena *a, const char *path); /* prints the error */
+/* Prints an error or a difference, and counts it. */
+void migration_fail(struct migration *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
+bool texts_have(const json_t *array, const char *text);
+
+/* --- plan.c --- */
+enum entry_kind { ENTRY_HOSTED, ENTRY_PROXY, ENTRY_GROUP };
+enum { MAY_READ = 1, MAY_WRITE = 2, MAY_DELETE = 4 };
+const char *entry_type(const json_t *entry); /* such as "npm-proxy" */
+bool entry_is(const json_t *entry, const char *format);
+enum entry_kind entry_kind(const json_t *entry);
+bool entry_chosen(const struct migration *m, const char *name);  /* by --repo */
+json_t *plan_entry(const struct migration *m, const char *from); /* NULL: the plan does not have it */
+/* Notes that something is not carried over. `kind` and `name` are like "role" and "ci". */
+void plan_leave(struct migration *m, const char *kind, const char *name, const char *fmt, ...)
+    PRINTF_LIKE(4, 5);
+/* Adds an entry and returns its configuration. NULL: it is not chosen, or cannot be carried over. */
+json_t *plan_repository(struct migration *m, const char *from, const char *foreign_format,
+                        enum entry_kind kind);
+/* `has_password`: the old server signs in there. The times are in seconds; 0 or less: our default. */
+void plan_upstream(struct migration *m, const char *from, const char *url, bool has_password, int64_t index_s,
+                   int64_t missing_s);
+/* Renames the groups' members and drops those that the plan lacks. Call it after the last plan_repository. */
+void plan_groups_finish(struct migration *m);
+/* Grants MAY_* on an entry. `path`: NULL, or a pattern of paths. False: the format has no rights by path. */
+bool plan_grant(struct migration *m, const char *role, const json_t *entry, const char *path,
+                unsigned actions);
+void plan_grant_everything(struct migration *m, const char *role);
+/* Our name for a role. It begins with the server's kind, so that it never means one of our built-in roles. */
+const char *plan_role_name(struct migration *m, const char *foreign);
+/* `list`: "users" or "service_accounts". Takes `roles`, and drops those that grant nothing. */
+void plan_account(struct migration *m, const char *list, const char *name, const char *email, json_t *roles,
+                  bool enabled);
+bool plan_count(struct migration *m); /* the files and bytes of each entry */
+
+/* --- files.c --- */
+struct file_rules {
+    const char *format, *foreign_names;
+    const char *generated; /* patterns of paths that a server makes itself */
+    bool placed;           /* the content decides a file's path here, so files are compared by digest */
+    const char *no_copy;   /* why the content cannot be imported, or NULL */
+};
+const struct file_rules *file_rules_of(const char *name); /* by our name or a foreign one; NULL: unknown */
+bool file_is_generated(const struct file_rules *rules, const char *path);
+const char *npm_package_of(struct arena *a, const char *path); /* of a tarball; NULL: it is another file */
+/* The files of a repository here. */
+struct inventory {
+    json_t *by_path;   /* {PATH: {size, created, modified, checksums}} */
+    json_t *by_digest; /* {SHA-256 or SHA-1: PATH} */
+    json_t *folders;   /* their paths */
+};
+bool inventory_read(struct cli *cli, struct arena *a, const char *repo, struct inventory *ret);
+/* The path here of an old server's file, if the bytes are equal. Otherwise NULL. */
+const char *inventory_find(const struct inventory *here, const struct file_rules *rules, const json_t *file);
+/* The suites and components of a Debian package as folders "dists/SUITE/COMPONENT". */
+json_t *deb_places(struct arena *a, const json_t *entry, const json_t *file);
+bool property_is_generated(const char *key);
+json_t *packages_read(struct cli *cli, struct arena *a, const char *repo); /* the names of those here */
+
+/* --- the steps --- */
+/* create.c. False: the repository is not there as planned, so nothing may be copied into it. */
+bool entry_create(struct migration *m, const json_t *entry);
+void groups_create(struct migration *m);
+void accounts_create(struct migration *m);
+int passwords_period_set(struct cli *cli, const char *url, const char *period);
+void entry_copy(struct migration *m, struct import *im, const json_t *entry); /* copy.c */
+struct registry_end old_registry(struct migration *m, struct arena *a, const json_t *entry);
+int64_t entry_verify(struct migration *m, const json_t *entry); /* verify.c; how many things it compared */
+void accounts_verify(struct migration *m);
+/* indexes.c. Reports what the old server's indexes say and ours do not. Returns the number of indexes. */
+int64_t indexes_verify(struct migration *m, const json_t *entry, const json_t *files);
+/* The value of a field in the stanza that begins at `stanza`, in a Debian index; "" if it is missing. */
+const char *stanza_field(struct arena *a, const char *stanza, const char *field);
+const char *stanza_next(const char *stanza); /* NULL after the last one */
+
+#endif
