@@ -18,6 +18,7 @@ from test_cli import FAILED, Cli
 from test_console import use
 
 NUMBERS = itertools.count(2)
+GITHUB = "https://token.actions.githubusercontent.com"
 WRITER = {"*": ["read", "write"]}
 
 
@@ -146,8 +147,10 @@ def test_a_job_gets_a_short_token_that_ends_with_its_rule(site, nodes):
     assert site.trust().status == 200 and site.upload(tokens[0]) == 201  # the same rule again
     site.trust(lifetime="1h")
     assert [site.upload(token) for token in tokens] == [401, 201]
+    tokens = (site.exchange(site.issuer.token()).json()["access_token"], own)
+    assert site.upload(tokens[0]) == 201
     site.admin.must("DELETE", f"/trust-rules/{site.name}")
-    assert [site.upload(own, node) for node in nodes] == [401] * 3
+    assert [site.upload(token, node) for token in tokens for node in nodes] == [401] * 6
     wait_until(
         "the reason",
         lambda: f"no trust rule has the issuer '{site.issuer.url}'" in site.audit("login.failed"),
@@ -193,11 +196,19 @@ def test_other_tokens_are_refused_on_every_node(site, nodes, changes, reason):
         ({"claims": {"repository": ["acme/*", "*/app"]}}, "owner or a project"),
         ({"claims": {"sub": "system:serviceaccount:*:ci"}}, "owner or a project"),
         ({"claims": {"repository_id": []}}, "'claims'"),
+        ({"issuer": GITHUB, "claims": {"repository_id": "acme/app"}}, "looks like 4711"),
+        ({"issuer": GITHUB, "claims": {"repository": "app"}}, "looks like acme/app"),
+        ({"issuer": GITHUB, "claims": {"repository_owner": "acme/app"}}, "looks like acme"),
+        ({"issuer": GITHUB, "claims": {"repository_id": 1, "ref": "v*"}}, "looks like refs/heads/main"),
+        ({"claims": {"project_path": "https://gitlab.example/acme/app"}}, "looks like acme/app"),
+        ({"claims": {"project_path": "acme/app.git"}}, "looks like acme/app"),
+        ({"service_account": None}, "'service_account' is required"),
         ({"issuer": "http://issuer.example"}, "'issuer'"),
         ({"audience": "*"}, "'audience'"),
         ({"keys": {"keys": []}}, "'keys'"),
         ({"service_account": "admin"}, "'service_account'"),
         ({"repositories": ["nowhere"]}, "'repositories'"),
+        ({"repositories": ["file-libs/team/**"]}, "into a role"),
         ({"lifetime": "1d"}, "'lifetime'"),
         ({"claim": {}}, "'claim' is not a key"),
     ],
@@ -207,6 +218,27 @@ def test_a_rule_that_is_unsafe_or_cannot_work_is_refused(site, changes, advice):
         "PUT", "/trust-rules/wrong", trust_rule(site.issuer.url, site.name, ["file-libs"]) | changes
     )
     assert refused.status == 400 and advice in refused.json()["message"], refused
+
+
+def test_the_usual_conditions_of_github_are_accepted(site):
+    """The keys are pasted, so the node has no reason to ask the issuer."""
+    claims = {"repository_id": 1, "repository": ["acme/*", "acme/app"], "ref": ["refs/tags/v*", "*/main"]}
+    assert site.trust(issuer=GITHUB, keys=key_set(), claims=claims).status == 201
+
+
+def test_case_counts_in_branches_but_not_in_the_names_of_projects(site):
+    site.trust(claims={"repository": "Acme/App", "ref": "refs/heads/main"})
+    jobs = [{}, {"repository": "ACME/app"}, {"repository": "acme/apps"}, {"ref": "refs/heads/Main"}]
+    assert [site.exchange(site.issuer.token(**job)).status for job in jobs] == [200, 200, 400, 400]
+
+
+def test_clusters_with_the_same_issuer_have_their_own_rules(site):
+    issuer, pod = f"https://kubernetes.default.svc/{site.name}", {"kubernetes.io": {"namespace": "build"}}
+    for kid, repo in (("first", "npm-libs"), ("other", "file-libs")):
+        rule = trust_rule(issuer, site.name, [repo], keys=key_set(kid), claims=pod)
+        site.admin.must("PUT", f"/trust-rules/{site.name}-{kid}", rule)
+    signed = [("first", "first"), ("other", "other"), ("other", "first")]
+    assert [site.upload(job_token(issuer, *by, **pod)) for by in signed] == [404, 201, 401]
 
 
 def test_a_pod_with_pasted_keys_pushes_an_image(site):

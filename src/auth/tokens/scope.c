@@ -118,6 +118,10 @@ enum err token_scope_read(struct arena *a, const json_t *repositories, const cha
                     strbuf_printf(&list, "%s%s", list.length ? "," : "", words[i]);
         if (strcmp(name, "*") == 0)
             return fail(why, ERR_BAD_REQUEST, "'repositories' has no wildcard: name each repository");
+        if (strchr(name, '/'))
+            return fail(why, ERR_BAD_REQUEST,
+                        "'repositories' names whole repositories; put the pattern '%.100s' into a role",
+                        name);
         if (!list.length || !name_valid(name) || strchr(name, ' '))
             return fail(why, ERR_BAD_REQUEST,
                         "'repositories' maps names without blanks to lists of read, write and delete");

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compares the claims of a job's token with the conditions of a rule. A pattern covers the whole claim, '*'
  * stands for any text, and a missing claim fails. */
+#include <ctype.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -60,8 +61,21 @@ json_t *claims_origin(struct arena *a, const json_t *claims)
 
 /* --- conditions --- */
 
+/* GitHub and GitLab never give two owners or projects names that differ only in case, and people type either
+ * spelling. Claims that contain a branch or an environment stay exact, because those can differ in case. */
+static bool ignores_case(const char *claim)
+{
+    return strcmp(claim, "repository") == 0 || strcmp(claim, "repository_owner") == 0 ||
+           strcmp(claim, "project_path") == 0 || strcmp(claim, "namespace_path") == 0;
+}
+
+static bool is_same(unsigned char a, unsigned char b, bool any_case)
+{
+    return any_case ? tolower(a) == tolower(b) : a == b;
+}
+
 /* After a mismatch, the last star takes one more byte. */
-static bool pattern_fits(const char *pattern, const char *text)
+static bool pattern_fits(const char *pattern, const char *text, bool any_case)
 {
     const char *star = NULL, *resume = text;
 
@@ -69,7 +83,7 @@ static bool pattern_fits(const char *pattern, const char *text)
         if (*pattern == '*') {
             star = pattern++;
             resume = text;
-        } else if (*pattern == *text) {
+        } else if (is_same((unsigned char)*pattern, (unsigned char)*text, any_case)) {
             pattern++;
             text++;
         } else if (star) {
@@ -82,13 +96,13 @@ static bool pattern_fits(const char *pattern, const char *text)
     return !pattern[strspn(pattern, "*")];
 }
 
-static bool any_fits(const json_t *patterns, const char *text)
+static bool any_fits(const json_t *patterns, const char *text, bool any_case)
 {
     const json_t *pattern;
     size_t i;
 
     json_array_foreach (patterns, i, pattern)
-        if (text && pattern_fits(json_string_value(pattern), text))
+        if (text && pattern_fits(json_string_value(pattern), text, any_case))
             return true;
     return false;
 }
@@ -109,7 +123,7 @@ unsigned conditions_failing(struct arena *a, const json_t *conditions, const jso
 
     json_object_foreach ((json_t *)conditions, name, patterns) {
         const char *text = claim_text(a, claims, name);
-        if (any_fits(patterns, text) || failing++)
+        if (any_fits(patterns, text, ignores_case(name)) || failing++)
             continue;
         if (text)
             fail(why, ERR_UNAUTHORIZED, "the claim '%.40s' is '%.60s', but must be %.60s", name, text,
@@ -121,6 +135,65 @@ unsigned conditions_failing(struct arena *a, const json_t *conditions, const jso
         fail(why, ERR_UNAUTHORIZED,
              "the claim 'event_name' is 'pull_request_target', which a rule must name");
     return failing;
+}
+
+/* --- can a pattern ever fit? Otherwise the mistake shows only when a release fails --- */
+
+#define GITHUB "https://token.actions.githubusercontent.com"
+#define GITLAB "https://gitlab.com"
+
+static bool fits_number(const char *pattern)
+{
+    return !pattern[strspn(pattern, "0123456789*")];
+}
+
+static bool fits_owner(const char *pattern)
+{
+    return !strpbrk(pattern, "/:@");
+}
+
+static bool fits_project(const char *pattern)
+{
+    return strpbrk(pattern, "/*") && !strpbrk(pattern, ":@") && !pattern_fits("*.git", pattern, false);
+}
+
+static bool fits_ref(const char *pattern)
+{
+    size_t fixed = strcspn(pattern, "*");
+
+    return strncmp(pattern, "refs/", pattern[fixed] && fixed < 5 ? fixed : 5) == 0;
+}
+
+/* Other issuers may use the same names for other things. NULL: only GitLab has the claim, on any host. */
+static const struct claim_form {
+    const char *issuer, *claim;
+    bool (*fits)(const char *pattern);
+    const char *example;
+} claim_forms[] = {
+    { GITHUB, "repository_id", fits_number, "4711" },
+    { GITHUB, "repository_owner_id", fits_number, "4711" },
+    { GITHUB, "repository_owner", fits_owner, "acme" },
+    { GITHUB, "repository", fits_project, "acme/app" },
+    { GITHUB, "ref", fits_ref, "refs/heads/main" },
+    { GITLAB, "project_id", fits_number, "4711" },
+    { GITLAB, "namespace_id", fits_number, "4711" },
+    { NULL, "project_path", fits_project, "acme/app" },
+};
+
+enum err conditions_check(const char *issuer, const json_t *conditions, struct why *why)
+{
+    for (size_t k = 0; k < sizeof claim_forms / sizeof *claim_forms; k++) {
+        const struct claim_form *form = &claim_forms[k];
+        const json_t *pattern;
+        size_t i;
+        if (form->issuer && strcmp(issuer, form->issuer) != 0)
+            continue;
+        json_array_foreach (json_object_get(conditions, form->claim), i, pattern)
+            if (!form->fits(json_string_value(pattern)))
+                return fail(why, ERR_BAD_REQUEST, "'claims': '%s' is never '%.100s'; it looks like %s",
+                            form->claim, json_string_value(pattern), form->example);
+    }
+    return OK;
 }
 
 /* --- does a rule name an owner? Everybody on a public platform has the same issuer --- */

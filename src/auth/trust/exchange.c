@@ -27,6 +27,7 @@
 struct exchange { /* the request's memory */
     struct trust_asked asked;
     const json_t *claims; /* they count only after the signature is verified */
+    const char *kid;      /* the key that the token names; "": it names no key */
     bool has_fetched;
     const struct trust_rule *rule; /* from here on: when a rule has accepted the token */
     struct principal account;
@@ -197,12 +198,26 @@ static bool audience_fits(struct arena *a, const struct exchange *x, const json_
     return fits;
 }
 
+/* Kubernetes clusters have the same issuer by default, so only the pasted keys tell their rules apart. */
+static bool key_fits(const struct exchange *x, const json_t *pasted)
+{
+    const json_t *key;
+    size_t i;
+
+    json_array_foreach (json_object_get(pasted, "keys"), i, key)
+        if (!*json_get_text(key, "kid") || strcmp(json_get_text(key, "kid"), x->kid) == 0)
+            return true;
+    return !pasted || !*x->kid;
+}
+
 static unsigned failing_of(struct arena *a, const struct exchange *x, const struct trust_rule *rule,
                            struct why *why)
 {
     json_t *wanted = json_object_get(rule->config, "audience");
     unsigned failing = conditions_failing(a, json_object_get(rule->config, "claims"), x->claims, why);
 
+    if (!key_fits(x, json_object_get(rule->config, "keys")) && !failing++)
+        fail(why, ERR_UNAUTHORIZED, "its 'keys' lack the key '%.60s'", x->kid);
     if (audience_fits(a, x, wanted))
         return failing;
     fail(why, ERR_UNAUTHORIZED, "the audience is %.80s, but must be %.80s",
@@ -321,20 +336,26 @@ static void judge(struct http_request *req, void *arg)
 
 /* --- entrances --- */
 
+/* The JSON in the part of a token that begins at `part`, or NULL. */
+static const json_t *part_read(struct arena *a, const char *part)
+{
+    size_t size;
+    const char *text = base64_decode(a, part, strcspn(part, "."), &size);
+
+    return text ? json_in(a, json_loadb(text, size, JSON_REJECT_DUPLICATES, NULL)) : NULL;
+}
+
 /* NULL: the text is not a signed token with an issuer. */
 static struct exchange *exchange_new(struct arena *a, const struct trust_asked *asked)
 {
-    size_t length = asked->token ? strlen(asked->token) : 0, size;
+    size_t length = asked->token ? strlen(asked->token) : 0;
 
-    if (length > LIMIT_TOKEN || !token_shaped(asked->token, length))
+    if (!asked->token || length > LIMIT_TOKEN || !token_shaped(asked->token, length))
         return NULL;
-    const char *middle = strchr(asked->token, '.') + 1;
-    const char *payload = base64_decode(a, middle, strcspn(middle, "."), &size);
-    const json_t *claims =
-        payload ? json_in(a, json_loadb(payload, size, JSON_REJECT_DUPLICATES, NULL)) : NULL;
-    if (!*json_get_text(claims, "iss"))
-        return NULL;
-    return arena_memdup(a, &(struct exchange){ .asked = *asked, .claims = claims }, sizeof(struct exchange));
+    struct exchange x = { .asked = *asked,
+                          .claims = part_read(a, strchr(asked->token, '.') + 1),
+                          .kid = json_get_text(part_read(a, asked->token), "kid") };
+    return *json_get_text(x.claims, "iss") ? arena_memdup(a, &x, sizeof x) : NULL;
 }
 
 static const char *given_or_bearer(struct http_request *req, const char *token)

@@ -126,7 +126,8 @@ static enum err claims_read(const struct reading *r)
     json_t *conditions = json_object();
 
     json_object_set_new(r->config, "claims", conditions);
-    if (claims_copy(r, json_object_get(r->body, "claims"), "", conditions))
+    if (claims_copy(r, json_object_get(r->body, "claims"), "", conditions) ||
+        conditions_check(json_get_text(r->config, "issuer"), conditions, r->why))
         return ERR_BAD_REQUEST;
     enum owner_named owner = conditions_owner(conditions);
     if (owner == OWNER_MISSING)
@@ -186,7 +187,7 @@ enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **
 {
     struct arena *a = &req->arena;
     struct reading r = { req, a, body, json_in(a, json_object()), json_in(a, json_array()), why };
-    const char *name = json_get_text(body, "service_account");
+    const char *name = typed_trim(a, json_get_text(body, "service_account"));
     struct principal account;
 
     enum err e = members_check(&r);
@@ -194,6 +195,8 @@ enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **
     e = e ? e : issuer_read(&r);
     e = e ? e : claims_read(&r);
     e = e ? e : lifetime_read(&r);
+    if (!e && !*name)
+        e = fail(why, ERR_BAD_REQUEST, "'service_account' is required: the account as which jobs act");
     if (!e && service_principal(req, name, &account, NULL))
         e = fail(why, ERR_BAD_REQUEST, "'service_account': '%.100s' is not an enabled service account", name);
     e = e ? e : repositories_read(&r, &account);

@@ -18,6 +18,8 @@ bool trust_guard(struct http_request *req, const char *token, enum permission ne
 const char *claim_text(struct arena *a, const json_t *claims, const char *name);
 /* The number of conditions that fail. `why` describes the first one. */
 unsigned conditions_failing(struct arena *a, const json_t *conditions, const json_t *claims, struct why *why);
+/* BAD_REQUEST: no token of this issuer can fit one of the patterns. */
+enum err conditions_check(const char *issuer, const json_t *conditions, struct why *why);
 enum owner_named { OWNER_MISSING, OWNER_BY_NAME, OWNER_BY_ID };
 enum owner_named conditions_owner(const json_t *conditions);
 /* {issuer, subject, repository?, commit?, ref?, workflow?, run?}, whatever the platform calls them. */
