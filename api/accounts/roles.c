@@ -7,6 +7,7 @@
 #include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/format.h"
 #include "pantera/meta/role.h"
 #include "pantera/registry.h"
 
@@ -58,6 +59,28 @@ void roles_get(struct http_request *req)
                    json_pack("{s:o, s:b}", "permissions", permissions_of(&role), "enabled", role.enabled));
 }
 
+/* True if the pattern looks like the name of a folder or a scope, which does not include what is in it. */
+static bool names_container(struct arena *a, const struct repo *repo, const char *pattern)
+{
+    const struct meta_format *format = type_rules(repo->type);
+
+    if (!format || format->patterns.subject != PATTERNS_NAME_PATHS)
+        return *pattern == '@' && !strchr(pattern, '/') && !strstr(pattern, "**");
+    const char *path = format->patterns.pattern ? format->patterns.pattern(a, pattern) : pattern;
+    const char *slash = strrchr(path, '/');
+    return !strpbrk(slash ? slash : path, "*.");
+}
+
+static void pattern_warn(struct http_request *req, const char *name, const char *key, json_t *warnings)
+{
+    const struct repo *repo = registry_repo(worker_of(req)->registry, name);
+    const char *slash = strchr(key, '/');
+
+    if (repo && slash && names_container(&req->arena, repo, slash + 1))
+        json_array_append_new(warnings,
+                              json_sprintf("'%s' does not include what is below it; '%s/**' does", key, key));
+}
+
 /* Warns of repositories that do not exist: a role may be created before its repository, but usually
  * the name is misspelled. This reveals no hidden repositories, because the caller has every right
  * that the role grants. */
@@ -74,6 +97,8 @@ static void missing_add(struct http_request *req, const json_t *permissions, jso
         else if (strcmp(repo, "*") != 0 && strcmp(key, "all_permission") != 0 &&
                  json_array_size(warnings) < MOST && !registry_repo(worker_of(req)->registry, repo))
             json_array_append_new(warnings, json_sprintf("there is no repository '%s'", repo));
+        else if (json_array_size(warnings) < MOST)
+            pattern_warn(req, repo, key, warnings);
     }
 }
 

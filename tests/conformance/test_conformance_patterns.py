@@ -346,9 +346,20 @@ def test_an_invalid_pattern_is_refused(site, key, reason):
 
 
 def test_a_pattern_without_its_repository_gets_a_warning(site):
-    permissions = {"@team/*": ["read"], f"{site.repository(KINDS['file'])}/a": ["read"], "*/a": ["read"]}
+    permissions = {"@team/*": ["read"], f"{site.repository(KINDS['file'])}/a*": ["read"], "*/a": ["read"]}
     saved = site.admin.must("PUT", "/roles/warned", {"permissions": permissions})
     assert saved["warnings"] == ["there is no repository '@team'"]
+
+
+@pytest.mark.parametrize(
+    ("kind", "container", "meant"),
+    [("file", "top/team", "top/a.txt"), ("maven", "com/acme", "com.acme"), ("npm", "@team", "team")],
+)
+def test_the_name_of_a_folder_or_scope_gets_a_warning(site, kind, container, meant):
+    repo = site.repository(KINDS[kind])
+    permissions = {f"{repo}/{pattern}": ["read"] for pattern in (container, meant, f"{container}/**")}
+    [warning] = site.admin.must("PUT", "/roles/warned", {"permissions": permissions})["warnings"]
+    assert f"'{repo}/{container}/**'" in warning
 
 
 def test_authority_only_shrinks(site):
