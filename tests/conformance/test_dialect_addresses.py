@@ -63,7 +63,9 @@ def test_a_client_stays_below_the_old_address(admin, kind):
         for answer in (published, kind.index(client, repo, package), *catalogs):
             text = f"{answer.headers}{answer.body.decode(errors='replace')}"
             links = re.findall(rf"(?::{admin.node.port}|Location: )(/[^\s\"<]*)", text)
-            assert all(link.startswith(f"{prefix}/{repo}") for link in links), links
+            # Artifactory's answer to an upload also links to the file's description.
+            homes = (f"{prefix}/{repo}", f"{prefix}/api/storage/{repo}")
+            assert all(link.startswith(homes) for link in links), links
     for row in admin.must("GET", f"/search?repo={repo}&q=*")["items"]:
         assert admin.repo("GET", f"/artifactory/{repo}/{quote(row['artifact_path'])}").status == 200, row
 
