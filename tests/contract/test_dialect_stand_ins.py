@@ -267,6 +267,7 @@ QUERIES = [
     ('"$or": [{"path": {"$nmatch": "d*"}, "name": {"$nmatch": "*.bin"}}]', "", "d/b.txt ./top.bin"),
     ('"type": "any", "path": "d", "name": {"$match": "e*"}', "", "d/e"),
     ('"type": "any", "name": {"$nmatch": "*.bin"}', "", "d/b.txt"),
+    ('"type": "any", "@k": {"$ne": "1"}', "", "d/b.txt d/e/a.bin ./top.bin"),
     ('"type": "folder"', "", "./d d/e"),
     ('"path": {"$match": ".*"}', "", "./top.bin"),
     ('"@k": {"$ne": "1"}, "depth": {"$gt": 1, "$lte": "2"}', "", "d/b.txt"),

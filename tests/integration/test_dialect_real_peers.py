@@ -66,6 +66,14 @@ def test_jf(make_node, tmp_path):
     jf("rt", "delete", "s/copy", "--quiet")
     assert found("s/*") == ["s/moved/a.dat"]
 
+    # A folder has no properties, so it must not be found as something that lacks one.
+    jf("rt", "upload", "out/*", "s/", "--sync-deletes", "s/out", "--quiet")
+    assert found("s/out/*") == [f"s/out/{name}" for name in files]
+    jf("rt", "upload", "out/*.bin", "s/", "--sync-deletes", "s/out/", "--target-props", "keep=1", "--quiet")
+    jf("rt", "move", "s/out", "r/", "--exclude-props", "keep=1")
+    jf("rt", "delete", "s/out", "--exclude-props", "keep=1", "--quiet")
+    assert found("s/out/*") == ["s/out/a.bin", "s/out/sub/c d.bin"]
+
 
 def differences(theirs, ours, place=""):
     """Members of Nexus' answer that ours lacks or has with another type. Null fits every type."""

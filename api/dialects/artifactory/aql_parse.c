@@ -41,7 +41,7 @@ struct parser {
     struct aql_query *query;
     struct why *why;
     bool failed;
-    bool asks_any_type, excludes_names;
+    bool asks_any_type, excludes_files;
 };
 
 /* --- tokens --- */
@@ -194,8 +194,9 @@ static struct aql_node *child_add(struct parser *p, struct aql_node *parent, enu
 static void words_apply(struct parser *p, struct aql_node *n)
 {
     bool is_any = strcmp(n->text, n->field == AQL_TYPE ? "any" : "*") == 0;
+    bool is_name_pattern = n->op == AQL_MATCH && (n->field == AQL_NAME || n->field == AQL_PATH);
 
-    p->excludes_names |= n->op == AQL_MATCH && n->negated && (n->field == AQL_NAME || n->field == AQL_PATH);
+    p->excludes_files |= n->negated && (is_name_pattern || n->field == AQL_PROPERTY);
     if (n->field == AQL_TYPE) {
         p->asks_any_type |= is_any;
         p->query->has_folders |= !is_any;
@@ -366,6 +367,6 @@ enum err aql_parse(struct arena *a, const char *text, int64_t now_ms, struct aql
     if (peek(p))
         refuse(p, "only .include(), .sort(), .offset() and .limit() can follow, in this order");
     /* jf deletes or moves a folder that it finds as a whole, with the files that the query has excluded. */
-    ret->has_folders |= p->asks_any_type && !p->excludes_names;
+    ret->has_folders |= p->asks_any_type && !p->excludes_files;
     return p->failed ? ERR_BAD_REQUEST : OK;
 }
