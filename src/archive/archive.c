@@ -249,9 +249,12 @@ static void describe(struct walk *w, struct archive_entry *entry, struct archive
     }
     if (path && path[0] == '.' && path[1] == '/')
         path += 2;
+    /* An ar archive holds only files, and the program ar writes their mode without a type. */
+    bool regular = archive_entry_filetype(entry) == AE_IFREG ||
+                   (archive_format(w->archive) & ARCHIVE_FORMAT_BASE_MASK) == ARCHIVE_FORMAT_AR;
     *ret = (struct archive_member){
         .path = path ? path : "",
-        .file = !folder && archive_entry_filetype(entry) == AE_IFREG && !archive_entry_hardlink(entry),
+        .file = !folder && regular && !archive_entry_hardlink(entry),
         .plain = path && path_is_plain(path),
         .size = archive_entry_size_is_set(entry) ? archive_entry_size(entry) : -1,
     };

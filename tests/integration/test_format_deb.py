@@ -152,6 +152,14 @@ def test_repeated_and_changed_uploads(make_node, tmp_path):
     assert client.repo("PUT", "/debs/main?suite=a/b", first).status == 400
 
 
+def test_a_package_that_ar_has_packed_is_accepted(make_node):
+    """dpkg-deb writes the mode of a member as 100644, and ar as 644. dpkg installs both."""
+    client = make_node().admin()
+    put_repo(client)
+    packed = small_deb("demo", "1").replace(b"100644  ", b"644     ")
+    assert client.repo("PUT", "/debs/main", packed).status == 201
+
+
 def test_a_control_file_cannot_deceive_apt(make_node):
     """apt takes the last of two fields, and fails for the whole suite if an entry is malformed."""
     client = make_node().admin()
