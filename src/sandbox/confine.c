@@ -41,6 +41,11 @@ static const int allowed[] = {
  * whether it writes to a terminal. abort() tries a signal, and then ends with a bad instruction. */
 static const int refused[] = { SCMP_SYS(ioctl), SCMP_SYS(tgkill), SCMP_SYS(rt_sigaction) };
 
+/* Some versions of glibc and other allocators try these calls, and do without them on a kernel that lacks
+ * them: to name memory, to count processors, to read a limit, and as a newer fstat. */
+static const int absent[] = { SCMP_SYS(prctl), SCMP_SYS(sched_getaffinity), SCMP_SYS(prlimit64),
+                              SCMP_SYS(statx) };
+
 bool confine_is_possible(void)
 {
     /* A kernel with filters tries to read this one. */
@@ -57,6 +62,8 @@ static bool rules_add(scmp_filter_ctx rules)
 
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
         good = good && !seccomp_rule_add(rules, SCMP_ACT_ERRNO(EPERM), refused[i], 0);
+    for (size_t i = 0; i < sizeof absent / sizeof *absent; i++)
+        good = good && !seccomp_rule_add(rules, SCMP_ACT_ERRNO(ENOSYS), absent[i], 0);
     for (size_t i = 0; i < sizeof allowed / sizeof *allowed; i++)
         good = good && !seccomp_rule_add(rules, SCMP_ACT_ALLOW, allowed[i], 0);
     return good;

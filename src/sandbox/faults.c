@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "pantera/base/fault.h"
@@ -52,6 +53,15 @@ static void program_start(void)
     check(errno == EACCES); /* the kernel has looked at the folder, so the call was allowed */
 }
 
+/* The job continues and succeeds only if the filter answers these calls like a kernel that lacks them. */
+static void probe(void)
+{
+    static const long calls[] = { SYS_prctl, SYS_sched_getaffinity, SYS_prlimit64, SYS_statx };
+
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++)
+        check(syscall(calls[i], 0L, 0L, 0L, 0L, 0L) < 0 && errno == ENOSYS);
+}
+
 static void garble(void)
 {
     check(write(STDIN_FILENO, "not a parcel", 12) == 12);
@@ -63,7 +73,7 @@ static const struct {
 } faults[] = {
     { "-segfault", segfault },  { "-abort", abort },    { "-loop", loop },
     { "-allocate", allocate },  { "-open", file_open }, { "-socket", socket_make },
-    { "-exec", program_start }, { "-garble", garble },
+    { "-exec", program_start }, { "-garble", garble },  { "-probe", probe },
 };
 
 unsigned fault_choose(const struct sandbox_job *job, const char *repo)

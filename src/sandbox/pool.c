@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/fault.h"
 #include "pantera/base/log.h"
 #include "pantera/base/portable.h"
 #include "src/sandbox/internal.h"
@@ -117,6 +118,11 @@ static void request_begin(enum starter_request request)
     PARCEL_NUMBER(&starter, request);
 }
 
+static enum err fork_failed(int error, struct why *why)
+{
+    return fail(why, ERR_UNAVAILABLE, "the sandbox cannot start a helper: %s", strerror(error));
+}
+
 /* AGAIN: the starter had ended. */
 static enum err starter_fork(struct helper *h, int socket, int notes, struct why *why)
 {
@@ -124,6 +130,9 @@ static enum err starter_fork(struct helper *h, int socket, int notes, struct why
 
     if (e)
         return e;
+    int error = fault("sandbox.fork");
+    if (error)
+        return fork_failed(error, why);
     request_begin(STARTER_FORK);
     parcel_bool(&starter, &h->large);
     parcel_descriptor(&starter, &socket);
@@ -135,7 +144,7 @@ static enum err starter_fork(struct helper *h, int socket, int notes, struct why
         return fail(why, ERR_AGAIN, "the sandbox cannot be started: its process has ended");
     }
     if (h->pid < 0)
-        return fail(why, ERR_UNAVAILABLE, "the sandbox cannot start a helper: %s", strerror(-h->pid));
+        return fork_failed(-h->pid, why);
     helper_count++;
     started_count++;
     return OK;
@@ -159,7 +168,7 @@ static struct helper *helper_new(const char *repo, bool large, struct why *why)
 
     check(h && (h->repo = strdup(repo)));
     if (error || pipe2(notes, O_CLOEXEC | O_NONBLOCK))
-        e = fail(why, ERR_UNAVAILABLE, "the sandbox cannot start a helper: %s", strerror(errno));
+        e = fork_failed(errno, why);
     h->large = large;
     h->notes = notes[0];
     h->parcel.socket = sockets[0];
@@ -172,7 +181,6 @@ static struct helper *helper_new(const char *repo, bool large, struct why *why)
     close(notes[1]);
     if (!e)
         return h;
-    log_error("sandbox", "%s", why->text);
     helper_free(h);
     return NULL;
 }
@@ -225,6 +233,31 @@ static struct helper *idle_remove(unsigned at)
     return h;
 }
 
+static struct helper *expired_take(bool all)
+{
+    pthread_mutex_lock(&idle_lock);
+    bool expired = idle_count && (all || idle[0]->idle_since_ms + IDLE_MS <= clock_mono_ms());
+    struct helper *h = expired ? idle_remove(0) : NULL;
+    pthread_mutex_unlock(&idle_lock);
+    return h;
+}
+
+/* Under a limit of processes or descriptors, idle helpers give their places to the new one. */
+static struct helper *helper_start(const char *repo, bool large, struct why *why)
+{
+    struct helper *h;
+
+    while (!(h = helper_new(repo, large, why))) {
+        struct helper *oldest = expired_take(true);
+        if (!oldest) {
+            log_error("sandbox", "%s", why->text);
+            return NULL;
+        }
+        helper_end(oldest);
+    }
+    return h;
+}
+
 struct helper *helper_take(const char *repo, bool large, struct why *why)
 {
     struct helper *h = NULL;
@@ -234,7 +267,7 @@ struct helper *helper_take(const char *repo, bool large, struct why *why)
         if (strcmp(idle[i]->repo, repo) == 0)
             h = idle_remove(i);
     pthread_mutex_unlock(&idle_lock);
-    return h ? h : helper_new(repo, large, why);
+    return h ? h : helper_start(repo, large, why);
 }
 
 void helper_return(struct helper *h)
@@ -247,15 +280,6 @@ void helper_return(struct helper *h)
     pthread_mutex_unlock(&idle_lock);
     if (surplus)
         helper_end(surplus);
-}
-
-static struct helper *expired_take(bool all)
-{
-    pthread_mutex_lock(&idle_lock);
-    bool expired = idle_count && (all || idle[0]->idle_since_ms + IDLE_MS <= clock_mono_ms());
-    struct helper *h = expired ? idle_remove(0) : NULL;
-    pthread_mutex_unlock(&idle_lock);
-    return h;
 }
 
 void sandbox_tidy(bool all)

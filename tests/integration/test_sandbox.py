@@ -68,6 +68,12 @@ def test_a_helper_that_misbehaves_fails_one_upload(admin, fault, status, reason)
     assert publish(admin, "good").status == 201
 
 
+def test_a_helper_survives_the_calls_that_libraries_only_try(admin):
+    jobs = figure_of(admin, JOBS)
+    assert publish(admin, "charts-probe").status == 201
+    assert figure_of(admin, JOBS) > jobs
+
+
 def test_an_index_that_ends_its_helper_is_a_bad_gateway(admin):
     upstream = Upstream()
     version = {"name": "lib", "version": "1.0.0", "dist": {"tarball": f"{upstream.url}/lib/-/lib-1.0.0.tgz"}}
@@ -136,6 +142,15 @@ def test_the_sandbox_ends_with_a_killed_node(make_node):
     assert len(processes) == 2
     node.kill()
     wait_until("their end", lambda: have_ended(processes))
+
+
+def test_an_idle_helper_makes_room_at_the_limit_of_processes(make_node):
+    node = make_node(env={"PANTERA_FAULTS": "sandbox.fork=EAGAIN:2"})
+    admin = node.admin()
+    assert publish(admin, "one").status == 201
+    idle = node.descendants()[1:]
+    assert publish(admin, "two").status == 201
+    assert idle and have_ended(idle) and not node.errors()
 
 
 def test_the_helper_of_a_large_upload_ends_at_once(make_node):
