@@ -74,8 +74,9 @@ bool confine_prepare(void)
 {
     if (!confine_is_possible())
         return true;
-    /* A sanitizer tries to open files while it reports, and the report is worth more than a quick end. */
-    scmp_filter_ctx rules = seccomp_init(SANITIZED ? SCMP_ACT_ERRNO(EPERM) : SCMP_ACT_KILL_PROCESS);
+    /* A sanitizer tries to open files while it reports, and the report is worth more than a quick end.
+     * The error is not EPERM, because libseccomp refuses rules that repeat the default. */
+    scmp_filter_ctx rules = seccomp_init(SANITIZED ? SCMP_ACT_ERRNO(EACCES) : SCMP_ACT_KILL_PROCESS);
     int fd = memfd_create("filter", MFD_CLOEXEC);
     bool good = rules && fd >= 0 && rules_add(rules) && !seccomp_export_bpf(rules, fd);
     ssize_t size = good ? pread(fd, instructions, sizeof instructions, 0) : -1;
