@@ -73,8 +73,11 @@ static enum err refuse(const struct sandbox_order *o, enum failure failure, stru
     bool costly = failure == FAILURE_TIME || failure == FAILURE_MEMORY;
     enum err e = failure == FAILURE_KILLED ? ERR_UNAVAILABLE : o->blame;
 
-    return fail(why, e == ERR_BAD_REQUEST && costly ? ERR_TOO_BIG : e, "'%.150s' cannot be read: %s", o->file,
-                failures[failure].text);
+    if (e == ERR_BAD_REQUEST && costly)
+        e = ERR_TOO_BIG;
+    if (!*o->file) /* some clients send an upload without a name */
+        return fail(why, e, "the upload cannot be read: %s", failures[failure].text);
+    return fail(why, e, "'%.150s' cannot be read: %s", o->file, failures[failure].text);
 }
 
 enum err failure_report(const struct sandbox_job *job, const struct sandbox_order *o, enum failure failure,

@@ -88,7 +88,8 @@ enum err crate_inspect(struct upload *u, int fd, struct why *why)
     if (e)
         return e;
     json_t *line = json_in(&u->arena, crate_line(u, sent, manifest));
-    if ((e = crate_line_check(line, why)))
+    /* A line that has spent the budget would cost as much again to check and to write. */
+    if ((e = budget_check("the upload", why)) || (e = crate_line_check(line, why)))
         return e;
     if (u->imported)
         crate_registries_find(u, fd, line);
