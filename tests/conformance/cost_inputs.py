@@ -318,7 +318,7 @@ INPUTS = {
         upload=lambda v, n: helm_upload(v, "dependencies:\n" + each(n, "- {name: d#, version: 1.0.0}\n")),
         index=plain("index.yaml", "  - {version: 1.0.#, urls: [lib-1.0.#.tgz]}\n", "entries:\n  lib:\n"),
         too_large=lambda: helm_upload("1.0.0", "#" * MIB),
-        index_limit=64, dense=lambda: empty_objects("entries: ")),
+        index_limit=128, dense=lambda: empty_objects("entries: ")),
     "hexpm": Inputs(
         upload=lambda v, n: hexpm_upload(v, f"""[{each(n, '{<<"d#">>,[]}', ",")}]"""),
         index=lambda n: hexpm_index(hexpm_releases(n)),

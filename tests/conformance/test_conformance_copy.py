@@ -43,7 +43,8 @@ def published(place, kind, *versions, content="x", **keys):
 def elsewhere(place, kind):
     """A repository in a storage of its own."""
     name = f"s{next(place.numbers)}"
-    place.admin.must("PUT", f"/storages/{name}", {"type": "fs", "path": os.path.join(place.folder, name)})
+    storage = {"type": "fs", "path": os.path.join(place.folder, name), "shared": True}
+    place.admin.must("PUT", f"/storages/{name}", storage)
     place.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": kind.name, "storage": name}})
     return name
 

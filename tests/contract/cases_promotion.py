@@ -25,9 +25,14 @@ def _(s):
     s.expect(404, "PATCH", f"{path}?path=b", body)
 
 
-@case("POST /repositories/:name/copy", "200, 400, 404")
+@case("POST /repositories/:name/copy", "200, 400, 404, 409, 507")
 def _(s):
     path, body = f"/repositories/{stored(s)}/copy", {"to": s.repo(), "path": "a", "move": True}
+    taken, full = s.repo(write_policy="once"), s.repo(quota=1)
+    s.upload(taken, "a", b"other")
+    s.upload(full, "b", b"b")
+    s.expect(409, "POST", path, body | {"to": taken})
+    s.expect(507, "POST", path, body | {"to": full})
     s.expect(200, "POST", path, body, {"files": int, "bytes": int, "transferred": int})
     s.expect(404, "POST", path, body)
     s.expect(400, "POST", path, {"path": "a"})

@@ -77,6 +77,7 @@ UNREACHABLE = {
     "POST /cluster/members: 409": MEMBERS,
     "DELETE /cluster/members/{}: 200": MEMBERS,
     "POST /cooldown/exemptions: 409": "a thousand of them are not made here",
+    "DELETE /repositories/{}/packages/{}: 409": "a platform of an image: tests/integration/test_pages.py",
     "POST /check: 409": JOBS,
     "POST /backups: 409": JOBS,
     "POST /backups/verify: 409": JOBS,
