@@ -300,7 +300,8 @@ static void inspect_enter(struct publication *p)
 
     if (p->file) {
         u->file_size = stage_size(p->file);
-        u->digests = stage_digests(p->file);
+        /* The commit frees the stage, and the format's answer may still name the digests. */
+        u->digests = arena_memdup(&u->arena, stage_digests(p->file), sizeof *u->digests);
     }
     if (p->file && !p->kind->file_unread)
         stage_look(p->file, INT64_MAX, publication_inspect, on_inspected, p);
