@@ -36,7 +36,7 @@ struct program;
 
 struct listeners { /* one worker's */
     struct worker worker;
-    struct http_listener_options options[LISTENERS], dialects[API_DIALECTS_MOST], docker[CONFIG_DOCKER_PORTS];
+    struct http_listener_options options[LISTENERS], dialects[API_DIALECTS_MOST], roots[CONFIG_ROOT_PORTS];
     struct program *program;
     struct suite_keeper *keeper; /* of worker 0 */
     struct why why;
@@ -91,14 +91,14 @@ static enum err listen_dialects(struct listeners *l)
 }
 
 /* These ports are like the repository port. The format docker finds their repository by the number. */
-static enum err listen_docker(struct listeners *l)
+static enum err listen_roots(struct listeners *l)
 {
-    const char **roots = l->program->config->docker_ports;
+    const char **roots = l->program->config->root_ports;
     enum err e = OK;
     for (unsigned i = 0; roots && roots[i] && !e; i++) {
-        l->docker[i] = l->options[0];
-        l->docker[i].port = (int)strtol(roots[i], NULL, 10);
-        e = http_listen(l->worker.http, &l->docker[i], NULL, &l->why);
+        l->roots[i] = l->options[0];
+        l->roots[i].port = (int)strtol(roots[i], NULL, 10);
+        e = http_listen(l->worker.http, &l->roots[i], NULL, &l->why);
     }
     return e;
 }
@@ -129,7 +129,7 @@ static enum err listen_all(struct listeners *l)
         if (e)
             return e;
     }
-    enum err e = listen_docker(l);
+    enum err e = listen_roots(l);
     return e ? e : listen_dialects(l);
 }
 

@@ -15,7 +15,7 @@
 #include "pantera/base/err.h"
 #include "pantera/base/log.h"
 
-enum { CONFIG_DOCKER_PORTS = 64 };
+enum { CONFIG_ROOT_PORTS = 64 };
 
 struct config_peer {
     int id;
@@ -79,7 +79,7 @@ struct config {
     uint64_t gc_interval_ms;        /* default 30 s */
     uint64_t dashboard_interval_ms; /* default 10 s */
     /* meta.docker: "PLACE=REPOSITORY"; NULL-terminated, or NULL */
-    const char **docker_ports, **docker_hosts, **docker_mirrors;
+    const char **root_ports, **root_hosts, **root_mirrors;
     /* meta.dialects */
     struct config_dialect packyard, denia, panguard;
     bool nexus, artifactory;       /* their addresses answer on the repository port */

@@ -77,7 +77,7 @@ static enum err check_ports(const struct build *b, struct why *why)
     if (c->api_port && c->api_port == c->metrics_port)
         return fail(why, ERR_BAD_REQUEST, "%s: port %d is taken by meta.metrics.port",
                     blame(b, "meta.api_port"), c->api_port);
-    for (const char **root = c->docker_ports; root && *root; root++) {
+    for (const char **root = c->root_ports; root && *root; root++) {
         long port = strtol(*root, NULL, 10);
         if (port == c->port || port == c->api_port || port == c->metrics_port)
             return fail(why, ERR_BAD_REQUEST, "%s: port %ld is taken by another of our ports",

@@ -31,12 +31,12 @@ struct oci_root oci_root_of(struct http_request *req)
     struct arena *a = &req->arena;
     char port[12] = "";
 
-    if (c->docker_ports && req->listener)
+    if (c->root_ports && req->listener)
         snprintf(port, sizeof port, "%d", req->listener->port);
-    if (!root_find(a, c->docker_ports, "port", port, false, &root) &&
-        !root_find(a, c->docker_hosts, "host", req->host, false, &root) &&
-        !root_find(a, c->docker_hosts, "host", req->host, true, &root) && c->docker_mirrors)
-        root_find(a, c->docker_mirrors, "ns", query_get(a, req->query, "ns"), false, &root);
+    if (!root_find(a, c->root_ports, "port", port, false, &root) &&
+        !root_find(a, c->root_hosts, "host", req->host, false, &root) &&
+        !root_find(a, c->root_hosts, "host", req->host, true, &root) && c->root_mirrors)
+        root_find(a, c->root_mirrors, "ns", query_get(a, req->query, "ns"), false, &root);
     return root;
 }
 
@@ -46,9 +46,9 @@ struct oci_root oci_root_of_token(struct http_request *req)
     struct arena *a = &req->arena;
     struct oci_root root;
 
-    if (root_find(a, c->docker_ports, "port", query_get(a, req->query, "port"), false, &root) ||
-        root_find(a, c->docker_hosts, "host", query_get(a, req->query, "host"), false, &root) ||
-        root_find(a, c->docker_mirrors, "ns", query_get(a, req->query, "ns"), false, &root))
+    if (root_find(a, c->root_ports, "port", query_get(a, req->query, "port"), false, &root) ||
+        root_find(a, c->root_hosts, "host", query_get(a, req->query, "host"), false, &root) ||
+        root_find(a, c->root_mirrors, "ns", query_get(a, req->query, "ns"), false, &root))
         return root;
     return oci_root_of(req);
 }
