@@ -62,7 +62,7 @@ static void put_body(struct http_request *req, json_t *body)
         reply_fail(req, ERR_BAD_REQUEST, &why);
     else
         period_save(req, json_pack("{s:s, s:I}", "url", url.text, "until_ms",
-                                   (json_int_t)(clock_wall_ms() + period_ms)));
+                                   (json_int_t)clock_wall_ms() + (json_int_t)period_ms));
 }
 
 /* The server at this address can sign in as every waiting user, and some of those are administrators. */

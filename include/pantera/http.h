@@ -202,8 +202,8 @@ void http_reply_end(struct http_request *req);
 void http_reply_abort(struct http_request *req);
 bool http_reply_started(const struct http_request *req);
 /* Rehearses a request: its next reply is not sent. Instead `instead` gets the reply's status and, if it is
- * complete, its body; it must send a reply of its own with http_reply before it returns. Headers that were
- * set after this call, and whatever the handler still sends, are dropped. */
+ * complete, its body. It sends a reply of its own with http_reply, and before it returns if the handler
+ * streams. Headers that were set after this call, and whatever the handler still sends, are dropped. */
 typedef void http_instead_cb(struct http_request *req, int status, const void *body, size_t size, void *arg);
 void http_rehearse(struct http_request *req, http_instead_cb *instead, void *arg);
 /* A fast reply from a cache. `head` is the prepared status line ("HTTP/1.1 200 OK\r\n") and the

@@ -143,7 +143,7 @@ static enum typed duration_read(const char *text, struct duration *ret)
     const char *at = after_spaces(text ? text : "");
 
     *ret = (struct duration){ .iso = toupper((unsigned char)*at) == 'P' };
-    if (!strpbrk(at, "0123456789"))
+    if (!text || !strpbrk(at, "0123456789"))
         return TYPED_BAD;
     ret->novel = strpbrk(text, SPACES ".,pt") || (ret->iso && strpbrk(text, "mM") && !strchr(text, 'T'));
     for (at += ret->iso; at && *at;)

@@ -15,7 +15,7 @@ static void text_send(struct parcel *p, const char *text, size_t size)
 
 static void value_send(struct parcel *p, json_t *value)
 {
-    unsigned char type = (unsigned char)json_typeof(value);
+    unsigned char type = (unsigned char)(value ? json_typeof(value) : JSON_NULL);
     size_t count = json_is_object(value) ? json_object_size(value) : json_array_size(value), i;
     json_int_t integer = json_integer_value(value);
     double real = json_real_value(value);

@@ -35,7 +35,7 @@ static void questions_serve(struct parcel *p, const struct sandbox_job *job, voi
         if (message == HELPER_DONE)
             return;
         parcel_require(p, job->serve && count < QUESTIONS_MOST);
-        if (!p->state)
+        if (!p->state && job->serve)
             job->serve(p, call);
     }
 }

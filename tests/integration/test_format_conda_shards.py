@@ -132,9 +132,8 @@ def test_conda_sees_a_block_although_it_has_cached_the_shard(place, tmp_path):
     command = [conda, "create", "--dry-run", "--json", "-p", tmp_path / "env", "--override-channels"]
     env = {"PATH": os.environ["PATH"], "HOME": tmp_path, "CONDA_PKGS_DIRS": tmp_path / "pkgs"}
     for version in "3.0", "2.0", "1.0":  # the shard has its digest as its name, then two aliases
-        run = subprocess.run(
-            [*command, "-c", channel, "tool"], env=env, capture_output=True, text=True, check=False, timeout=180
-        )
+        words = [*command, "-c", channel, "tool"]
+        run = subprocess.run(words, env=env, capture_output=True, text=True, check=False, timeout=180)
         assert run.returncode == 0, run.stdout + run.stderr
         assert [link["version"] for link in json.loads(run.stdout)["actions"]["LINK"]] == [version]
         place.block("tool", version)

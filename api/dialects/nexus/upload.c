@@ -102,7 +102,7 @@ static struct form_file *descriptor_of(struct form *f, const struct foreign_form
 static void coordinates_store(struct form *f, const struct foreign_form *kind)
 {
     struct arena *a = &f->req->arena;
-    const char *path;
+    const char *path = "";
     struct why why;
 
     for (struct form_file *file = f->files; file < f->files + f->file_count; file++) {

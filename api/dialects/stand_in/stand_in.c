@@ -20,8 +20,9 @@ static unsigned index_of(const struct stand_in *s)
 {
     unsigned i = 0;
 
-    while (stand_ins[i] != s)
+    while (i + 1 < STAND_INS && stand_ins[i] != s)
         i++;
+    check(stand_ins[i] == s);
     return i;
 }
 

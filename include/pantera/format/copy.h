@@ -2,7 +2,7 @@
 /* Copies or moves a version, an image, a file or a folder between repositories, for the management API and
  * the dialects. packages/copy.h describes the order, the result and the errors.
  *
- *     format_copy(req, &(struct copy_order){ .from = "staging", .to = "releases", .path = "a/b" }, on_copied); */
+ *     format_copy(req, &(struct copy_order){ .from = "stage", .to = "live", .path = "a/b" }, on_copied); */
 #ifndef PANTERA_FORMAT_COPY_H
 #define PANTERA_FORMAT_COPY_H
 

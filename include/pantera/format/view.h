@@ -8,6 +8,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "pantera/base/err.h"
+
 struct arena;
 struct http_request;
 struct registry;

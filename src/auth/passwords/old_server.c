@@ -30,6 +30,7 @@ struct attempt {
     struct auth *auth;
     struct remote_question *question;
     const char *name, *url, *headers[2];
+    char *credentials; /* the first header */
     struct why why;
 };
 
@@ -57,8 +58,8 @@ static uint64_t stamp_of(struct auth *a, const char *name)
 
 static void credentials_wipe(struct attempt *t)
 {
-    if (t->headers[0])
-        explicit_bzero((void *)(uintptr_t)t->headers[0], strlen(t->headers[0]));
+    if (t->credentials)
+        explicit_bzero(t->credentials, strlen(t->credentials));
 }
 
 static void attempt_end(struct attempt *t, enum err e)
@@ -110,7 +111,7 @@ static void request_send(struct attempt *t, const char *name, const char *passwo
     char *pair = arena_printf(&t->arena, "%s:%s", name, password);
     char *encoded = base64_encode(&t->arena, pair, strlen(pair));
 
-    t->headers[0] = arena_printf(&t->arena, "Authorization: Basic %s", encoded);
+    t->headers[0] = t->credentials = arena_printf(&t->arena, "Authorization: Basic %s", encoded);
     explicit_bzero(pair, strlen(pair));
     explicit_bzero(encoded, strlen(encoded));
     t->request = (struct client_request){ .method = "GET",

@@ -250,6 +250,7 @@ static unsigned rule_choose(struct http_request *req, struct exchange *x, const 
 {
     unsigned fewest = UINT_MAX, nearest = 0;
 
+    x->rule = rules;
     for (unsigned i = 0; i < count; i++) {
         struct why cause = { "" };
         unsigned failing = failing_of(&req->arena, x, &rules[i], &cause);

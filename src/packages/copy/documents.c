@@ -69,7 +69,7 @@ static enum err source_change(struct copying *c, struct step *s, const char *con
     p->upload.format = &r;
     p->upload.document = s->item.path;
     s->source.changes = !removal;
-    for (unsigned i = 0; !e && i < count && (!s->source.changes || s->source.new_data); i++)
+    for (unsigned i = 0; removal && !e && i < count && (!s->source.changes || s->source.new_data); i++)
         if (!is_removed(p, r.path = files[i]))
             e = side_change(c, &s->source, removal);
     p->upload.format = NULL;

@@ -132,9 +132,10 @@ enum err op_webhook_secret(struct txn *t, const json_t *args, json_t **ret_resul
 {
     const char *secret = arg_text(args, "secret");
     int64_t id = 0;
-    enum err e =
-        secret ? id_find(t, args, &id, why) : fail(why, ERR_BAD_REQUEST, "webhook.secret: bad arguments");
 
+    if (!secret)
+        return fail(why, ERR_BAD_REQUEST, "webhook.secret: bad arguments");
+    enum err e = id_find(t, args, &id, why);
     if (!e)
         secret_set(t, id, secret, arg_int(args, "overlap_ms", 0));
     return e;
