@@ -19,7 +19,7 @@
 // totp=654321), and /api/v1/authn is a fake of Okta's (all other names; "mfa-" with the code 123456 of the second of
 // two devices; "push-" and "locked-" as they say), whose sessionToken opens the authorization endpoint at /.
 // The end of its standard input ends it.
-import { createHmac, generateKeyPairSync, createPublicKey, sign } from 'node:crypto';
+import { createHmac, createPrivateKey, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import http from 'node:http';
 import { Provider, errors } from 'oidc-provider';
 
@@ -30,9 +30,14 @@ const algorithms = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256
 const state = { claims: {}, userinfo: null, endless: false, forge: null, keys: null, asked: [] };
 const sessions = new Map();
 
+// The key goes through PEM, because Node can deadlock if it collects the generator while it exports its key.
+const newKey = (type, options = {}) => {
+  const privateKeyEncoding = { type: 'pkcs8', format: 'pem' };
+  return createPrivateKey(generateKeyPairSync(type, { ...options, privateKeyEncoding }).privateKey);
+};
 const newKeys = (kid) => {
-  const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey;
-  const ec = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey;
+  const rsa = newKey('rsa', { modulusLength: 2048 });
+  const ec = newKey('ec', { namedCurve: 'P-256' });
   return {
     rsa,
     kid,
@@ -107,8 +112,8 @@ const thinSettings = () => ({
   jwks: {
     keys: [
       state.keys.rsa,
-      ...['P-256', 'P-384', 'P-521'].map((namedCurve) => generateKeyPairSync('ec', { namedCurve }).privateKey),
-      generateKeyPairSync('ed25519').privateKey,
+      ...['P-256', 'P-384', 'P-521'].map((namedCurve) => newKey('ec', { namedCurve })),
+      newKey('ed25519'),
     ].map((key) => key.export({ format: 'jwk' })),
   },
   conformIdTokenClaims: true,
