@@ -55,7 +55,7 @@ bool confine_is_possible(void)
 static bool rules_add(scmp_filter_ctx rules)
 {
     const struct scmp_arg_cmp no_code = SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0);
-    const struct scmp_arg_cmp of_descriptor = SCMP_A3(SCMP_CMP_EQ, AT_EMPTY_PATH); /* glibc's fstat */
+    const struct scmp_arg_cmp of_descriptor = SCMP_A3(SCMP_CMP_EQ, AT_EMPTY_PATH, 0); /* glibc's fstat */
     bool good = !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(mmap), 1, no_code) &&
                 !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(mprotect), 1, no_code) &&
                 !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(newfstatat), 1, of_descriptor);

@@ -408,7 +408,7 @@ const struct format_clients cargo_clients = {
     .index_path = "index/{name}",
     .index_name = crate_index_path,
     .coordinates = coordinates_of_release,
-    .contents = { { "*.crate", NULL, "Cargo.toml", contents_from_toml, "dependencies" } },
+    .contents = { { "*.crate", NULL, "Cargo.toml", contents_from_toml, .key = "dependencies" } },
     .ecosystem = { "cargo", "crates", "/", "" },
 };
 

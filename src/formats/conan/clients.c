@@ -139,6 +139,6 @@ static void from_recipe(struct package_contents *c, char *text, const char *key)
 const struct format_clients conan_clients = {
     .index_path = "v2/conans/{name}/revisions",
     .coordinates = coordinates_of_folders,
-    .contents = { { "*/conanfile.py", NULL, NULL, from_recipe, "requires" } },
+    .contents = { { "*/conanfile.py", NULL, NULL, from_recipe, .key = "requires" } },
     .ecosystem = { "conan", "ConanCenter", "/", "" },
 };

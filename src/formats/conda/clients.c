@@ -21,9 +21,9 @@ static void read_conda(struct arena *a, const char *path, struct coordinates *re
 const struct format_clients conda_clients = {
     .index_path = "noarch/repodata.json",
     .coordinates = read_conda,
-    .contents = { { "*.conda", "info-*", "index.json", contents_from_json, "depends" },
-                  { "*.conda", "info-*", "about.json", contents_from_json, "depends" },
-                  { "*.tar.bz2", NULL, "index.json", contents_from_json, "depends" },
-                  { "*.tar.bz2", NULL, "about.json", contents_from_json, "depends" } },
+    .contents = { { "*.conda", "info-*", "index.json", contents_from_json, .key = "depends" },
+                  { "*.conda", "info-*", "about.json", contents_from_json, .key = "depends" },
+                  { "*.tar.bz2", NULL, "index.json", contents_from_json, .key = "depends" },
+                  { "*.tar.bz2", NULL, "about.json", contents_from_json, .key = "depends" } },
     .ecosystem = { "conda", "", "/", "" },
 };

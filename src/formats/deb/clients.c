@@ -43,6 +43,6 @@ static void from_control(struct package_contents *c, char *text, const char *key
 const struct format_clients deb_clients = {
     .index_path = "dists/{suite}/InRelease",
     .coordinates = read_deb,
-    .contents = { { "*.deb", "control.tar*", "control", from_control, "Depends:" } },
+    .contents = { { "*.deb", "control.tar*", "control", from_control, .key = "Depends:" } },
     .ecosystem = { "deb", "", NULL, "" },
 };

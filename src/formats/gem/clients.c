@@ -62,7 +62,7 @@ static void from_specification(struct package_contents *c, char *text, const cha
 const struct format_clients gem_clients = {
     .index_path = "info/{name}",
     .coordinates = read_gem,
-    .contents = { { "*.gem", NULL, "metadata.gz", from_specification, "dependencies" },
-                  { "*.gem", "data.tar.gz", "", NULL, NULL } },
+    .contents = { { "*.gem", NULL, "metadata.gz", from_specification, .key = "dependencies" },
+                  { "*.gem", "data.tar.gz", "", NULL, .key = NULL } },
     .ecosystem = { "gem", "RubyGems", "/", "" },
 };

@@ -60,7 +60,7 @@ const struct format_clients go_clients = {
     .index_path = "{name}/@v/list",
     .index_name = go_escape,
     .coordinates = read_go,
-    .contents = { { "*.zip", NULL, "go.mod", from_directives, "require" },
-                  { "*.mod", NULL, NULL, from_directives, "require" } },
+    .contents = { { "*.zip", NULL, "go.mod", from_directives, .key = "require" },
+                  { "*.mod", NULL, NULL, from_directives, .key = "require" } },
     .ecosystem = { "golang", "Go", "/", "v" },
 };

@@ -19,5 +19,5 @@ const struct notation helm_notation = { NODE_SEMVER, .name_example = "nginx@1.3.
 const struct format_clients helm_clients = {
     .index_path = "index.yaml",
     .coordinates = coordinates_of_archive,
-    .contents = { { "*.tgz", NULL, "Chart.yaml", contents_from_yaml, "dependencies" } },
+    .contents = { { "*.tgz", NULL, "Chart.yaml", contents_from_yaml, .key = "dependencies" } },
 };

@@ -467,8 +467,8 @@ static void from_terms(struct package_contents *c, char *text, const char *key)
 const struct format_clients hexpm_clients = {
     .index_path = "packages/{name}",
     .coordinates = coordinates_of_archive,
-    .contents = { { "*.tar", NULL, "metadata.config", from_terms, "requirements" },
-                  { "*.tar", "contents.tar.gz", "", NULL, NULL } },
+    .contents = { { "*.tar", NULL, "metadata.config", from_terms, .key = "requirements" },
+                  { "*.tar", "contents.tar.gz", "", NULL, .key = NULL } },
     .ecosystem = { "hex", "Hex", NULL, "" },
 };
 

@@ -121,6 +121,6 @@ const struct format_clients maven_clients = {
     .index_path = "{name}/maven-metadata.xml",
     .index_name = folders,
     .coordinates = read_maven,
-    .contents = { { "*.pom", NULL, NULL, from_xml, NULL } },
+    .contents = { { "*.pom", NULL, NULL, from_xml, .key = NULL } },
     .ecosystem = { "maven", "Maven", ":", "" },
 };

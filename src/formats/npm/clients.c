@@ -36,6 +36,6 @@ static void read_npm(struct arena *a, const char *path, struct coordinates *ret)
 
 const struct format_clients npm_clients = {
     .coordinates = read_npm,
-    .contents = { { "*.tgz", NULL, "package.json", contents_from_json, "dependencies" } },
+    .contents = { { "*.tgz", NULL, "package.json", contents_from_json, .key = "dependencies" } },
     .ecosystem = { "npm", "npm", "/", "" },
 };

@@ -40,6 +40,6 @@ const struct format_clients nuget_clients = {
     .index_path = "registrations/{name}/index.json",
     .index_name = lower_case_key,
     .coordinates = coordinates_of_folders,
-    .contents = { { "*.nupkg", NULL, "*.nuspec", from_xml, NULL } },
+    .contents = { { "*.nupkg", NULL, "*.nuspec", from_xml, .key = NULL } },
     .ecosystem = { "nuget", "NuGet", "/", "" },
 };

@@ -247,7 +247,7 @@ const struct notation php_notation = {
 const struct format_clients php_clients = {
     .index_path = "p2/{name}.json",
     .coordinates = coordinates_of_vendor,
-    .contents = { { "*.zip", NULL, "composer.json", contents_from_json, "require" } },
+    .contents = { { "*.zip", NULL, "composer.json", contents_from_json, .key = "require" } },
     .ecosystem = { "composer", "Packagist", "/", "" },
 };
 

@@ -52,7 +52,7 @@ const struct format_clients pypi_clients = {
     .index_path = "simple/{name}/",
     .index_name = normal_name,
     .coordinates = coordinates_of_folders,
-    .contents = { { "*.tar.gz", NULL, "PKG-INFO", from_metadata, "Requires-Dist:" },
-                  { "*.whl", NULL, "METADATA", from_metadata, "Requires-Dist:" } },
+    .contents = { { "*.tar.gz", NULL, "PKG-INFO", from_metadata, .key = "Requires-Dist:" },
+                  { "*.whl", NULL, "METADATA", from_metadata, .key = "Requires-Dist:" } },
     .ecosystem = { "pypi", "PyPI", "/", "" },
 };

@@ -64,6 +64,6 @@ static void from_header(struct package_contents *c, char *text, const char *key)
 const struct format_clients rpm_clients = {
     .index_path = "repodata/repomd.xml",
     .coordinates = read_rpm,
-    .contents = { { "*.rpm", NULL, NULL, from_header, NULL } },
+    .contents = { { "*.rpm", NULL, NULL, from_header, .key = NULL } },
     .ecosystem = { "rpm", "", NULL, "" },
 };
