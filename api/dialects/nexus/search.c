@@ -31,7 +31,7 @@ struct search {
     unsigned offset;
     struct hit *hits;
     unsigned count;
-    /* The component whose files are being read; NULL: there is none. */
+    /* The search is reading the files of this component. NULL between components. */
     json_t *component;
     char *component_name;
     struct hit component_hit;

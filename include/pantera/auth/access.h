@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a role allows, for lists of who can use a repository. The guard's own rules decide. Any thread. */
+/* Finds a role's rights with the guard's rules, so that pages can list a repository's users. Any thread. */
 #ifndef PANTERA_AUTH_ACCESS_H
 #define PANTERA_AUTH_ACCESS_H
 

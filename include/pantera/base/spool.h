@@ -14,7 +14,7 @@
 #define SPOOL_MOST MIB(2048) /* TOO_BIG beyond */
 
 struct spool {
-    int fd; /* an empty file, borrowed; -1: there is none */
+    int fd; /* an empty file that the caller lends, or -1 for no file */
     size_t size;
     enum err err;
 };

@@ -202,8 +202,8 @@ struct publish { /* static const: one for each kind of upload */
     /* Copies what the other functions need of the request into u->format, on the loop before the body
      * arrives. `req` NULL: an import. NULL: they need nothing else. */
     void (*begin)(struct upload *u, struct http_request *req, const struct repo *repo);
-    /* Checks the upload and describes it in `u`. `fd` reads the file; -1: there is none. It works on a copy
-     * of `u` in another process, unless it has neither a file nor a part to read. */
+    /* Checks the upload and describes it in `u`. `fd` reads the file, or is -1 without one. The function
+     * works on a copy of `u` in another process, unless it has neither a file nor a part to read. */
     enum err (*inspect)(struct upload *u, int fd, struct why *why);
     /* The members of u->format that `inspect` needs from `begin`, and those that later functions need from
      * a successful `inspect` (parcel.h); or NULL. Never let a permission come back from `inspect`. */
