@@ -17,7 +17,7 @@ async function repositories() {
   await unfold('Storage and limits');
   await fill('Quota', '10 zebras');
   await press('Create');
-  await see("'10 zebras' is not a size like 10 GB");
+  await see('a size like "10GB"');
   await fill('Quota', '10 GB');
   await press('Create');
   await heading('team-files');
