@@ -186,10 +186,10 @@ def test_nothing_is_lost(release, differences, subject):
 
 
 def test_accepted_differences_still_exist(release, differences):
-    """A row that matches nothing would hide a later break."""
+    """A row that matches nothing would hide a later break. An older release may lack the row's feature."""
     lines = [line for found in differences.values() for line in found]
-    assert_none([row.difference for row in accepted_for(release)
-                 if not any(re.search(row.difference, line) for line in lines)])
+    assert_none([row.difference for row in ACCEPTED if row.release == release.version
+                 and not any(re.search(row.difference, line) for line in lines)])
 
 
 def test_accepted_differences_are_in_the_changelog():
