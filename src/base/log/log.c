@@ -122,17 +122,25 @@ static void finish(struct line *l)
     log_raw(l->text, l->length);
 }
 
+PRINTF_LIKE(4, 0)
+static void begin_formatted(struct line *l, enum log_level level, const char *logger, const char *fmt,
+                            va_list args)
+{
+    char message[2048];
+
+    vsnprintf(message, sizeof message, fmt, args);
+    begin(l, level, logger, message);
+}
+
 void log_write(enum log_level level, const char *logger, const char *fmt, ...)
 {
     if (!log_enabled(level))
         return;
-    char message[2048];
     struct line l;
     va_list args;
     va_start(args, fmt);
-    vsnprintf(message, sizeof message, fmt, args);
+    begin_formatted(&l, level, logger, fmt, args);
     va_end(args);
-    begin(&l, level, logger, message);
     finish(&l);
 }
 
@@ -177,13 +185,11 @@ void log_event(enum log_level level, const char *logger, const char *message, ..
 
 void log_fatal(const char *logger, const char *fmt, ...)
 {
-    char message[2048];
     struct line l;
     va_list args;
     va_start(args, fmt);
-    vsnprintf(message, sizeof message, fmt, args);
+    begin_formatted(&l, LOG_ERROR, logger, fmt, args);
     va_end(args);
-    begin(&l, LOG_ERROR, logger, message);
     put_field(&l, "event.action", "process_end");
     finish(&l);
     log_flush(1000);
