@@ -185,42 +185,76 @@ static void search_done(struct search_job *j)
     reply_json(j->req, 200, body);
 }
 
+static bool mentions_repo(const struct search_node *n, const char *name)
+{
+    if (n && n->kind == SEARCH_TERM)
+        return n->field == SEARCH_REPO && strcmp(n->text, name) == 0;
+    return n && (mentions_repo(n->a, name) || mentions_repo(n->b, name));
+}
+
+/* A search sees each member in one way: as the query names it, otherwise in the way that shows most. */
+static bool is_better(const struct search_job *j, const struct search_repo *way,
+                      const struct search_repo *than)
+{
+    bool asked = mentions_repo(j->query.root, way->name);
+
+    if (asked != mentions_repo(j->query.root, than->name))
+        return asked;
+    return reach_covers(way->reach, than->reach) && !reach_covers(than->reach, way->reach);
+}
+
 /* A group has no files of its own, and reading it needs no permission for its members. So a member that the
- * caller may not read is searched under the name of the first wholly readable group that has it. */
+ * caller may not read as a whole can be searched under the name of a group, within that group's reach. */
 static void members_add(struct http_request *req, struct search_job *j)
 {
     struct registry *registry = worker_of(req)->registry;
-    json_t *added = json_in(&req->arena, json_object());
+    json_t *places = json_in(&req->arena, json_object()); /* {REPOSITORY: its index in `all`} */
     struct search_repo *all = NULL;
     unsigned count = 0;
 
+    for (; count < j->repo_count; count++) {
+        all = arena_grow(&j->arena, all, count, sizeof *all);
+        all[count] = j->repos[count];
+        json_object_set_new(places, all[count].name, json_integer(count));
+    }
     for (const struct search_repo *own = j->repos; own < j->repos + j->repo_count; own++) {
         const struct repo *repo = registry_repo(registry, own->name);
-        all = arena_grow(&j->arena, all, count, sizeof *all);
-        all[count++] = *own;
-        if (!repo || own->reach || repository_kind(repo) != REPO_GROUP)
+        if (!repo || repository_kind(repo) != REPO_GROUP)
             continue;
         for (const struct repo **m = registry_members(registry, &req->arena, repo, REPO_GROUP); *m; m++) {
-            if (may_part(req->principal, (*m)->name, REPO_READ) || json_object_get(added, (*m)->name))
-                continue;
-            json_object_set_new(added, (*m)->name, json_true());
-            all = arena_grow(&j->arena, all, count, sizeof *all);
-            all[count++] = (struct search_repo){ .id = (*m)->id, .name = own->name, .type = own->type };
+            const struct search_repo way = { (*m)->id, own->name, own->type, own->reach };
+            const json_t *place = json_object_get(places, (*m)->name);
+            if (!place) {
+                json_object_set_new(places, (*m)->name, json_integer(count));
+                all = arena_grow(&j->arena, all, count, sizeof *all);
+                all[count++] = way;
+            } else if (!may_repo(req->principal, (*m)->name, REPO_READ) &&
+                       is_better(j, &way, &all[json_integer_value(place)])) {
+                all[json_integer_value(place)] = way;
+            }
         }
     }
-    if (count > j->repo_count) {
-        j->query.repos = j->repos = all;
-        j->query.repo_count = j->repo_count = count;
-    }
+    j->query.repos = j->repos = all;
+    j->query.repo_count = j->repo_count = count;
+}
+
+/* A pattern for all repositories puts them all into the query, but not all their packages. */
+static bool reads_everything(const struct search_job *j)
+{
+    for (unsigned i = 0; i < j->repo_count; i++)
+        if (j->repos[i].reach)
+            return false;
+    return j->query.everything;
 }
 
 enum err search_query_read(struct http_request *req, struct search_job *j, const char *text)
 {
-    if (!j->query.everything)
+    if ((j->err = search_parse(&j->arena, text, &j->query.root, &j->why)))
+        return j->err;
+    j->query.root = narrowed(req, &j->arena, with_spellings(j, j->query.root));
+    if (!reads_everything(j))
         members_add(req, j);
-    if (!(j->err = search_parse(&j->arena, text, &j->query.root, &j->why)))
-        j->query.root = narrowed(req, &j->arena, with_spellings(j, j->query.root));
-    return j->err;
+    return OK;
 }
 
 void search_get(struct http_request *req)

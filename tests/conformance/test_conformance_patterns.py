@@ -152,6 +152,31 @@ def test_a_reader_gets_only_the_named_packages(site, kind):
 
 
 @every_format
+def test_search_follows_the_patterns_on_a_group(site, kind):
+    s = Scene(site, kind)
+    first, second = sorted(site.repository(kind, "-group", members=[s.hosted]) for _ in range(2))
+
+    def found(client, query):
+        """{repository: paths}, without the repositories of other tests."""
+        hits = client.must("GET", "/search?" + urlencode({"q": query}))["items"]
+        return {repo: {hit["artifact_path"] for hit in hits if hit["repo_name"] == repo}
+                for repo in {hit["repo_name"] for hit in hits} & {s.hosted, first, second}}
+
+    anywhere = f"type:{kind.name}"
+    files = found(site.admin, f"repo:{s.hosted}")[s.hosted]
+    mine = {path for path in files if "team" in path.lower()}
+    assert set() < mine < files
+    s.allow(first, "read")
+    assert found(s.user, anywhere) == found(s.user, f"repo:{first}") == {first: mine}
+    assert only_mine(json.dumps(s.user.must("GET", "/search/packages?" + urlencode({"q": anywhere}))))
+    assert found(s.user, f"repo:{s.hosted}") == {}
+    grant(site, {f"{s.hosted}/{s.pattern}": ["read"], f"{first}/{s.pattern}": ["read"], second: ["read"]})
+    assert found(s.user, anywhere) == {second: files}
+    for repo in (s.hosted, first):
+        assert found(s.user, f"repo:{repo}") == {repo: mine}
+
+
+@every_format
 def test_the_api_shows_only_the_named_packages(site, kind):
     s = Scene(site, kind)
     s.allow(s.hosted, "read")
