@@ -32,6 +32,9 @@ NOTES = {
         f"POST {API}/copy/:repo/*path": "at most 2,000 files, in one commit; "
         "a package's file takes its version along",
         f"POST {API}/move/:repo/*path": "as a copy; both need rights on the whole repositories",
+        f"PUT {API}/storage/:repo": "as for a folder",
+        f"POST {API}/copy/:repo": "as for a folder",
+        f"POST {API}/move/:repo": "as for a folder",
         f"POST {API}/:format/:repo/v2/promote": "`tag` is required",
         f"POST {API}/search/aql": "see above",
     },
@@ -259,6 +262,23 @@ def test_copy_and_move(admin):
     order = {"targetRepo": "images", "dockerRepository": "app", "tag": "1", "targetDockerRepository": "new"}
     assert status(admin, "POST", f"{API}/docker/staging/v2/promote", json.dumps(order)) == 200
     assert admin.get("/v2/images/new/tags/list").json()["tags"] == ["1"]
+
+
+@covers(f"POST {API}/copy/:repo", f"POST {API}/move/:repo")
+@covers(f"PUT {API}/storage/:repo", f"DELETE {API}/storage/:repo")
+def test_a_key_alone_means_the_whole_repository(admin):
+    repository(admin, "whole", files=["a", "d/b"])
+    repository(admin, "second")
+    repository(admin, "third")
+    assert status(admin, "PUT", f"{API}/storage/whole?properties=k=v;old=1") == 204
+    assert status(admin, "DELETE", f"{API}/storage/whole?properties=old") == 204
+    assert aql(admin, '{"repo": "whole", "@old": "1"}') == []
+    assert status(admin, "POST", f"{API}/copy/whole?to=/second") == 200
+    assert status(admin, "POST", f"{API}/move/second?to=/third") == 200
+    assert aql(admin, '{"repo": "second"}') == []
+    for repo in ("whole", "third"):
+        assert sorted(aql(admin, f'{{"repo": "{repo}", "@k": "v"}}')) == sorted(aql(admin, '{"repo": "whole"}'))
+        assert admin.get(f"/{repo}/d/b").body == b"d/b"
 
 
 QUERIES = [

@@ -435,6 +435,16 @@ def with_basic(s):
 
 
 FILE = Example(query="path=dir/f")
+def file_if_any(scene):
+    """Some handlers also have a route for a whole repository."""
+    return "dir/f" if "*" in scene.route.pattern else None
+
+
+def other_repository(scene):
+    """A whole repository cannot be copied into itself."""
+    return scene.repo if file_if_any(scene) else scene.world.repository(f"{scene.visibility}-file-target")
+
+
 def nexus_item(scene, kind):
     """The id hides the repository's name, so the query repeats it: an answer may name what was asked for."""
     listed = scene.world.admin.repo("GET", f"/service/rest/v1/{kind}?repository={scene.repo}")
@@ -572,11 +582,11 @@ EXAMPLES = {
     "nexus_assets_delete": lambda s: nexus_item(s, "assets"),
     "nexus_search_download": lambda s: Example(query=f"repository={s.repo}&name=dir/f"),
     "nexus_browse": lambda s: Example(last="dir/" if "*" in s.route.pattern else None),
-    "artifactory_storage_get": lambda s: Example(last="dir/f" if "*" in s.route.pattern else None),
-    "artifactory_properties_put": Example(query="properties=a=1", last="dir/f"),
-    "artifactory_properties_delete": Example(query="properties=a", last="dir/f"),
-    "artifactory_copy": lambda s: Example(query=f"to={s.repo}/copy", last="dir/f"),
-    "artifactory_move": lambda s: Example(query=f"to={s.repo}/moved", last="dir/f"),
+    "artifactory_storage_get": lambda s: Example(last=file_if_any(s)),
+    "artifactory_properties_put": lambda s: Example(query="properties=a=1", last=file_if_any(s)),
+    "artifactory_properties_delete": lambda s: Example(query="properties=a", last=file_if_any(s)),
+    "artifactory_copy": lambda s: Example(query=f"to={other_repository(s)}/{s.new}", last=file_if_any(s)),
+    "artifactory_move": lambda s: Example(query=f"to={other_repository(s)}/{s.new}", last=file_if_any(s)),
     "artifactory_promote": lambda s: Example(
         {"targetRepo": s.repo, "dockerRepository": "lts-basic", "tag": "v1", "targetTag": "v2", "copy": True}
     ),

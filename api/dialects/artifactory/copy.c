@@ -49,7 +49,7 @@ static void copy_begin(struct http_request *req, bool move)
     const struct repo *repo = artifacts_part(req, REPO_READ);
     struct artifact_row row;
 
-    if (!repo || !(o.path = artifacts_path(req, req->rest, PATH_ROOT_TOO)))
+    if (!repo || !(o.path = artifacts_path(req, req->rest ? req->rest : "", PATH_ROOT_TOO)))
         return;
     bool is_in_index =
         format_find(repo->format)->remove && !artifacts_row(req, repo, o.path, &row) && !row.hidden;

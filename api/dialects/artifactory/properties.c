@@ -85,7 +85,7 @@ static void properties_change(struct http_request *req, const char *member,
 {
     struct arena *a = &req->arena;
     const struct repo *repo = artifacts_part(req, REPO_WRITE);
-    const char *path = repo ? artifacts_path(req, req->rest, PATH_ROOT_TOO) : NULL;
+    const char *path = repo ? artifacts_path(req, req->rest ? req->rest : "", PATH_ROOT_TOO) : NULL;
     const char *text = query_get(a, req->query, "properties"),
                *recursive = query_get(a, req->query, "recursive");
 
