@@ -217,12 +217,40 @@ def test_mistakes(node, pantera, artifactory):
     assert node.admin().api("GET", "/roles/artifactory-group-g").status == 404
     plan = pantera.plan()
     assert "--rate" in pantera("migrate", "run", "--rate", "fast", code=USAGE)
-    pantera.edit(plan | {"user": []})
-    assert "user" in pantera("migrate", "plan", code=USAGE)
     pantera.edit(plan | {"repositories": []})
     node.admin().put_role("artifactory-group-g", {"*": ["read", "write"]})
     assert "other permissions" in pantera("migrate", "run", code=FAILED)
     assert node.admin().api("GET", "/users/dora").status == 404
+
+
+ENTRY = {"from": "a", "name": "a", "copy": True, "repo": {"type": "file"}}
+ACCOUNT = {"name": "dora", "roles": []}
+
+
+@pytest.mark.parametrize(("change", "message"), [
+    ({"user": []}, 'unknown key "user"; the keys are source, passwords, repositories, roles, users,'),
+    ({"source": {"kind": "nexus"}}, 'source: "url" is missing'),
+    ({"source": {"kind": "quay", "url": "http://127.0.0.1:1"}}, '"kind" must be nexus,'),
+    ({"passwords": 30}, '"passwords" must be a period like "30d"'),
+    ({"repositories": ENTRY}, '"repositories" must be a list'),
+    ({"repositories": [ENTRY, "b"]}, "repository 2: expected an object"),
+    ({"repositories": [ENTRY | {"copy": "false"}]}, 'repository 1 (a): "copy" must be true or false'),
+    ({"repositories": [ENTRY | {"name": ""}]}, 'repository 1: "name" must be a name'),
+    ({"repositories": [ENTRY | {"files": "7"}]}, '"files" must be a whole number'),
+    ({"repositories": [ENTRY | {"image_names": "app"}]}, '"image_names" must be a list of texts'),
+    ({"repositories": [ENTRY | {"repo": {"type": "conan"}}]}, "nothing can be copied into the type 'conan'"),
+    ({"roles": [{"name": "team"}]}, '"roles" must be an object'),
+    ({"roles": {"team": ["read"]}}, "role team: expected permissions like"),
+    ({"users": ACCOUNT}, '"users" must be a list'),
+    ({"users": [ACCOUNT | {"roles": "team"}]}, 'user 1 (dora): "roles" must be a list of texts'),
+    ({"service_accounts": [ACCOUNT | {"roles": [1]}]}, 'service account 1 (dora): "roles" must be a list'),
+])
+def test_a_mistake_in_the_plan_is_named(pantera, change, message):
+    plan = {"source": {"kind": "nexus", "url": "http://127.0.0.1:1"}, "repositories": [ENTRY]}
+    pantera.edit(plan)
+    pantera("migrate", "plan")
+    pantera.edit(plan | change)
+    assert message in pantera("migrate", "plan", code=USAGE)
 
 
 def test_old_passwords(make_node, artifactory, tmp_path):

@@ -198,44 +198,6 @@ int cli_migrate_oci(struct cli *cli, int argc, char **argv)
 
 /* --- reading the plan --- */
 
-/* What is wrong with the form of an edited plan, or NULL. The server judges the values. */
-static const char *plan_mistake(const struct migration *m, struct arena *a)
-{
-    const char *kind, *url, *user, *host, *name, *email;
-    json_t *passwords, *entries, *roles, *lists[2], *notes, *item, *any;
-    json_error_t error;
-    json_int_t number;
-    int flag;
-    size_t i;
-
-    if (json_unpack_ex(m->plan, &error, JSON_STRICT, "{s:{s:s, s:s, s?s, s?s}, s?o, s:o, s?o, s?o, s?o, s?o}",
-                       "source", "kind", &kind, "url", &url, "user", &user, "auth_host", &host, "passwords",
-                       &passwords, "repositories", &entries, "roles", &roles, "users", &lists[0],
-                       "service_accounts", &lists[1], "not_carried", &notes))
-        return arena_strdup(a, error.text);
-    if (!m->server)
-        return "source.kind must be nexus, artifactory, harbor or oci";
-    json_array_foreach (entries, i, item) {
-        if (json_unpack_ex(item, &error, JSON_STRICT, "{s:s, s:s, s:b, s:o, s?I, s?I, s?I, s?o}", "from",
-                           &name, "name", &name, "copy", &flag, "repo", &any, "files", &number, "bytes",
-                           &number, "images", &number, "image_names", &any))
-            return arena_printf(a, "repository %zu: %s", i + 1, error.text);
-        const struct file_rules *rules = file_rules_of(entry_type(item));
-        if (flag && (!rules || rules->no_copy || (!m->server->files && !entry_is(item, "docker"))))
-            return arena_printf(a, "%s: nothing can be copied into the type '%s'; set \"copy\": false", name,
-                                entry_type(item));
-    }
-    for (unsigned list = 0; list < 2; list++)
-        json_array_foreach (json_object_get(m->plan, list ? "service_accounts" : "users"), i, item)
-            if (json_unpack_ex(item, &error, JSON_STRICT, "{s:s, s?s, s:o, s?b}", "name", &name, "email",
-                               &email, "roles", &any, "enabled", &flag))
-                return arena_printf(a, "%s %zu: %s", list ? "service account" : "user", i + 1, error.text);
-    any = json_object_get(m->plan, "passwords");
-    return !any || json_is_null(any) || json_is_string(any)
-               ? NULL
-               : "passwords must be a period like \"30d\", or null";
-}
-
 static bool plan_read(struct cli *cli, struct migration *ret)
 {
     *ret = (struct migration){ .cli = cli, .plan = cli_file_object(cli, plan_path(cli)) };

@@ -104,6 +104,10 @@ void plan_account(struct migration *m, const char *list, const char *name, const
                   bool enabled);
 bool plan_count(struct migration *m); /* the files and bytes of each entry */
 
+/* --- plan_check.c --- */
+/* What is wrong with the form of an edited plan and what would be right, or NULL. */
+const char *plan_mistake(const struct migration *m, struct arena *a);
+
 /* --- files.c --- */
 struct file_rules {
     const char *format, *foreign_names;

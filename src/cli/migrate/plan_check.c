@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Checks the form of a plan that the operator has edited. The steps read a value of a wrong type as an empty
+ * one, so they would drop it silently. The server judges configurations and permissions. */
+#include <string.h>
+
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
+#include "src/cli/migrate/migrate.h"
+
+enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
+
+static const char *const expected[] = {
+    [TEXT] = "a text in quotes",
+    [NAME] = "a name in quotes, not empty and without any of / \\ % ? # :",
+    [PERIOD] = "a period like \"30d\", or null",
+    [SWITCH] = "true or false, without quotes",
+    [NUMBER] = "a whole number",
+    [OBJECT] = "an object in { }",
+    [LIST] = "a list in [ ]",
+    [TEXTS] = "a list of texts like [\"a\", \"b\"]",
+};
+
+/* A table of keys ends with a row of zeros. */
+struct key {
+    const char *name;
+    enum kind kind;
+    bool required;
+};
+
+static const struct key plan_keys[] = {
+    { "source", OBJECT, true },     { "passwords", PERIOD, false },
+    { "repositories", LIST, true }, { "roles", OBJECT, false },
+    { "users", LIST, false },       { "service_accounts", LIST, false },
+    { "not_carried", LIST, false }, { 0 },
+};
+static const struct key source_keys[] = {
+    { "kind", TEXT, true },
+    { "url", TEXT, true },
+    { "user", TEXT, false },
+    { "auth_host", TEXT, false },
+    { 0 },
+};
+static const struct key entry_keys[] = {
+    { "from", TEXT, true },      { "name", NAME, true },          { "copy", SWITCH, true },
+    { "repo", OBJECT, true },    { "files", NUMBER, false },      { "bytes", NUMBER, false },
+    { "images", NUMBER, false }, { "image_names", TEXTS, false }, { 0 },
+};
+/* The name of an account is a text, because one that the server refuses must not stop the whole plan. */
+static const struct key account_keys[] = {
+    { "name", TEXT, true },
+    { "email", TEXT, false },
+    { "roles", TEXTS, true },
+    { "enabled", SWITCH, false },
+    { 0 },
+};
+
+static bool has_kind(const json_t *value, enum kind kind)
+{
+    switch (kind) {
+    case TEXT: return json_is_string(value);
+    case NAME: return json_is_string(value) && name_valid(json_string_value(value));
+    case PERIOD: return json_is_string(value) || json_is_null(value);
+    case SWITCH: return json_is_boolean(value);
+    case NUMBER: return json_is_integer(value);
+    case OBJECT: return json_is_object(value);
+    case LIST: return json_is_array(value);
+    case TEXTS: break;
+    }
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (!json_is_string(json_array_get(value, i)))
+            return false;
+    return json_is_array(value);
+}
+
+static const char *unknown_key_mistake(struct arena *a, const char *name, const struct key *keys)
+{
+    struct strbuf known = strbuf_in(a);
+
+    for (const struct key *key = keys; key->name; key++) {
+        if (strcmp(key->name, name) == 0)
+            return NULL;
+        strbuf_printf(&known, "%s%s", key == keys ? "" : ", ", key->name);
+    }
+    return arena_printf(a, "unknown key \"%s\"; the keys are %s", name, known.text);
+}
+
+static const char *object_mistake(struct arena *a, json_t *object, const struct key *keys)
+{
+    const char *name, *mistake;
+    json_t *value;
+
+    if (!json_is_object(object))
+        return arena_printf(a, "expected %s", expected[OBJECT]);
+    json_object_foreach (object, name, value)
+        if ((mistake = unknown_key_mistake(a, name, keys)))
+            return mistake;
+    for (const struct key *key = keys; key->name; key++) {
+        value = json_object_get(object, key->name);
+        if (value ? !has_kind(value, key->kind) : key->required)
+            return arena_printf(a, "\"%s\" %s %s", key->name, value ? "must be" : "is missing; it is",
+                                expected[key->kind]);
+    }
+    return NULL;
+}
+
+/* `noun` is what the message calls an item of the plan's `list`. */
+static const char *list_mistake(const struct migration *m, struct arena *a, const char *list,
+                                const char *noun, const struct key *keys)
+{
+    json_t *item;
+    size_t i;
+
+    json_array_foreach (json_object_get(m->plan, list), i, item) {
+        const char *mistake = object_mistake(a, item, keys), *name = json_get_text(item, "name");
+        if (mistake && *name)
+            return arena_printf(a, "%s %zu (%s): %s", noun, i + 1, name, mistake);
+        if (mistake)
+            return arena_printf(a, "%s %zu: %s", noun, i + 1, mistake);
+    }
+    return NULL;
+}
+
+static const char *roles_mistake(const struct migration *m, struct arena *a)
+{
+    const char *name;
+    json_t *permissions;
+
+    json_object_foreach (json_object_get(m->plan, "roles"), name, permissions)
+        if (!json_is_object(permissions))
+            return arena_printf(a, "role %s: expected permissions like {\"REPOSITORY\": [\"read\"]}", name);
+    return NULL;
+}
+
+static const char *copies_mistake(const struct migration *m, struct arena *a)
+{
+    json_t *entry;
+    size_t i;
+
+    json_array_foreach (json_object_get(m->plan, "repositories"), i, entry) {
+        const struct file_rules *rules = file_rules_of(entry_type(entry));
+        bool possible = rules && !rules->no_copy && (m->server->files || entry_is(entry, "docker"));
+        if (json_is_true(json_object_get(entry, "copy")) && !possible)
+            return arena_printf(a, "%s: nothing can be copied into the type '%s'; set \"copy\": false",
+                                json_get_text(entry, "name"), entry_type(entry));
+    }
+    return NULL;
+}
+
+const char *plan_mistake(const struct migration *m, struct arena *a)
+{
+    const char *mistake;
+
+    if ((mistake = object_mistake(a, m->plan, plan_keys)))
+        return mistake;
+    if ((mistake = object_mistake(a, json_object_get(m->plan, "source"), source_keys)))
+        return arena_printf(a, "source: %s", mistake);
+    if (!m->server)
+        return "source: \"kind\" must be nexus, artifactory, harbor or oci";
+    if ((mistake = list_mistake(m, a, "repositories", "repository", entry_keys)) ||
+        (mistake = list_mistake(m, a, "users", "user", account_keys)) ||
+        (mistake = list_mistake(m, a, "service_accounts", "service account", account_keys)) ||
+        (mistake = roles_mistake(m, a)))
+        return mistake;
+    return copies_mistake(m, a);
+}
