@@ -6,6 +6,8 @@
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <seccomp.h>
+#include <signal.h>
+#include <stdio.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -69,6 +71,20 @@ static bool rules_add(scmp_filter_ctx rules)
     return good;
 }
 
+/* The kernel has not made the call. Its name tells the operator which library needs what. A signal handler
+ * must usually not allocate, but this one ends its only thread, so the worst result is a crash. */
+static void on_forbidden_call(int number, siginfo_t *info, void *context)
+{
+    const char *name = seccomp_syscall_resolve_num_arch(info->si_arch, info->si_syscall);
+    char line[128];
+    int length = snprintf(line, sizeof line, "a helper tried the forbidden system call %.60s (%d)\n",
+                          name ? name : "without a name", info->si_syscall);
+    ssize_t written = write(STDERR_FILENO, line, (size_t)length);
+
+    (void)written; /* the server learns the reason from the exit code */
+    _exit(EXIT_SYSTEM_CALL);
+}
+
 /* Compiles the filter once, so that a new helper only has to load it. */
 bool confine_prepare(void)
 {
@@ -76,7 +92,7 @@ bool confine_prepare(void)
         return true;
     /* A sanitizer tries to open files while it reports, and the report is worth more than a quick end.
      * The error is not EPERM, because libseccomp refuses rules that repeat the default. */
-    scmp_filter_ctx rules = seccomp_init(SANITIZED ? SCMP_ACT_ERRNO(EACCES) : SCMP_ACT_KILL_PROCESS);
+    scmp_filter_ctx rules = seccomp_init(SANITIZED ? SCMP_ACT_ERRNO(EACCES) : SCMP_ACT_TRAP);
     int fd = memfd_create("filter", MFD_CLOEXEC);
     bool good = rules && fd >= 0 && rules_add(rules) && !seccomp_export_bpf(rules, fd);
     ssize_t size = good ? pread(fd, instructions, sizeof instructions, 0) : -1;
@@ -100,9 +116,12 @@ static bool limit(unsigned resource, rlim_t most)
 
 bool confine(bool large)
 {
+    const struct sigaction on_trap = { .sa_sigaction = on_forbidden_call, .sa_flags = SA_SIGINFO };
+
     /* Sanitizers reserve terabytes of addresses. pool.c gives them a limit of their own. */
     return (SANITIZED || limit(RLIMIT_AS, large ? MEMORY_LARGE : MEMORY_USUAL)) && limit(RLIMIT_CORE, 0) &&
            limit(RLIMIT_FSIZE, SPOOL_MOST) && limit(RLIMIT_NOFILE, DESCRIPTORS_MOST) &&
-           limit(RLIMIT_NPROC, 0) && !prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) &&
+           limit(RLIMIT_NPROC, 0) && !sigaction(SIGSYS, &on_trap, NULL) &&
+           !prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) &&
            (!filter.len || !prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter, 0, 0));
 }

@@ -50,7 +50,12 @@ struct job_head {
 };
 void job_head_parcel(struct parcel *p, struct job_head *h);
 enum helper_message { HELPER_ASKS, HELPER_DONE, HELPER_MESSAGES };
-enum { EXIT_NO_MEMORY = 70 /* log_fatal's */, EXIT_NO_TIME = 71, EXIT_NOT_CONFINED = 72 };
+enum {
+    EXIT_NO_MEMORY = 70 /* log_fatal's */,
+    EXIT_NO_TIME = 71,
+    EXIT_NOT_CONFINED = 72,
+    EXIT_SYSTEM_CALL = 73
+};
 _Noreturn void helper_main(bool large);
 
 /* --- confine.c --- */

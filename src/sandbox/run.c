@@ -77,6 +77,7 @@ static enum failure failure_of(enum parcel_state state, int status)
     switch (WEXITSTATUS(status)) {
     case EXIT_NO_TIME: return FAILURE_TIME;
     case EXIT_NO_MEMORY: return FAILURE_MEMORY;
+    case EXIT_SYSTEM_CALL: return FAILURE_SYSTEM_CALL;
     case EXIT_NOT_CONFINED: return FAILURE_KILLED;
     default: return FAILURE_CRASH;
     }

@@ -68,6 +68,14 @@ def test_a_helper_that_misbehaves_fails_one_upload(admin, fault, status, reason)
     assert publish(admin, "good").status == 201
 
 
+@pytest.mark.parametrize(("fault", "call"), [("open", "openat"), ("socket", "socket"), ("exec", "execve")])
+def test_the_log_names_a_forbidden_call(admin, fault, call):
+    assert publish(admin, f"named-{fault}").status == 400
+    lines = [line for line in admin.node.log().splitlines() if f"named-{fault}".encode() in line]
+    named = [line for line in lines if f"forbidden system call {call} (".encode() in line]
+    assert len(named) == (0 if is_sanitized() else 1), lines
+
+
 def test_a_helper_survives_the_calls_that_libraries_only_try(admin):
     jobs = figure_of(admin, JOBS)
     assert publish(admin, "charts-probe").status == 201
