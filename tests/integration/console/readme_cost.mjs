@@ -8,7 +8,7 @@ const BUDGET_MS = 700; // the rest of the second belongs to the server's parser
 await run(async () => {
   await page.goto(`${home}/console/`);
   await signIn();
-  await heading('Search');
+  await heading('Home');
   const session = await page.context().newCDPSession(page);
   await session.send('Performance.enable');
   const usedMs = async () =>
