@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Copies and moves between repositories: the indexes of both sides are right, and the target's rules hold."""
+import itertools
 import json
 import os
 from concurrent.futures import ThreadPoolExecutor
@@ -9,6 +10,7 @@ import pytest
 
 from drivers import FORMATS
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, manifest, push_blob, sha
+from pantera import PASSWORD
 
 KINDS = {kind.name: kind for kind in FORMATS}
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
@@ -146,6 +148,31 @@ def test_an_image_takes_its_platforms_and_signatures_along(place):
     assert [entry["digest"] for entry in referrers["manifests"]] == [sbom["digest"]]
     assert copy(admin, source, target, package="app", version=index["digest"]).status == 200
     assert copy(admin, source, target, package="app", version="other", to_package="Bad Name").status == 400
+
+
+@pytest.mark.parametrize("move", [False, True], ids=["copy", "move"])
+def test_each_right_is_needed(place, move):
+    admin, source, target = place.admin, place.repository(KINDS["file"]), place.repository(KINDS["file"])
+    admin.must("PUT", f"/roles/{source}", {"permissions": {}})
+    admin.must("PUT", f"/users/{source}", {"pass": PASSWORD, "roles": [source]})
+    token = place.client().must("POST", "/auth/token", {"name": source, "pass": PASSWORD})["token"]
+    for number, (read, delete, write) in enumerate(itertools.product((False, True), repeat=3)):
+        path, allowed = f"f{number}", read and write and (delete or not move)
+        assert admin.repo("PUT", f"/{source}/{path}", b"x").status == 201
+        in_source = ["write"] + ["read"] * read + ["delete"] * delete
+        rights = {source: in_source, target: ["read", "delete"] + ["write"] * write}
+        admin.must("PUT", f"/roles/{source}", {"permissions": rights})
+        answer = copy(place.client(token=token), source, target, path=path, move=move)
+        assert answer.status in ((200,) if allowed else (403, 404)), (rights, answer)
+        found = [admin.repo("GET", f"/{repo}/{path}").status == 200 for repo in (source, target)]
+        assert found == [not (allowed and move), allowed], rights
+
+
+def test_an_order_without_a_version_or_a_target_is_refused(place):
+    source, target = place.repository(KINDS["file"]), place.repository(KINDS["file"])
+    answer = copy(place.admin, source, target, package="a")
+    assert answer.status == 400 and b"name either a package and its version, or a path" in answer.body
+    assert copy(place.admin, source, "missing", package="a").status == 404
 
 
 def test_a_folder_moves_to_another_path(place):

@@ -176,6 +176,7 @@ def test_formats_check_the_files_that_do_not_come_by_their_protocol(admin):
     assert admin.put("/artifactory/gems/x/b.gem;k=v", gem("b", "2.0")).json()["path"] == "/b/2.0/b-2.0.gem"
     assert aql(admin, '{"repo": "gems", "@k": "v"}') == ["b/2.0/b-2.0.gem"]
     first = items(admin, "components?repository=gems")[0]
+    assert first["assets"][0]["rubygems"] == {"name": "a", "version": "1.0"}
     assert status(admin, "DELETE", f"{REST}/components/{first['id']}") == 204
     assert status(admin, "DELETE", "/artifactory/gems/b") == 204
     assert items(admin, "components?repository=gems") == []

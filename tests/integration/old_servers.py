@@ -14,7 +14,7 @@ import threading
 from urllib.parse import parse_qs, unquote, urlsplit
 
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, sha
-from pantera import PASSWORD, binary
+from pantera import PASSWORD, binary, inherited
 from upstream import Server
 
 OLD_ADMIN = ("admin", "admin123")
@@ -26,7 +26,8 @@ class Operator:
 
     def __init__(self, node, folder):
         self.folder = folder
-        self.env = {k: v for k, v in os.environ.items() if k.startswith(("ASAN_", "PATH"))} | {
+        self.env = inherited() | {
+            "PATH": os.environ["PATH"],
             "HOME": str(folder),
             "TMPDIR": str(folder),
             "PANTERA_URL": f"http://127.0.0.1:{node.api_port}",

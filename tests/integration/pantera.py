@@ -39,6 +39,12 @@ def binary():
     return os.environ.get("PANTERA_TEST_BINARY") or os.path.join(ROOT, "build/release/panterad")
 
 
+def inherited():
+    """The variables that our program needs even in an environment that a test makes up: those of the
+    sanitizers and of scripts/mutate."""
+    return {name: value for name, value in os.environ.items() if name.startswith(("ASAN_", "MUTANT"))}
+
+
 def figure(text):
     """A measured number, for the log and scripts/test's summary."""
     print(f"\nFIGURE {text}", flush=True)

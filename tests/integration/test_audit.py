@@ -14,7 +14,7 @@ import time
 
 import pytest
 
-from pantera import PASSWORD, Client, binary, wait_until
+from pantera import PASSWORD, Client, binary, inherited, wait_until
 
 SECRETS = {
     "password": "Correct-Horse-9!battery", "second": "Staple-Battery-7!horse",
@@ -195,8 +195,7 @@ def test_failed_sign_ins_with_a_provider_are_recorded(make_node):
 def cli(node, *words):
     """`pantera`, the same binary under its other name."""
     env = {"PATH": os.environ["PATH"], "HOME": node.dir, "PANTERA_URL": f"http://127.0.0.1:{node.api_port}",
-           "PANTERA_USER_NAME": "admin", "PANTERA_USER_PASS": PASSWORD,
-           "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "")}
+           "PANTERA_USER_NAME": "admin", "PANTERA_USER_PASS": PASSWORD, **inherited()}
     return subprocess.run(["pantera", *words], executable=binary(), env=env, capture_output=True, text=True,
                           timeout=60, check=False)
 

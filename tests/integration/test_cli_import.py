@@ -12,14 +12,13 @@ import threading
 
 import pytest
 
-from pantera import PASSWORD, binary, wait_until
+from pantera import PASSWORD, binary, inherited, wait_until
 
 
 def command(node, *words, url=None, **env):
     env = {"PATH": os.environ["PATH"], "HOME": node.dir, "TMPDIR": node.dir, "PANTERA_URL":
            f"http://127.0.0.1:{node.api_port}", "PANTERA_USER_NAME": "admin", "PANTERA_USER_PASS": PASSWORD,
-           "PANTERA_REPO_URL": url or f"http://127.0.0.1:{node.port}",
-           **{k: v for k, v in os.environ.items() if k.startswith(("ASAN_", "MUTANT"))}, **env}
+           "PANTERA_REPO_URL": url or f"http://127.0.0.1:{node.port}", **inherited(), **env}
     return {"args": ["pantera", "import", *words], "executable": binary(), "env": env}
 
 

@@ -16,7 +16,7 @@ import time
 import pytest
 
 from npm_clients import Home
-from pantera import PASSWORD, USER, binary, wait_until
+from pantera import PASSWORD, USER, binary, inherited, wait_until
 from pydist import Tools, index, sdist, wheel
 from spread import Spread
 from test_format_go import module_zip
@@ -55,7 +55,7 @@ def write(path, data):
 def command(node, port, folder, repo, *words):
     env = {"PATH": os.environ["PATH"], "HOME": node.dir, "PANTERA_URL": f"http://127.0.0.1:{node.api_port}",
            "PANTERA_USER_NAME": USER, "PANTERA_USER_PASS": PASSWORD,
-           "PANTERA_REPO_URL": f"http://127.0.0.1:{port}", "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "")}
+           "PANTERA_REPO_URL": f"http://127.0.0.1:{port}", **inherited()}
     return {"args": ["pantera", "import", str(folder), repo, *words], "executable": binary(), "env": env}
 
 

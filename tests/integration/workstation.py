@@ -8,7 +8,7 @@ import re
 import subprocess
 from pathlib import Path
 
-from pantera import binary
+from pantera import binary, inherited
 
 OWN_IN_ETC = ("apt", "dnf", "yum.repos.d", "zypp")
 
@@ -25,7 +25,7 @@ class Workstation:
             "PATH": f"{self.home}/bin:{os.environ['PATH']}",
             "LANG": "C.UTF-8",
         }
-        self.env |= {"TMPDIR": str(self.home), **(variables or {})}
+        self.env |= {"TMPDIR": str(self.home), **inherited(), **(variables or {})}
         if own_etc:
             self.etc_make()
 
