@@ -95,6 +95,7 @@ class Mock:
     def __init__(self):
         self.passwords, self.documents, self.asked = dict([OLD_ADMIN]), {}, []
         self.lets_everybody_in = False
+        self.pages_at = ""  # where the link to the next page of tags leads
         self.blobs, self.tags = {}, {}  # by digest; {IMAGE: {TAG: digest}}
         self.server = Server(("127.0.0.1", 0), Handler)
         self.server.mock = self
@@ -121,11 +122,17 @@ class Mock:
         self.tags.setdefault(name, {}).update({tag: digest} if tag else {})
         return digest
 
-    def registry(self, path):
+    def tags_page(self, name, request):
+        """One tag on each page."""
+        later = sorted(tag for tag in self.tags[name] if tag > request.query.get("last", ""))
+        link = {"Link": f'<{self.pages_at}{request.route}?last={later[0]}>; rel="next"'} if later[1:] else {}
+        return 200, {"name": name, "tags": later[:1]}, link
+
+    def registry(self, path, request):
         """The distribution protocol, without the referrers API. `path` follows /v2/."""
         name, kind, reference = re.fullmatch(r"(.*)/(tags|manifests|blobs|referrers)/(.*)", path).groups()
         if kind == "tags":
-            return 200, {"name": name, "tags": list(self.tags[name])}
+            return self.tags_page(name, request)
         data = self.blobs.get(self.tags[name].get(reference, reference))
         return (200, data, {"Content-Type": OCI_MANIFEST}) if data and kind != "referrers" else None
 
@@ -211,7 +218,7 @@ class Artifactory(Mock):
             return (
                 (200, {"repositories": list(self.tags)})
                 if match[1] == "_catalog"
-                else self.registry(match[1])
+                else self.registry(match[1], request)
             )
         repository, _, name = path.partition("/")
         if name in self.files.get(repository, {}):
@@ -230,7 +237,7 @@ class Harbor(Mock):
             return 401, b"", {"WWW-Authenticate": challenge}
         if "/blobs/" in path:
             return 307, b"", {"Location": f"{self.url}/store/{path.rpartition('/')[2]}"}
-        return self.registry(path)
+        return self.registry(path, request)
 
     def answer(self, request):
         if request.route.startswith("/store/"):

@@ -189,6 +189,51 @@ def test_only_changes_are_copied_and_errors_are_named(node, pantera, artifactory
     assert "changing/d/1: other content here" in pantera("migrate", "verify", code=FAILED)
 
 
+def test_the_plan_says_what_stays_behind_only_where_it_does(node, pantera, artifactory):
+    artifactory.repository("plain", "local", "Generic")
+    artifactory.repository("limited", "local", "Generic", maxUniqueSnapshots=5)
+    artifactory.repository("recipes", "local", "Conan")
+    artifactory.repository("present", "local", "Generic")
+    artifactory.repository("joined", "virtual", "Generic", repositories=["plain", "limited"])
+    node.admin().put_repo("present")
+    shown = pantera("migrate", "artifactory", artifactory.url, "--source-user", "admin")
+    assert re.search(r"joined +joined +file-group +2 members", shown), shown
+    noted = {note["what"] for note in pantera.plan()["not_carried"] if " of repository " in note["what"]}
+    assert noted == {
+        "clean-up of repository limited",
+        "content of repository recipes",
+        "settings of repository present",
+    }
+    assert "created repositories/plain\n" in pantera("migrate", "run")
+
+
+def test_the_prefixes_of_maven_plugins_arrive(node, pantera, artifactory):
+    artifactory.repository("plugins", "local", "Maven")
+    plugin = b"<plugin><name>L</name><prefix>lib</prefix><artifactId>lib</artifactId></plugin>"
+    artifactory.files["plugins"] = {
+        "org/example/lib/1.0/lib-1.0.jar": (b"jar", {}),
+        "org/example/lib/maven-metadata.xml": (b"made by the old server", {}),
+        "org/example/maven-metadata.xml": (b"<metadata><plugins>%s</plugins></metadata>" % plugin, {}),
+    }
+    pantera("migrate", "artifactory", artifactory.url, "--source-user", "admin")
+    pantera("migrate", "run")
+    assert b"<prefix>lib</prefix>" in node.admin().get("/plugins/org/example/maven-metadata.xml").body
+    assert b"<version>1.0</version>" in node.admin().get("/plugins/org/example/lib/maven-metadata.xml").body
+
+
+def test_pages_of_tags_are_followed_only_on_the_old_server(node, pantera, artifactory, harbor):
+    artifactory.repository("paged", "local", "Docker")
+    for tag in "abc":
+        artifactory.add_image("app", tag, tag.encode())
+    pantera("migrate", "artifactory", artifactory.url, "--source-user", "admin")
+    artifactory.pages_at = harbor.url
+    assert "leads to another server" in pantera("migrate", "run", code=FAILED)
+    assert not harbor.asked
+    artifactory.pages_at = ""
+    pantera("migrate", "run")
+    assert oci.tags(node.admin(), "paged/app") == ["a", "b", "c"]
+
+
 def test_rate_and_a_closed_repository(node, pantera, artifactory):
     artifactory.repository("slow", "local", "Generic")
     artifactory.files["slow"] = {f"{n}": (os.urandom(250_000), {}) for n in range(4)}

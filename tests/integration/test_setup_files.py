@@ -15,7 +15,9 @@ from xml.etree import ElementTree
 import pytest
 import yaml
 
+from client_habits import link
 from pantera import PASSWORD, ROOT, USER, Client, Node
+from tools import script
 from workstation import Workstation
 
 FORMATS = {"cargo": "cargo", "pip": "pypi", "npm": "npm", "yarn": "npm", "mvn": "maven", "dotnet": "nuget"}
@@ -26,6 +28,7 @@ FORMATS |= {
     "gem": "gem",
     "composer": "php",
     "gradle": "maven",
+    "conan": "conan",
 }
 
 
@@ -181,6 +184,19 @@ def test_only_our_entries_change_and_a_second_run_renews_them(admin, w, client, 
     if "eyJ" in text:
         assert stat.S_IMODE(path.stat().st_mode) == 0o600
         assert data != w.path(f"{name}.pantera-2.bak").read_bytes()  # it has the first token
+
+
+def test_our_item_in_a_json_list_is_renewed_and_the_others_stay(w):
+    link(w, script("python-clients", "conan") + "/conan")
+    mine = {"remote": "mine", "user": "ann", "password": "x"}
+    path = w.write("~/.conan2/credentials.json", json.dumps({"credentials": [mine]}))
+    passwords = set()
+    for _ in range(2):
+        w.run("pantera setup conan conan-all")
+        kept, ours = json.loads(path.read_text())["credentials"]
+        assert kept == mine and ours["remote"] == "conan-all"
+        passwords.add(ours["password"])
+    assert len(passwords) == 2
 
 
 REFUSED = {
