@@ -21,7 +21,7 @@ import compat_tour as tour
 from compat_compare import changed_answers, changed_values
 from compat_installation import Installation
 from compat_openapi import changed_operations
-from compat_releases import ACCEPTED, RELEASES, accepted_for, unaccepted
+from compat_releases import ACCEPTED, RELEASES, unaccepted
 from oci import sha
 from pantera import PASSWORD, ROOT, USER, Node, wait_until
 from test_mfa import totp

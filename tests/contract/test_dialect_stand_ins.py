@@ -278,7 +278,7 @@ def test_a_key_alone_means_the_whole_repository(admin):
     assert status(admin, "POST", f"{API}/move/second?to=/third") == 200
     assert aql(admin, '{"repo": "second"}') == []
     for repo in ("whole", "third"):
-        assert sorted(aql(admin, f'{{"repo": "{repo}", "@k": "v"}}')) == sorted(aql(admin, '{"repo": "whole"}'))
+        assert aql(admin, f'{{"repo": "{repo}", "@k": "v"}}') == ["./a", "d/b"]
         assert admin.get(f"/{repo}/d/b").body == b"d/b"
 
 
