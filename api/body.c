@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads JSON bodies up to the route's limit. A body must be an object in UTF-8 without duplicate keys. */
+/* Reads JSON bodies up to the route's limit. A body must be an object in UTF-8 without duplicate keys, and
+ * without unknown ones if its schema is closed. */
 #include "api/internal.h"
+#include "api/openapi.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
 
@@ -14,6 +17,24 @@ struct body {
 static void body_release(void *arg)
 {
     json_decref(((struct body *)arg)->json);
+}
+
+bool api_members_known(struct http_request *req, json_t *body, const json_t *known)
+{
+    struct strbuf list = strbuf_in(&req->arena);
+    const char *key, *name;
+    json_t *value, *schema;
+
+    json_object_foreach (body, key, value) {
+        if (json_object_get(known, key))
+            continue;
+        json_object_foreach ((json_t *)known, name, schema)
+            if (!json_is_true(json_object_get(schema, "readOnly"))) /* clients may send back what they read */
+                strbuf_printf(&list, "%s%s", list.length ? ", " : "", name);
+        reply_fail_text(req, ERR_BAD_REQUEST, "'%.60s' is not a key of this request; use %s", key, list.text);
+        return false;
+    }
+    return true;
 }
 
 static void body_collected(struct http_request *req, char *data, size_t size, enum err e, void *arg)
@@ -33,7 +54,10 @@ static void body_collected(struct http_request *req, char *data, size_t size, en
             reply_fail_text(req, ERR_BAD_REQUEST, "malformed JSON in line %d, column %d", at.line, at.column);
         return;
     }
-    b->then(req, b->json);
+    const struct api_route *route = req->route;
+    const json_t *known = route ? openapi_body_members(route->name) : NULL;
+    if (!known || api_members_known(req, b->json, known))
+        b->then(req, b->json);
 }
 
 void api_body(struct http_request *req, void (*then)(struct http_request *req, json_t *body))

@@ -291,6 +291,47 @@ json_t *openapi_build(const char **ret_bad)
     return document;
 }
 
+/* --- bodies that refuse unknown members --- */
+
+static json_t *closed_bodies; /* {HANDLER: {MEMBER: schema}} */
+
+/* A schema that other routes need open is closed beside the reference to it: {"$ref", "unevaluatedProperties"}. */
+static json_t *closed_members(const json_t *body, const json_t *schemas)
+{
+    const char *reference = json_string_value(json_object_get(body, "$ref"));
+    const char *name = reference ? strrchr(reference, '/') + 1 : json_string_value(body);
+    const json_t *schema = name ? json_object_get(schemas, name) : body;
+    bool is_closed = json_is_false(json_object_get(schema, "additionalProperties")) ||
+                     json_is_false(json_object_get(body, "unevaluatedProperties"));
+
+    return is_closed ? json_object_get(schema, "properties") : NULL;
+}
+
+static void closed_bodies_find(void)
+{
+    const char *bad = NULL, *handler;
+    json_t *all = sources_merge(&bad), *entry;
+
+    check(all != NULL);
+    closed_bodies = json_object();
+    json_object_foreach (json_object_get(all, "handlers"), handler, entry) {
+        json_t *members = closed_members(json_object_get(entry, "body"), json_object_get(all, "schemas"));
+        if (members)
+            json_object_set(closed_bodies, handler, members);
+    }
+    json_decref(all);
+}
+
+const json_t *openapi_body_members(const char *handler)
+{
+    static uv_once_t once = UV_ONCE_INIT;
+
+    uv_once(&once, closed_bodies_find);
+    return json_object_get(closed_bodies, handler);
+}
+
+/* --- GET /openapi.json --- */
+
 /* The first request builds the text; then all workers share it until the process ends. */
 static char *document_text;
 static size_t document_size;

@@ -17,5 +17,8 @@ extern const size_t openapi_sources_count;
 
 /* A new reference to the document. NULL: a schema file is not JSON (*ret_bad is its name). */
 json_t *openapi_build(const char **ret_bad);
+/* The schemas of the members that the body of a handler may have, by their names; NULL: the handler ignores
+ * other members. All threads share the result, so they must not change or count it. */
+const json_t *openapi_body_members(const char *handler);
 
 #endif

@@ -326,8 +326,6 @@ static void prefixes_put(struct http_request *req, json_t *body)
     json_t *prefixes = json_object_get(body, "prefixes");
     struct why why = { "" };
     enum err e = prefixes_check(prefixes, &why);
-    if (!e && json_object_size(body) > 1)
-        e = fail(&why, ERR_BAD_REQUEST, "only 'prefixes' is expected");
     if (e)
         reply_fail(req, e, &why);
     else

@@ -65,7 +65,6 @@ void service_accounts_get(struct http_request *req)
 
 /* --- changes --- */
 
-/* `name` and `created` are in answers, which clients may send back. */
 static enum err body_check(const char *name, const json_t *body, struct why *why)
 {
     const char *key;
@@ -82,13 +81,6 @@ static enum err body_check(const char *name, const json_t *body, struct why *why
             (!json_is_string(value) || json_string_length(value) > DESCRIPTION_MOST))
             return fail(why, ERR_BAD_REQUEST, "'description' must be a text of at most %d bytes",
                         DESCRIPTION_MOST);
-        if (strcmp(key, "roles") != 0 && strcmp(key, "enabled") != 0 && strcmp(key, "description") != 0 &&
-            strcmp(key, "name") != 0 && strcmp(key, "created") != 0)
-            return fail(
-                why, ERR_BAD_REQUEST,
-                "'%.60s' is not a key of a service account, which has roles, description and enabled, "
-                "and no password",
-                key);
     }
     return OK;
 }

@@ -45,21 +45,6 @@ void cooldown_exemptions_get(struct http_request *req)
 
 /* --- creating an exemption --- */
 
-static const char *key_unknown(const json_t *body)
-{
-    static const char *const known[] = { "repo", "package", "version", "reason", "expires" };
-    const char *key;
-    json_t *value;
-    json_object_foreach ((json_t *)body, key, value) {
-        bool found = false;
-        for (size_t i = 0; i < sizeof known / sizeof *known; i++)
-            found = found || strcmp(key, known[i]) == 0;
-        if (!found)
-            return key;
-    }
-    return NULL;
-}
-
 bool may_everywhere(struct http_request *req)
 {
     struct why why;
@@ -126,12 +111,10 @@ static void post_body(struct http_request *req, json_t *body)
     bool bad = false;
     int64_t until;
     struct why why;
-    const char *unknown = key_unknown(body), *repo = api_string(body, "repo", &bad);
+    const char *repo = api_string(body, "repo", &bad);
     const char *package = api_string(body, "package", &bad), *version = api_string(body, "version", &bad);
     const char *reason = api_string(body, "reason", &bad);
-    if (unknown) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'%.60s' is not a key of an exemption", unknown);
-    } else if (bad || !package || !reason) {
+    if (bad || !package || !reason) {
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "'package' and 'reason' are required; 'repo' and 'version' must "
                         "be strings");

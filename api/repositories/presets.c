@@ -17,15 +17,12 @@ void presets_list(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "presets", preset_list(worker_of(req)->reader)));
 }
 
-static enum err keys_check(json_t *body, struct why *why)
+static enum err values_check(json_t *body, struct why *why)
 {
     const char *key;
     json_t *value;
 
     json_object_foreach (body, key, value) {
-        if (strcmp(key, "format") != 0 && strcmp(key, "url") != 0 && strcmp(key, "description") != 0)
-            return fail(why, ERR_BAD_REQUEST,
-                        "a preset has 'format', 'url' and 'description', but no '%.60s'", key);
         if (!json_is_string(value))
             return fail(why, ERR_BAD_REQUEST, "'%s' must be a string", key);
     }
@@ -43,7 +40,7 @@ static void put_body(struct http_request *req, json_t *body)
     struct why why = { "" };
     enum err e;
 
-    if ((e = keys_check(body, &why)) || (e = api_format_of(a, body, &format, &why))) {
+    if ((e = values_check(body, &why)) || (e = api_format_of(a, body, &format, &why))) {
         reply_fail(req, e, &why);
     } else if (remotes_understand(a, remotes, &why)) {
         reply_fail_text(req, ERR_BAD_REQUEST,

@@ -41,7 +41,7 @@ void quickstart_get(struct http_request *req)
 
 /* --- reading the request --- */
 
-static enum err keys_check(json_t *body, struct why *why)
+static enum err values_check(json_t *body, struct why *why)
 {
     const char *key;
     json_t *value;
@@ -53,10 +53,6 @@ static enum err keys_check(json_t *body, struct why *why)
             return fail(why, ERR_BAD_REQUEST, "'%s' must be a string", key);
         if (strcmp(key, "force") == 0 && !json_is_boolean(value))
             return fail(why, ERR_BAD_REQUEST, "'force' must be true or false");
-        if (!is_text && strcmp(key, "force") != 0 && strcmp(key, "remotes") != 0)
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%.60s' is unknown; the keys are format, name, remotes, preset, storage and force",
-                        key);
     }
     return OK;
 }
@@ -115,7 +111,7 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
     struct repository_row proxy;
     enum err e;
 
-    if ((e = keys_check(body, why)) || (e = api_format_of(a, body, &q->format, why)))
+    if ((e = values_check(body, why)) || (e = api_format_of(a, body, &q->format, why)))
         return e;
     q->group = *name ? name : default_name(a, q->format);
     q->hosted = arena_printf(a, "%s-hosted", *name ? name : q->format->name);

@@ -134,17 +134,10 @@ static enum err config_check(struct arena *a, const json_t *body, const char **r
 {
     json_t *repo = json_object_get(body, "repo");
     field_understand(a, FIELD_WORD, repo, "type");
-    const char *type = json_string_value(json_object_get(repo, "type")), *key;
+    const char *type = json_string_value(json_object_get(repo, "type"));
     const struct format *format;
-    json_t *value;
     enum err e;
 
-    json_object_foreach ((json_t *)body, key, value)
-        if (strcmp(key, "repo") != 0)
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%.100s' is not a key of a repository's "
-                        "configuration",
-                        key);
     if (!json_is_object(repo))
         return fail(why, ERR_BAD_REQUEST, "'repo' is required and must be an object");
     if (!type)

@@ -14,24 +14,6 @@
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 enum { NAME_MOST = 100, LIST_MOST = 256 };
 
-/* The members that only answers have are allowed, so that clients can send back what they have read. */
-static enum err keys_check(const json_t *body, struct why *why)
-{
-    static const char known[] =
-        " url events repositories enabled secret name created failures problem waiting ";
-    const char *key;
-    json_t *value;
-
-    json_object_foreach ((json_t *)body, key, value) {
-        const char *at = *key && !strchr(key, ' ') ? strstr(known, key) : NULL;
-        if (!at || at[-1] != ' ' || at[strlen(key)] != ' ')
-            return fail(why, ERR_BAD_REQUEST,
-                        "'%.60s' is not a key of a webhook; use url, events, repositories, enabled or secret",
-                        key);
-    }
-    return OK;
-}
-
 /* Copies a list of texts without their margins. A missing list is empty. */
 static enum err list_read(struct arena *a, const json_t *body, const char *key, json_t **ret, struct why *why)
 {
@@ -120,8 +102,7 @@ enum err webhook_order_read(struct http_request *req, const json_t *body, json_t
                     "the name of a webhook has up to %d letters, digits, '.', '_' and '-'", NAME_MOST);
     if (enabled && !json_is_boolean(enabled))
         return fail(why, ERR_BAD_REQUEST, "'enabled' must be true or false");
-    enum err e = keys_check(body, why);
-    e = e ? e : url_read(a, body, &url, why);
+    enum err e = url_read(a, body, &url, why);
     e = e ? e : secret_read(a, body, &secret, why);
     e = e ? e : list_read(a, body, "events", &events, why);
     e = e ? e : events_check(a, events, why);

@@ -35,6 +35,9 @@ struct api_route {
 /* Reads a JSON object from the request's body. On failure it answers by itself (400, 413) and
  * does not call `then`. `body` is a borrowed reference that is valid until the request ends. */
 void api_body(struct http_request *req, void (*then)(struct http_request *req, json_t *body));
+/* False: `body` has a member that the object `known` lacks, and the error has been sent. api_body does this
+ * for routes whose schema is closed. */
+bool api_members_known(struct http_request *req, json_t *body, const json_t *known);
 /* The string member `key`, or NULL if it is absent. Sets *ret_bad if the member is not a string. */
 const char *api_string(const json_t *object, const char *key, bool *ret_bad);
 /* Reads `expires`: a time, or a duration from now. *ret_ms 0: never. BAD_REQUEST. */

@@ -33,6 +33,16 @@ SIGNING = [
 ]
 ROUTES = [*all_routes(), *SIGNING]
 
+# Version 0.2.0 ignored unknown keys in these bodies, and RFC 8693 demands that of the last one.
+IGNORING_UNKNOWN_KEYS = """admin_auth_settings_put artifacts_delete auth_callback_post auth_generate_post
+    auth_refresh_post auth_signing_key_post auth_token_post backups_post blocks_import check_post
+    cluster_members_post cluster_transfer_post cooldown_config_put cooldown_unblock_post devices_post
+    devices_put devices_token_post identities_put mfa_backup_codes_post mfa_confirm_post mfa_disable_post
+    mfa_enrol_post packages_delete packages_status_put packages_yank_post providers_config providers_post
+    providers_toggle read_only_put relocate_post remotes_test_post repo_storages_put repositories_move
+    restore_files_post restore_post roles_put settings_section_put signing_keys_post storages_put
+    users_password users_put auth_exchange_post"""
+
 # --- who may use what, by handler ---
 
 PUBLIC = """auth_token_post auth_refresh_post auth_session_delete devices_post devices_token_post health_get
@@ -287,6 +297,17 @@ def tidy_up(scene, rows):
             world.forget(caller)
 
 
+def check_unknown_key(scene):
+    """A misspelled "dry_run" must not let a request run."""
+    if scene.route.table not in ("api", *STAND_INS) or scene.route.handler in IGNORING_UNKNOWN_KEYS.split():
+        return
+    target, body, headers = request_of(scene)
+    if isinstance(body, dict):
+        port = scene.world.node.port if scene.route.is_on_repository_port else scene.world.node.api_port
+        response = scene.caller.send(port, scene.route.method, target, body | {"dryrun": True}, headers)
+        assert response.status == 400 and b"'dryrun' is not a key" in response.body, response.body
+
+
 @pytest.mark.parametrize("route", ROUTES, ids=str)
 def test_no_weak_caller_gains_anything(world, route):
     scene, first, callers = Scene(world, route), world.audit()[0]["seq"], {}
@@ -310,6 +331,7 @@ def test_no_weak_caller_gains_anything(world, route):
             )
 
         scene.caller, scene.visibility = world.get("owner"), "hidden"
+        check_unknown_key(scene)
         response, request, _ = send(scene)
         expected = CANNOT_SUCCEED.get(route.handler)
         assert response.status == expected if expected else response.status < 400, (

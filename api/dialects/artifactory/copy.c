@@ -42,6 +42,20 @@ static bool target_read(struct http_request *req, struct copy_order *o)
     return true;
 }
 
+/* A misspelled "dry" would move the files. */
+static bool parameters_known(struct http_request *req)
+{
+    char *rest = arena_strdup(&req->arena, req->query ? req->query : "");
+    json_t *given = json_in(&req->arena, json_object());
+
+    for (char *pair; (pair = strsep(&rest, "&"));)
+        if (*pair)
+            json_object_set_new(given, strsep(&pair, "="), json_true());
+    return api_members_known(
+        req, given,
+        json_in(&req->arena, json_pack("{s:n, s:n, s:n, s:n}", "to", "dry", "failFast", "suppressLayouts")));
+}
+
 static void copy_begin(struct http_request *req, bool move)
 {
     const char *dry = query_get(&req->arena, req->query, "dry");
@@ -49,7 +63,8 @@ static void copy_begin(struct http_request *req, bool move)
     const struct repo *repo = artifacts_part(req, REPO_READ);
     struct artifact_row row;
 
-    if (!repo || !(o.path = artifacts_path(req, req->rest ? req->rest : "", PATH_ROOT_TOO)))
+    if (!repo || !parameters_known(req) ||
+        !(o.path = artifacts_path(req, req->rest ? req->rest : "", PATH_ROOT_TOO)))
         return;
     bool is_in_index =
         format_find(repo->format)->remove && !artifacts_row(req, repo, o.path, &row) && !row.hidden;
@@ -76,9 +91,11 @@ void artifactory_move(struct http_request *req)
 /* --- images --- */
 
 /* Clients send "" for what stays the same. */
-static const char *text_or_null(const json_t *body, const char *key)
+static const char *text_or_null(const json_t *body, const char *key, bool *ret_bad)
 {
-    return *json_get_text(body, key) ? json_get_text(body, key) : NULL;
+    const char *text = api_string(body, key, ret_bad);
+
+    return text && *text ? text : NULL;
 }
 
 static void promote(struct http_request *req, json_t *body)
@@ -87,16 +104,27 @@ static void promote(struct http_request *req, json_t *body)
     char *capital = arena_strdup(&req->arena, format);
 
     *capital = (char)toupper((unsigned char)*capital);
+    const char *image = arena_printf(&req->arena, "%sRepository", format);
+    const char *to_image = arena_printf(&req->arena, "target%sRepository", capital);
+    const json_t *copy = json_object_get(body, "copy");
+    bool bad = copy && !json_is_boolean(copy);
     const struct copy_order o = {
         .from = req->params[1],
-        .to = text_or_null(body, "targetRepo"),
-        .package = text_or_null(body, arena_printf(&req->arena, "%sRepository", format)),
-        .version = text_or_null(body, "tag"),
-        .to_package = text_or_null(body, arena_printf(&req->arena, "target%sRepository", capital)),
-        .to_version = text_or_null(body, "targetTag"),
-        .move = !json_is_true(json_object_get(body, "copy")),
+        .to = text_or_null(body, "targetRepo", &bad),
+        .package = text_or_null(body, image, &bad),
+        .version = text_or_null(body, "tag", &bad),
+        .to_package = text_or_null(body, to_image, &bad),
+        .to_version = text_or_null(body, "targetTag", &bad),
+        .move = !json_is_true(copy),
     };
-    if (o.to && o.package && o.version)
+    json_t *known = json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}", "targetRepo", image, "tag", to_image,
+                              "targetTag", "copy");
+    if (!api_members_known(req, body, json_in(&req->arena, known)))
+        return;
+    if (bad)
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "'copy' must be true or false without quotes, and all other values texts");
+    else if (o.to && o.package && o.version)
         format_copy(req, &o, on_copied);
     else
         reply_fail_text(req, ERR_BAD_REQUEST, "'targetRepo', '%.20sRepository' and 'tag' are required",

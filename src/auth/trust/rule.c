@@ -37,27 +37,6 @@ static json_t *texts_of(struct arena *a, const json_t *value)
     return count && count <= TEXTS_MOST ? json_incref(texts) : NULL;
 }
 
-/* `name` and `created` are in answers, which clients may send back. */
-static enum err members_check(const struct reading *r)
-{
-    static const char *const known[] = { "issuer",       "audience", "claims", "keys",    "service_account",
-                                         "repositories", "lifetime", "name",   "created", NULL };
-    const char *key;
-    json_t *value;
-
-    json_object_foreach ((json_t *)r->body, key, value) {
-        const char *const *at = known;
-        while (*at && strcmp(*at, key) != 0)
-            at++;
-        if (!*at)
-            return fail(r->why, ERR_BAD_REQUEST,
-                        "'%.60s' is not a key of a trust rule; use issuer, audience, claims, keys, "
-                        "service_account, repositories or lifetime",
-                        key);
-    }
-    return OK;
-}
-
 static enum err keys_read(const struct reading *r)
 {
     json_t *keys = json_object_get(r->body, "keys");
@@ -190,8 +169,7 @@ enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **
     const char *name = typed_trim(a, json_get_text(body, "service_account"));
     struct principal account;
 
-    enum err e = members_check(&r);
-    e = e ? e : keys_read(&r);
+    enum err e = keys_read(&r);
     e = e ? e : issuer_read(&r);
     e = e ? e : claims_read(&r);
     e = e ? e : lifetime_read(&r);
