@@ -72,7 +72,7 @@ static json_t *list_merge(struct arena *a, const struct repo *repo, struct packa
             row.updated_ms = rows[i].updated_ms > row.updated_ms ? rows[i].updated_ms : row.updated_ms;
         }
         json_t *item = json_pack("{s:s}", "name", row.name);
-        set_text(item, "title", format_title(a, repo->format, row.name, row.path));
+        set_text(item, "title", package_title(a, repo->type, row.name, row.path));
         set_text(item, "latest", row.latest);
         set_date(item, "updated", row.updated_ms);
         json_array_append_new(items, item);
@@ -492,7 +492,7 @@ static void on_about(struct http_request *req, const struct package_about *about
         json_object_set_new(body, "actions", actions_of(req, member, v));
         json_object_set(body, "images", v->images);
         set_text(body, "title",
-                 v->file_count ? format_title(&req->arena, member->format, v->package, v->files->path)
+                 v->file_count ? package_title(&req->arena, member->type, v->package, v->files->path)
                                : v->package);
         set_text(body, "latest", v->version ? NULL : latest_of(v->rules, json_object_get(body, "versions")));
         set_text(body, "summary", about->summary);
@@ -546,14 +546,14 @@ static const struct repo *member_find(struct http_request *req, const struct rep
         bool known = false;
         v->package = asked.name;
         v->version = asked.versions;
-        package_respell(w->reader, a, (*m)->id, (*m)->type, &v->package, &v->version);
-        v->file_count =
-            package_files(w->reader, a, (*m)->id, v->package, v->version, FILES_MOST + 1, v->files);
+        v->file_count = package_files(w->reader, a, (*m)->id, (*m)->type, &v->package, &v->version,
+                                      FILES_MOST + 1, v->files);
         v->has_more = v->file_count > FILES_MOST;
         v->file_count -= v->has_more;
         if (!v->file_count && v->version) /* a proxy's index also has versions that are not cached */
             known = repository_kind(*m) == REPO_PROXY &&
-                    package_files(w->reader, a, (*m)->id, v->package, NULL, 1, v->files);
+                    package_files(w->reader, a, (*m)->id, (*m)->type, &(const char *){ asked.name },
+                                  &(const char *){ NULL }, 1, v->files);
         if (!v->file_count && repository_kind(*m) == REPO_PROXY)
             cooldown_rows(w->reader, (*m)->id, package_key(a, (*m)->type, v->package), note_any, &known);
         if (req->reach) {

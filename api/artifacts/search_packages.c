@@ -130,8 +130,8 @@ static json_t *found_describe(struct arena *a, struct meta_reader *r, const stru
     bool is_named = f->version && best->hit->version &&
                     version_is(format_rules(best->repo->type), best->hit->version, f->version);
     return json_pack("{s:s, s:s, s:s, s:o, s:s*, s:s*, s:s}", "name",
-                     format_title(a, f->format, latest.name, latest.path), "format", f->format, "repository",
-                     best->repo->name, "repositories", repositories, "latest",
+                     package_title(a, best->repo->type, latest.name, latest.path), "format", f->format,
+                     "repository", best->repo->name, "repositories", repositories, "latest",
                      *latest.latest ? latest.latest : NULL, "version", is_named ? best->hit->version : NULL,
                      "updated", clock_rfc3339(latest.updated_ms, time));
 }

@@ -23,8 +23,7 @@ static struct removal removal_next(struct http_request *req, const struct repo *
     const struct notation *notation = format_rules(repo->type)->notation;
     struct package_file_row file;
 
-    package_respell(worker_of(req)->reader, a, repo->id, repo->type, &name, &version);
-    if (!package_files(worker_of(req)->reader, a, repo->id, name, version, 1, &file))
+    if (!package_files(worker_of(req)->reader, a, repo->id, repo->type, &name, &version, 1, &file))
         return (struct removal){ 0 };
     if (notation && notation->parent) /* the packages inside the version go with it */
         return (struct removal){ arena_printf(a, "%s/%s", name, version), true };
@@ -55,6 +54,18 @@ static bool is_unseen(struct http_request *req, const struct repo *repo, const c
            !reach_has_stored(readable, worker_of(req), repo, path);
 }
 
+static enum err name_check(struct http_request *req, const struct repo *repo, const char *version,
+                           struct why *why)
+{
+    enum { FILES_MOST = 1000 };
+    struct package_file_row *files = arena_alloc(&req->arena, FILES_MOST * sizeof *files);
+    const char *name = req->rest;
+    unsigned count = package_files(worker_of(req)->reader, &req->arena, repo->id, repo->type, &name, &version,
+                                   FILES_MOST, files);
+
+    return package_files_unambiguous(&req->arena, repo->type, name, files, count, why);
+}
+
 static void remove_unless_part(struct http_request *req, enum err e, const char *whole)
 {
     struct why why = { "" };
@@ -81,6 +92,8 @@ void packages_version_delete(struct http_request *req)
                      &why);
     else if (!(first = removal_next(req, repo)).path || is_unseen(req, repo, first.path))
         artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));
+    else if (name_check(req, repo, version, &why))
+        reply_fail(req, ERR_BAD_REQUEST, &why);
     else
         format_whole_of(req, repo, first.path, remove_unless_part);
 }

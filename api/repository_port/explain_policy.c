@@ -88,8 +88,7 @@ static void version_explain(struct inquiry *q)
     struct upstream_row origin = { 0 };
     struct package_file_row file;
 
-    package_respell(r, a, q->member->id, q->member->type, &q->name, &q->version);
-    bool stored = package_files(r, a, q->member->id, q->name, q->version, 1, &file);
+    bool stored = package_files(r, a, q->member->id, q->member->type, &q->name, &q->version, 1, &file);
     const char *version = q->held_count && !stored ? q->held[0] : q->version;
     if (stored && upstream_row_get(r, a, q->member->id, file.path, &origin))
         origin.released_ms = 0;

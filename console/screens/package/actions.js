@@ -59,7 +59,7 @@ function block(subject) {
  */
 function copy({about, version, reader, name}) {
   const which =
-      version.version ? {package: about.name, version: version.version} : {path: version.files[0].path};
+      version.version ? {package: about.title, version: version.version} : {path: version.files[0].path};
   /** @param {Json} value */
   async function run({to, move}) {
     await call('POST', `/repositories/${encodeURIComponent(about.repository)}/copy`, {to, move, ...which});
@@ -88,7 +88,7 @@ function copy({about, version, reader, name}) {
 function remove({repository, about, version, reader, name}) {
   /** @param {string} doomed */
   async function run(doomed) {
-    const api = `/repositories/${encodeURIComponent(about.repository)}/packages/${encodePath(about.name)}`;
+    const api = `/repositories/${encodeURIComponent(about.repository)}/packages/${encodePath(about.title)}`;
     await call('DELETE', `${api}?version=${encodeURIComponent(doomed)}`);
     document.querySelector('dialog')?.close();
     const remains = await call('GET', api).then(() => true, () => false);

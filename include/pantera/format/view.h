@@ -15,10 +15,6 @@ struct http_request;
 struct registry;
 struct repo;
 
-/* The name that people know for the package `stored`, which has the file `path`: "org.example:lib" for
- * "org.example.lib". Both spellings find the package. Any thread. */
-const char *format_title(struct arena *a, const char *format, const char *stored, const char *path);
-
 /* True if `path` is a file or folder that versions consist of, such as the layers of images. Deleting it
  * would break versions that stay listed. */
 bool format_path_is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path);

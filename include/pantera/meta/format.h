@@ -37,6 +37,8 @@ struct meta_format {
     const char *family;
     /* The normal form of a package's name, by which names are compared. NULL: the name itself. */
     const char *(*package_key)(struct arena *a, const char *package);
+    /* For a format in which several packages can have one key: the exact name of a file's package, or NULL. */
+    const char *(*package_title)(struct arena *a, const char *path);
     struct pattern_rules patterns;
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
      * from upstream. NULL: versions have no order. */
@@ -73,6 +75,9 @@ bool type_is_its_files(const char *type);
 bool type_has_bare_tokens(const char *type);
 bool type_can_have_name(const char *type, const char *repo);
 const char *package_key(struct arena *a, const char *type, const char *package);
+/* The name that people know for the package `stored`, which has the file `path`: "org.example:lib" for
+ * "org.example.lib". */
+const char *package_title(struct arena *a, const char *type, const char *stored, const char *path);
 /* What repositories with the same packages have in common: the family, or the format. */
 const char *type_family(struct arena *a, const char *type);
 

@@ -1,22 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers the questions of pantera/format/view.h from each format's description of its clients. */
-#include <string.h>
-
 #include "pantera/format.h"
 #include "src/formats/common/clients.h"
-
-const char *format_title(struct arena *a, const char *format, const char *stored, const char *path)
-{
-    const struct format_clients *clients = format_clients(format);
-    struct coordinates c = { 0 };
-
-    if (clients->coordinates)
-        clients->coordinates(a, path, &c);
-    if (!c.group || !c.name)
-        return stored;
-    const char *title = arena_printf(a, "%s:%s", c.group, c.name);
-    return strcmp(package_key(a, format, title), package_key(a, format, stored)) == 0 ? title : stored;
-}
 
 bool format_path_is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
 {

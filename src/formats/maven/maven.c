@@ -154,6 +154,14 @@ static const char *maven_package_key(struct arena *a, const char *package)
     return key;
 }
 
+static const char *maven_package_title(struct arena *a, const char *path)
+{
+    struct maven_path p;
+
+    maven_path_parse(a, path, &p);
+    return maven_coordinates(a, &p);
+}
+
 /* A pattern without a slash has coordinates: "com.acme:lib" and "com.acme.*" stand for all that is below
  * their folders. */
 static const char *maven_pattern(struct arena *a, const char *pattern)
@@ -185,7 +193,8 @@ static int any_version_compare(const char *left, const char *right)
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
     .rules.patterns = { .subject = PATTERNS_NAME_PATHS, .pattern = maven_pattern },                          \
     .rules.notation = &maven_notation, .clients = &maven_clients, .retention = &maven_retention,             \
-    .rules.changes_by_design = changes_by_design, .copy = maven_copy
+    .rules.changes_by_design = changes_by_design, .rules.package_title = maven_package_title,                \
+    .copy = maven_copy
 
 const struct format maven_format = { .name = "maven", MAVEN_LAYOUT };
 /* The name that Gradle's users expect. */

@@ -47,13 +47,14 @@ static enum err version_add(struct copying *c)
     struct copy_plan *plan = &c->plan;
     struct copy_order *o = &plan->order;
     struct package_file_row *rows = arena_alloc(plan->arena, (COPY_FILES + 1) * sizeof *rows);
+    unsigned n = package_files(c->worker->reader, plan->arena, plan->from->id, plan->from->type, &o->package,
+                               &o->version, COPY_FILES + 1, rows);
+    enum err e = package_files_unambiguous(plan->arena, plan->from->type, o->package, rows, n, &c->why);
 
-    package_respell(c->worker->reader, plan->arena, plan->from->id, plan->from->type, &o->package,
-                    &o->version);
+    if (e)
+        return e;
     o->to_package = o->to_package ? o->to_package : o->package;
     o->to_version = o->to_version ? o->to_version : o->version;
-    unsigned n = package_files(c->worker->reader, plan->arena, plan->from->id, o->package, o->version,
-                               COPY_FILES + 1, rows);
     while (n) /* the oldest first, as they were published */
         copy_add(plan, &(struct copy_item){ .path = rows[--n].path });
     return plan->count

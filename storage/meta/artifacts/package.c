@@ -87,18 +87,25 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     return n;
 }
 
-unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
-                       const char *version, unsigned limit, struct package_file_row *ret)
+unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                       const char **name, const char **version, unsigned limit, struct package_file_row *ret)
 {
+    const char *asked = *name;
+    bool is_title =
+        package_rules(a, type, asked)->package_title && strcmp(asked, package_key(a, type, asked)) != 0;
+
+    package_respell(r, a, repo_id, type, name, version);
     struct sql *q = sql_read(r, "SELECT a.path, a.version, a.owner, a.size, a.created_ms, b.sha256, b.sha1, "
                                 "b.md5, b.sha512, d.count" NAMED "JOIN blob b ON b.id = a.blob_id "
                                 "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
                                 "WHERE a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL "
-                                "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC LIMIT ?4");
+                                "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC");
     unsigned n = 0;
 
-    sql_bind(q, "issi", repo_id, name, version, (int64_t)limit);
+    sql_bind(q, "iss", repo_id, *name, *version);
     while (n < limit && sql_row(q)) {
+        if (is_title && strcmp(package_title(a, type, asked, sql_str(q, 0, NULL)), asked) != 0)
+            continue;
         struct package_file_row *f = &ret[n++];
         *f = (struct package_file_row){ .path = sql_str(q, 0, a),
                                         .version = sql_str(q, 1, a),
@@ -110,6 +117,20 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
     }
     sql_end(q);
     return n;
+}
+
+enum err package_files_unambiguous(struct arena *a, const char *type, const char *name,
+                                   const struct package_file_row *files, unsigned count, struct why *why)
+{
+    const char *first = count ? package_title(a, type, name, files->path) : NULL;
+
+    for (unsigned i = 1; i < count; i++) {
+        const char *other = package_title(a, type, first, files[i].path);
+        if (strcmp(other, first) != 0)
+            return fail(why, ERR_BAD_REQUEST, "two packages have this name: write %.100s or %.100s", first,
+                        other);
+    }
+    return OK;
 }
 
 /* --- a package under every spelling --- */

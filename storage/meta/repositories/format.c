@@ -81,6 +81,14 @@ const char *package_key(struct arena *a, const char *type, const char *package)
     return f && f->package_key ? f->package_key(a, package) : package;
 }
 
+const char *package_title(struct arena *a, const char *type, const char *stored, const char *path)
+{
+    const struct meta_format *f = type_rules(type);
+    const char *title = f && f->package_title ? f->package_title(a, path) : NULL;
+
+    return title && strcmp(package_key(a, type, title), package_key(a, type, stored)) == 0 ? title : stored;
+}
+
 const char *type_family(struct arena *a, const char *type)
 {
     const struct meta_format *f = type_rules(type);

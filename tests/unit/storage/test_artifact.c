@@ -248,8 +248,9 @@ static void packages_are_complete_in_pages(void **state)
     }
     assert_int_equal(package_list(fx->reader, &fx->arena, 1, "lib-", NULL, 5, rows), 1);
     assert_int_equal(package_list(fx->reader, &fx->arena, 2, "", NULL, 5, rows), 0);
-    assert_int_equal(package_files(fx->reader, &fx->arena, 1, "lib", NULL, 5, files), 3);
-    assert_int_equal(package_files(fx->reader, &fx->arena, 1, "lib", "2.0", 5, files), 1);
+    const char *name = "lib", *any = NULL, *second = "2.0";
+    assert_int_equal(package_files(fx->reader, &fx->arena, 1, "file", &name, &any, 5, files), 3);
+    assert_int_equal(package_files(fx->reader, &fx->arena, 1, "file", &name, &second, 5, files), 1);
     assert_string_equal(files[0].path, paths[2]);
     assert_int_equal(files[0].digests.sha256[31], 2);
 }

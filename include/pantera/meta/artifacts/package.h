@@ -27,9 +27,14 @@ struct package_file_row {
     int64_t size, created_ms, downloads;
     struct digest_values digests;
 };
-/* Lists at most `limit` files of a package, newest first. `version` NULL: of all versions. */
-unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
-                       const char *version, unsigned limit, struct package_file_row *ret);
+/* Lists at most `limit` files of a package, newest first. *version NULL: of all versions. It respells *name and
+ * *version, as package_respell does. Maven stores "a.b:c" and "a:b.c" under the one name "a.b.c", which
+ * stands for the files of both; a title stands for its own. */
+unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
+                       const char **name, const char **version, unsigned limit, struct package_file_row *ret);
+/* For changes. BAD_REQUEST: the files that package_files gave for `name` belong to two packages. */
+enum err package_files_unambiguous(struct arena *a, const char *type, const char *name,
+                                   const struct package_file_row *files, unsigned count, struct why *why);
 
 /* One version of a package in one repository. */
 struct package_stored {
