@@ -39,6 +39,15 @@ static void leave(void *arg)
         uv_timer_stop(&gate->timer);
 }
 
+/* Before the first administrator exists, a new cluster would answer the right password with 401. */
+static bool is_current(struct worker *w)
+{
+    if (!cluster_current(w->cluster))
+        return false;
+    w->gate.founded = w->gate.founded || auth_bootstrapped(w->reader);
+    return w->gate.founded;
+}
+
 static bool copies_pending(uint64_t copies_us)
 {
     return copies_us && registry_copies_pending(copies_us);
@@ -50,7 +59,7 @@ static void look(uv_timer_t *timer)
 {
     struct worker *worker = timer->data;
     struct gate *gate = &worker->gate;
-    bool current = cluster_current(worker->cluster);
+    bool current = is_current(worker);
     uint64_t now = clock_mono_ms();
 
     while (gate->first &&
@@ -61,7 +70,7 @@ static void look(uv_timer_t *timer)
             metrics_waited(w->req, current);
         w->req->began_stale = !current;
         w->enter(w->req);
-        current = cluster_current(worker->cluster);
+        current = is_current(worker);
     }
 }
 
@@ -72,7 +81,7 @@ void gate_enter(struct http_request *req, bool needs_copies, void (*enter)(struc
     uint64_t copies_us = needs_copies ? clock_mono_us() : 0;
     struct gate_waiter *w;
 
-    req->began_stale = !cluster_current(worker->cluster);
+    req->began_stale = !is_current(worker);
     if (!worker->config->wait_ms || (!req->began_stale && !copies_pending(copies_us))) {
         enter(req);
         return;

@@ -19,6 +19,7 @@ struct upstream;
 struct gate {
     struct gate_waiter *first, **tail;
     uv_timer_t timer;
+    bool founded; /* this worker has seen that the cluster's first start is complete */
 };
 
 struct worker {

@@ -10,6 +10,7 @@ import sqlite3
 import stat
 import subprocess
 
+from cheap_crypto import REAL_CRYPTO
 from pantera import Client, Node, binary, wait_until
 
 
@@ -130,6 +131,15 @@ def test_ready_means_that_one_can_sign_in(tmp_path):
     wait_until("ready", lambda: Client(node).repo("GET", "/.ready").status == 200, pause=0.001)
     assert node.client().api("GET", "/auth/me").status == 200
     assert node.stop() == 0
+
+
+def test_the_right_password_is_never_refused_during_the_first_start(tmp_path):
+    node = Node(str(tmp_path / "node"), env=REAL_CRYPTO).start(wait=False)  # the real key takes a moment
+    try:
+        first = wait_until("an answer", lambda: node.client().api("GET", "/auth/me"), pause=0.001)
+        assert first.status in (200, 503), first
+    finally:
+        node.stop()
 
 
 def test_a_newer_replica_is_left_alone(make_node):
