@@ -235,24 +235,24 @@ def test_maven_keeps_the_prefix_of_a_plugin_and_the_rules_of_the_target(place):
 
 
 @pytest.mark.parametrize("name", ["maven", "gradle"])
-def test_two_artifacts_that_differ_in_the_colon_stay_apart(site, name):
-    kind = next(kind for kind in FORMATS if kind.name == name)
+def test_two_artifacts_that_differ_in_the_colon_stay_apart(place, name):
+    kind = KINDS[name]
     one, other, both = "com.acme.billing:util", "com.acme:billing.util", "com.acme.billing.util"
-    source, target = site.repository(kind), site.repository(kind)
+    source, target = place.repository(kind), place.repository(kind)
     for package, version in ((one, "1.0.0"), (one, "2.0.0"), (other, "1.0.0"), (other, "2.0.0"), (other, "3.0.0")):
-        assert kind.publish(site.admin, source, package, version).status < 300
-    page = site.admin.must("GET", f"/repositories/{source}/packages/{one}")
+        assert kind.publish(place.admin, source, package, version).status < 300
+    page = place.admin.must("GET", f"/repositories/{source}/packages/{one}")
     assert (page["title"], [v["version"] for v in page["versions"]]) == (one, ["2.0.0", "1.0.0"])
 
     def change(package):
         order = {"to": target, "package": package, "version": "1.0.0", "move": True}
-        return [site.admin.api("POST", f"/repositories/{source}/copy", order),
-                site.admin.api("DELETE", f"/repositories/{source}/packages/{package}?version=2.0.0")]
+        return [place.admin.api("POST", f"/repositories/{source}/copy", order),
+                place.admin.api("DELETE", f"/repositories/{source}/packages/{package}?version=2.0.0")]
 
     for refusal in change(both):
         assert refusal.status == 400 and one in refusal.json()["message"] and other in refusal.json()["message"]
     assert [answer.status for answer in change(one)] == [200, 204]
-    assert kind.versions(site.admin, source, other) == {"1.0.0", "2.0.0", "3.0.0"}
-    assert kind.download(site.admin, source, one, "2.0.0").status == 404
-    assert kind.download(site.admin, target, one, "1.0.0").status == 200
-    assert kind.download(site.admin, target, other, "1.0.0").status == 404
+    assert kind.versions(place.admin, source, other) == {"1.0.0", "2.0.0", "3.0.0"}
+    assert kind.download(place.admin, source, one, "2.0.0").status == 404
+    assert kind.download(place.admin, target, one, "1.0.0").status == 200
+    assert kind.download(place.admin, target, other, "1.0.0").status == 404
