@@ -30,12 +30,12 @@ NOTES = {
         f"GET {STORAGE}": "also `?properties` and `?list&deep=1&listFolders=1`; `?stats` is 501",
         f"PUT {STORAGE}": "only files have properties; a folder stands for the files in it",
         f"POST {API}/copy/:repo/*path": "at most 2,000 files, in one commit; "
-        "a package's file takes its version along",
+        "a file that an index lists takes its version along, but a file of Maven goes alone",
         f"POST {API}/move/:repo/*path": "as a copy; both need rights on the whole repositories",
         f"PUT {API}/storage/:repo": "as for a folder",
-        f"POST {API}/copy/:repo": "as for a folder",
+        f"POST {API}/copy/:repo": "as for a folder, so only in `file`, `maven` and `gradle` repositories",
         f"POST {API}/move/:repo": "as for a folder",
-        f"POST {API}/:format/:repo/v2/promote": "`tag` is required",
+        f"POST {API}/:format/:repo/v2/promote": "`tag` is required, and an unknown key is 400",
         f"POST {API}/search/aql": "see above",
     },
 }
@@ -266,6 +266,25 @@ def test_copy_and_move(admin):
     assert status(admin, "POST", f"{API}/move/to/e?to=/from&dryRun=1") == 400
     assert status(admin, "POST", f"{API}/docker/staging/v2/promote", json.dumps(order)) == 200
     assert admin.get("/v2/images/new/tags/list").json()["tags"] == ["1"]
+
+
+def test_a_package_is_copied_to_a_key_alone(admin):
+    for name in ("gems-from", "gems-to"):
+        repository(admin, name, "gem")
+    assert status(admin, "POST", "/gems-from/api/v1/gems", gem("lib", "1.0.0")) == 200
+    path = admin.must("GET", "/search?q=repo:gems-from")["items"][0]["artifact_path"]
+    assert status(admin, "POST", f"{API}/copy/gems-from/{path}?to=/gems-to") == 200
+    assert b"1.0.0" in admin.get("/gems-to/info/lib").body
+
+
+def test_a_group_lists_a_folder_of_two_members_once(admin):
+    repository(admin, "left", files=["team/a", "other/a"])
+    repository(admin, "right", files=["team/b", "other/b"])
+    repository(admin, "both", "file-group", members=["left", "right"])
+    admin.put_role("team-of-both", {"both/team/**": ["read"]})
+    admin.put_user("tess", roles=["team-of-both"])
+    for client, folders in ((admin, ["/other", "/team"]), (Client(admin.node, "tess", PASSWORD), ["/team"])):
+        assert [child["uri"] for child in client.get(f"{API}/storage/both").json()["children"]] == folders
 
 
 @covers(f"POST {API}/copy/:repo", f"POST {API}/move/:repo")

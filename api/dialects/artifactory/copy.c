@@ -70,7 +70,8 @@ static void copy_begin(struct http_request *req, bool move)
         format_find(repo->format)->remove && !artifacts_row(req, repo, o.path, &row) && !row.hidden;
     if (!target_read(req, &o))
         return;
-    if (is_in_index && strcmp(o.path, o.to_path) == 0) { /* such a file goes with its whole version */
+    /* Such a file goes with its whole version, and its format decides where. */
+    if (is_in_index && (strcmp(o.to_path, o.path) == 0 || strcmp(o.to_path, path_file_name(o.path)) == 0)) {
         o.package = row.name;
         o.version = row.version;
         o.path = o.to_path = NULL;

@@ -142,26 +142,23 @@ struct walk {
     struct catalog_item item;
     char previous[LIMIT_PATH + 1];               /* the last file that was given */
     char skip_to[LIMIT_PATH + sizeof WALK_PAST]; /* a shallow walk continues after it; "": it has ended */
+    json_t *folders;                             /* the set of those that a group has given */
     bool stopped;
 };
 
 static bool earlier_member_has(const struct walk *w)
 {
     const struct catalog_item *item = &w->item;
-    struct artifact_child *children;
     struct artifact_row row;
-    unsigned count;
-    bool more;
 
-    for (unsigned i = 0; i < item->member; i++) {
-        int64_t id = item->shelf->members[i];
-        if (item->is_folder
-                ? !artifact_children(w->reader, item->scratch, id, item->path, NULL, 1, &children, &count,
-                                     &more) &&
-                      !item->shelf->reach /* otherwise the caller may see none of the files there */
-                : !artifact_get(w->reader, item->scratch, id, item->path, &row))
-            return true;
+    if (item->is_folder && item->shelf->member_count > 1) {
+        bool is_given = json_object_get(w->folders, item->path) != NULL;
+        json_object_set_new(w->folders, item->path, json_true());
+        return is_given;
     }
+    for (unsigned i = 0; i < item->member; i++)
+        if (!artifact_get(w->reader, item->scratch, item->shelf->members[i], item->path, &row))
+            return true;
     return false;
 }
 
@@ -228,12 +225,15 @@ bool catalog_walk(struct catalog *c, const struct shelf *shelf, const struct cat
                   catalog_item_cb *each, void *arg)
 {
     struct arena scratch;
-    struct walk w = { c->reader, range, each, arg, .item = { .shelf = shelf, .scratch = &scratch } };
+    struct walk w = {
+        c->reader, range, each, arg, .item = { .shelf = shelf, .scratch = &scratch }, .folders = json_object()
+    };
 
     arena_init(&scratch);
     for (w.item.member = range->member; w.item.member < shelf->member_count && !w.stopped; w.item.member++)
         member_walk(&w, range->after && w.item.member == range->member ? range->after : "");
     arena_release(&scratch);
+    json_decref(w.folders);
     return !w.stopped;
 }
 
