@@ -115,10 +115,11 @@ async function packageParts(repository, about, version) {
 
 export async function packagePage([repository, name], query, reader) {
   const base = `/repositories/${encodeURIComponent(repository)}/packages/${encodePath(name)}`;
-  const about = {latest: '', ...await get(base)};  // files without a version have no latest one
-  const shown = query.get('version') ?? firstShown(about);
-  const {versions: [listed], images: [image] = []} =
+  const all = {latest: '', ...await get(base)};  // files without a version have no latest one
+  const shown = query.get('version') ?? firstShown(all);
+  const {versions: [listed], images: [image] = [], repository: member, actions, title} =
       await get(`${base}?version=${encodeURIComponent(shown)}`);
+  const about = {...all, repository: member, actions, title};  // a group's versions can be in several members
   const version = {...listed, ...(image && imageFacts(image))};
   async function release() {
     await call(

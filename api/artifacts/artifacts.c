@@ -88,9 +88,34 @@ const char *artifacts_query_path(struct http_request *req, enum artifacts_path_k
     return artifacts_path(req, !text && kind == PATH_ROOT_TOO ? "" : text, kind);
 }
 
+static bool is_asked(struct http_request *req, const struct repo *group, const struct repo *member,
+                     const char *package)
+{
+    const struct repo **m = registry_package_members(worker_of(req)->registry, &req->arena, group, package);
+
+    while (*m && (*m)->id != member->id)
+        m++;
+    return *m != NULL;
+}
+
+const struct repo *artifacts_holder(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct worker *w = worker_of(req);
+    struct artifact_row row;
+
+    if (repository_kind(repo) != REPO_GROUP)
+        return repo;
+    for (const struct repo **m = registry_members(w->registry, &req->arena, repo, REPO_GROUP); *m; m++)
+        if (!artifact_get(w->reader, &req->arena, (*m)->id, path, &row) && !row.hidden &&
+            is_asked(req, repo, *m, row.name && format_rules(repo->type)->notation ? row.name : path))
+            return *m;
+    return repo;
+}
+
 enum err artifacts_row(struct http_request *req, const struct repo *repo, const char *path,
                        struct artifact_row *ret)
 {
+    repo = artifacts_holder(req, repo, path);
     if (!reach_has_stored(req->reach, worker_of(req), repo, path))
         return ERR_NOT_FOUND;
     return artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, ret);
@@ -149,8 +174,7 @@ static void details_add(struct http_request *req, const struct repo *repo, const
     struct artifact_row row;
     char time[32];
 
-    if (!wanted || strcmp(wanted, "true") != 0 ||
-        artifact_get(worker_of(req)->reader, &req->arena, repo->id, path, &row))
+    if (!wanted || strcmp(wanted, "true") != 0 || artifacts_row(req, repo, path, &row))
         return;
     json_object_set_new(item, "created", json_string(clock_rfc3339(row.created_ms, time)));
     json_object_set_new(item, "checksums", artifacts_checksums(&row.digests));

@@ -21,7 +21,9 @@ const char *artifacts_query_path(struct http_request *req, enum artifacts_path_k
  * respect req->reach (registry/reach.h). */
 const struct repo *artifacts_part(struct http_request *req, enum repo_action action);
 const struct repo *artifacts_part_named(struct http_request *req, const char *name, enum repo_action action);
-/* As artifact_get; a file beyond the request's reach is NOT_FOUND. */
+/* The member from which a group serves the stored file at `path`; otherwise `repo` itself. */
+const struct repo *artifacts_holder(struct http_request *req, const struct repo *repo, const char *path);
+/* As artifact_get, in the file's holder; a file beyond the request's reach is NOT_FOUND. */
 struct artifact_row;
 enum err artifacts_row(struct http_request *req, const struct repo *repo, const char *path,
                        struct artifact_row *ret);
@@ -39,8 +41,14 @@ json_t *artifacts_checksums(const struct digest_values *d);
 json_t *artifacts_install(struct http_request *req, const struct repo *repo, const char *path,
                           const char *name, const char *version);
 
+/* package_merge.c: adds the page of a group's later member to `page`. Both have their versions by name. */
+void package_page_merge(json_t *page, const json_t *later);
+
 /* search.c: makes the job's query from `text`, ?repo= and ?type=. It sends no response, but sets j->err. */
 struct search_job;
 enum err search_query_read(struct http_request *req, struct search_job *j, const char *text);
+/* The entry under whose name the caller sees a hit. NULL: its repository has been deleted. */
+struct search_hit;
+const struct search_repo *search_repo_of(const struct search_job *j, const struct search_hit *hit);
 
 #endif

@@ -28,8 +28,9 @@ static const char *disposition(struct arena *a, const char *name)
                         percent_encode(a, name, false));
 }
 
-static void send_file(struct http_request *req, const struct repo *repo, const char *path)
+static void send_file(struct http_request *req, const struct repo *asked, const char *path)
 {
+    const struct repo *repo = artifacts_holder(req, asked, path);
     struct registry_as *as = arena_alloc(&req->arena, sizeof *as);
     struct why why = { "" };
 

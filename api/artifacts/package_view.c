@@ -133,7 +133,10 @@ void packages_list(struct http_request *req)
 /* --- GET /packages/NAME --- */
 
 struct view {
-    struct repo_ref asked, member; /* a group, and its member that has the package */
+    struct repo_ref asked, member; /* a group, and its member that is being read */
+    struct repo_ref *rest, *end;   /* the members after that one */
+    struct written wanted;         /* as the caller has spelled it */
+    json_t *page;                  /* of the members that have been read, or NULL */
     const char *package, *version; /* version NULL: all */
     const struct meta_format *rules;
     struct package_file_row *files;
@@ -465,6 +468,36 @@ static void reply_with_contents(struct http_request *req, const struct repo *mem
     reply_json(req, 200, body);
 }
 
+/* The page of one member, with unsorted versions; NULL: it has none. */
+static json_t *page_make(struct http_request *req, const struct repo *asked, const struct repo *member,
+                         struct view *v, const struct package_about *about)
+{
+    struct arena *a = &req->arena;
+
+    v->versions = json_in(a, json_object());
+    v->released = json_in(a, json_object());
+    files_add(req, asked, v);
+    images_add(req, asked, v);
+    upstream_dates_add(req, member, v);
+    releases_show(req, asked, v, &about->releases);
+    tags_add(v, about->tags);
+    blocks_add(req, member, v);
+    if (!json_object_size(v->versions))
+        return NULL;
+    const char *holder = may_see(principal_of(req), member->name) ? member->name : asked->name;
+    json_t *page =
+        json_in(a, json_pack("{s:s, s:s, s:s, s:O, s:b, s:o, s:O*}", "name", v->package, "type", asked->type,
+                             "repository", holder, "versions", v->versions, "hasMore", v->has_more, "actions",
+                             actions_of(req, member, v), "images", v->images));
+    set_text(page, "title",
+             v->file_count ? package_title(a, member->type, v->package, v->files->path) : v->package);
+    set_text(page, "summary", about->summary);
+    set_text(page, "readme", v->version ? NULL : about->readme);
+    return page;
+}
+
+static bool member_next(struct http_request *req, struct view *v);
+
 static void on_about(struct http_request *req, const struct package_about *about, void *arg)
 {
     struct view *v = arg;
@@ -475,33 +508,22 @@ static void on_about(struct http_request *req, const struct package_about *about
         artifacts_missing(req, v->package);
         return;
     }
-    v->versions = json_object();
-    v->released = json_in(&req->arena, json_object());
-    files_add(req, asked, v);
-    images_add(req, asked, v);
-    upstream_dates_add(req, member, v);
-    releases_show(req, asked, v, &about->releases);
-    tags_add(v, about->tags);
-    blocks_add(req, member, v);
-    if (json_object_size(v->versions)) {
-        const char *holder = may_see(principal_of(req), member->name) ? member->name : asked->name;
-        json_t *body =
-            json_pack("{s:s, s:s, s:s, s:o}", "name", v->package, "type", asked->type, "repository", holder,
-                      "versions", versions_sort(&req->arena, v->rules, v->versions));
-        json_object_set_new(body, "hasMore", json_boolean(v->has_more));
-        json_object_set_new(body, "actions", actions_of(req, member, v));
-        json_object_set(body, "images", v->images);
-        set_text(body, "title",
-                 v->file_count ? package_title(&req->arena, member->type, v->package, v->files->path)
-                               : v->package);
-        set_text(body, "latest", v->version ? NULL : latest_of(v->rules, json_object_get(body, "versions")));
-        set_text(body, "summary", about->summary);
-        set_text(body, "readme", v->version ? NULL : about->readme);
-        reply_with_contents(req, member, v, body);
-    } else {
+    json_t *page = page_make(req, asked, member, v, about);
+    if (!v->page)
+        v->page = page;
+    else if (page)
+        package_page_merge(v->page, page);
+    bool is_complete = v->page && (v->version || v->brief);
+    if (!is_complete && member_next(req, v))
+        return;
+    if (!v->page) {
         artifacts_missing(req, v->package);
+        return;
     }
-    json_decref(v->versions);
+    json_t *sorted = versions_sort(&req->arena, v->rules, json_object_get(v->page, "versions"));
+    json_object_set_new(v->page, "versions", sorted);
+    set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted));
+    reply_with_contents(req, member, v, json_incref(v->page));
 }
 
 static void on_images(struct http_request *req, json_t *images, void *arg)
@@ -533,42 +555,67 @@ static void files_sift(const struct reach *reach, struct view *v)
     v->file_count = kept;
 }
 
-/* The first member of a group that has files of the package, or has blocked it. Gives the view the member's
- * spelling of the name and the version. */
-static const struct repo *member_find(struct http_request *req, const struct repo *repo, struct written asked,
-                                      struct view *v)
+/* True if the member has files of the package, or has blocked it. Gives the view the member's spelling of the
+ * name and the version. */
+static bool member_knows(struct http_request *req, const struct repo *member, struct view *v)
 {
-    struct worker *w = worker_of(req);
+    struct meta_reader *r = worker_of(req)->reader;
     struct arena *a = &req->arena;
+    const char *name = v->wanted.name, *any_version = NULL;
+    bool is_proxy = repository_kind(member) == REPO_PROXY, known = false;
 
-    v->files = arena_alloc(a, (FILES_MOST + 1) * sizeof *v->files);
-    for (const struct repo **m = registry_members(w->registry, a, repo, REPO_GROUP); *m; m++) {
-        bool known = false;
-        v->package = asked.name;
-        v->version = asked.versions;
-        v->file_count = package_files(w->reader, a, (*m)->id, (*m)->type, &v->package, &v->version,
-                                      FILES_MOST + 1, v->files);
-        v->has_more = v->file_count > FILES_MOST;
-        v->file_count -= v->has_more;
-        if (!v->file_count && v->version) /* a proxy's index also has versions that are not cached */
-            known = repository_kind(*m) == REPO_PROXY &&
-                    package_files(w->reader, a, (*m)->id, (*m)->type, &(const char *){ asked.name },
-                                  &(const char *){ NULL }, 1, v->files);
-        if (!v->file_count && repository_kind(*m) == REPO_PROXY)
-            cooldown_rows(w->reader, (*m)->id, package_key(a, (*m)->type, v->package), note_any, &known);
-        if (req->reach) {
-            files_sift(req->reach, v);
-            known = known && reach_has(req->reach, NULL, v->package);
-        }
-        if (v->file_count || known)
-            return *m;
+    v->package = v->wanted.name;
+    v->version = v->wanted.versions;
+    v->file_count =
+        package_files(r, a, member->id, member->type, &v->package, &v->version, FILES_MOST + 1, v->files);
+    v->has_more = v->file_count > FILES_MOST;
+    v->file_count -= v->has_more;
+    if (!v->file_count && is_proxy) { /* a proxy's index also has versions that are not cached */
+        known = v->version && package_files(r, a, member->id, member->type, &name, &any_version, 1, v->files);
+        cooldown_rows(r, member->id, package_key(a, member->type, v->package), note_any, &known);
     }
-    return NULL;
+    if (req->reach) {
+        files_sift(req->reach, v);
+        known = known && reach_has(req->reach, NULL, v->package);
+    }
+    return v->file_count || known;
+}
+
+/* Begins to read the next member that knows the package. False: there is none. */
+static bool member_next(struct http_request *req, struct view *v)
+{
+    while (v->rest < v->end) {
+        const struct repo *member = repo_ref_get(worker_of(req)->registry, v->rest++);
+        if (member && member_knows(req, member, v)) {
+            v->member = repo_ref_of(member);
+            format_images(req, member, v->package, v->version, on_images, v);
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool members_begin(struct http_request *req, const struct repo *repo, struct written wanted,
+                          struct view *v)
+{
+    const struct repo **members =
+        registry_package_members(worker_of(req)->registry, &req->arena, repo, wanted.name);
+    size_t count = 0;
+
+    for (v->rest = NULL; members[count]; count++) {
+        v->rest = arena_grow(&req->arena, v->rest, count, sizeof *v->rest);
+        v->rest[count] = repo_ref_of(members[count]);
+    }
+    if (!count)
+        return false;
+    v->end = v->rest + count;
+    v->wanted = wanted;
+    return member_next(req, v);
 }
 
 void packages_get(struct http_request *req)
 {
-    const struct repo *repo = artifacts_part(req, REPO_READ), *member;
+    const struct repo *repo = artifacts_part(req, REPO_READ);
     struct view *v = arena_alloc(&req->arena, sizeof *v);
     const char *brief = query_get(&req->arena, req->query, "brief");
 
@@ -580,14 +627,11 @@ void packages_get(struct http_request *req)
         typed.versions = version;
     else if (typed.versions) /* a range shows all versions */
         typed.versions = version_single(&req->arena, format_rules(repo->type), typed.versions);
-    if (!(member = member_find(req, repo, (struct written){ req->rest, version }, v)) &&
-        !(member = member_find(req, repo, typed, v))) {
-        artifacts_missing(req, req->rest);
-        return;
-    }
-    v->rules = format_rules(member->type);
+    v->rules = format_rules(repo->type);
     v->asked = repo_ref_of(repo);
-    v->member = repo_ref_of(member);
     v->brief = brief && strcmp(brief, "true") == 0;
-    format_images(req, member, v->package, v->version, on_images, v);
+    v->files = arena_alloc(&req->arena, (FILES_MOST + 1) * sizeof *v->files);
+    if (!members_begin(req, repo, (struct written){ req->rest, version }, v) &&
+        !members_begin(req, repo, typed, v))
+        artifacts_missing(req, req->rest);
 }

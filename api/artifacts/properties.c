@@ -19,9 +19,9 @@ void properties_show(struct http_request *req)
     if (artifacts_row(req, repo, path, &row) || row.hidden)
         artifacts_missing(req, path);
     else
-        reply_json(
-            req, 200,
-            json_pack("{s:s, s:o}", "path", path, "properties", properties_get(reader, repo->id, path)));
+        reply_json(req, 200,
+                   json_pack("{s:s, s:o}", "path", path, "properties",
+                             properties_get(reader, artifacts_holder(req, repo, path)->id, path)));
 }
 
 static void on_changed(struct http_request *req, json_t *result)

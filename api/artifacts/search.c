@@ -124,11 +124,11 @@ static const struct search_node *with_spellings(struct search_job *j, const stru
     return root;
 }
 
-static const struct search_repo *repo_by_id(const struct search_job *j, int64_t id)
+const struct search_repo *search_repo_of(const struct search_job *j, const struct search_hit *hit)
 {
-    for (unsigned i = 0; i < j->repo_count; i++)
-        if (j->repos[i].id == id)
-            return &j->repos[i];
+    for (const struct search_repo *repo = j->repos; repo < j->repos + j->repo_count; repo++)
+        if (repo->id == hit->repo_id && j->query.within(repo->reach, hit->path, hit->name))
+            return repo;
     return NULL;
 }
 
@@ -171,7 +171,7 @@ static void search_done(struct search_job *j)
 
     for (unsigned i = 0; i < j->result.count; i++) {
         /* NULL: the repository was deleted in the meantime. */
-        const struct search_repo *repo = repo_by_id(j, j->result.hits[i].repo_id);
+        const struct search_repo *repo = search_repo_of(j, &j->result.hits[i]);
         if (repo)
             json_array_append_new(items, hit_json(repo, &j->result.hits[i]));
     }
@@ -192,59 +192,62 @@ static bool mentions_repo(const struct search_node *n, const char *name)
     return n && (mentions_repo(n->a, name) || mentions_repo(n->b, name));
 }
 
-/* A search sees each member in one way: as the query names it, otherwise in the way that shows most. */
-static bool is_better(const struct search_job *j, const struct search_repo *way,
-                      const struct search_repo *than)
-{
-    bool asked = mentions_repo(j->query.root, way->name);
-
-    if (asked != mentions_repo(j->query.root, than->name))
-        return asked;
-    return reach_covers(way->reach, than->reach) && !reach_covers(than->reach, way->reach);
-}
-
-/* A group has no files of its own, and reading it needs no permission for its members. So a member that the
- * caller may not read as a whole can be searched under the name of a group, within that group's reach. */
+/* A group has no files of its own, and reading it needs no permission for its members. So each member also
+ * gets an entry under the name of each group, with that group's reach. */
 static void members_add(struct http_request *req, struct search_job *j)
 {
     struct registry *registry = worker_of(req)->registry;
-    json_t *places = json_in(&req->arena, json_object()); /* {REPOSITORY: its index in `all`} */
     struct search_repo *all = NULL;
     unsigned count = 0;
 
     for (; count < j->repo_count; count++) {
         all = arena_grow(&j->arena, all, count, sizeof *all);
         all[count] = j->repos[count];
-        json_object_set_new(places, all[count].name, json_integer(count));
     }
     for (const struct search_repo *own = j->repos; own < j->repos + j->repo_count; own++) {
         const struct repo *repo = registry_repo(registry, own->name);
         if (!repo || repository_kind(repo) != REPO_GROUP)
             continue;
         for (const struct repo **m = registry_members(registry, &req->arena, repo, REPO_GROUP); *m; m++) {
-            const struct search_repo way = { (*m)->id, own->name, own->type, own->reach };
-            const json_t *place = json_object_get(places, (*m)->name);
-            if (!place) {
-                json_object_set_new(places, (*m)->name, json_integer(count));
-                all = arena_grow(&j->arena, all, count, sizeof *all);
-                all[count++] = way;
-            } else if (!may_repo(req->principal, (*m)->name, REPO_READ) &&
-                       is_better(j, &way, &all[json_integer_value(place)])) {
-                all[json_integer_value(place)] = way;
-            }
+            all = arena_grow(&j->arena, all, count, sizeof *all);
+            all[count++] = (struct search_repo){ (*m)->id, own->name, own->type, own->reach };
         }
     }
-    j->query.repos = j->repos = all;
-    j->query.repo_count = j->repo_count = count;
+    j->repos = all;
+    j->repo_count = count;
 }
 
-/* A pattern for all repositories puts them all into the query, but not all their packages. */
-static bool reads_everything(const struct search_job *j)
+enum { SHOWS_ALL = 1, IS_NAMED = 2, IS_TAKEN = 4 };
+
+static int entry_rank(const struct search_job *j, const struct search_repo *entry)
 {
-    for (unsigned i = 0; i < j->repo_count; i++)
-        if (j->repos[i].reach)
-            return false;
-    return j->query.everything;
+    return (mentions_repo(j->query.root, entry->name) ? IS_NAMED : 0) | (entry->reach ? 0 : SHOWS_ALL);
+}
+
+/* Of the entries for one repository, those that the query names win. Among them, the first one that shows all
+ * files is enough; entries that show parts add up. */
+static void entries_choose(struct search_job *j)
+{
+    json_t *best = json_in(&j->arena, json_object()); /* {ID: the highest rank} */
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < j->repo_count; i++) {
+        const char *id = arena_printf(&j->arena, "%lld", (long long)j->repos[i].id);
+        int rank = entry_rank(j, &j->repos[i]);
+        if (rank > json_integer_value(json_object_get(best, id)))
+            json_object_set_new(best, id, json_integer(rank));
+    }
+    for (unsigned i = 0; i < j->repo_count; i++) {
+        const char *id = arena_printf(&j->arena, "%lld", (long long)j->repos[i].id);
+        int rank = entry_rank(j, &j->repos[i]);
+        if (rank != json_integer_value(json_object_get(best, id)))
+            continue;
+        if (rank & SHOWS_ALL)
+            json_object_set_new(best, id, json_integer(IS_TAKEN));
+        j->repos[kept++] = j->repos[i];
+    }
+    j->query.repos = j->repos;
+    j->query.repo_count = j->repo_count = kept;
 }
 
 enum err search_query_read(struct http_request *req, struct search_job *j, const char *text)
@@ -252,8 +255,8 @@ enum err search_query_read(struct http_request *req, struct search_job *j, const
     if ((j->err = search_parse(&j->arena, text, &j->query.root, &j->why)))
         return j->err;
     j->query.root = narrowed(req, &j->arena, with_spellings(j, j->query.root));
-    if (!reads_everything(j))
-        members_add(req, j);
+    members_add(req, j);
+    entries_choose(j);
     return OK;
 }
 
@@ -316,12 +319,15 @@ static bool is_readable(struct search_job *j, const struct search_repo *found, c
 static void locate_done(struct search_job *j)
 {
     const struct locating *l = j->arg;
-    json_t *names = json_array();
+    json_t *names = json_array(), *seen = json_in(&j->arena, json_object());
     int count;
 
     for (unsigned i = 0; i < j->repo_count; i++)
-        if (l->found[i] && is_readable(j, &j->repos[i], l->path))
+        if (l->found[i] && !json_object_get(seen, j->repos[i].name) &&
+            is_readable(j, &j->repos[i], l->path)) {
+            json_object_set_new(seen, j->repos[i].name, json_true());
             json_array_append_new(names, json_string(j->repos[i].name));
+        }
     count = (int)json_array_size(names);
     reply_json(j->req, 200, json_pack("{s:o, s:i}", "repositories", names, "count", count));
 }
@@ -334,6 +340,8 @@ void search_locate_get(struct http_request *req)
 
     if (!j)
         return;
+    members_add(req, j);
+    entries_choose(j);
     j->arg = l = arena_alloc(&j->arena, sizeof *l);
     l->path = arena_strdup(&j->arena, path);
     l->found = arena_alloc(&j->arena, j->repo_count + 1);

@@ -42,14 +42,6 @@ static void count_add(json_t *counts, const char *key)
     json_object_set_new(counts, key, json_integer(json_integer_value(json_object_get(counts, key)) + 1));
 }
 
-static const struct search_repo *repo_of(const struct search_job *j, const struct search_hit *hit)
-{
-    for (unsigned i = 0; i < j->repo_count; i++)
-        if (j->repos[i].id == hit->repo_id)
-            return &j->repos[i];
-    return NULL;
-}
-
 /* The package with exactly the name in the query comes first, then those whose names begin with it. */
 static struct found found_new(struct search_job *j, const struct search_repo *repo, const char *key)
 {
@@ -72,7 +64,7 @@ static void hit_add(struct search_job *j, json_t *positions, const struct search
 {
     struct grouping *g = j->arg;
     struct arena *a = &j->arena;
-    const struct search_repo *repo = repo_of(j, hit);
+    const struct search_repo *repo = search_repo_of(j, hit);
 
     if (!repo || !hit->name || !format_rules(repo->type))
         return;

@@ -5,6 +5,8 @@
 #include "pantera/meta/read_only.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/members.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/notation.h"
 
 enum { DEPTH_MOST = 8, MEMBERS_MOST = 256 };
 
@@ -104,20 +106,45 @@ void members_explain(struct http_request *req, const struct repo *repo, const st
         explain(req, "member", m->list[i].name, EXPLAIN_PASSED, "is asked as number %u", i + 1);
 }
 
-const struct repo **registry_members(struct registry *r, struct arena *a, const struct repo *repo,
-                                     enum repo_kind kind)
+static const struct repo **repos_of(struct registry *r, struct arena *a, const struct members *all,
+                                    enum repo_kind kind)
 {
-    struct members all;
+    const struct repo **list = arena_alloc(a, (all->count + 1) * sizeof *list);
     unsigned n = 0;
 
-    members_of(r, a, repo, NULL, NULL, &all);
-    const struct repo **list = arena_alloc(a, (all.count + 1) * sizeof *list);
-    for (unsigned i = 0; i < all.count; i++) {
-        const struct repo *member = member_repo(r, &all.list[i]);
+    for (unsigned i = 0; i < all->count; i++) {
+        const struct repo *member = member_repo(r, &all->list[i]);
         if (member && (kind == REPO_GROUP || repository_kind(member) == kind))
             list[n++] = member;
     }
     return list;
+}
+
+const struct repo **registry_members(struct registry *r, struct arena *a, const struct repo *repo,
+                                     enum repo_kind kind)
+{
+    struct members all;
+
+    members_of(r, a, repo, NULL, NULL, &all);
+    return repos_of(r, a, &all, kind);
+}
+
+static bool has_files(struct registry *r, struct arena *a, const struct repo *repo, const char *package)
+{
+    const char *version = NULL;
+    struct package_file_row file;
+
+    return package_files(r->worker->reader, a, repo->id, repo->type, &package, &version, 1, &file);
+}
+
+const struct repo **registry_package_members(struct registry *r, struct arena *a, const struct repo *repo,
+                                             const char *package)
+{
+    struct members all;
+
+    /* Generic files have no notation, and their paths are their names. */
+    members_of(r, a, repo, package, package_rules(a, repo->type, package)->notation ? has_files : NULL, &all);
+    return repos_of(r, a, &all, REPO_GROUP);
 }
 
 const struct repo *registry_upload_target(struct registry *r, const struct repo *repo)

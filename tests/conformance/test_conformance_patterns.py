@@ -174,6 +174,11 @@ def test_search_follows_the_patterns_on_a_group(site, kind):
     assert found(s.user, anywhere) == {second: files}
     for repo in (s.hosted, first):
         assert found(s.user, f"repo:{repo}") == {repo: mine}
+    others = s.pattern.replace("team", "other").replace("Team", "Other").replace("TEAM", "OTHER")
+    grant(site, {f"{s.hosted}/{s.pattern}": ["read"], f"{first}/{others}": ["read"]})
+    assert found(s.user, anywhere) == {s.hosted: mine, first: files - mine}
+    counts = s.user.must("GET", "/search?" + urlencode({"q": anywhere}))["repo_counts"]
+    assert counts == {s.hosted: len(mine), first: len(files - mine)}
 
 
 @every_format
@@ -440,3 +445,44 @@ def test_anonymous_clients_are_asked_to_sign_in_for_other_names(site):
     statuses = [s.kind.index(site.client(), s.hosted, name).status for name in (s.mine, s.other, "missing")]
     site.admin.must("POST", "/roles/anonymous/disable")
     assert statuses == [200, 401, 401]
+
+
+@every_format
+def test_a_reader_of_a_group_gets_what_all_members_have(site, kind):
+    s, second = Scene(site, kind), site.repository(kind)
+    assert kind.publish(site.admin, second, s.mine, "1.1.0").status < 300
+    group = site.repository(kind, "-group", members=[s.hosted, second])
+    grant(site, {f"{group}/{s.pattern}": ["read"]})
+    for member in (s.hosted, second):
+        for item in site.admin.must("GET", f"/repositories/{member}/packages")["items"]:
+            page = f"packages/{quote(item['name'])}"
+            direct, joined = site.admin.must("GET", f"/repositories/{member}/{page}"), s.api("GET", page, repo=group)
+            if member == second:
+                assert {v["version"] for v in direct["versions"]} <= {v["version"] for v in joined.json()["versions"]}
+            assert member.encode() not in joined.body
+    hits = site.admin.must("GET", f"/search?q=repo:{group}")["items"]
+    assert {hit["repo_name"] for hit in hits} == {group} and any("1.1.0" in hit["artifact_path"] for hit in hits)
+    for path in (hit["artifact_path"] for hit in hits):
+        answers = [s.api("GET", what, repo=group, path=path) for what in ("artifact", "artifact/download", "properties")]
+        answers.append(s.api("POST", "artifact/download-token", repo=group, path=path))
+        located = s.user.must("GET", "/search/locate?" + urlencode({"path": path}))["repositories"]
+        is_mine = "team" in path.lower()
+        assert [answer.status for answer in answers] == [200 if is_mine else 404] * 4, path
+        assert located == [group] * is_mine
+
+
+@every_format
+def test_the_api_of_a_group_does_not_give_upstreams_files_of_our_names(site, kind):
+    s, ours = Scene(site, kind), site.repository(kind)
+    proxy = site.proxy(kind, s.hosted)
+    group = site.repository(kind, "-group", members=[ours, proxy])
+    mine, other = (kind.proxied(s.hosted, package) for package in (s.mine, s.other))
+    for package in (mine, other):
+        assert kind.download(site.admin, group, package, "1.0.0").status == 200
+    assert kind.publish(site.admin, ours, mine, "1.1.0").status < 300
+    served = {"team": kind.download(site.admin, group, mine, "1.0.0").status, "other": 200}
+    hits = site.admin.must("GET", f"/search?q=repo:{proxy}")["items"]
+    found = {(owner, site.admin.api("GET", f"/repositories/{group}/artifact/download?"
+                                    + urlencode({"path": hit["artifact_path"]})).status)
+             for hit in hits for owner in served if owner in hit["artifact_path"].lower() and hit["version"]}
+    assert found <= set(served.items()) and (found or not any(hit["version"] for hit in hits))

@@ -173,8 +173,8 @@ void artifactory_storage_get(struct http_request *req)
 
     if (!path || !parameters_check(req))
         return;
-    const struct repo *holder = layout_holder(req, repo, path);
-    bool is_file = holder && !artifacts_row(req, holder, path, &row);
+    const struct repo *holder = artifacts_holder(req, repo, path);
+    bool is_file = layout_has(req, holder, path) && !artifacts_row(req, holder, path, &row);
     if (is_file && keys)
         properties_answer(req, repo, path,
                           json_in(&req->arena, properties_get(worker_of(req)->reader, holder->id, path)),

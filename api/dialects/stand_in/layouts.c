@@ -32,15 +32,6 @@ bool layout_has_folder(struct http_request *req, const struct repo *repo, const 
     return !registry_list(worker_of(req)->registry, &req->arena, repo, path, NULL, 1, &first, &count, &more);
 }
 
-const struct repo *layout_holder(struct http_request *req, const struct repo *repo, const char *path)
-{
-    for (const struct repo **m = registry_members(worker_of(req)->registry, &req->arena, repo, REPO_GROUP);
-         *m; m++)
-        if (layout_has(req, *m, path))
-            return *m;
-    return NULL;
-}
-
 static void stored_send(struct http_request *req, const struct repo *repo, const struct repo *holder,
                         const char *path)
 {
@@ -60,9 +51,9 @@ void layout_serve(struct http_request *req, const struct repo *repo, const char 
 {
     bool by_stored_path =
         req->method & (HTTP_M_GET | HTTP_M_HEAD) && format_foreign(repo->format)->has_other_urls;
-    const struct repo *holder = by_stored_path ? layout_holder(req, repo, path) : NULL;
+    const struct repo *holder = by_stored_path ? artifacts_holder(req, repo, path) : NULL;
 
-    if (holder)
+    if (holder && layout_has(req, holder, path))
         stored_send(req, repo, holder, path);
     else
         format_serve(req, format_find(repo->format), repo,

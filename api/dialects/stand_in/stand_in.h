@@ -55,8 +55,6 @@ const char *after_start(const char *text, const char *start);
 /* True if a hosted repository or a proxy has a file at `path` that is not hidden. */
 bool layout_has(struct http_request *req, const struct repo *repo, const char *path);
 bool layout_has_folder(struct http_request *req, const struct repo *repo, const char *path);
-/* The repository, or the first member of a group, of which layout_has is true; or NULL. */
-const struct repo *layout_holder(struct http_request *req, const struct repo *repo, const char *path);
 /* Our path for the file or index that Nexus or Artifactory has at `path`; `path` itself if they agree. */
 const char *layout_translate(struct http_request *req, const struct repo *repo, const char *path);
 /* Lets the format answer for that path. A stored file also answers at the path that lists show. */

@@ -43,7 +43,9 @@ struct search_place {
 };
 struct search_query {
     const struct search_node *root;
-    const struct search_repo *repos; /* those that the caller may read */
+    /* Those that the caller may read. A repository can have several entries if each has a `reach`; a match
+     * belongs to the first entry that reaches it. */
+    const struct search_repo *repos;
     unsigned repo_count;
     /* Decides about each match in a repository that has a `reach`. */
     bool (*within)(const struct reach *reach, const char *path, const char *name);

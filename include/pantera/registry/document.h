@@ -112,6 +112,10 @@ enum repo_kind repository_kind(const struct repo *repo); /* only REPO_LOCAL acce
 const struct repo **registry_members(struct registry *r, struct arena *a, const struct repo *repo,
                                      enum repo_kind kind);
 
+/* As registry_members with REPO_GROUP, but without the proxies if the name of `package` is ours. */
+const struct repo **registry_package_members(struct registry *r, struct arena *a, const struct repo *repo,
+                                             const char *package);
+
 /* The repository that takes the uploads and deletions that clients send to `repo`: the hosted member that a
  * group names in `upload_to`, otherwise `repo` itself. Valid until control returns to the loop. */
 const struct repo *registry_upload_target(struct registry *r, const struct repo *repo);

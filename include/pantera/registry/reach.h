@@ -43,8 +43,6 @@ bool reach_has_file(const struct reach *reach, const struct artifact_label *file
 bool reach_has_stored(const struct reach *reach, struct worker *w, const struct repo *repo, const char *path);
 /* The same for the path in an event: a file or a package's index, which may not exist any more. */
 bool reach_had_file(const struct reach *reach, struct worker *w, const struct repo *repo, const char *path);
-/* True if `wide` has every package that `narrow` has. Both belong to one format. */
-bool reach_covers(const struct reach *wide, const struct reach *narrow);
 /* True if the indexes of the format cannot be filtered, and `reach` is for reading. */
 bool reach_has_indexes(const struct reach *reach);
 /* As registry_list, without the entries that the caller must not see. TOO_BIG: the caller may see none of the

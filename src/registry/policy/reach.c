@@ -96,16 +96,6 @@ bool reach_has(const struct reach *reach, const char *path, const char *package)
     return found;
 }
 
-bool reach_covers(const struct reach *wide, const struct reach *narrow)
-{
-    if (!wide || !narrow)
-        return !wide;
-    for (const char *const *pattern = narrow->patterns; *pattern; pattern++)
-        if (!any_pattern(wide, *pattern, pattern_covers))
-            return false;
-    return true;
-}
-
 /* The row of an index has a name too, but that is only a guess from its path. */
 static bool is_index(const struct reach *reach, const struct artifact_label *file)
 {

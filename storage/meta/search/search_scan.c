@@ -48,13 +48,32 @@ static int by_id(const void *left, const void *right)
     return (*a)->id < (*b)->id ? -1 : (*a)->id > (*b)->id;
 }
 
-/* NULL: the caller may not read it. */
-static const struct search_repo *repo_of(const struct search_source *s, int64_t id)
+static int by_id_and_place(const void *left, const void *right)
+{
+    const struct search_repo *const *a = left, *const *b = right;
+
+    return (*a)->id != (*b)->id ? by_id(left, right) : (*a > *b) - (*a < *b);
+}
+
+/* The first of the query's entries for a repository, in `by_id`. NULL: the caller may not read it. */
+static const struct search_repo **entries_of(const struct search_source *s, int64_t id)
 {
     const struct search_repo *key = &(struct search_repo){ .id = id };
     const struct search_repo **found = bsearch(&key, s->by_id, s->query->repo_count, sizeof key, by_id);
 
-    return found ? *found : NULL;
+    while (found && found > s->by_id && found[-1]->id == id)
+        found--;
+    return found;
+}
+
+/* The first of these entries whose reach has the file, or NULL. */
+static const struct search_repo *entry_within(const struct search_source *s, const struct search_repo **entry,
+                                              const char *path, const char *name)
+{
+    for (int64_t id = (*entry)->id; *entry && (*entry)->id == id; entry++)
+        if (s->query->within((*entry)->reach, path, name))
+            return *entry;
+    return NULL;
 }
 
 static int64_t last_indexed(struct meta_reader *r)
@@ -105,7 +124,7 @@ enum err search_source_open(struct search_source *s, struct arena *a, struct why
     s->by_id = arena_alloc(a, (s->query->repo_count + 1) * sizeof *s->by_id);
     for (unsigned i = 0; i < s->query->repo_count; i++)
         s->by_id[i] = &s->query->repos[i];
-    qsort(s->by_id, s->query->repo_count, sizeof *s->by_id, by_id);
+    qsort(s->by_id, s->query->repo_count, sizeof *s->by_id, by_id_and_place);
     if (found && s->match.names && reader_has(s->reader, "local_search_name"))
         find_few_names(s, a);
     return found ? OK : schema_too_old(why);
@@ -238,12 +257,15 @@ bool search_scan_step(struct search_scan *scan)
         return false;
     struct sql *q = scan->rows;
     bool judged = scan->whole || scan->waiting;
-    scan->row = (struct search_row){ sql_int(q, 0), repo_of(scan->source, sql_int(q, 1)), sql_str(q, 2, NULL),
+    const struct search_repo **entries = entries_of(scan->source, sql_int(q, 1));
+    scan->row = (struct search_row){ sql_int(q, 0), entries ? *entries : NULL, sql_str(q, 2, NULL),
                                      sql_str(q, 3, NULL), judged ? sql_str(q, 4, NULL) : NULL };
     bool matches = scan->row.repo && (!judged || row_matches(scan->source, &scan->row)) &&
                    search_properties_hold(scan->source->reader, &scan->source->properties, scan->row.doc);
-    if (matches && scan->row.repo->reach)
-        matches = scan->source->query->within(scan->row.repo->reach, sql_str(q, 4, NULL), scan->row.name);
+    if (matches && scan->row.repo->reach) {
+        scan->row.repo = entry_within(scan->source, entries, sql_str(q, 4, NULL), scan->row.name);
+        matches = scan->row.repo != NULL;
+    }
     scan->read++;
     scan->matches += matches;
     return matches;
