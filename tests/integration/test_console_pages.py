@@ -38,6 +38,8 @@ def test_packages_and_images(make_node, tmp_path):
     push_platform(admin, "images/web", "amd64", [900], "0.9")
     digest, _ = push_signed_image(admin, "images/web", ["1.0", "latest"])
     admin.must("PUT", "/repositories/released", {"repo": {"type": "cargo", "storage": "default"}})
+    group = {"type": "cargo-group", "members": ["crates", "released"]}
+    admin.must("PUT", "/repositories/both", {"repo": group})
     use("packages", [node], tmp_path, digest=digest)
     assert admin.repo("GET", "/released/api/v1/crates/pad/1.2.0/download").status == 200
     assert admin.repo("GET", "/crates/api/v1/crates/pad/1.2.0/download").status == 404

@@ -67,6 +67,18 @@ async function versions() {
   await gone('1.2.0');
 }
 
+async function group() {
+  await page.goto(`${home}/console/repositories/both/packages/pad`);
+  await shown('1.10.0');
+  assert.deepEqual(await page.locator('.versions a').allTextContents(), ['1.10.0', '1.9.0', '1.2.0']);
+  await follow('1.2.0'); // only the second member has it now
+  await shown('1.2.0');
+  await press('Yank');
+  await fill('Reason', 'too old');
+  await page.keyboard.press('Enter');
+  await see('too old');
+}
+
 async function image() {
   await page.goto(`${home}/console/repositories/images/packages/web`);
   await shown('latest');
@@ -102,5 +114,6 @@ async function image() {
 await run(async () => {
   await search();
   await versions();
+  await group();
   await image();
 });
