@@ -295,7 +295,7 @@ json_t *openapi_build(const char **ret_bad)
 
 static json_t *closed_bodies; /* {HANDLER: {MEMBER: schema}} */
 
-/* A schema that other routes need open is closed beside the reference to it: {"$ref", "unevaluatedProperties"}. */
+/* A schema that other routes need open is closed by "unevaluatedProperties" beside its "$ref". */
 static json_t *closed_members(const json_t *body, const json_t *schemas)
 {
     const char *reference = json_string_value(json_object_get(body, "$ref"));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Joins the pages that the members of a group have of one package. As in the group's indexes, the first member
- * that has a version or a tag wins. */
+/* Joins the pages that the members of a group have of one package. As in the group's indexes, the first
+ * member that has a version or a tag wins. */
 #include "api/artifacts/artifacts.h"
 #include "pantera/base/json.h"
 

@@ -239,7 +239,7 @@ def test_two_artifacts_that_differ_in_the_colon_stay_apart(place, name):
     kind = KINDS[name]
     one, other, both = "com.acme.billing:util", "com.acme:billing.util", "com.acme.billing.util"
     source, target = place.repository(kind), place.repository(kind)
-    for package, version in ((one, "1.0.0"), (one, "2.0.0"), (other, "1.0.0"), (other, "2.0.0"), (other, "3.0.0")):
+    for package, version in (*itertools.product((one, other), ("1.0.0", "2.0.0")), (other, "3.0.0")):
         assert kind.publish(place.admin, source, package, version).status < 300
     page = place.admin.must("GET", f"/repositories/{source}/packages/{one}")
     assert (page["title"], [v["version"] for v in page["versions"]]) == (one, ["2.0.0", "1.0.0"])
@@ -250,7 +250,7 @@ def test_two_artifacts_that_differ_in_the_colon_stay_apart(place, name):
                 place.admin.api("DELETE", f"/repositories/{source}/packages/{package}?version=2.0.0")]
 
     for refusal in change(both):
-        assert refusal.status == 400 and one in refusal.json()["message"] and other in refusal.json()["message"]
+        assert refusal.status == 400 and all(title in refusal.json()["message"] for title in (one, other))
     assert [answer.status for answer in change(one)] == [200, 204]
     assert kind.versions(place.admin, source, other) == {"1.0.0", "2.0.0", "3.0.0"}
     assert kind.download(place.admin, source, one, "2.0.0").status == 404

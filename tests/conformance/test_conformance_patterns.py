@@ -456,14 +456,18 @@ def test_a_reader_of_a_group_gets_what_all_members_have(site, kind):
     for member in (s.hosted, second):
         for item in site.admin.must("GET", f"/repositories/{member}/packages")["items"]:
             page = f"packages/{quote(item['name'])}"
-            direct, joined = site.admin.must("GET", f"/repositories/{member}/{page}"), s.api("GET", page, repo=group)
+            direct = site.admin.must("GET", f"/repositories/{member}/{page}")
+            joined = s.api("GET", page, repo=group)
             if member == second:
-                assert {v["version"] for v in direct["versions"]} <= {v["version"] for v in joined.json()["versions"]}
+                versions = {v["version"] for v in joined.json()["versions"]}
+                assert {v["version"] for v in direct["versions"]} <= versions
             assert member.encode() not in joined.body
     hits = site.admin.must("GET", f"/search?q=repo:{group}")["items"]
-    assert {hit["repo_name"] for hit in hits} == {group} and any("1.1.0" in hit["artifact_path"] for hit in hits)
+    assert {hit["repo_name"] for hit in hits} == {group}
+    assert any("1.1.0" in hit["artifact_path"] for hit in hits)
     for path in (hit["artifact_path"] for hit in hits):
-        answers = [s.api("GET", what, repo=group, path=path) for what in ("artifact", "artifact/download", "properties")]
+        answers = [s.api("GET", what, repo=group, path=path)
+                   for what in ("artifact", "artifact/download", "properties")]
         answers.append(s.api("POST", "artifact/download-token", repo=group, path=path))
         located = s.user.must("GET", "/search/locate?" + urlencode({"path": path}))["repositories"]
         is_mine = "team" in path.lower()

@@ -37,7 +37,7 @@ struct meta_format {
     const char *family;
     /* The normal form of a package's name, by which names are compared. NULL: the name itself. */
     const char *(*package_key)(struct arena *a, const char *package);
-    /* For a format in which several packages can have one key: the exact name of a file's package, or NULL. */
+    /* Where several packages can have one key: the exact name of a file's package, or NULL. */
     const char *(*package_title)(struct arena *a, const char *path);
     struct pattern_rules patterns;
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come

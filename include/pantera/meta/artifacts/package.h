@@ -27,9 +27,9 @@ struct package_file_row {
     int64_t size, created_ms, downloads;
     struct digest_values digests;
 };
-/* Lists at most `limit` files of a package, newest first. *version NULL: of all versions. It respells *name and
- * *version, as package_respell does. Maven stores "a.b:c" and "a:b.c" under the one name "a.b.c", which
- * stands for the files of both; a title stands for its own. */
+/* Lists at most `limit` files of a package, newest first. *version NULL: of all versions. It respells *name
+ * and *version, as package_respell does. Maven stores "a.b:c" and "a:b.c" under the one name "a.b.c", which
+ * stands for the files of both; a title (package_title) stands for its own. */
 unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                        const char **name, const char **version, unsigned limit, struct package_file_row *ret);
 /* For changes. BAD_REQUEST: the files that package_files gave for `name` belong to two packages. */
