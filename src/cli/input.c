@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads what users give to several commands: files of JSON, and the lifetime of a token. */
 #include <errno.h>
-#include <iconv.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/buf.h"
+#include "pantera/base/charset.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/typed.h"
@@ -54,18 +54,11 @@ static bool file_read(const char *path, struct buf *ret)
 /* Windows PowerShell writes UTF-16 with a byte order mark. Leaves all other texts as they are. */
 static void utf16_convert(struct arena *a, char **text, size_t *size)
 {
-    if (*size < 2 || (memcmp(*text, "\xff\xfe", 2) != 0 && memcmp(*text, "\xfe\xff", 2) != 0))
+    if (charset_detect(*text, *size) == CHARSET_UTF8)
         return;
-    iconv_t converter = iconv_open("UTF-8", "UTF-16");
-    if ((intptr_t)converter == -1)
-        return;
-    size_t left = *size, room = *size * 2;
-    char *from = *text, *start = arena_alloc(a, room), *to = start;
-    if (iconv(converter, &from, &left, &to, &room) != (size_t)-1) {
-        *text = start;
-        *size = (size_t)(to - start);
-    }
-    iconv_close(converter);
+    struct strbuf converted = charset_decode_any(a, *text, *size);
+    *text = converted.text;
+    *size = converted.length;
 }
 
 static json_t *object_parse(struct cli *cli, const char *path, char *text, size_t size)

@@ -4,13 +4,13 @@
 #include "pantera/parse/markdown.h"
 
 #include <ctype.h>
-#include <md4c-html.h>
 #include <md4c.h>
 #include <string.h>
 #include <strings.h>
 
 #include "pantera/base/buf.h"
 #include "pantera/base/json.h"
+#include "src/parse/entity.h"
 
 /* The text that md4c reads. md4c 0.4 wants three characters in each cell of the row below a table's head, and
  * GitHub only one. So such rows get more dashes, which text_add removes where the row is no table's. */
@@ -82,35 +82,6 @@ static void source_copy(const struct source *s, const char *text, size_t size, s
 }
 
 /* --- texts --- */
-
-static void on_entity_html(const MD_CHAR *text, MD_SIZE size, void *arg)
-{
-    (void)buf_add(arg, text, size);
-}
-
-/* md4c has the table of entities only in its HTML renderer, which answers "<p>CHARACTER</p>\n". */
-static void entity_add(struct buf *to, const char *entity, size_t size)
-{
-    static const char *const escapes[][2] = {
-        { "&amp;", "&" }, { "&lt;", "<" }, { "&gt;", ">" }, { "&quot;", "\"" }, { "&#x27;", "'" }
-    };
-    const size_t before = strlen("<p>"), after = strlen("</p>\n");
-    struct buf html;
-    buf_init(&html, 128);
-    if (md_html(entity, (MD_SIZE)size, on_entity_html, &html, 0, 0) == 0 && html.length > before + after) {
-        html.data[html.length - after] = '\0';
-        const char *character = html.data + before;
-        for (size_t i = 0; i < sizeof escapes / sizeof *escapes; i++) {
-            if (strncmp(character, escapes[i][0], strlen(escapes[i][0])) == 0) {
-                (void)buf_puts(to, escapes[i][1]);
-                character += strlen(escapes[i][0]);
-                break;
-            }
-        }
-        (void)buf_puts(to, character);
-    }
-    buf_free(&html);
-}
 
 static void text_add(const struct tree *t, struct buf *to, MD_TEXTTYPE type, const char *text, size_t size)
 {

@@ -8,8 +8,10 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "src/parse/xml_dialect.h"
 
-enum { XML_DEPTH = 32, XML_PATH = 1024 };
+#define XML_BYTES_MOST MIB(512)
+enum { XML_DEPTH = 32, XML_PATH = 1024, XML_SKIPPED_MOST = 1000 };
 
 struct xml {
     XML_Parser parser;
@@ -17,6 +19,8 @@ struct xml {
     char path[XML_PATH];
     size_t parent[XML_DEPTH]; /* the path's length without the element at that depth */
     unsigned depth;
+    unsigned skipped; /* open elements below the deepest one that is reported */
+    bool has_ended;   /* the root is closed */
     struct buf text;
     const char *problem; /* found by us, not by expat */
 };
@@ -34,12 +38,13 @@ static void on_start(void *arg, const char *name, const char **attributes)
     const char *colon = strrchr(name, ':'), *local = colon ? colon + 1 : name;
     size_t at = strlen(x->path), n = strlen(local);
 
-    if (x->depth == XML_DEPTH || at + n + 2 > sizeof x->path) {
-        stop(x, "its elements are nested too deep");
-        return;
-    }
     if (budget_spent()) {
         stop(x, "the budget is spent");
+        return;
+    }
+    if (x->skipped || x->depth == XML_DEPTH || at + n + 2 > sizeof x->path) {
+        if (x->reader->dialect != XML_MAVEN || ++x->skipped > XML_SKIPPED_MOST)
+            stop(x, "its elements are nested too deep");
         return;
     }
     x->parent[x->depth++] = at;
@@ -63,6 +68,10 @@ static void on_end(void *arg, const char *name)
     (void)name;
     if (x->problem) /* expat still reports the end of an empty element whose start was refused */
         return;
+    if (x->skipped) {
+        x->skipped--;
+        return;
+    }
     while (x->text.length && is_blank(x->text.data[x->text.length - 1]))
         x->text.data[--x->text.length] = 0;
     const char *text = x->text.length ? x->text.data : "";
@@ -71,6 +80,7 @@ static void on_end(void *arg, const char *name)
     if (x->reader->on_close)
         x->reader->on_close(x->reader->arg, x->path, text);
     x->path[x->parent[--x->depth]] = 0;
+    x->has_ended = !x->depth;
     buf_clear(&x->text);
 }
 
@@ -78,7 +88,7 @@ static void on_text(void *arg, const char *data, int size)
 {
     struct xml *x = arg;
 
-    if (buf_add(&x->text, data, (size_t)size))
+    if (!x->skipped && buf_add(&x->text, data, (size_t)size))
         stop(x, "the text of an element is too long");
 }
 
@@ -98,25 +108,36 @@ static unsigned long line_of(XML_Parser parser)
 #endif
 }
 
+static bool parse(struct xml *x, const char *data, size_t size)
+{
+    return XML_Parse(x->parser, data, (int)size, XML_TRUE) == XML_STATUS_OK ||
+           (x->has_ended && x->reader->dialect == XML_MAVEN);
+}
+
 enum err xml_read(const char *data, size_t size, const struct xml_reader *r, struct why *why)
 {
-    struct xml x = { .reader = r, .parser = XML_ParserCreate(NULL) };
+    struct xml x = { .reader = r };
+    struct arena a;
     enum err e = OK;
 
-    check(x.parser != NULL);
+    arena_init(&a);
     budget_begin(size);
+    bool translated = size <= XML_BYTES_MOST && xml_dialect_translate(&a, r->dialect, &data, &size);
+    x.parser = XML_ParserCreate(translated ? "UTF-8" : NULL);
+    check(x.parser != NULL);
     buf_init(&x.text, r->text_limit ? r->text_limit : KIB(4));
     XML_SetUserData(x.parser, &x);
     XML_SetElementHandler(x.parser, on_start, on_end);
     XML_SetCharacterDataHandler(x.parser, on_text);
     XML_SetStartDoctypeDeclHandler(x.parser, on_doctype);
-    if (size > MIB(512))
+    if (size > XML_BYTES_MOST)
         e = fail(why, ERR_TOO_BIG, "XML of %zu bytes", size);
-    else if (XML_Parse(x.parser, data, (int)size, XML_TRUE) != XML_STATUS_OK)
+    else if (!parse(&x, data, size))
         e = fail(why, ERR_BAD_REQUEST, "not valid XML in line %lu: %s", line_of(x.parser),
                  x.problem ? x.problem : XML_ErrorString(XML_GetErrorCode(x.parser)));
     XML_ParserFree(x.parser);
     buf_free(&x.text);
+    arena_release(&a);
     return budget_end(e, "the XML document", why);
 }
 

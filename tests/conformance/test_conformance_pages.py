@@ -4,7 +4,8 @@
 import io
 import json
 import tarfile
-from dataclasses import dataclass
+import zipfile
+from dataclasses import dataclass, replace
 from urllib.parse import quote, urlencode
 
 import pytest
@@ -12,6 +13,7 @@ import pytest
 import drivers as d
 from conftest import Place
 from pantera import Node, wait_until
+from xml_dialects import ENCODINGS, POM_DIALECTS
 
 HOME = "https://lib.example/home"
 ABOUT = {"summary": "Pads texts", "license": "MIT", "homepage": HOME}
@@ -208,6 +210,38 @@ def test_fields_as_publishers_write_them(site, manifest, told):
     publish(KINDS["npm"], site.admin, repo, Sample("lib", d.tgz("lib", "1.0.0", **manifest), {}))
     version = latest_of(site.admin, repo, "lib")
     assert {key: version[key] for key in ("summary", "license", "links") if key in version} == told
+
+
+@pytest.mark.parametrize("name", POM_DIALECTS)
+def test_a_pom_is_shown_as_maven_reads_it(site, name):
+    dialect, repo = POM_DIALECTS[name], site.repository(KINDS["maven"])
+    rest = "<dependencies><dependency><groupId>g</groupId><artifactId>a</artifactId></dependency>"
+    rest += "</dependencies>"
+    pom = dialect.document("project", "description", rest)
+    publish(KINDS["maven"], site.admin, repo, replace(MAVEN, data=pom))
+    version = latest_of(site.admin, repo, MAVEN.package)
+    assert version.get("summary") == (dialect.shown or dialect.text)
+    assert [one["name"] for one in version["dependencies"]] == ["g:a"]
+
+
+def nupkg_of(nuspec):
+    out = io.BytesIO()
+    with zipfile.ZipFile(out, "w") as z:
+        z.writestr("lib.nuspec", nuspec)
+    return out.getvalue()
+
+
+@pytest.mark.parametrize("name", POM_DIALECTS)
+def test_a_nuspec_may_have_any_encoding_but_must_be_xml(site, name):
+    dialect, kind, repo = POM_DIALECTS[name], KINDS["nuget"], site.repository(KINDS["nuget"])
+    rest = f"<id>lib</id><version>1.0.0</version>{NUSPEC}"
+    nuspec = dialect.document("package/metadata", "description", rest)
+    answer = kind.publish_file(site.admin, repo, "lib", "1.0.0", nupkg_of(nuspec))
+    assert answer.status < 300 if name in ENCODINGS else answer.status == 400, answer
+    if name in ENCODINGS:
+        version = latest_of(site.admin, repo, "lib")
+        assert version.get("summary") == (dialect.shown or dialect.text)
+        assert [one["name"] for one in version["dependencies"]] == ["dep"]
 
 
 def with_versions(site, kind, *versions):

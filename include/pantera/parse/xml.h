@@ -10,6 +10,16 @@
 
 #include "pantera/base/buf.h"
 
+/* A document must be read as its format's client reads it. */
+enum xml_dialect {
+    XML_STRICT,       /* in UTF-8, UTF-16 or ISO-8859-1. Required if the bytes go into another document */
+    XML_ANY_ENCODING, /* also in the other encodings of charset.h */
+    /* In any encoding, and with what Maven allows: HTML's entities, control characters, bytes that are not
+     * UTF-8, and blanks before the declaration. A document type, elements that are nested too deep and text
+     * behind the root are skipped. */
+    XML_MAVEN,
+};
+
 /* All strings are borrowed until the call returns. `path` is like "metadata/versioning/latest". */
 struct xml_reader {
     /* `attributes`: name, value, name, value, ..., NULL. May be NULL. */
@@ -18,6 +28,7 @@ struct xml_reader {
     void (*on_close)(void *arg, const char *path, const char *text);
     void *arg;
     size_t text_limit; /* bytes of one element's text; 0: 4 KiB */
+    enum xml_dialect dialect;
 };
 enum err xml_read(const char *data, size_t size, const struct xml_reader *r, struct why *why);
 /* The value of an attribute, or "". */

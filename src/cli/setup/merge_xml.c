@@ -98,7 +98,7 @@ static const char *identity_of(struct arena *a, const struct element *e)
     struct why why;
 
     (void)xml_read(e->begin, (size_t)(e->end - e->begin),
-                   &(struct xml_reader){ on_open, on_close, &found, TEXT_MOST }, &why);
+                   &(struct xml_reader){ on_open, on_close, &found, TEXT_MOST, XML_STRICT }, &why);
     return found.text;
 }
 

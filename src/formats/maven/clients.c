@@ -102,8 +102,10 @@ static void pom_close(void *arg, const char *path, const char *text)
 
 static void from_xml(struct package_contents *c, char *text, const char *key)
 {
+    const struct xml_reader reader = { NULL, pom_close, c, CONTENTS_TEXT_MOST, XML_MAVEN };
+
     c->element = json_in(&c->arena, json_object());
-    (void)xml_read(text, strlen(text), &(struct xml_reader){ NULL, pom_close, c, CONTENTS_TEXT_MOST }, NULL);
+    (void)xml_read(text, c->manifest.text.length, &reader, NULL);
 }
 
 /* "org.example:lib_2.13" is org/example/lib_2.13. */

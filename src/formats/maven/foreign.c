@@ -51,9 +51,9 @@ static void on_element(void *fields, const char *path, const char *text)
 
 static enum err pom_read(const char *data, size_t size, json_t *ret_fields, struct why *why)
 {
-    return xml_read(data, size,
-                    &(struct xml_reader){ .on_close = on_element, .arg = ret_fields, .text_limit = size },
-                    why);
+    const struct xml_reader reader = { NULL, on_element, ret_fields, 3 * size, XML_MAVEN };
+
+    return xml_read(data, size, &reader, why);
 }
 
 static const char *pom_make(struct arena *a, const json_t *fields)

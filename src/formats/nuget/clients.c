@@ -32,8 +32,9 @@ static void nuspec_close(void *c, const char *path, const char *text)
 
 static void from_xml(struct package_contents *c, char *text, const char *key)
 {
-    (void)xml_read(text, strlen(text),
-                   &(struct xml_reader){ nuspec_open, nuspec_close, c, CONTENTS_TEXT_MOST }, NULL);
+    const struct xml_reader reader = { nuspec_open, nuspec_close, c, CONTENTS_TEXT_MOST, XML_ANY_ENCODING };
+
+    (void)xml_read(text, c->manifest.text.length, &reader, NULL);
 }
 
 const struct format_clients nuget_clients = {

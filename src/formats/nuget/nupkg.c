@@ -131,7 +131,7 @@ static void on_close(void *arg, const char *path, const char *text)
 static enum err spec_read(const struct buf *text, json_t **ret, struct why *why)
 {
     struct spec s = { .entry = json_object(), .groups = json_array(), .types = json_array() };
-    struct xml_reader reader = { on_open, on_close, &s, KIB(64) };
+    struct xml_reader reader = { on_open, on_close, &s, KIB(64), XML_ANY_ENCODING };
     enum err e = xml_read(text->data, text->length, &reader, why);
 
     json_object_set_new(s.entry, "dependencyGroups", s.groups);

@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rewrites a document that a format's client accepts into one that expat accepts (xml_dialect.h). */
+#include "src/parse/xml_dialect.h"
+
+#include <string.h>
+
+#include "pantera/base/budget.h"
+#include "pantera/base/charset.h"
+#include "pantera/base/typed.h"
+#include "src/parse/entity.h"
+
+#define BLANKS " \t\r\n"
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+enum { DECLARATION_MOST = 1024, ENTITY_MOST = 40 };
+
+static bool begins(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+/* --- the encoding --- */
+
+/* The first bytes decide, and then <?xml version="1.0" encoding="NAME"?>. */
+static enum charset charset_of(struct arena *a, const char *data, size_t size)
+{
+    enum charset detected = charset_detect(data, size);
+
+    if (detected != CHARSET_UTF8 || typed_mark(data, size))
+        return detected;
+    const char *head = arena_strndup(a, data, size < DECLARATION_MOST ? size : DECLARATION_MOST);
+    head += strspn(head, BLANKS);
+    const char *name = strstr(head, "encoding");
+    if (!begins(head, "<?xml") || !name || name > head + strcspn(head, ">"))
+        return CHARSET_UTF8;
+    name += strlen("encoding");
+    name += strspn(name, BLANKS "=\"'");
+    return charset_named(name, strcspn(name, "\"'"));
+}
+
+/* --- what Maven's parser allows besides XML --- */
+
+/* The text behind the next `end`, or NULL. */
+static const char *behind(const char *text, const char *end)
+{
+    for (; *text; text++)
+        if (*text == *end && begins(text, end))
+            return text + strlen(end);
+    return NULL;
+}
+
+/* The text behind the comment or the instruction at `at`; NULL: it has no end. `at` if there is neither. */
+static const char *remark_skip(const char *at)
+{
+    return begins(at, "<!--") ? behind(at + 4, "-->") : begins(at, "<?") ? behind(at + 2, "?>") : at;
+}
+
+/* Maven skips a document type with all its definitions. NULL: it has no end. */
+static const char *doctype_skip(const char *at)
+{
+    bool in_brackets = false;
+
+    while (at && *at && (in_brackets || *at != '>')) {
+        const char *next = remark_skip(at);
+        in_brackets = *at == '[' || (in_brackets && *at != ']');
+        at = next != at    ? next
+             : *at == '"'  ? behind(at + 1, "\"")
+             : *at == '\'' ? behind(at + 1, "'")
+                           : at + 1;
+    }
+    return at && *at ? at + 1 : NULL;
+}
+
+/* Writes the entity at `at` as its characters, and returns the text behind it. An entity that HTML does not
+ * have stays, so expat refuses it. */
+static const char *entity_translate(const char *at, struct strbuf *out)
+{
+    size_t length = 1 + strspn(at + 1, NAME_CHARACTERS);
+    struct buf plain, escaped;
+
+    if (length > ENTITY_MOST || at[length] != ';') {
+        strbuf_add(out, at, length);
+        return at + length;
+    }
+    buf_init(&plain, 2 * ENTITY_MOST);
+    buf_init(&escaped, 8 * ENTITY_MOST);
+    entity_add(&plain, at, ++length);
+    if (plain.length && strncmp(plain.data, at, length) != 0)
+        xml_puts(&escaped, plain.data);
+    strbuf_add(out, escaped.length ? escaped.data : at, escaped.length ? escaped.length : length);
+    buf_free(&plain);
+    buf_free(&escaped);
+    return at + length;
+}
+
+/* A comment with the line ends of the skipped text keeps the line numbers, and adds nothing to a value. */
+static void lines_keep(const char *from, const char *to, struct strbuf *out)
+{
+    strbuf_puts(out, "<!--");
+    for (; from < to; from++)
+        if (*from == '\n')
+            strbuf_puts(out, "\n");
+    strbuf_puts(out, "-->");
+}
+
+/* Translates the markup at `at`, which is '<', and returns the text behind it. */
+static const char *markup_translate(const char *at, struct strbuf *out)
+{
+    const char *end = begins(at, "<!DOCTYPE") ? doctype_skip(at) : remark_skip(at);
+
+    if (end && end != at) {
+        lines_keep(at, end, out);
+        return end;
+    }
+    if (end)
+        end = begins(at, "<![CDATA[") ? behind(at, "]]>") : at + 1;
+    end = end ? end : at + strlen(at); /* expat reports the missing end */
+    strbuf_add(out, at, (size_t)(end - at));
+    return end;
+}
+
+static struct strbuf maven_translate(struct arena *a, struct strbuf text)
+{
+    struct strbuf out = strbuf_in(a);
+
+    for (size_t i = 0; i < text.length; i++)
+        if ((unsigned char)text.text[i] < ' ' && text.text[i] != '\n' && text.text[i] != '\t')
+            text.text[i] = text.text[i] == '\r' ? '\r' : ' ';
+    for (const char *at = text.text; *at && !budget_spent();) {
+        size_t plain = strcspn(at, "<&]");
+        strbuf_add(&out, at, plain);
+        at += plain;
+        if (*at == '<') {
+            at = markup_translate(at, &out);
+        } else if (*at == '&') {
+            at = entity_translate(at, &out);
+        } else if (*at) {
+            strbuf_puts(&out, begins(at, "]]>") ? "&#93;" : "]");
+            at++;
+        }
+    }
+    return out;
+}
+
+bool xml_dialect_translate(struct arena *a, enum xml_dialect dialect, const char **data, size_t *size)
+{
+    if (dialect == XML_STRICT || !*size)
+        return false;
+    enum charset charset = charset_of(a, *data, *size);
+    if (dialect == XML_ANY_ENCODING && (charset == CHARSET_UTF8 || charset == CHARSET_UNKNOWN))
+        return false;
+    /* Java knows more encodings than charset_named, and nearly all of them contain ASCII. */
+    struct strbuf text = charset_decode(a, charset, *data, *size);
+    if (dialect == XML_MAVEN)
+        text = maven_translate(a, text);
+    *data = text.text;
+    *size = text.length;
+    return true;
+}
