@@ -84,8 +84,9 @@ struct format {
     void (*sweep)(struct http_request *req, const struct repo *repo, int64_t before_ms, struct swept *sum,
                   registry_done_cb *done);
     /* For retention, if versions are names of files that share parts (meta_format.versions): what the visible
-     * part `path` with these bytes needs. Pure. */
-    void (*needs)(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
+     * part `path` with these bytes needs. False: the bytes cannot be understood, so the part might need
+     * anything. Pure. */
+    bool (*needs)(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
     /* What retention must not delete (format/retention.h). NULL: the rules alone decide. */
     const struct retention_kind *retention;
     /* How deleted files get back into a document of the format's own (package_restore.h), or NULL. */

@@ -140,6 +140,7 @@ struct retention;
  * needs, whatever the rules say about their paths. Does nothing if versions have no parts. */
 enum err parts_release(struct job *j, const struct retention *t, const char *package, const char *path,
                        struct why *why);
+/* Errors: CANCELED, or a part could not be read, so all parts of the package stay. */
 enum err parts_sweep(struct job *j, const struct retention *t, const char *package, int64_t now_ms,
                      struct why *why);
 

@@ -9,6 +9,7 @@ import json
 import os
 import sqlite3
 import struct
+from pathlib import Path
 
 import pytest
 
@@ -25,6 +26,7 @@ from test_format_gem import gem
 from test_format_npm import document, tgz
 from test_format_pypi import form
 from test_format_terraform import provider
+from xml_dialects import POM_DIALECTS
 
 KINDS = {kind.name: kind for kind in FORMATS}
 EVERYTHING_OLD = [{"older_than": "5d"}]
@@ -99,6 +101,16 @@ class Site:
         row = wait_job([self.node], job["id"], self.client.authorization)
         assert row["state"] == state, row
         return row
+
+    def garble(self, pattern):
+        """Overwrites the stored bytes of the files whose path fits. Returns their paths."""
+        rows = self.select("SELECT a.path, b.key FROM artifact a JOIN repository r ON r.id = a.repo_id "
+                           "JOIN blob b ON b.id = a.blob_id WHERE r.name = ? AND a.path GLOB ?",
+                           self.repo, pattern)
+        for _, key in rows:
+            (file,) = Path(self.node.data, "blobs").rglob(os.path.basename(key))
+            file.write_bytes(b"?" * file.stat().st_size)
+        return [path for path, _ in rows]
 
     def delete(self, path):
         self.client.must("DELETE", f"/repositories/{self.repo}/artifacts", {"path": path}, status=(200, 204))
@@ -222,6 +234,18 @@ def test_versions_stay_while_their_tags_cannot_be_read(site):
     assert site.has("lib/-/lib-1.0.0.tgz")
 
 
+@pytest.mark.parametrize("name", NAMES)
+def test_versions_stay_while_their_names_are_damaged(site, name):
+    publish, rare, busy = NAMES[name]
+    site.create(name, retention=[{"keep_versions": 1}])
+    publish(site, "7.0.0", rare)
+    publish(site, "8.0.0", busy)
+    documents = site.garble("*.json")
+    message = site.run("failed")["message"]
+    assert any(path in message for path in documents), (message, documents)
+    assert numbers(site.show()["kept"]) == ["7.0.0"]
+
+
 # --- maven ---
 
 def pom(site, artifact, version, inside="", build=None):
@@ -268,6 +292,48 @@ def test_what_a_pom_needs_stays(site, name, inside, needed):
     spared = site.spared()
     site.send("DELETE", "org/example/lib/")  # or it would keep `base` of later tests
     assert spared == dict.fromkeys(needed, "org/example/lib/1/lib-1.pom needs it")
+
+
+def spared_for(site, child):
+    """Why the first of two parents stays."""
+    site.create("maven", retention=[{"keep_versions": 1}])
+    for version in "12":
+        pom(site, "base", version, PACKAGING)
+    site.send("PUT", "org/example/lib/1/lib-1.pom", child)
+    return site.spared().get("1")
+
+
+@pytest.mark.parametrize("dialect", POM_DIALECTS)
+def test_a_pom_is_read_as_maven_reads_it(site, dialect):
+    reason = spared_for(site, POM_DIALECTS[dialect].document("project", "name", parent("base", "1")))
+    site.send("DELETE", "org/example/lib/")
+    assert reason == "org/example/lib/1/lib-1.pom needs it"
+
+
+@pytest.mark.parametrize("child", [
+    f"<model>{parent('base', '1')}</model>",
+    "<project><parent><groupId>${g}</groupId><artifactId>${a}</artifactId></parent></project>",
+], ids=["another root", "nothing determined"])
+def test_an_odd_pom_keeps_its_parent(site, child):
+    reason = spared_for(site, child.encode())
+    site.send("DELETE", "org/example/lib/")
+    assert reason == "org/example/lib/1/lib-1.pom needs it"
+
+
+@pytest.mark.parametrize("child", [
+    b"<project><name>&unknown;</name></project>", b"<project>", b"<project/>" + b" " * (16 << 20),
+], ids=["entity", "cut off", "too large"])
+def test_parents_stay_while_a_pom_that_stays_cannot_be_read(site, child):
+    try:
+        assert "can't be read" in (spared_for(site, child) or "")
+        plain = [pom(site, "plain", version) for version in "12"]
+        assert f"lib/1/lib-1.pom' of repository '{site.repo}'" in site.run("failed")["message"]
+        assert site.has("org/example/base/1/base-1.pom") and not site.has(plain[0])
+        pom(site, "lib", "2")  # now the rule fits the unreadable POM
+        site.run()
+        assert not site.has("org/example/base/1/base-1.pom")
+    finally:
+        site.send("DELETE", "org/example/lib/")
 
 
 def test_parents_stay_as_long_as_a_child_does(site):
@@ -396,6 +462,24 @@ def test_a_rule_for_tags_frees_their_manifests_and_layers(site):
     site.delete("app/_manifests/" + sha(index).replace(":", "/"))
     site.run()
     assert oci_has(site, f"blobs/{sha(b'1')}", f"manifests/{pinned['digest']}") == [False, True]
+
+
+def test_layers_stay_while_a_manifest_cannot_be_read(site):
+    site.create("docker", retention=EVERYTHING_OLD)
+    with site.long_ago():
+        push_image(site, b"of a damaged manifest", "latest")
+    (path,) = site.garble("app/_manifests/*")
+    assert path in site.run("failed")["message"]
+    assert oci_stores(site, f"blobs/{sha(b'of a damaged manifest')}") == [True]
+
+
+def test_a_digest_with_escapes_keeps_its_layer(site):
+    site.create("docker", retention=EVERYTHING_OLD)
+    with site.long_ago():
+        data = KINDS["docker"].image(site.client, site.repo, "app", "1", "escaped")
+        push_manifest(site.client, f"{site.repo}/app", data.replace(b"sha256:", rb"sha256\u003a"), "latest")
+    site.run()
+    assert oci_stores(site, f"blobs/{sha(b'escaped')}") == [True]
 
 
 # --- restoring ---

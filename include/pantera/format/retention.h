@@ -41,10 +41,11 @@ struct retention_kind { /* static const; every member can be NULL */
     enum err (*names)(struct arena *a, const char *data, size_t size, json_t *names, struct why *why);
     /* Files whose path ends in `linking` can make a version useless without another one. `links` appends
      * keys to two arrays: a version stays while a file that stays needs a key that the version offers. The
-     * first offered key stands for this very file, the others for its version as a whole. */
+     * first offered key stands for this very file, the others for its version as a whole. An error means
+     * that the file might need anything; `offers` then has all that the file might offer. */
     const char *linking;
-    void (*links)(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
-                  json_t *offers);
+    enum err (*links)(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
+                      json_t *offers, struct why *why);
 };
 
 static inline void retention_name(json_t *names, const char *name, const char *version)

@@ -171,7 +171,7 @@ extern const struct publish oci_manifest_publish;                      /* push.c
 void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c */
 void oci_manifest_delete(struct oci_call *c, const struct repo *repo); /* unpush.c */
 struct format_needs;
-void oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
+bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
 /* Adds the manifest and the blob of each digest in the text to ret->paths. */
 void oci_digests_need(struct arena *a, const char *image, const char *text, struct format_needs *ret);
 void oci_restored(struct http_request *req, const struct repo *repo, const char *const *paths, unsigned count,

@@ -28,19 +28,21 @@ void oci_digests_need(struct arena *a, const char *image, const char *text, stru
     digests_add(a, image, text, "sha512:", 7 + 128, ret);
 }
 
-void oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret)
+bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret)
 {
-    const char *image, *text = arena_strndup(a, data, size), *subject;
+    const char *image, *subject;
     struct oci_digest digest;
-    json_t *root;
 
     if (!oci_manifest_at(a, path, &image, &digest))
-        return;
-    oci_digests_need(a, image, text, ret);
+        return true;
     ret->list = referrers_path(a, image, &digest);
-    root = json_read(data, size, 0, NULL);
+    json_t *root = json_read(data, size, 0, NULL);
+    if (!root)
+        return false;
+    oci_digests_need(a, image, json_text(a, json_incref(root)), ret); /* without the sender's escapes */
     subject = json_string_value(json_object_get(json_object_get(root, "subject"), "digest"));
     if (subject && oci_digest_parse(subject, &digest))
         ret->belongs_to = manifest_path(a, image, &digest);
     json_decref(root);
+    return true;
 }

@@ -115,13 +115,15 @@ static void image_delete(struct sweep *s, const struct repo *repo)
 
 /* --- LOAD --- */
 
-static void mark(struct sweep *s, const char *data, size_t size)
+static bool mark(struct sweep *s, const char *data, size_t size)
 {
     struct format_needs needs = { 0 };
 
-    oci_needs(&s->arena, s->manifests[s->at].path, data, size, &needs);
+    if (!oci_needs(&s->arena, s->manifests[s->at].path, data, size, &needs))
+        return false;
     for (unsigned i = 0; i < needs.count; i++)
         json_object_set_new(s->wanted, needs.paths[i], json_true());
+    return true;
 }
 
 static void manifests_load(struct sweep *s);
@@ -134,13 +136,12 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     (void)digests;
     if (!s->req) {
         sweep_end(s, OK, NULL);
-    } else if (e) {
+    } else if (e || !mark(s, data, size)) {
         log_warn("docker", "the blobs of '%s/%s' stay, because a manifest can't be read: %s", s->repo.name,
-                 s->image, why_text(why, e));
+                 s->image, e ? why_text(why, e) : "it is not JSON");
         image_reset(s);
         loop_post(&s->worker->loop, &s->task);
     } else {
-        mark(s, data, size);
         s->at++;
         manifests_load(s);
     }

@@ -2,13 +2,13 @@
 /* src/formats/maven/retention.c: the builds of a snapshot, and the POMs without which Maven cannot read
  * another POM: its parent and the BOMs that it imports.
  *
- * A key is "GROUP:ARTIFACT:VERSION". A group or version that the POM alone does not determine (a range, or a
+ * A key is "GROUP:ARTIFACT:VERSION". A part that the POM alone does not determine (a range, or a
  * property of its parent) is "*", which keeps every version that it could mean. */
 #include <string.h>
 
 #include "pantera/base/budget.h"
+#include "pantera/base/charset.h"
 #include "pantera/base/json.h"
-#include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/common/retention.h"
@@ -68,17 +68,18 @@ static void on_close(void *arg, const char *path, const char *text)
     struct pom *pom = arg;
     const char *rest;
 
+    path += strcspn(path, "/");           /* Maven accepts any name for the root of a dependency's POM */
     if ((rest = strstr(path, managed))) { /* also in a profile */
         on_managed(pom, rest + strlen(managed), text);
-    } else if ((rest = after(path, "project/properties/"))) {
+    } else if ((rest = after(path, "/properties/"))) {
         json_object_set_new(pom->properties, rest, json_string(text));
-    } else if ((rest = after(path, "project/parent/"))) {
+    } else if ((rest = after(path, "/parent/"))) {
         json_object_set_new(pom->element, rest, json_string(text));
-    } else if (strcmp(path, "project/parent") == 0) {
+    } else if (strcmp(path, "/parent") == 0) {
         json_object_set(pom->properties, "project.parent.groupId", json_object_get(pom->element, "groupId"));
         json_object_set(pom->properties, "project.parent.version", json_object_get(pom->element, "version"));
         element_end(pom, true);
-    } else if (strcmp(path, "project/packaging") == 0 && strcmp(text, "pom") == 0) {
+    } else if (strcmp(path, "/packaging") == 0 && strcmp(text, "pom") == 0) {
         pom->serves_others = true;
     }
 }
@@ -106,7 +107,9 @@ static const char *expanded(struct arena *a, const struct pom *pom, const char *
     struct strbuf value = strbuf_in(a);
     unsigned expansions = 0;
 
-    return expand(pom, text, &expansions, &value) && value.length ? value.text : NULL;
+    if (!expand(pom, text, &expansions, &value) || !value.length)
+        return NULL;
+    return strstr(value.text, CHARSET_REPLACEMENT) ? NULL : value.text; /* the encoding has lost a letter */
 }
 
 static void key_add(json_t *keys, const char *group, const char *artifact, const char *version)
@@ -121,10 +124,7 @@ static void need_add(struct arena *a, const struct pom *pom, const json_t *eleme
     const char *version = expanded(a, pom, json_get_text(element, "version"));
     bool exact = group && version && !strpbrk(version, "[(");
 
-    if (artifact)
-        key_add(needs, group ? group : "*", artifact, exact ? version : "*");
-    else if (group)
-        key_add(needs, group, "*", exact ? version : "*");
+    key_add(needs, group ? group : "*", artifact ? artifact : "*", exact ? version : "*");
 }
 
 static void offers_add(const struct maven_path *p, json_t *offers)
@@ -135,34 +135,32 @@ static void offers_add(const struct maven_path *p, json_t *offers)
     key_add(offers, p->group, "*", p->version);
     key_add(offers, p->group, "*", "*");
     key_add(offers, "*", p->artifact, "*");
+    key_add(offers, "*", "*", "*");
 }
 
-static void links_read(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
-                       json_t *offers)
+static enum err links_read(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
+                           json_t *offers, struct why *why)
 {
     struct pom pom = { json_in(a, json_object()), json_in(a, json_array()), json_object(), false };
-    struct xml_reader reader = { .on_close = on_close, .arg = &pom, .text_limit = MIB(1) };
+    const struct xml_reader reader = { NULL, on_close, &pom, 3 * size, XML_MAVEN };
     struct maven_path p;
-    struct why ignored;
     json_t *element;
     size_t i;
 
     maven_path_parse(a, path, &p);
-    /* Maven accepts more than XML allows, such as the entities of HTML. So the part before an error counts,
-     * and the rest might make the POM a parent. */
-    if (xml_read(data, size, &reader, &ignored))
-        pom.serves_others = true;
+    enum err e = xml_read(data, size, &reader, why);
     json_decref(pom.element);
-    if (p.kind != MAVEN_ARTIFACT)
-        return;
+    if (p.kind != MAVEN_ARTIFACT) /* Maven never asks for this path */
+        return OK;
     json_object_set_new(pom.properties, "project.groupId", json_string(p.group));
     json_object_set_new(pom.properties, "project.artifactId", json_string(p.artifact));
     json_object_set_new(pom.properties, "project.version", json_string(p.version));
     json_array_foreach (pom.needed, i, element)
         if (!budget_spent())
             need_add(a, &pom, element, needs);
-    if (pom.serves_others)
+    if (pom.serves_others || e) /* the unread part might make the POM a parent */
         offers_add(&p, offers);
+    return e;
 }
 
 const struct retention_kind maven_retention = { .role = role_of, .linking = ".pom", .links = links_read };

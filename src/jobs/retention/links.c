@@ -4,7 +4,10 @@
  *
  * The answer comes from the files themselves, so it also covers what older releases have stored. They are
  * only read if a version that offers something is about to go. Then the linking files of all hosted
- * repositories of the family count, because a group can join them. The process remembers what it has read. */
+ * repositories of the family count, because a group can join them. The process remembers what it has read.
+ *
+ * A file that cannot be understood might need anything. While it stays, everything that offers a key stays
+ * too, and the job reports the file. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,9 +20,10 @@
 #include "src/jobs/retention/verdict.h"
 
 #define LINKING_FILE_MOST MIB(16) /* a larger file is not what its name says */
+#define ANY_KEY "?"               /* needed by the files that cannot be understood */
 enum { REMEMBERED_MOST = 200000 };
 
-/* --- the links of one file: {"needs": [key], "offers": [key]} --- */
+/* --- the links of one file: {"needs": [key], "offers": [key], "problem"?: text} --- */
 
 static struct {
     pthread_mutex_t lock;
@@ -45,23 +49,38 @@ static void remember(const char *key, const char *text)
     pthread_mutex_unlock(&remembered.lock);
 }
 
+/* A file that is too large is given to the format as an empty one. */
+static enum err links_parse(struct judge *j, struct arena *a, const char *path, const struct buf *text,
+                            bool too_large, json_t *links, struct why *why)
+{
+    json_t *needs = json_object_get(links, "needs");
+    struct why cause = { "" };
+
+    budget_begin(text->length);
+    enum err e = j->kind->links(a, path, text->length ? text->data : "", text->length, needs,
+                                json_object_get(links, "offers"), &cause);
+    if (e) {
+        const char *problem = too_large ? "it is larger than 16 MiB" : why_text(&cause, e);
+        json_object_set_new(links, "problem", json_text_foreign(problem, strlen(problem)));
+        json_array_append_new(needs, json_string(ANY_KEY));
+    }
+    return budget_end(OK, path, why);
+}
+
 /* *ret is the arena's. */
 static enum err links_of(struct judge *j, struct arena *a, const char *path, const struct artifact_row *row,
                          json_t **ret, struct why *why)
 {
     const char *key = arena_printf(a, "%s %s", row->key, path);
-    struct buf text;
+    bool too_large = row->size > (int64_t)LINKING_FILE_MOST;
+    struct buf text = { 0 };
 
-    if ((*ret = json_in(a, recall(key))) || row->size > (int64_t)LINKING_FILE_MOST)
+    if ((*ret = json_in(a, recall(key))))
         return OK;
     *ret = json_in(a, json_pack("{s:[], s:[]}", "needs", "offers"));
-    enum err e = judge_read(j, path, row, &text, why);
-    if (!e) {
-        budget_begin(text.length);
-        j->kind->links(a, path, text.length ? text.data : "", text.length, json_object_get(*ret, "needs"),
-                       json_object_get(*ret, "offers"));
-        e = budget_end(OK, path, why);
-    }
+    enum err e = too_large ? OK : judge_read(j, path, row, &text, why);
+    if (!e)
+        e = links_parse(j, a, path, &text, too_large, *ret, why);
     buf_free(&text);
     if (!e)
         remember(key, json_text(a, json_incref(*ret)));
@@ -72,13 +91,14 @@ static enum err links_of(struct judge *j, struct arena *a, const char *path, con
 
 struct source { /* a repository */
     int64_t id;
+    const char *name;
     struct retention_cursor read; /* its files up to here are in the index */
 };
 
 struct link_index {
     struct source *sources;
     unsigned count;
-    json_t *users; /* {key: [[repository's id, path]]} */
+    json_t *users; /* {key: [[repository's id, path, doubt?]]}; the doubt is a message for ANY_KEY */
 };
 
 static void source_add(const char *name, const char *type, void *arg)
@@ -91,10 +111,10 @@ static void source_add(const char *name, const char *type, void *arg)
         repository_get(j->job->worker.reader, &j->arena, name, &row))
         return;
     index->sources = arena_grow(&j->arena, index->sources, index->count, sizeof *index->sources);
-    index->sources[index->count++] = (struct source){ .id = row.id };
+    index->sources[index->count++] = (struct source){ .id = row.id, .name = arena_strdup(&j->arena, name) };
 }
 
-static enum err user_add(struct judge *j, int64_t repo_id, const char *path, struct why *why)
+static enum err user_add(struct judge *j, const struct source *s, const char *path, struct why *why)
 {
     json_t *links = NULL, *key;
     struct artifact_row row;
@@ -103,13 +123,17 @@ static enum err user_add(struct judge *j, int64_t repo_id, const char *path, str
     size_t i;
 
     arena_init(&a);
-    if (artifact_get(j->job->worker.reader, &a, repo_id, path, &row) == OK)
+    if (artifact_get(j->job->worker.reader, &a, s->id, path, &row) == OK)
         e = links_of(j, &a, path, &row, &links, why);
     json_array_foreach (e ? NULL : json_object_get(links, "needs"), i, key) {
         json_t *users = json_object_get(j->links->users, json_string_value(key));
         if (!users)
             json_object_set_new(j->links->users, json_string_value(key), users = json_array());
-        json_array_append_new(users, json_pack("[I, s]", (json_int_t)repo_id, path));
+        json_t *doubt = strcmp(json_string_value(key), ANY_KEY) != 0
+                            ? NULL
+                            : json_sprintf("'%s' of repository '%s' can't be read; replace or delete it: %s",
+                                           path, s->name, json_get_text(links, "problem"));
+        json_array_append_new(users, json_pack("[I, s, o*]", (json_int_t)s->id, path, doubt));
     }
     arena_release(&a);
     return e;
@@ -130,7 +154,7 @@ static enum err index_update(struct judge *j, struct why *why)
         struct source *s = &j->links->sources[i];
         struct retention_cursor next = s->read;
         while (!e && retention_next(reader, &j->arena, s->id, j->kind->linking, &next))
-            if (!(e = user_add(j, s->id, next.path, why)))
+            if (!(e = user_add(j, s, next.path, why)))
                 s->read = next;
     }
     return e;
@@ -169,16 +193,18 @@ static enum err user_follow(struct search *s, const json_t *user, struct why *wh
     struct judge *j = s->judge;
     int64_t repo_id = json_integer_value(json_array_get(user, 0));
     const char *path = json_string_value(json_array_get(user, 1));
+    const char *doubt = json_string_value(json_array_get(user, 2));
     struct artifact_row row;
 
     if (artifact_get(j->job->worker.reader, s->arena, repo_id, path, &row))
         return OK;
-    if (repo_id != j->rules->repo_id)
-        s->reason = "a version in another repository needs it";
-    else if (!judge_dooms(j, row.name, path))
-        s->reason = arena_printf(s->arena, "%s needs it", path);
-    else
+    bool is_here = repo_id == j->rules->repo_id;
+    if (is_here && judge_dooms(j, row.name, path))
         return offers_add(s, path, &row, false, why);
+    if (doubt)
+        return fail(why, ERR_BAD_REQUEST, "%s", doubt);
+    s->reason =
+        is_here ? arena_printf(s->arena, "%s needs it", path) : "a version in another repository needs it";
     return OK;
 }
 
@@ -195,8 +221,10 @@ enum err links_need(struct judge *j, struct arena *a, const struct verdict *v, c
             artifact_get(j->job->worker.reader, a, j->rules->repo_id, path, &row) == OK)
             e = offers_add(&s, path, &row, v->build != NULL, why);
     }
-    if (!e && json_array_size(s.keys))
+    if (!e && json_array_size(s.keys)) {
+        json_array_append_new(s.keys, json_string(ANY_KEY));
         e = index_update(j, why);
+    }
     for (size_t k = 0; !e && !s.reason && k < json_array_size(s.keys); k++) {
         const json_t *users = json_object_get(j->links->users, json_string_value(json_array_get(s.keys, k)));
         for (size_t i = 0; !e && !s.reason && i < json_array_size(users); i++)

@@ -139,18 +139,21 @@ static enum err needs_read(struct sweep *s, const struct format *f, struct why *
     s->needs = arena_alloc(&s->arena, s->count * sizeof *s->needs);
     for (unsigned i = 0; i < s->count && !e; i++) {
         const struct retention_part *p = &s->parts[i];
+        struct why cause = { "" };
         struct buf content;
         if (p->hidden || p->version)
             continue;
         if (strcmp(name, p->store) != 0) {
             blob_store_close(store);
             store = NULL;
-            e = registry_store_open(&s->job->worker, name = p->store, &store, why);
+            e = registry_store_open(&s->job->worker, name = p->store, &store, &cause);
         }
         buf_init(&content, CONTENT_MOST);
-        e = e ? e : store_read(s->job, store, p->key, p->size, &content, why);
-        if (!e)
-            (f->needs)(&s->arena, p->path, content.data, content.length, &s->needs[i]);
+        e = e ? e : store_read(s->job, store, p->key, p->size, &content, &cause);
+        if (!e && !(f->needs)(&s->arena, p->path, content.data, content.length, &s->needs[i]))
+            e = fail(&cause, ERR_BAD_REQUEST, "it is damaged");
+        if (e)
+            fail(why, e, "'%.200s' can't be read: %.200s", p->path, why_text(&cause, e));
         buf_free(&content);
         e = e ? e : job_step(s->job, why);
     }
@@ -245,12 +248,15 @@ enum err parts_sweep(struct job *j, const struct retention *t, const char *packa
         ripe = ripe || s.parts[i].ripe;
     s.mark_count = retention_parts(j->worker.reader, &s.arena, t,
                                    arena_printf(&s.arena, RETENTION_MARKS "%s", package), now_ms, &s.marks);
-    if ((ripe || s.mark_count) && !(e = needs_read(&s, f, why))) {
+    enum err unread = ripe || s.mark_count ? needs_read(&s, f, why) : OK;
+    if (s.needs && !unread) {
         versions_link(&s, f->retention);
         needed_find(&s);
         e = delete_rest(&s, t->repo_id, package, why);
     }
     arena_release(&s.arena);
+    if (unread)
+        return unread;
     if (!e || e == ERR_CANCELED)
         return e;
     log_info("jobs", "retention leaves the parts of '%s' for the next run: %s", package, why->text);

@@ -161,8 +161,9 @@ static enum err apply_to(struct run *r, const char *package, struct why *why)
         if (all.list[i].goes && !(e = job_step(r->job, why)))
             delete_version(r, &all.list[i]);
     arena_release(&a);
-    if (!e && !r->stopped)
-        e = parts_sweep(r->job, r->rules, package, r->now_ms, why);
+    unsure = e || r->stopped ? OK : parts_sweep(r->job, r->rules, package, r->now_ms, &doubt);
+    if (unsure && unsure != ERR_CANCELED)
+        failure_note(r, package, unsure, &doubt);
     return e ? e : job_step(r->job, why);
 }
 

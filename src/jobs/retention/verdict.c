@@ -76,8 +76,11 @@ static enum err names_read(struct judge *j, struct arena *a, const char *package
         return OK;
     enum err e = judge_read(j, path, &row, &text, why);
     if (!e) {
+        struct why cause = { "" };
         budget_begin(text.length);
-        e = budget_end(j->kind->names(a, text.data, text.length, names, why), path, why);
+        e = budget_end(j->kind->names(a, text.data, text.length, names, &cause), "it", &cause);
+        if (e)
+            fail(why, e, "'%.200s' can't be read: %.200s", path, why_text(&cause, e));
     }
     buf_free(&text);
     return e;
