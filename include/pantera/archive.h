@@ -54,6 +54,11 @@ struct archive_visit {
 MUST_USE enum err archive_walk(int fd, unsigned kinds, const struct archive_limits *limits,
                                const struct archive_visit *visit, struct why *why);
 
+/* For an upload of which archive_find has read only the beginning. BAD_REQUEST: the archive is cut off or
+ * damaged. An archive that needs more than the default limits or half of the budget is checked only that far,
+ * and is not refused for its size. */
+MUST_USE enum err archive_check_whole(int fd, unsigned kinds, struct why *why);
+
 /* Appends the first regular file for whose path `match` returns true to `ret`. TOO_BIG over the
  * limit of `ret`. */
 typedef bool archive_wanted(const char *path, void *arg);

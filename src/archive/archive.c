@@ -35,13 +35,14 @@ struct walk {
     int64_t at, size;
     int64_t in;  /* bytes read */
     int64_t out; /* unpacked bytes; skipped members count only if `packed` */
-    unsigned members;
+    unsigned kinds, members;
     size_t held; /* what libarchive may have allocated; it counts against the budget */
     struct archive_limits limits;
     const struct archive_visit *visit;
     struct archive *archive;
     struct archive *packed; /* removes the compression; NULL for plain data */
     bool unpacking;         /* `packed` has given its first block */
+    bool optional;          /* the walk ends at half of the budget */
     bool empty;             /* `packed` has no block at all */
     enum err err;           /* why a callback ended the walk; `why` is filled */
     struct why *why;
@@ -87,6 +88,8 @@ static enum err weigh(const struct walk *w, struct why *why)
                     (long long)w->limits.unpacked_bytes);
     if (w->out > RATIO_FROM && w->out / w->limits.ratio > w->in)
         return fail(why, ERR_TOO_BIG, "the archive unpacks to more than %u times its size", w->limits.ratio);
+    if (w->optional && budget_half_spent())
+        return ERR_TOO_BIG;
     return budget_check("the archive", why);
 }
 
@@ -169,6 +172,14 @@ static la_int64_t on_seek(struct archive *a, void *arg, la_int64_t offset, int w
     return w->at;
 }
 
+static bool begins_as_zip(const struct walk *w)
+{
+    char magic[4];
+
+    return w->kinds & ARCHIVE_ZIP && pread(w->fd, magic, sizeof magic, 0) == sizeof magic &&
+           memcmp(magic, "PK\3\4", sizeof magic) == 0;
+}
+
 static enum err broken(const struct walk *w, struct archive *reader, struct why *why)
 {
     const char *text = archive_error_string(reader);
@@ -177,7 +188,11 @@ static enum err broken(const struct walk *w, struct archive *reader, struct why 
         return w->err;
     if (w->io_errno)
         return fail(why, err_from_errno(w->io_errno), "an archive can't be read: %s", strerror(w->io_errno));
-    return fail(why, ERR_BAD_REQUEST, "not a readable archive: %.150s", text ? text : "damaged");
+    if (!w->members && !w->packed && begins_as_zip(w))
+        return fail(why, ERR_BAD_REQUEST,
+                    "not a readable archive: no valid zip directory at its end; the file may be cut off");
+    return fail(why, ERR_BAD_REQUEST, "not a readable archive: %.150s%s", text ? text : "damaged",
+                w->members || w->packed ? "; the file may be cut off" : "");
 }
 
 /* The only place where foreign bytes are decompressed: gives the next block. *ret_size 0: the end. */
@@ -284,6 +299,18 @@ static enum err member_read(struct walk *w, const struct archive_member *m, stru
     return e ? e : w->visit->data(m, NULL, 0, w->visit->arg, why);
 }
 
+/* A tar ends before its compression does, and clients refuse a file without that end. */
+static enum err packed_finish(struct walk *w)
+{
+    const void *block = NULL;
+    size_t size = 1;
+    enum err e = OK;
+
+    while (w->packed && size && !e)
+        e = unpack_block(w, &block, &size);
+    return e;
+}
+
 /* Visits the next member. *ret_more false: the archive or the visit has ended. */
 static enum err step(struct walk *w, bool *ret_more, struct why *why)
 {
@@ -295,7 +322,7 @@ static enum err step(struct walk *w, bool *ret_more, struct why *why)
 
     *ret_more = false;
     if (status == ARCHIVE_EOF)
-        return OK;
+        return packed_finish(w);
     if (status < ARCHIVE_WARN)
         return broken(w, w->archive, why);
     if (++w->members > w->limits.members)
@@ -383,33 +410,54 @@ static enum err walk_all(struct walk *w, unsigned kinds, struct why *why)
     return e;
 }
 
-enum err archive_walk(int fd, unsigned kinds, const struct archive_limits *limits,
-                      const struct archive_visit *visit, struct why *why)
+static enum err walk_run(struct walk *w, struct why *why)
 {
-    struct walk w = { .fd = fd, .visit = visit, .why = why };
     struct stat st;
     enum err e;
 
+    w->limits.members = w->limits.members ? w->limits.members : DEFAULT_MEMBERS;
+    w->limits.ratio = w->limits.ratio ? w->limits.ratio : DEFAULT_RATIO;
+    w->limits.unpacked_bytes = w->limits.unpacked_bytes ? w->limits.unpacked_bytes : DEFAULT_UNPACKED;
+    if (fstat(w->fd, &st))
+        return fail(why, err_from_errno(errno), "an archive can't be read: %s", strerror(errno));
+    w->size = st.st_size;
+    w->archive = archive_read_new();
+    check(w->archive != NULL);
+    if (w->limits.any_time) {
+        e = walk_all(w, w->kinds, why);
+    } else {
+        budget_begin((size_t)w->size);
+        e = budget_end(walk_all(w, w->kinds, why), "the archive", why);
+    }
+    archive_read_free(w->archive);
+    archive_read_free(w->packed);
+    budget_return(w->held);
+    return e;
+}
+
+enum err archive_walk(int fd, unsigned kinds, const struct archive_limits *limits,
+                      const struct archive_visit *visit, struct why *why)
+{
+    struct walk w = { .fd = fd, .kinds = kinds, .visit = visit, .why = why };
+
     if (limits)
         w.limits = *limits;
-    w.limits.members = w.limits.members ? w.limits.members : DEFAULT_MEMBERS;
-    w.limits.ratio = w.limits.ratio ? w.limits.ratio : DEFAULT_RATIO;
-    w.limits.unpacked_bytes = w.limits.unpacked_bytes ? w.limits.unpacked_bytes : DEFAULT_UNPACKED;
-    if (fstat(fd, &st))
-        return fail(why, err_from_errno(errno), "an archive can't be read: %s", strerror(errno));
-    w.size = st.st_size;
-    w.archive = archive_read_new();
-    check(w.archive != NULL);
-    if (w.limits.any_time) {
-        e = walk_all(&w, kinds, why);
-    } else {
-        budget_begin((size_t)w.size);
-        e = budget_end(walk_all(&w, kinds, why), "the archive", why);
-    }
-    archive_read_free(w.archive);
-    archive_read_free(w.packed);
-    budget_return(w.held);
-    return e;
+    return walk_run(&w, why);
+}
+
+static enum archive_step member_skip(const struct archive_member *m, void *arg)
+{
+    return ARCHIVE_SKIP;
+}
+
+enum err archive_check_whole(int fd, unsigned kinds, struct why *why)
+{
+    const struct archive_visit visit = { member_skip, NULL, NULL };
+    struct why cause = { "" };
+    struct walk w = { .fd = fd, .kinds = kinds, .visit = &visit, .why = &cause, .optional = true };
+    enum err e = walk_run(&w, &cause);
+
+    return !e || e == ERR_TOO_BIG ? OK : fail(why, e, "%s", cause.text);
 }
 
 /* --- a compressed text --- */

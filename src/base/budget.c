@@ -94,6 +94,12 @@ bool budget_spent(void)
     return budget.spent != NOT_SPENT;
 }
 
+bool budget_half_spent(void)
+{
+    return budget.depth && (budget.memory_used > (int64_t)budget.memory_allowed / 2 ||
+                            cpu_now_us() - budget.cpu_start_us > budget.cpu_allowed_us / 2);
+}
+
 static enum err refuse(const char *what, struct why *why)
 {
     if (budget.spent == MEMORY_SPENT)

@@ -5,13 +5,14 @@ import contextlib
 import gzip
 import http.client
 import io
+import random
 import re
 import tarfile
 import zipfile
 
 import pytest
 
-from drivers import FORMATS
+from drivers import FORMATS, gem, hex_package, small_deb, small_rpm
 from pantera import import_file
 from relays import WEB_PAGE, Answer, Relay, days_ago
 
@@ -302,18 +303,47 @@ def test_a_checksum_without_bytes_stores_nothing(scene, kind):
     assert kind.versions(scene.admin, scene.hosted, scene.package) == {"1.0.0"}
 
 
-def with_member(archive, name):
-    """The zip or compressed tar with a further file beside its first one."""
+def with_member(archive, name, data=b""):
+    """The zip or compressed tar with a further, last file beside its first one."""
     out = io.BytesIO(archive if archive.startswith(b"PK") else b"")
     if archive.startswith(b"PK"):
         with zipfile.ZipFile(out, "a") as z:
-            z.writestr(re.sub("[^/]*$", name, z.namelist()[0], count=1), "x")
+            z.writestr(re.sub("[^/]*$", name, z.namelist()[0], count=1), data)
         return out.getvalue()
     with tarfile.open(fileobj=io.BytesIO(archive)) as old, tarfile.open(fileobj=out, mode="w") as new:
-        new.addfile(tarfile.TarInfo(re.sub("[^/]*$", name, old.getnames()[0], count=1)))
         for member in old:
             new.addfile(member, old.extractfile(member))
-    return (bz2 if archive.startswith(b"BZh") else gzip).compress(out.getvalue())
+        last = tarfile.TarInfo(re.sub("[^/]*$", name, old.getnames()[0], count=1))
+        last.size = len(data)
+        new.addfile(last, io.BytesIO(data))
+    if archive.startswith(b"BZh"):
+        return bz2.compress(out.getvalue(), 1)  # in blocks of 100 kB
+    return gzip.compress(out.getvalue(), 1)
+
+
+NOISE = random.Random(1).randbytes(250_000)
+# The formats that have the publisher's files in an inner archive.
+LARGE_PACKAGES = {
+    "gem": lambda name, version: gem(name, version, **{"data.tar.gz": NOISE.hex()}),
+    "deb": lambda name, version: small_deb(name, version, NOISE.hex()),
+    "hexpm": lambda name, version: hex_package(name, version, NOISE.hex()),
+    "rpm": lambda name, version: small_rpm(name, version, payload=NOISE),
+}
+
+
+@formats(lambda kind: kind.reads_uploads and kind.name != "docker")
+def test_a_large_upload_that_is_cut_off_is_refused(scene, kind):
+    """Its manifest is complete, and so is the first block that the server reads."""
+    if kind.reads_names:
+        whole = with_member(kind.archive(scene.admin, scene.package, "1.1.0"), "noise.bin", NOISE)
+    else:
+        whole = LARGE_PACKAGES[kind.name](scene.package, "1.1.0")
+    size = len(whole.rstrip(b"\0"))  # a tar ends with padding
+    for cut in (size // 2, size // 1024 * 512, size * 9 // 10, size - 4):
+        refused = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", whole[:cut])
+        assert refused.status in (400, 422) and b"cut off" in refused.body, (cut, size, refused)
+    accepted = kind.publish_file(scene.admin, scene.hosted, scene.package, "1.1.0", whole)
+    assert accepted.status < 300, accepted
 
 
 @formats(lambda kind: kind.reads_names)

@@ -24,14 +24,14 @@ def header(tags):
     return b"\x8e\xad\xe8\x01\0\0\0\0" + struct.pack(">II", len(tags), len(store)) + index + store
 
 
-def small_rpm(name, version, content="x", release="1", **more):
+def small_rpm(name, version, content="x", release="1", payload=b"", **more):
     """A package for all architectures that contains no files. `more`: t1004=b"summary"."""
     tags = {1000: name.encode(), 1001: version.encode(), 1002: release.encode(), 1004: content.encode(),
             1022: b"noarch", 1044: f"{name}.src.rpm".encode(), **{int(k[1:]): v for k, v in more.items()}}
-    signature = header({1000: 0})
+    signature = header({1000: len(header(tags)) + len(payload) if payload else 0})
     signature += b"\0" * (-len(signature) % 8)
     lead = b"\xed\xab\xee\xdb\3\0".ljust(79, b"\0") + b"\5"  # the type of the signature, which librpm checks
-    return lead.ljust(96, b"\0") + signature + header(tags) + gzip.compress(b"", mtime=0)
+    return lead.ljust(96, b"\0") + signature + header(tags) + (payload or gzip.compress(b"", mtime=0))
 
 
 def repodata(client, repo, folder=""):

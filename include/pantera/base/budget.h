@@ -35,6 +35,10 @@ bool budget_spent(void);
 /* The same as an error: TOO_BIG. */
 MUST_USE enum err budget_check(const char *what, struct why *why);
 
+/* True if half of the memory or of the time is used. Optional work stops then, and budget_end refuses nothing
+ * for that. It makes a system call. */
+bool budget_half_spent(void);
+
 /* The processor time that the thread's budget allows so far; 0: there is no budget. Safe in a signal
  * handler. */
 unsigned budget_time_ms(void);

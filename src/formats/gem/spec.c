@@ -46,8 +46,8 @@ static enum archive_step data_find(const struct archive_member *m, void *arg)
 {
     bool *found = arg;
 
-    *found = m->file && strcmp(m->path, "data.tar.gz") == 0;
-    return *found ? ARCHIVE_STOP : ARCHIVE_SKIP;
+    *found = *found || (m->file && strcmp(m->path, "data.tar.gz") == 0);
+    return ARCHIVE_SKIP; /* only skipping a member shows that the file has all of it */
 }
 
 static enum err data_check(int fd, struct why *why)

@@ -40,6 +40,8 @@ static enum err chart_read(struct upload *u, int fd, struct contents *ret, struc
     if (e == ERR_NOT_FOUND)
         e = fail(why, ERR_BAD_REQUEST, "no Chart.yaml in it");
     if (!e)
+        e = archive_check_whole(fd, ARCHIVE_TAR, why);
+    if (!e)
         e = helm_chart_read(text.data, text.length, &ret->entry, why);
     buf_free(&text);
     if (e)
