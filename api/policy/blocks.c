@@ -8,6 +8,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/notation.h"
@@ -36,6 +37,32 @@ static void on_stored(const struct package_stored *s, void *arg)
         json_object_set_new_nocheck(m->versions, version, json_null());
 }
 
+struct known {
+    struct http_request *req;
+    bool found;
+};
+
+static void on_known(const struct package_stored *s, void *arg)
+{
+    struct known *k = arg;
+
+    k->found = k->found || may_repo(principal_of(k->req), s->repo, REPO_READ);
+}
+
+/* The name of a stored package is right, however it looks. */
+static enum err name_check(struct http_request *req, const char *format, const char *name, bool is_literal,
+                           struct why *why)
+{
+    struct arena *a = &req->arena;
+    struct known k = { req, false };
+    enum err e = format_name_check(format, name, is_literal, why);
+
+    if (e)
+        package_find(worker_of(req)->reader, a, type_family(a, format), package_key(a, format, name),
+                     on_known, &k);
+    return k.found ? OK : e;
+}
+
 /* Adds how many versions in the caller's repositories a block of a package matches, and why it does not
  * work if that is so. */
 static json_t *with_effect(struct http_request *req, const struct block *b, json_t *item)
@@ -46,7 +73,7 @@ static json_t *with_effect(struct http_request *req, const struct block *b, json
     package_find(worker_of(req)->reader, &req->arena, b->kind, b->key, on_stored, &m);
     json_object_set_new(item, "matches", json_integer((json_int_t)json_object_size(m.versions)));
     json_decref(m.versions);
-    if (block_check(&req->arena, b, &why))
+    if (block_check(&req->arena, b, &why) || name_check(req, b->kind, b->package, true, &why))
         json_object_set_new(
             item, "problem",
             json_string(utf8_valid(why.text, strlen(why.text)) ? why.text : "not understood"));
@@ -186,6 +213,17 @@ static void created(struct http_request *req, json_t *result)
     reply_done(req, 201, count ? block_json(req, &rows[0], clock_wall_ms()) : json_incref(result));
 }
 
+/* block.add itself refuses what package_read refuses. */
+static enum err subject_check(struct http_request *req, const json_t *subject, bool is_purl, struct why *why)
+{
+    const char *format = json_get_text(subject, "format"), *package = json_get_text(subject, "package");
+    struct written w;
+
+    if (strlen(package) > LIMIT_PATH || package_read(&req->arena, format, package, NULL, &w, NULL))
+        return OK;
+    return name_check(req, format, w.name, is_purl, why);
+}
+
 /* Gives `args` our name of the format, also from a package URL or from "FORMAT:PACKAGE". False: the error
  * response has been sent. */
 static bool package_resolve(struct http_request *req, json_t *args)
@@ -201,6 +239,8 @@ static bool package_resolve(struct http_request *req, json_t *args)
     enum err e = format_written_subject(a, format, package, &subject, &why);
     if (!e && json_object_get(subject, "versions") && json_object_get(args, "versions"))
         e = fail(&why, ERR_BAD_REQUEST, "the package URL already names a version; give it only once");
+    if (!e)
+        e = subject_check(req, subject, strncasecmp(package + strspn(package, " \t"), "pkg:", 4) == 0, &why);
     if (e)
         reply_refuse(req, e, &why);
     else

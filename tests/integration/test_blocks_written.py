@@ -3,11 +3,13 @@
 the dates of a package page. tests/conformance/test_spelling.py has the spellings of every format."""
 
 import json
+import re
+from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 
-from pantera import Node, wait_until
+from pantera import ROOT, Node, wait_until
 from test_cli import Cli
 from test_format_npm import document, tgz
 from upstream import Upstream
@@ -74,6 +76,49 @@ def test_other_text_is_refused_with_advice(client, path, body, advice):
     assert refused.status == 400 and advice in refused.json()["message"], refused
 
 
+FOREIGN_NAMES = {
+    "cargo": "serde-1.0.0.crate serde-1.0.0 serde/1.0.0",
+    "conan": "zlib/1.3/acme zlib-1.3.1",
+    "conda": "numpy-1.26.4-py312_0.conda numpy-1.26.4-py312_0 channel/numpy",
+    "deb": "hello_2.10-3_amd64.deb hello_2.10-3 hello/stable pool/main/h/hello",
+    "docker": "registry.example/team/app:1.0 app-1.0.tar",
+    "gem": "rack-2.gem rack-2.2.3 gems/rack",
+    "go": "example.com/lib:v1.2.3 example.com/lib/v1.2.3 example.com/lib/v1.2.3.zip",
+    "gradle": "log4j/log4j@1.2.17",
+    "helm": "nginx-1.3.0.tgz charts/nginx-1.3.0.tgz nginx-1.3.0",
+    "hexpm": "plug-1.3.0.tar plug/1.3.0",
+    "maven": "log4j/log4j@1.2.17 log4j@1.2.17 log4j:1.2.17 log4j-1.2.17.jar log4j/log4j/1.2.17",
+    "npm": "pad-1.3.0.tgz pad/-/pad-1.3.0.tgz pad/1.3.0 scope/pad pad-1.3.0",
+    "nuget": "Some.Lib.13.0.1.nupkg Some.Lib.13.0.1 Some.Lib/13.0.1",
+    "pakx": "skill team/skill/1.3.0 team/skill-1.3.0.tgz",
+    "php": "monolog monolog/monolog/1.3.0 monolog/monolog-1.3.0.zip",
+    "pypi": "six-1.16.0-py3-none-any.whl six-1.16.tar.gz six-1.16.0 six/1.16.0",
+    "rpm": "curl-7.76.1-26.el9.x86_64.rpm curl-7.76.1-26.el9 curl.x86_64 curl/7.76.1",
+    "terraform": "aws terraform-provider-aws_5.1.0_linux_amd64.zip hashicorp/aws/5.1.0",
+}
+
+
+@pytest.mark.parametrize("name", FOREIGN_NAMES)
+def test_file_names_and_foreign_notations_are_refused_with_an_example(client, name):
+    for text in FOREIGN_NAMES[name].split():
+        refused = client.api("POST", "/blocks", {"reason": "bad", "package": f"{name}:{text}"})
+        assert refused.status == 400 and "write it as in" in refused.json()["message"], (text, refused)
+
+
+def test_every_format_with_a_notation_has_foreign_names():
+    listed = Path(ROOT, "src/formats/formats.def").read_text(encoding="utf-8")
+    assert set(re.findall(r"^FORMAT\((\w+)\)", listed, re.M)) - set(FOREIGN_NAMES) == {"file"}
+
+
+def test_odd_names_can_be_blocked(client):
+    body = json.dumps(document("odd-1.2.3", "1.0.0", tgz("odd-1.2.3", "1.0.0"))).encode()
+    client.must("PUT", "/repositories/odd", {"repo": {"type": "npm", "storage": "default"}})
+    assert client.repo("PUT", "/odd/odd-1.2.3", body, {"Content-Type": "application/json"}).status < 300
+    names = "npm:odd-1.2.3 pkg:npm/unknown-1.2.3 npm:tar.gz deb:linux-image-6.1.0-13-amd64 go:example.com/y.v3"
+    for text in names.split() + ["rpm:java-1.8.0-openjdk", "maven:org.example:lib_2.13", "file:a-1.0.zip"]:
+        assert "problem" not in client.must("POST", "/blocks", {"reason": "bad", "package": text})
+
+
 def signed_in(server, home):
     cli = Cli(home, f"http://127.0.0.1:{server.api_port}")
     cli.login()
@@ -132,6 +177,13 @@ def test_a_feed_keeps_its_own_meaning_and_counts_what_it_drops(server, client, t
     assert problems == {"garbled": "'^1.2.0' is not a version"}
     cli("block", "list")
     assert "does not work as written" in cli.err
+
+
+def test_a_stored_block_with_a_foreign_name_is_marked(client):
+    records = [record("npm", "pad-1.3.0.tgz", versions=["1.3.0"])]
+    assert client.must("POST", "/block-imports", {"records": records})["added"] == 1
+    (block,) = client.must("GET", "/blocks")["items"]
+    assert "left-pad@1.3.0" in block.get("problem", "")
 
 
 @pytest.mark.parametrize(

@@ -34,7 +34,17 @@ struct ecosystem {
     const char *version_prefix; /* which OSV leaves out, or NULL */
 };
 
+/* POSIX extended regular expressions for a name as package_split gives it. NULL: there is no such rule. */
+struct name_form {
+    const char *always; /* every name of the format fits it */
+    const char *seldom; /* a name that fits it most likely has a version, a host or the like in it */
+};
+#define NAME_ONE_SEGMENT "^[^/]+$"
+#define NAME_TWO_SEGMENTS "^[^/]+/[^/]+$"
+#define NAME_WITH_VERSION "-v?[0-9]+\\.[0-9]+\\.[0-9]+"
+
 struct format_clients {
+    struct name_form names; /* for format_name_check */
     /* Where clients look for a package: a path in the repository or, with a slash before it, of the server.
      * {repo} is the repository's name, {name} the package's, as index_name spells it. Default: "{name}". */
     const char *index_path;

@@ -19,6 +19,7 @@ static void read_conda(struct arena *a, const char *path, struct coordinates *re
 }
 
 const struct format_clients conda_clients = {
+    .names = { NAME_ONE_SEGMENT, NAME_WITH_VERSION },
     .index_path = "noarch/repodata.json",
     .coordinates = read_conda,
     .contents = { { "*.conda", "info-*", "index.json", contents_from_json, .key = "depends" },

@@ -41,6 +41,7 @@ static void from_control(struct package_contents *c, char *text, const char *key
 }
 
 const struct format_clients deb_clients = {
+    .names = { NAME_ONE_SEGMENT, "_[0-9]" },
     .index_path = "dists/{suite}/InRelease",
     .coordinates = read_deb,
     .contents = { { "*.deb", "control.tar*", "control", from_control, .key = "Depends:" } },

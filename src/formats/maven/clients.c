@@ -120,6 +120,7 @@ static const char *folders(struct arena *a, const char *name)
 }
 
 const struct format_clients maven_clients = {
+    .names = { "^[^/]+[.:][^/]+$", ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION },
     .index_path = "{name}/maven-metadata.xml",
     .index_name = folders,
     .coordinates = read_maven,

@@ -69,6 +69,7 @@ static void from_configuration(struct package_contents *c, char *text, const cha
 }
 
 const struct format_clients terraform_clients = {
+    .names = { "^(providers|modules/[^/]+)/[^/.]+/[^/.]+$", NULL },
     .index_path = "v1/{name}/versions",
     .contents = { { "modules/*", NULL, "*.tf", from_configuration, NULL, .joined = true } },
 };

@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells the name of a package from a file's name and from the notations of other tools. */
+#include <fnmatch.h>
+#include <regex.h>
+
+#include "pantera/format.h"
+#include "src/formats/common/clients.h"
+
+/* A file's name has a version in it. There are packages with names such as "tar.gz". */
+static bool is_file_name(const char *name)
+{
+    static const char *const suffixes[] = { ".tgz",   ".tar", ".tar.gz", ".tar.bz2", ".tar.xz",
+                                            ".zip",   ".whl", ".egg",    ".gem",     ".crate",
+                                            ".nupkg", ".deb", ".udeb",   ".dsc",     ".rpm",
+                                            ".conda", ".jar", ".war",    ".aar",     ".pom" };
+
+    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
+        if (text_has_suffix(name, suffixes[i]))
+            return fnmatch("*[-_./][0-9]*", name, 0) == 0 || fnmatch("*[-_./]v[0-9]*", name, 0) == 0;
+    return false;
+}
+
+static bool fits(const char *name, const char *expression)
+{
+    regex_t compiled;
+
+    check(regcomp(&compiled, expression, REG_EXTENDED | REG_NOSUB) == 0);
+    bool found = regexec(&compiled, name, 0, NULL, 0) == 0;
+    regfree(&compiled);
+    return found;
+}
+
+enum err format_name_check(const char *format, const char *name, bool is_literal, struct why *why)
+{
+    const struct meta_format *rules = format_rules(format);
+    const struct notation *n = rules ? rules->notation : NULL;
+    const struct name_form *form = &format_clients(format)->names;
+
+    if (!n) /* the name is a path */
+        return OK;
+    if (is_file_name(name))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'%.80s' is the name of a file, not of a package; write it as in %s", name,
+                    n->name_example);
+    if (form->always && !fits(name, form->always))
+        return fail(why, ERR_BAD_REQUEST, "no %s package has a name like '%.80s'; write it as in %s", format,
+                    name, n->name_example);
+    if (!is_literal && form->seldom && fits(name, form->seldom))
+        return fail(
+            why, ERR_BAD_REQUEST,
+            "'%.60s' looks like more than a name; write it as in %s. If a package has this very name, "
+            "give its package URL (pkg:%s/NAME)",
+            name, n->name_example, format);
+    return OK;
+}
