@@ -29,6 +29,7 @@ FORMATS |= {
     "composer": "php",
     "gradle": "maven",
     "conan": "conan",
+    "micromamba": "conda",
 }
 
 
@@ -268,6 +269,13 @@ def test_a_link_stays_a_link_and_a_read_only_file_is_refused(w):
 def test_a_variable_moves_the_file(w, client, variable, file):
     w.run(f"{variable}=~/moved pantera setup {client} {FORMATS[client]}-all")
     assert w.path(f"~/moved{file}").is_file()
+
+
+def test_micromamba_is_told_to_ask_for_shards_again(w):
+    """Otherwise it installs blocked versions from its cache for a day."""
+    settings = w.write("~/.mambarc", "always_yes: true\n")
+    w.run("pantera setup micromamba conda-all")
+    assert settings.read_text() == "always_yes: true\nrepodata_shards_ttl: 0\n"
 
 
 def test_a_token_of_the_host_covers_the_earlier_repositories(admin, w):
