@@ -356,6 +356,19 @@ def test_an_archive_may_have_names_outside_ascii(scene, kind):
 
 
 @formats()
+def test_a_proxy_does_not_pass_on_the_folders_of_upstream(scene):
+    """Web servers answer the address of a folder with a page."""
+    def change(answer):
+        answer.status = 200
+        answer.become_web_page()
+
+    scene.relay.change = change
+    for repo in scene.proxy_and_group():
+        for folder in ("", "some/", "some/deeper/"):
+            assert scene.admin.repo("GET", f"/{repo}/{folder}").body != WEB_PAGE, (repo, folder)
+
+
+@formats()
 def test_an_empty_repository_has_a_valid_index(place, kind):
     """Clients can use it before the first upload: its catalogs exist, and a package is simply not found."""
     hosted = place.repository(kind)

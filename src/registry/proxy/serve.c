@@ -680,6 +680,11 @@ void registry_file(struct http_request *req, const struct repo *repo, const stru
 
     if (req->reach && !file_admitted(req, want, failed))
         return;
+    if (!*path_file_name(want->path)) { /* upstream would answer with a page that lists the folder */
+        failed(req, fail(&why, ERR_NOT_FOUND, "'/%.200s' is a folder; ask for a file in it", want->path),
+               &why);
+        return;
+    }
     if (req->explanation) {
         req->explanation->path = arena_strdup(&req->arena, want->path);
         req->explanation->package = want->package ? arena_strdup(&req->arena, want->package) : NULL;
