@@ -73,6 +73,8 @@ struct archive_place {
 };
 MUST_USE enum err archive_find_inside(int fd, const struct archive_place *outer,
                                       const struct archive_place *inner, struct buf *ret, struct why *why);
+MUST_USE enum err archive_walk_inside(int fd, const struct archive_place *outer, unsigned inner_kinds,
+                                      const struct archive_visit *visit, struct why *why);
 /* Matches "<any one folder>/<arg>": npm's package.json, an sdist's PKG-INFO, a chart's
  * Chart.yaml. */
 bool archive_is_below(const char *path, void *arg);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The page of a package tells the same things in every format, and its actions work in every format."""
 
+import gzip
 import io
 import json
 import tarfile
@@ -34,8 +35,9 @@ def packed(files, mode="w:gz"):
     with tarfile.open(fileobj=out, mode=mode) as t:
         for path, text in files.items():
             member = tarfile.TarInfo(path)
-            member.size = len(text.encode())
-            t.addfile(member, io.BytesIO(text.encode()))
+            data = text if isinstance(text, bytes) else text.encode()
+            member.size = len(data)
+            t.addfile(member, io.BytesIO(data))
     return out.getvalue()
 
 
@@ -222,6 +224,45 @@ def test_a_pom_is_shown_as_maven_reads_it(site, name):
     version = latest_of(site.admin, repo, MAVEN.package)
     assert version.get("summary") == (dialect.shown or dialect.text)
     assert [one["name"] for one in version["dependencies"]] == ["g:a"]
+
+
+def readme_of(site, name, data):
+    repo = site.repository(KINDS[name])
+    publish(KINDS[name], site.admin, repo, Sample("lib", data, {}))
+    return latest_of(site.admin, repo, "lib").get("readme")
+
+
+READMES = {
+    "markdown": {"README.markdown": "Søren"},
+    "plain": {"docs/README.md": "bundled", "README": "Søren"},
+    "both": {"README": "see the other", "readme.md": "Søren", "README.txt": "see the other"},
+    "UTF-16": {"README.md": "Søren".encode("utf-16")},
+    "UTF-8 with a mark": {"README.md": "Søren".encode("utf-8-sig")},
+    "Latin-1": {"README.md": "Søren".encode("latin-1")},
+}
+
+
+@pytest.mark.parametrize("case", READMES)
+def test_readmes_as_publishers_name_and_save_them(site, case):
+    files = {"package.json": '{"name": "lib", "version": "1.0.0"}', **READMES[case]}
+    assert readme_of(site, "npm", packed({f"package/{path}": text for path, text in files.items()})) == "Søren"
+    gem = {"metadata.gz": gzip.compress(GEM.encode()), "data.tar.gz": packed(READMES[case])}
+    assert readme_of(site, "gem", packed(gem, "w")) == "Søren"
+
+
+@pytest.mark.parametrize(
+    "field, readme",
+    [
+        ("Description: Søren\n        \n            code\n        Name: x\n", "Søren\n\n    code\nName: x"),
+        ("Description: a\n       |\n       |  b\n", "a\n\n  b"),
+        ("Description: UNKNOWN\n", "the file"),
+    ],
+    ids=["blanks", "bars", "unknown"],
+)
+def test_an_old_sdist_has_its_description_in_a_field(site, field, readme):
+    info = f"Metadata-Version: 1.1\nName: lib\nVersion: 1.0.0\n{field}Platform: UNKNOWN\n"
+    files = {"lib-1.0.0/PKG-INFO": info.encode("latin-1"), "lib-1.0.0/README.md": "the file"}
+    assert readme_of(site, "pypi", packed(files)) == readme
 
 
 def nupkg_of(nuspec):

@@ -114,9 +114,9 @@ void coordinates_of_vendor(struct arena *a, const char *path, struct coordinates
 #define CONTENTS_TEXT_MOST KIB(512)
 /* Of all members that match, the one with the shortest path: the others belong to bundled packages. */
 struct contents_member {
-    const char *pattern;
-    size_t path_length; /* 0: none was found */
-    bool joined;        /* as in contents_source */
+    const char *pattern; /* of a manifest */
+    size_t rank;         /* grows with the path; 0: none was found */
+    bool joined;         /* as in contents_source */
     struct buf text;
 };
 

@@ -4,11 +4,13 @@
  * what can be read. */
 #include <fnmatch.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "pantera/archive.h"
 #include "pantera/base/budget.h"
+#include "pantera/base/charset.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -118,21 +120,36 @@ static bool is_named(const char *path, void *arg)
     return *basename(path) && fnmatch(((const struct contents_member *)arg)->pattern, basename(path), 0) == 0;
 }
 
+/* The readme in the uppermost folder counts, and there the first of these names. 0: `path` is no readme. */
+static size_t readme_rank(const char *path)
+{
+    static const char *const names[] = { "README.md", "README.markdown", "README.mdown", "README.mkd",
+                                         "README",    "README.txt",      "README.rst",   "README.rdoc" };
+    const size_t count = sizeof names / sizeof *names;
+
+    for (size_t i = 0; i < count; i++)
+        if (strcasecmp(basename(path), names[i]) == 0)
+            return slashes(path) * count + i + 1;
+    return 0;
+}
+
 static enum archive_step on_member(const struct archive_member *m, void *arg)
 {
     struct package_contents *c = arg;
-    struct contents_member *wanted = is_named(m->path, &c->manifest) ? &c->manifest : &c->readme;
-    size_t length = strlen(m->path) + 1 - (wanted->joined ? strlen(basename(m->path)) : 0);
+    bool is_manifest = is_named(m->path, &c->manifest);
+    struct contents_member *wanted = is_manifest ? &c->manifest : &c->readme;
+    size_t rank = is_manifest ? strlen(m->path) + 1 - (wanted->joined ? strlen(basename(m->path)) : 0)
+                              : readme_rank(m->path);
 
-    if (!m->file || !is_named(m->path, wanted))
+    if (!m->file || !rank)
         return ARCHIVE_SKIP;
-    if (wanted->joined && wanted->path_length == length)
+    if (wanted->joined && wanted->rank == rank)
         (void)buf_puts(&wanted->text, "\n");
-    else if (wanted->path_length && wanted->path_length <= length)
+    else if (wanted->rank && wanted->rank <= rank)
         return ARCHIVE_SKIP;
     else
         buf_clear(&wanted->text);
-    wanted->path_length = length;
+    wanted->rank = rank;
     c->reading = wanted;
     return ARCHIVE_READ;
 }
@@ -156,11 +173,14 @@ static enum err members_read(struct package_contents *c, const struct contents_s
         ssize_t size = pread(fd, text, CONTENTS_TEXT_MOST - 1, 0);
         return size > 0 ? buf_add(&c->manifest.text, text, (size_t)size) : ERR_IO;
     }
+    const struct archive_visit visit = { on_member, on_data, c };
     if (!s->inner)
-        return archive_walk(fd, ANY, NULL, &(struct archive_visit){ on_member, on_data, c }, &why);
-    struct contents_member inner = { .pattern = s->inner }, *wanted = s->read ? &c->manifest : &c->readme;
-    return archive_find_inside(fd, &(struct archive_place){ ANY, is_named, &inner },
-                               &(struct archive_place){ ARCHIVE_TAR, is_named, wanted }, &wanted->text, &why);
+        return archive_walk(fd, ANY, NULL, &visit, &why);
+    const struct archive_place outer = { ANY, is_named, &(struct contents_member){ .pattern = s->inner } };
+    if (!s->read)
+        return archive_walk_inside(fd, &outer, ARCHIVE_TAR, &visit, &why);
+    return archive_find_inside(fd, &outer, &(struct archive_place){ ARCHIVE_TAR, is_named, &c->manifest },
+                               &c->manifest.text, &why);
 }
 
 /* A name as its repository spells it. Only a colon is kept, because people write GROUP:ARTIFACT. */
@@ -190,7 +210,7 @@ static void facts_move(struct package_contents *c, json_t *result)
 
 static json_t *contents_read(const char *format, const char *path, int fd)
 {
-    struct package_contents c = { .readme.pattern = "[Rr][Ee][Aa][Dd][Mm][Ee].md" };
+    struct package_contents c = { 0 };
     json_t *result = json_object();
     bool has_manifest = false;
 
@@ -210,8 +230,9 @@ static json_t *contents_read(const char *format, const char *path, int fd)
     if (has_manifest)
         json_object_set_new(result, "dependencies", dependencies_list(&c, format));
     facts_move(&c, result);
-    if (c.readme.text.length)
-        json_object_set_new(result, "readme", json_text_foreign(c.readme.text.data, c.readme.text.length));
+    struct strbuf readme = charset_decode_any(&c.arena, c.readme.text.data, c.readme.text.length);
+    if (readme.length)
+        json_object_set_new(result, "readme", json_text_foreign(readme.text, readme.length));
     buf_free(&c.manifest.text);
     buf_free(&c.readme.text);
     arena_release(&c.arena);

@@ -2,6 +2,7 @@
 /* How people, clients and security tools name the packages of pypi, and what their files tell. */
 #include <string.h>
 
+#include "pantera/base/charset.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/pypi/names.h"
 
@@ -25,11 +26,33 @@ static const char *behind(const char *line, const char *start)
     return strncasecmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
 }
 
-/* Python's core metadata: a field for each dependency, and the description after the first empty line. */
+/* The field goes on in lines that begin with eight blanks, or with seven and a bar. */
+static const char *description_unfold(struct arena *a, const char *first, char **text)
+{
+    enum { INDENT = 8 };
+    struct strbuf all = strbuf_in(a);
+
+    strbuf_puts(&all, first + strspn(first, " \t"));
+    while (*text && (**text == ' ' || **text == '\t')) {
+        const char *line = contents_line(text);
+        size_t blanks = strspn(line, " \t");
+        bool is_full = blanks >= INDENT || (blanks == INDENT - 1 && line[blanks] == '|');
+        strbuf_printf(&all, "\n%s", line + (is_full ? INDENT : blanks));
+    }
+    return all.text;
+}
+
+/* Python's core metadata: a field for each dependency, and the description after the first empty line. Before
+ * version 2.1 the description is a field. */
 static void from_metadata(struct package_contents *c, char *text, const char *key)
 {
+    const char *description = "";
+
+    text = charset_decode_any(&c->arena, text, strlen(text)).text;
     for (const char *line, *value; (line = contents_line(&text)) && *line;)
-        if ((value = behind(line, key)))
+        if ((value = behind(line, "Description:")))
+            description = description_unfold(&c->arena, value, &text);
+        else if ((value = behind(line, key)))
             contents_depend_line(c, value);
         else if ((value = behind(line, "Project-URL:")) && strchr(value, ','))
             contents_fact(c, arena_strndup(&c->arena, value, strcspn(value, ",")), strchr(value, ',') + 1);
@@ -37,9 +60,12 @@ static void from_metadata(struct package_contents *c, char *text, const char *ke
             contents_fact(c, "license", strrchr(line, ':') + 1);
         else
             contents_fact_line(c, line);
-    if (text && *text) {
+    contents_fact(c, "description", description);
+    if (text && text[strspn(text, " \t\r\n")])
+        description = text;
+    if (*description && strcmp(description, "UNKNOWN") != 0) {
         buf_clear(&c->readme.text);
-        (void)buf_puts(&c->readme.text, text);
+        (void)buf_puts(&c->readme.text, description);
     }
 }
 
