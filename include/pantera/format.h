@@ -204,8 +204,9 @@ enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, st
  * `versions`. The result is the arena's. BAD_REQUEST. */
 enum err format_written_subject(struct arena *a, const char *format, const char *package, json_t **ret,
                                 struct why *why);
-/* name_form.c: BAD_REQUEST, with an example, if this name from package_split is that of a file, or has a form
- * that the format's names never have. Unless `is_literal`, also if it seems to contain a version or a host. */
+/* name_form.c: BAD_REQUEST, with an example, if this name from package_split is that of a file, or has a
+ * form that the format's names never have. Unless `is_literal`, also if it seems to contain a version or a
+ * host. */
 enum err format_name_check(const char *format, const char *name, bool is_literal, struct why *why);
 /* The subjects that an OSV record lists as affected: a new array. An entry that gives no subject, as for an
  * unknown ecosystem, is an empty object, which block.feed counts as invalid. */

@@ -43,7 +43,7 @@ static void on_start(void *arg, const char *name, const char **attributes)
         return;
     }
     if (x->skipped || x->depth == XML_DEPTH || at + n + 2 > sizeof x->path) {
-        if (x->reader->dialect != XML_MAVEN || ++x->skipped > XML_SKIPPED_MOST)
+        if (x->reader->dialect != XML_LENIENT || ++x->skipped > XML_SKIPPED_MOST)
             stop(x, "its elements are nested too deep");
         return;
     }
@@ -111,7 +111,7 @@ static unsigned long line_of(XML_Parser parser)
 static bool parse(struct xml *x, const char *data, size_t size)
 {
     return XML_Parse(x->parser, data, (int)size, XML_TRUE) == XML_STATUS_OK ||
-           (x->has_ended && x->reader->dialect == XML_MAVEN);
+           (x->has_ended && x->reader->dialect == XML_LENIENT);
 }
 
 enum err xml_read(const char *data, size_t size, const struct xml_reader *r, struct why *why)

@@ -11,7 +11,7 @@
 
 #define BLANKS " \t\r\n"
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-enum { DECLARATION_MOST = 1024, ENTITY_MOST = 40 };
+enum { DECLARATION_MOST = 1024, ENTITY_MOST = 40, ENTITY_TEXT_MOST = 128 };
 
 static bool begins(const char *text, const char *start)
 {
@@ -81,8 +81,8 @@ static const char *entity_translate(const char *at, struct strbuf *out)
         strbuf_add(out, at, length);
         return at + length;
     }
-    buf_init(&plain, 2 * ENTITY_MOST);
-    buf_init(&escaped, 8 * ENTITY_MOST);
+    buf_init(&plain, ENTITY_TEXT_MOST);
+    buf_init(&escaped, ENTITY_TEXT_MOST);
     entity_add(&plain, at, ++length);
     if (plain.length && strncmp(plain.data, at, length) != 0)
         xml_puts(&escaped, plain.data);
@@ -118,7 +118,7 @@ static const char *markup_translate(const char *at, struct strbuf *out)
     return end;
 }
 
-static struct strbuf maven_translate(struct arena *a, struct strbuf text)
+static struct strbuf lenient_translate(struct arena *a, struct strbuf text)
 {
     struct strbuf out = strbuf_in(a);
 
@@ -150,8 +150,8 @@ bool xml_dialect_translate(struct arena *a, enum xml_dialect dialect, const char
         return false;
     /* Java knows more encodings than charset_named, and nearly all of them contain ASCII. */
     struct strbuf text = charset_decode(a, charset, *data, *size);
-    if (dialect == XML_MAVEN)
-        text = maven_translate(a, text);
+    if (dialect == XML_LENIENT)
+        text = lenient_translate(a, text);
     *data = text.text;
     *size = text.length;
     return true;

@@ -245,7 +245,8 @@ READMES = {
 @pytest.mark.parametrize("case", READMES)
 def test_readmes_as_publishers_name_and_save_them(site, case):
     files = {"package.json": '{"name": "lib", "version": "1.0.0"}', **READMES[case]}
-    assert readme_of(site, "npm", packed({f"package/{path}": text for path, text in files.items()})) == "Søren"
+    tarball = packed({f"package/{path}": text for path, text in files.items()})
+    assert readme_of(site, "npm", tarball) == "Søren"
     gem = {"metadata.gz": gzip.compress(GEM.encode()), "data.tar.gz": packed(READMES[case])}
     assert readme_of(site, "gem", packed(gem, "w")) == "Søren"
 

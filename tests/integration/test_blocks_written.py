@@ -114,8 +114,8 @@ def test_odd_names_can_be_blocked(client):
     body = json.dumps(document("odd-1.2.3", "1.0.0", tgz("odd-1.2.3", "1.0.0"))).encode()
     client.must("PUT", "/repositories/odd", {"repo": {"type": "npm", "storage": "default"}})
     assert client.repo("PUT", "/odd/odd-1.2.3", body, {"Content-Type": "application/json"}).status < 300
-    names = "npm:odd-1.2.3 pkg:npm/unknown-1.2.3 npm:tar.gz deb:linux-image-6.1.0-13-amd64 go:example.com/y.v3"
-    for text in names.split() + ["rpm:java-1.8.0-openjdk", "maven:org.example:lib_2.13", "file:a-1.0.zip"]:
+    names = "npm:odd-1.2.3 pkg:npm/unknown-1.2.3 npm:tar.gz deb:linux-image-6.1.0-13 file:a-1.0.zip"
+    for text in names.split() + ["rpm:java-1.8.0-openjdk", "maven:org.example:lib_2.13", "go:x.example/y.v3"]:
         assert "problem" not in client.must("POST", "/blocks", {"reason": "bad", "package": text})
 
 

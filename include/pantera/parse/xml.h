@@ -17,7 +17,7 @@ enum xml_dialect {
     /* In any encoding, and with what Maven allows: HTML's entities, control characters, bytes that are not
      * UTF-8, and blanks before the declaration. A document type, elements that are nested too deep and text
      * behind the root are skipped. */
-    XML_MAVEN,
+    XML_LENIENT,
 };
 
 /* All strings are borrowed until the call returns. `path` is like "metadata/versioning/latest". */

@@ -405,7 +405,7 @@ const struct notation cargo_notation = {
 };
 
 const struct format_clients cargo_clients = {
-    .names = { "^[^/.]+$", NULL },
+    .names = { .always = "^[^/.]+$", .suffixes = { ".crate" } },
     .index_path = "index/{name}",
     .index_name = crate_index_path,
     .coordinates = coordinates_of_release,

@@ -36,8 +36,9 @@ struct ecosystem {
 
 /* POSIX extended regular expressions for a name as package_split gives it. NULL: there is no such rule. */
 struct name_form {
-    const char *always; /* every name of the format fits it */
-    const char *seldom; /* a name that fits it most likely has a version, a host or the like in it */
+    const char *always;      /* every name of the format fits it */
+    const char *seldom;      /* a name that fits it most likely has a version, a host or the like in it */
+    const char *suffixes[4]; /* of the format's files, besides those of tar and zip */
 };
 #define NAME_ONE_SEGMENT "^[^/]+$"
 #define NAME_TWO_SEGMENTS "^[^/]+/[^/]+$"

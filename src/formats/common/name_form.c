@@ -7,17 +7,16 @@
 #include "src/formats/common/clients.h"
 
 /* A file's name has a version in it. There are packages with names such as "tar.gz". */
-static bool is_file_name(const char *name)
+static bool is_file_name(const struct name_form *form, const char *name)
 {
-    static const char *const suffixes[] = { ".tgz",   ".tar", ".tar.gz", ".tar.bz2", ".tar.xz",
-                                            ".zip",   ".whl", ".egg",    ".gem",     ".crate",
-                                            ".nupkg", ".deb", ".udeb",   ".dsc",     ".rpm",
-                                            ".conda", ".jar", ".war",    ".aar",     ".pom" };
+    static const char *const archives[] = { ".tgz", ".tar", ".tar.gz", ".tar.bz2", ".tar.xz", ".zip" };
+    bool has_suffix = false;
 
-    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++)
-        if (text_has_suffix(name, suffixes[i]))
-            return fnmatch("*[-_./][0-9]*", name, 0) == 0 || fnmatch("*[-_./]v[0-9]*", name, 0) == 0;
-    return false;
+    for (size_t i = 0; i < sizeof archives / sizeof *archives; i++)
+        has_suffix = has_suffix || text_has_suffix(name, archives[i]);
+    for (size_t i = 0; i < sizeof form->suffixes / sizeof *form->suffixes && form->suffixes[i]; i++)
+        has_suffix = has_suffix || text_has_suffix(name, form->suffixes[i]);
+    return has_suffix && (fnmatch("*[-_./][0-9]*", name, 0) == 0 || fnmatch("*[-_./]v[0-9]*", name, 0) == 0);
 }
 
 static bool fits(const char *name, const char *expression)
@@ -38,7 +37,7 @@ enum err format_name_check(const char *format, const char *name, bool is_literal
 
     if (!n) /* the name is a path */
         return OK;
-    if (is_file_name(name))
+    if (is_file_name(form, name))
         return fail(why, ERR_BAD_REQUEST,
                     "'%.80s' is the name of a file, not of a package; write it as in %s", name,
                     n->name_example);

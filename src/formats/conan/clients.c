@@ -137,7 +137,7 @@ static void from_recipe(struct package_contents *c, char *text, const char *key)
 }
 
 const struct format_clients conan_clients = {
-    .names = { "^[^/]+((/[^/]+){3}){0,2}$", NAME_WITH_VERSION },
+    .names = { .always = "^[^/]+((/[^/]+){3}){0,2}$", .seldom = NAME_WITH_VERSION },
     .index_path = "v2/conans/{name}/revisions",
     .coordinates = coordinates_of_folders,
     .contents = { { "*/conanfile.py", NULL, NULL, from_recipe, .key = "requires" } },

@@ -19,7 +19,7 @@ static void read_conda(struct arena *a, const char *path, struct coordinates *re
 }
 
 const struct format_clients conda_clients = {
-    .names = { NAME_ONE_SEGMENT, NAME_WITH_VERSION },
+    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION, .suffixes = { ".conda" } },
     .index_path = "noarch/repodata.json",
     .coordinates = read_conda,
     .contents = { { "*.conda", "info-*", "index.json", contents_from_json, .key = "depends" },

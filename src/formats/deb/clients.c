@@ -41,7 +41,7 @@ static void from_control(struct package_contents *c, char *text, const char *key
 }
 
 const struct format_clients deb_clients = {
-    .names = { NAME_ONE_SEGMENT, "_[0-9]" },
+    .names = { .always = NAME_ONE_SEGMENT, .seldom = "_[0-9]", .suffixes = { ".deb", ".udeb", ".dsc" } },
     .index_path = "dists/{suite}/InRelease",
     .coordinates = read_deb,
     .contents = { { "*.deb", "control.tar*", "control", from_control, .key = "Depends:" } },

@@ -59,7 +59,7 @@ static bool is_part(struct registry *r, struct arena *a, const struct repo *repo
 }
 
 const struct format_clients docker_clients = {
-    .names = { NULL, "^[^/]+\\.[a-z]+/" },
+    .names = { .seldom = "^[^/]+\\.[a-z]+/" },
     .images = oci_images,
     .is_part = is_part,
     .whole_of = oci_index_of,

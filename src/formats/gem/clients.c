@@ -60,7 +60,7 @@ static void from_specification(struct package_contents *c, char *text, const cha
 }
 
 const struct format_clients gem_clients = {
-    .names = { NAME_ONE_SEGMENT, NAME_WITH_VERSION },
+    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION, .suffixes = { ".gem" } },
     .index_path = "info/{name}",
     .coordinates = read_gem,
     .contents = { { "*.gem", NULL, "metadata.gz", from_specification, .key = "dependencies" },

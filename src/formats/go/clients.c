@@ -57,7 +57,7 @@ static void from_directives(struct package_contents *c, char *text, const char *
 }
 
 const struct format_clients go_clients = {
-    .names = { "^[^:]+$", "[-/]v[0-9]+\\.[0-9]+\\.[0-9]+[^/]*$" },
+    .names = { .always = "^[^:]+$", .seldom = "[-/]v[0-9]+\\.[0-9]+\\.[0-9]+[^/]*$" },
     .index_path = "{name}/@v/list",
     .index_name = go_escape,
     .coordinates = read_go,

@@ -17,7 +17,7 @@ static struct written helm_split(struct arena *a, const char *text)
 const struct notation helm_notation = { NODE_SEMVER, .name_example = "nginx@1.3.0", .split = helm_split };
 
 const struct format_clients helm_clients = {
-    .names = { NAME_ONE_SEGMENT, NAME_WITH_VERSION },
+    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION },
     .index_path = "index.yaml",
     .coordinates = coordinates_of_archive,
     .contents = { { "*.tgz", NULL, "Chart.yaml", contents_from_yaml, .key = "dependencies" } },

@@ -465,7 +465,7 @@ static void from_terms(struct package_contents *c, char *text, const char *key)
 }
 
 const struct format_clients hexpm_clients = {
-    .names = { "^[^/.]+$", NULL },
+    .names = { .always = "^[^/.]+$" },
     .index_path = "packages/{name}",
     .coordinates = coordinates_of_archive,
     .contents = { { "*.tar", NULL, "metadata.config", from_terms, .key = "requirements" },

@@ -102,7 +102,7 @@ static void pom_close(void *arg, const char *path, const char *text)
 
 static void from_xml(struct package_contents *c, char *text, const char *key)
 {
-    const struct xml_reader reader = { NULL, pom_close, c, CONTENTS_TEXT_MOST, XML_MAVEN };
+    const struct xml_reader reader = { NULL, pom_close, c, CONTENTS_TEXT_MOST, XML_LENIENT };
 
     c->element = json_in(&c->arena, json_object());
     (void)xml_read(text, c->manifest.text.length, &reader, NULL);
@@ -120,7 +120,9 @@ static const char *folders(struct arena *a, const char *name)
 }
 
 const struct format_clients maven_clients = {
-    .names = { "^[^/]+[.:][^/]+$", ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION },
+    .names = { .always = "^[^/]+[.:][^/]+$",
+               .seldom = ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION,
+               .suffixes = { ".jar", ".war", ".aar", ".pom" } },
     .index_path = "{name}/maven-metadata.xml",
     .index_name = folders,
     .coordinates = read_maven,

@@ -51,7 +51,7 @@ static void on_element(void *fields, const char *path, const char *text)
 
 static enum err pom_read(const char *data, size_t size, json_t *ret_fields, struct why *why)
 {
-    const struct xml_reader reader = { NULL, on_element, ret_fields, 3 * size, XML_MAVEN };
+    const struct xml_reader reader = { NULL, on_element, ret_fields, 3 * size, XML_LENIENT };
 
     return xml_read(data, size, &reader, why);
 }

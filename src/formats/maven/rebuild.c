@@ -47,7 +47,7 @@ static void on_element(void *arg, const char *path, const char *text)
 static enum err jar_inspect(struct upload *u, int fd, struct why *why)
 {
     struct descriptor *d = arena_alloc(&u->arena, sizeof *d);
-    const struct xml_reader reader = { NULL, on_element, d, MIB(1), XML_MAVEN };
+    const struct xml_reader reader = { NULL, on_element, d, MIB(1), XML_LENIENT };
     struct buf text;
 
     d->arena = &u->arena;

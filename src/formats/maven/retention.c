@@ -142,7 +142,7 @@ static enum err links_read(struct arena *a, const char *path, const char *data, 
                            json_t *offers, struct why *why)
 {
     struct pom pom = { json_in(a, json_object()), json_in(a, json_array()), json_object(), false };
-    const struct xml_reader reader = { NULL, on_close, &pom, 3 * size, XML_MAVEN };
+    const struct xml_reader reader = { NULL, on_close, &pom, 3 * size, XML_LENIENT };
     struct maven_path p;
     json_t *element;
     size_t i;

@@ -35,7 +35,7 @@ static void read_npm(struct arena *a, const char *path, struct coordinates *ret)
 }
 
 const struct format_clients npm_clients = {
-    .names = { "^(@[^/]+/)?[^/]+$", NAME_WITH_VERSION },
+    .names = { .always = "^(@[^/]+/)?[^/]+$", .seldom = NAME_WITH_VERSION },
     .coordinates = read_npm,
     .contents = { { "*.tgz", NULL, "package.json", contents_from_json, .key = "dependencies" } },
     .ecosystem = { "npm", "npm", "/", "" },

@@ -38,7 +38,9 @@ static void from_xml(struct package_contents *c, char *text, const char *key)
 }
 
 const struct format_clients nuget_clients = {
-    .names = { NAME_ONE_SEGMENT, "[-.][0-9]+\\.[0-9]+\\.[0-9]+" },
+    .names = { .always = NAME_ONE_SEGMENT,
+               .seldom = "[-.][0-9]+\\.[0-9]+\\.[0-9]+",
+               .suffixes = { ".nupkg" } },
     .index_path = "registrations/{name}/index.json",
     .index_name = lower_case_key,
     .coordinates = coordinates_of_folders,

@@ -643,7 +643,7 @@ static void from_front_matter(struct package_contents *c, char *text, const char
 }
 
 const struct format_clients pakx_clients = {
-    .names = { NAME_TWO_SEGMENTS, NAME_WITH_VERSION },
+    .names = { .always = NAME_TWO_SEGMENTS, .seldom = NAME_WITH_VERSION },
     .index_path = "api/v1/packages/{name}",
     .coordinates = coordinates_of_vendor,
     .contents = { { "*gz", NULL, "SKILL.md", from_front_matter, .key = "dependencies" } },

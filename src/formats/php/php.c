@@ -245,7 +245,7 @@ const struct notation php_notation = {
 };
 
 const struct format_clients php_clients = {
-    .names = { NAME_TWO_SEGMENTS, NAME_WITH_VERSION },
+    .names = { .always = NAME_TWO_SEGMENTS, .seldom = NAME_WITH_VERSION },
     .index_path = "p2/{name}.json",
     .coordinates = coordinates_of_vendor,
     .contents = { { "*.zip", NULL, "composer.json", contents_from_json, .key = "require" } },

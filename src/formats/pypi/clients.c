@@ -75,7 +75,7 @@ static const char *normal_name(struct arena *a, const char *name)
 }
 
 const struct format_clients pypi_clients = {
-    .names = { NAME_ONE_SEGMENT, NAME_WITH_VERSION },
+    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION, .suffixes = { ".whl", ".egg" } },
     .index_path = "simple/{name}/",
     .index_name = normal_name,
     .coordinates = coordinates_of_folders,

@@ -62,8 +62,10 @@ static void from_header(struct package_contents *c, char *text, const char *key)
 }
 
 const struct format_clients rpm_clients = {
-    .names = { NULL, "/[0-9][^/]*\\.[^/"
-                     "]*$|-[0-9][^-]*-[0-9][^-]*$|\\.(noarch|src|x86_64|i686|aarch64|ppc64le|s390x)$" },
+    .names = { .seldom = "/[0-9][^/]*\\.[^/]*$|"    /* NAME/VERSION */
+                         "-[0-9][^-]*-[0-9][^-]*$|" /* NAME-VERSION-RELEASE */
+                         "\\.(noarch|src|x86_64|i686|aarch64|ppc64le|s390x)$",
+               .suffixes = { ".rpm" } },
     .index_path = "repodata/repomd.xml",
     .coordinates = read_rpm,
     .contents = { { "*.rpm", NULL, NULL, from_header, .key = NULL } },

@@ -69,7 +69,7 @@ static void from_configuration(struct package_contents *c, char *text, const cha
 }
 
 const struct format_clients terraform_clients = {
-    .names = { "^(providers|modules/[^/]+)/[^/.]+/[^/.]+$", NULL },
+    .names = { .always = "^(providers|modules/[^/]+)/[^/.]+/[^/.]+$" },
     .index_path = "v1/{name}/versions",
     .contents = { { "modules/*", NULL, "*.tf", from_configuration, NULL, .joined = true } },
 };

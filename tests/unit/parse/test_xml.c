@@ -12,7 +12,7 @@
 static enum err read_exactly(const char *text, size_t size, struct why *why)
 {
     char *copy = memcpy(malloc(size), text, size);
-    enum err e = xml_read(copy, size, &(struct xml_reader){ .dialect = XML_MAVEN }, why);
+    enum err e = xml_read(copy, size, &(struct xml_reader){ .dialect = XML_LENIENT }, why);
 
     free(copy);
     return e;
