@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/buf.h"
-#include "pantera/base/charset.h"
+#include "pantera/parse/charset.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/typed.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/budget.h"
-#include "pantera/base/charset.h"
+#include "pantera/parse/charset.h"
 #include "pantera/base/typed.h"
 #include "src/parse/entity.h"
 

@@ -10,7 +10,7 @@
 
 #include "pantera/archive.h"
 #include "pantera/base/budget.h"
-#include "pantera/base/charset.h"
+#include "pantera/parse/charset.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"

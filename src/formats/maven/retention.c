@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/budget.h"
-#include "pantera/base/charset.h"
+#include "pantera/parse/charset.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/parse/xml.h"

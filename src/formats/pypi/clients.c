@@ -2,7 +2,7 @@
 /* How people, clients and security tools name the packages of pypi, and what their files tell. */
 #include <string.h>
 
-#include "pantera/base/charset.h"
+#include "pantera/parse/charset.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/pypi/names.h"
 

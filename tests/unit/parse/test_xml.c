@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/charset.h"
+#include "pantera/parse/charset.h"
 #include "pantera/parse/xml.h"
 
 #include "tests/support/fx_arena.h"

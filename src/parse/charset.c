@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns texts of other programs into UTF-8 (pantera/base/charset.h). */
-#include "pantera/base/charset.h"
+/* Turns texts of other programs into UTF-8 (pantera/parse/charset.h). */
+#include "pantera/parse/charset.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
