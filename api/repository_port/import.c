@@ -381,7 +381,7 @@ static enum err known_check(const struct import *i, struct why *why)
     const struct import_session *k = &i->known;
     const struct digest_values *a = &i->given, *b = &k->digests;
     unsigned both = i->mode == NONE ? 0 : a->kinds & b->kinds;
-    if (k->repo_id != i->repo_id || strcmp(k->path, i->path) != 0 || k->metadata_only != i->metadata_only)
+    if (strcmp(k->path, i->path) != 0 || k->metadata_only != i->metadata_only)
         return fail(why, ERR_CONFLICT, "the idempotency key was used for another import");
     if (k->replaced)
         return fail(why, ERR_CONFLICT,
@@ -465,13 +465,15 @@ static enum err target_find(struct http_request *req, const char *name, const st
     return refusal_repo(req->principal, name, *ret != NULL, REPO_WRITE, why);
 }
 
-/* There is no artifact at the requested path, but the format may have stored the file at another one. */
+/* There is no artifact at the requested path, but the format may have stored the file at another one. In
+ * formats with suites the path also chooses the index, so equal bytes elsewhere prove nothing. */
 static bool elsewhere(struct http_request *req, const struct repo *repo, const struct import *i)
 {
+    const struct format *format = format_find(repo->format);
     struct registry_place places[32];
     unsigned count = 0;
 
-    if (format_find(repo->format)->import_places && !i->known.metadata_only && !i->known.replaced)
+    if (format->import_places && !format->suite && !i->known.metadata_only && !i->known.replaced)
         count = registry_places(worker_of(req)->registry, &req->arena, repo, &i->known.digests, 32, places);
     for (unsigned n = 0; n < count; n++)
         if (strcmp(places[n].repo, repo->name) == 0)
@@ -481,13 +483,16 @@ static bool elsewhere(struct http_request *req, const struct repo *repo, const s
 
 static void import_begin(struct http_request *req, const struct repo *repo, struct import *i)
 {
-    enum err e = import_get(worker_of(req)->reader, &req->arena, i->key, &i->known);
+    /* A replay would tell about a path that is not the caller's. The upload checks the permission. */
+    enum err e = reach_has(req->reach, i->path, NULL)
+                     ? import_get(worker_of(req)->reader, &req->arena, repo->id, i->key, &i->known)
+                     : ERR_NOT_FOUND;
     if (!e && !i->known.present)
         i->known.present = elsewhere(req, repo, i);
     if (!current(req))
         return;
     if (!e && (i->metadata_only || i->known.metadata_only || i->known.present || i->known.replaced ||
-               i->known.repo_id != i->repo_id || strcmp(i->known.path, i->path) != 0))
+               strcmp(i->known.path, i->path) != 0))
         replay(req, i);
     else if (i->metadata_only)
         record(req, i);

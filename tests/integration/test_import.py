@@ -80,7 +80,7 @@ def test_the_answers_of_the_seed(node):
         assert db.execute("SELECT created_ms, owner FROM artifact WHERE path = 'old'").fetchone() == \
             (created, "builder")
         assert db.execute("SELECT name, version, artifact_release_ms, imported_by FROM import_session"
-                          " WHERE key = 'old'").fetchone() == ("lib", "1.0", created, "admin")
+                          " WHERE path = 'old'").fetchone() == ("lib", "1.0", created, "admin")
     db.close()
 
 
@@ -299,7 +299,7 @@ def test_what_has_had_its_time_is_swept(node):
         check(send(admin, f"files/{n}", DATA, f"old-{n}"), 201, "CREATED")
     assert node.stop() == 0
     with sqlite3.connect(os.path.join(node.data, "replica.db")) as db:
-        assert db.execute("UPDATE import_session SET done_ms = 1 WHERE key != 'old-2'").rowcount == 2
+        assert db.execute("UPDATE import_session SET done_ms = 1 WHERE path != '2'").rowcount == 2
         assert db.execute("UPDATE audit SET time_ms = 1 WHERE seq <= 2").rowcount == 2
     db.close()
     node.start()

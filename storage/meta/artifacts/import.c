@@ -10,41 +10,49 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
+/* A key belongs to one repository: clients make keys from names, and a name can pass to a new repository. */
+static const char *stored_key(struct arena *a, int64_t repo_id, const char *key)
+{
+    return arena_printf(a, "%lld\n%s", (long long)repo_id, key); /* a header has no line end */
+}
+
 /* --- reading --- */
 
+/* Releases up to 0.2.0 store the bare key. The + keeps SQLite from reading all rows of the repository. */
 #define SESSION                                                                                              \
-    "SELECT s.repo_id, s.path, s.size, s.sha256, s.sha1, s.md5, s.told, s.metadata_only, b.sha256"           \
+    "SELECT s.path, s.size, s.sha256, s.sha1, s.md5, s.told, s.metadata_only, b.sha256"                      \
     " FROM import_session s LEFT JOIN artifact a ON a.repo_id = s.repo_id AND a.path = s.path"               \
-    " LEFT JOIN blob b ON b.id = a.blob_id WHERE s.key = ?"
+    " LEFT JOIN blob b ON b.id = a.blob_id WHERE s.key IN (?, ?) AND +s.repo_id = ?"
 
-static enum err session_read(struct sql *q, struct arena *a, const char *key, struct import_session *ret)
+static enum err session_read(struct sql *q, struct arena *a, int64_t repo_id, const char *key,
+                             struct import_session *ret)
 {
     struct digest_values *d = &ret->digests;
     unsigned char now[32];
     *ret = (struct import_session){ 0 };
-    sql_bind(q, "s", key);
+    sql_bind(q, "ssi", stored_key(a, repo_id, key), key, repo_id);
     if (!sql_row(q)) {
         sql_end(q);
         return ERR_NOT_FOUND;
     }
-    ret->repo_id = sql_int(q, 0);
-    ret->path = sql_str(q, 1, a);
-    ret->size = sql_int(q, 2);
-    d->kinds = (sql_digest(q, 3, d->sha256, 32) ? DIGEST_SHA256 : 0u) |
-               (sql_digest(q, 4, d->sha1, 20) ? DIGEST_SHA1 : 0u) |
-               (sql_digest(q, 5, d->md5, 16) ? DIGEST_MD5 : 0u);
-    ret->told = sql_int(q, 6) != 0;
-    ret->metadata_only = sql_int(q, 7) != 0;
-    bool there = sql_digest(q, 8, now, 32);
+    ret->path = sql_str(q, 0, a);
+    ret->size = sql_int(q, 1);
+    d->kinds = (sql_digest(q, 2, d->sha256, 32) ? DIGEST_SHA256 : 0u) |
+               (sql_digest(q, 3, d->sha1, 20) ? DIGEST_SHA1 : 0u) |
+               (sql_digest(q, 4, d->md5, 16) ? DIGEST_MD5 : 0u);
+    ret->told = sql_int(q, 5) != 0;
+    ret->metadata_only = sql_int(q, 6) != 0;
+    bool there = sql_digest(q, 7, now, 32);
     ret->present = there && d->kinds & DIGEST_SHA256 && memcmp(now, d->sha256, 32) == 0;
     ret->replaced = there && !ret->present;
     sql_end(q);
     return OK;
 }
 
-enum err import_get(struct meta_reader *r, struct arena *a, const char *key, struct import_session *ret)
+enum err import_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *key,
+                    struct import_session *ret)
 {
-    return session_read(sql_read(r, SESSION), a, key, ret);
+    return session_read(sql_read(r, SESSION), a, repo_id, key, ret);
 }
 
 bool import_sweep_due(struct meta_reader *r, int64_t before_ms)
@@ -83,8 +91,8 @@ static void time_set(struct txn *t, const char *text, const json_t *args, const 
 
 static enum err session_write(struct txn *t, const json_t *args, const json_t *session, struct why *why)
 {
-    const char *key = arg_text(session, "key"), *path = arg_text(args, "path");
-    const char *type = arg_text(session, "repo_type");
+    const char *key = stored_key(txn_arena(t), arg_int(args, "repo_id", 0), arg_text(session, "key"));
+    const char *path = arg_text(args, "path"), *type = arg_text(session, "repo_type");
     bool told = json_is_true(json_object_get(session, "told"));
     struct digest_column sha256, sha1, md5;
     /* SHA-1 and MD5 are the client's if it sent any (`told`), otherwise ours. SHA-256 is always
@@ -151,8 +159,7 @@ static enum err known(const struct import_session *s, const json_t *args, bool m
 {
     const char *path = arg_text(args, "path");
     struct digest_column sha256;
-    if (s->repo_id != arg_int(args, "repo_id", 0) || !path || strcmp(s->path, path) != 0 ||
-        s->metadata_only != metadata_only)
+    if (!path || strcmp(s->path, path) != 0 || s->metadata_only != metadata_only)
         return fail(why, ERR_CONFLICT, "the idempotency key was used for another import");
     if (metadata_only) {
         *ret_again = told_same(s, args);
@@ -179,7 +186,7 @@ enum err import_begin(struct txn *t, const json_t *args, bool *ret_done, struct 
         return e;
     if (!key || !*key || strlen(key) > IMPORT_KEY_MOST)
         return fail(why, ERR_BAD_REQUEST, "import.put: bad key");
-    if (session_read(sql_txn(t, SESSION), txn_arena(t), key, &s))
+    if (session_read(sql_txn(t, SESSION), txn_arena(t), arg_int(args, "repo_id", 0), key, &s))
         return OK;
     return known(&s, args, json_is_true(json_object_get(session, "metadata_only")), ret_done, why);
 }

@@ -39,9 +39,9 @@ static enum err put(const char *key, const char *path, const char *blob, unsigne
 static void a_key_is_for_one_import(void **state)
 {
     struct import_session s;
-    assert_int_equal(import_get(fx.reader, &fx.arena, "k", &s), ERR_NOT_FOUND);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 1, "k", &s), ERR_NOT_FOUND);
     assert_int_equal(put("k", "a", "blobs/aa/1", 1), OK);
-    assert_int_equal(import_get(fx.reader, &fx.arena, "k", &s), OK);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 1, "k", &s), OK);
     assert_true(s.present);
     assert_false(s.replaced);
     assert_string_equal(s.path, "a");
@@ -54,6 +54,16 @@ static void a_key_is_for_one_import(void **state)
     assert_int_equal(put("k", "a", "blobs/aa/5", 1), OK);
     assert_int_equal(fx_store(&fx, 1, "a", 9), OK);
     assert_int_equal(put("k", "a", "blobs/aa/6", 1), ERR_CONFLICT);
+}
+
+static void a_bare_key_of_an_older_release_counts_in_its_repository(void **state)
+{
+    struct import_session s;
+    assert_int_equal(put("k", "a", "blobs/aa/1", 1), OK);
+    connection_exec(fx.meta->connection.db, "UPDATE import_session SET key = 'k'");
+    assert_int_equal(put("k", "a", "blobs/aa/2", 1), ERR_AGAIN);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 1, "k", &s), OK);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 2, "k", &s), ERR_NOT_FOUND);
 }
 
 /* What an import's format commits: a name, a document, and the key, all or none of them. */
@@ -84,7 +94,7 @@ static void a_format_may_choose_the_place(void **state)
     struct import_session s;
     struct artifact_row row;
     assert_int_equal(commit("k", "place/a", "blobs/aa/1", 1), OK);
-    assert_int_equal(import_get(fx.reader, &fx.arena, "k", &s), OK);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 1, "k", &s), OK);
     assert_true(s.present);
     assert_int_equal(artifact_get(fx.reader, &fx.arena, 1, "place/a", &row), OK);
     assert_int_equal(row.created_ms, 77);
@@ -93,7 +103,7 @@ static void a_format_may_choose_the_place(void **state)
     assert_int_equal(commit("k", "place/a", "blobs/aa/4", 2), ERR_CONFLICT);
     /* Another key: the rest is refused, and so is the key not used. */
     assert_int_equal(commit("l", "place/a", "blobs/aa/5", 1), ERR_PRECONDITION);
-    assert_int_equal(import_get(fx.reader, &fx.arena, "l", &s), ERR_NOT_FOUND);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 1, "l", &s), ERR_NOT_FOUND);
 }
 
 static void old_keys_go(void **state)
@@ -106,8 +116,8 @@ static void old_keys_go(void **state)
     assert_int_equal(fx_run(&fx, "import.sweep", json_pack("{s:I}", "before_ms", (json_int_t)then + 1), NULL),
                      OK);
     assert_false(import_sweep_due(fx.reader, then + 1));
-    assert_int_equal(import_get(fx.reader, &fx.arena, "k1", &s), ERR_NOT_FOUND);
-    assert_int_equal(import_get(fx.reader, &fx.arena, "k2", &s), OK);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 1, "k1", &s), ERR_NOT_FOUND);
+    assert_int_equal(import_get(fx.reader, &fx.arena, 1, "k2", &s), OK);
 }
 
 static unsigned explained;
@@ -131,7 +141,7 @@ static void no_query_scans(void **state)
 {
     struct import_session s;
     sqlite3_trace_v2(fx.reader->connection.db, SQLITE_TRACE_STMT, on_statement, NULL);
-    (void)import_get(fx.reader, &fx.arena, "k", &s);
+    (void)import_get(fx.reader, &fx.arena, 1, "k", &s);
     (void)import_sweep_due(fx.reader, 1);
     sqlite3_trace_v2(fx.reader->connection.db, 0, NULL, NULL);
     assert_true(explained >= 4); /* three tables and the sweep's index */
@@ -154,8 +164,11 @@ static void before_the_migration_it_is_not_available(void **state)
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, open_it, close_it)
-    const struct CMUnitTest tests[] = { T(a_key_is_for_one_import), T(a_format_may_choose_the_place),
-                                        T(old_keys_go), T(no_query_scans),
+    const struct CMUnitTest tests[] = { T(a_key_is_for_one_import),
+                                        T(a_bare_key_of_an_older_release_counts_in_its_repository),
+                                        T(a_format_may_choose_the_place),
+                                        T(old_keys_go),
+                                        T(no_query_scans),
                                         T(before_the_migration_it_is_not_available) };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,7 +16,7 @@
 #define IMPORT_KEEP_MS (30ll * 24 * 3600 * 1000)
 
 struct import_session {
-    int64_t repo_id, size;
+    int64_t size;
     const char *path;
     struct digest_values digests; /* if `told`, sha1 and md5 are the client's, unchecked */
     bool told, metadata_only;
@@ -24,8 +24,9 @@ struct import_session {
     bool replaced; /* the path has other bytes now */
 };
 
-/* NOT_FOUND: the key was never used, or longer ago than IMPORT_KEEP_MS. */
-enum err import_get(struct meta_reader *r, struct arena *a, const char *key, struct import_session *ret);
+/* NOT_FOUND: the key was never used in this repository, or longer ago than IMPORT_KEEP_MS. */
+enum err import_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *key,
+                    struct import_session *ret);
 bool import_sweep_due(struct meta_reader *r, int64_t before_ms);
 
 #endif

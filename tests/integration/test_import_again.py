@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An import or export that is repeated after something has changed, and one that leaves files out."""
+
+import json
+import re
+import shutil
+
+import pytest
+
+import oci
+from drivers import FORMATS
+from old_servers import Artifactory, Operator
+from pantera import PASSWORD, Client, Node
+from test_format_deb import packages, small_deb
+
+FAILED = 1
+IMPORTED = [pytest.param(d, marks=() if d.name in ("file", "npm", "docker") else pytest.mark.long)
+            for d in FORMATS if d.name != "conan"]
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory):
+    server = Node(str(tmp_path_factory.mktemp("again")), 1).start()
+    yield server
+    server.stop()
+
+
+@pytest.fixture
+def pantera(node, tmp_path):
+    return Operator(node, tmp_path)
+
+
+def create(admin, repo, kind="file"):
+    admin.must("PUT", f"/repositories/{repo}", {"repo": {"type": kind, "storage": "default"}})
+
+
+def write(folder, files):
+    for path, data in files.items():
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_bytes(data)
+
+
+def export(node, pantera, driver, repo):
+    admin = node.admin()
+    admin.folder = pantera.folder
+    create(admin, repo, driver.name)
+    assert driver.publish(admin, repo, driver.packages[0], "1.0.0").status < 300
+    pantera("export", repo, "out")
+    return admin
+
+
+@pytest.mark.parametrize("driver", IMPORTED, ids=str)
+def test_files_that_are_gone_are_imported_again(node, pantera, driver):
+    repo, package = f"again-{driver}", driver.packages[0]
+    admin = export(node, pantera, driver, repo)
+
+    def import_brings_it(*options):
+        pantera("import", "out", repo, *options)
+        assert driver.versions(admin, repo, package) == {"1.0.0"}
+        assert driver.download(admin, repo, package, "1.0.0").status == 200
+
+    for removal in (["delete", repo], ["delete", repo], ["move", repo, f"{repo}-moved"]):
+        pantera("repo", *removal)
+        create(admin, repo, driver.name)
+        import_brings_it()
+    assert driver.delete(admin, repo, package, "1.0.0").status < 300
+    import_brings_it()
+    admin.put_role(repo, {repo: ["read", "write"]})
+    admin.put_user(repo, roles=[repo])
+    import_brings_it("--user", repo, "--type", driver.name)
+
+
+def test_each_repository_remembers_its_own_keys(node, pantera, tmp_path):
+    """A file that was replaced stays so, also after its key was used in another repository."""
+    admin = node.admin()
+    write(tmp_path, {"src/a": b"old"})
+    create(admin, "first")
+    pantera("import", "src", "first")
+    admin.put("/first/a", b"newer")
+    pantera("repo", "move", "first", "aside")
+    create(admin, "first")
+    pantera("import", "src", "first")
+    pantera("repo", "delete", "first")
+    pantera("repo", "move", "aside", "first")
+    assert "has been replaced" in pantera("import", "src", "first", code=FAILED)
+
+
+def test_a_deleted_package_returns_to_each_suite(node, pantera, tmp_path):
+    admin, deb = node.admin(), small_deb("demo", "1.0")
+    create(admin, "suites", "deb")
+    write(tmp_path / "debs", {f"dists/{suite}/main/demo_1.0_all.deb": deb for suite in ("one", "two")})
+    pantera("import", "debs", "suites")
+    assert admin.repo("DELETE", "/suites/demo/1.0/demo_1.0_all.deb").status == 204
+    assert "2 created" in pantera("import", "debs", "suites", "--jobs", "1")
+    for suite in ("one", "two"):
+        assert packages(admin, suite, "main/binary-amd64", "suites") == [("demo", "1.0")]
+    assert "0 created, 2 present already" in pantera("import", "debs", "suites")
+
+
+def test_a_migration_fills_a_recreated_repository(node, pantera):
+    old = Artifactory()
+    try:
+        old.repository("refilled", "local", "Generic")
+        old.files["refilled"] = {"a": (b"a", {})}
+        pantera("migrate", "artifactory", old.url, "--source-user", "admin")
+        pantera("migrate", "run")
+        pantera("repo", "delete", "refilled")
+        pantera("migrate", "run")
+        pantera("migrate", "verify")
+    finally:
+        old.close()
