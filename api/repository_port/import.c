@@ -462,6 +462,7 @@ static enum err target_find(struct http_request *req, const char *name, const st
     *ret = registry_repo(worker_of(req)->registry, name);
     if (*ret && reach_enter(req, *ret, REPO_WRITE))
         return OK;
+    http_set_header(req, "X-Pantera-Refused", "repository"); /* so a client need not try its other files */
     return refusal_repo(req->principal, name, *ret != NULL, REPO_WRITE, why);
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Output of the command line: tables for people, JSON for programs. */
+#include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +13,7 @@ enum { COLUMNS = 10 };
 
 void cli_print_json(const json_t *value)
 {
-    json_dumpf(value, stdout, JSON_INDENT(2) | JSON_ENCODE_ANY);
+    json_dumpf(value, stdout, JSON_INDENT(2) | JSON_ENCODE_ANY | JSON_REAL_PRECISION(DBL_DIG));
     putchar('\n');
 }
 
@@ -56,7 +57,7 @@ static char *cell(const json_t *value)
         buf_u8(&joined, 0);
         text = buf_detach(&joined, NULL);
     } else if (value && !json_is_null(value)) {
-        text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+        text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(DBL_DIG));
     } else {
         text = strdup("-");
     }

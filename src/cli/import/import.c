@@ -117,8 +117,6 @@ void import_list_run(struct import *im, struct import_list *list)
     list->source.next = list_next;
     if (list->count)
         import_run(im, &list->source);
-    for (; list->at < list->count; im->failed++) /* the run has stopped early */
-        import_item_free(&list->items[list->at++]);
 }
 
 static bool is_url(const char *word)
@@ -201,15 +199,17 @@ static bool fill(struct import *im)
 static void give_up(struct import *im)
 {
     for (unsigned i = 0; i < im->job_count; i++)
-        if (im->jobs[i].step == JOB_WAIT) {
-            im->failed++;
-            im->jobs[i].step = JOB_IDLE;
-            buf_free(&im->jobs[i].answer);
-            arena_release(&im->jobs[i].arena);
-            import_item_free(&im->jobs[i].item);
-            if (im->jobs[i].fd >= 0)
-                close(im->jobs[i].fd);
-        }
+        if (im->jobs[i].step == JOB_WAIT)
+            import_job_give_up(&im->jobs[i]);
+}
+
+static void rest_count(struct import *im)
+{
+    struct import_item item = { .path = NULL };
+    im->source->stopped = true;
+    for (; im->source->next(im->source, &item); import_item_free(&item))
+        im->not_tried[IMPORT_FILES]++;
+    im->not_tried[IMPORT_FOLDERS] += im->source->unlisted;
 }
 
 static void run(struct import *im)
@@ -227,10 +227,12 @@ static void run(struct import *im)
         if (more && !im->stop && !im->sign_in)
             more = fill(im);
         if (!count_of(im, false) && (!more || im->stop))
-            return;
+            break;
         if (!im->wake)
             loop_run_until(&cli->loop, &im->wake);
     }
+    if (more)
+        rest_count(im);
 }
 
 static void on_closed(uv_handle_t *handle)

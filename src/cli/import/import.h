@@ -24,6 +24,8 @@ struct import_source {
     bool remote;
     int64_t files, bytes; /* totals, counted before the import; -1: not known */
     unsigned failed;      /* folders and files that could not be read; each error was printed */
+    bool stopped;         /* the rest is only counted, so `next` must send no more requests */
+    unsigned unlisted;    /* the folders that `next` has left out for that reason */
     /* Gives the next file; false: there is no more. May run the loop. */
     bool (*next)(struct import_source *s, struct import_item *ret);
     void (*close)(struct import_source *s);
@@ -39,6 +41,8 @@ void import_links(const char *html, const char *folder, void *arg,
 /* --- uploads: import_job.c --- */
 enum { IMPORT_JOBS = 32 };
 enum import_outcome { IMPORT_CREATED, IMPORT_PRESENT, IMPORT_FAILED };
+/* A run that stops early does not open folders, images and repositories only to count their files. */
+enum import_unit { IMPORT_FILES, IMPORT_FOLDERS, IMPORT_IMAGES, IMPORT_REPOSITORIES, IMPORT_UNITS };
 
 struct import;
 struct import_job {
@@ -70,9 +74,10 @@ struct import {
     bool sign_in;                            /* the token has expired: sign in again */
     int stop;                                /* not 0: start no more jobs, and exit with this code */
     int64_t created, present, failed, bytes; /* bytes: without failed files */
-    int64_t rate, allowance;                 /* bytes per second (0: no limit); bytes left to download */
-    int64_t files_before, bytes_before;      /* of earlier sources, for the progress bar */
-    bool terminal, names_repo;               /* names_repo: the output has the repository before each path */
+    int64_t not_tried[IMPORT_UNITS];
+    int64_t rate, allowance;            /* bytes per second (0: no limit); bytes left to download */
+    int64_t files_before, bytes_before; /* of earlier sources, for the progress bar */
+    bool terminal, names_repo;          /* names_repo: the output has the repository before each path */
     uint64_t began_ms, drawn_ms;
 };
 
@@ -96,6 +101,7 @@ void import_list_run(struct import *im, struct import_list *list);
 
 void import_job_start(struct import_job *job, struct import_item *item); /* takes the item's strings */
 void import_job_again(struct import_job *job);         /* the next attempt of a job in JOB_WAIT */
+void import_job_give_up(struct import_job *job);       /* counts a job in JOB_WAIT as failed */
 bool import_job_running(const struct import_job *job); /* a request or a hash is under way */
 
 /* --- output: import_show.c --- */

@@ -176,7 +176,8 @@ static void put_answered(struct import_job *job, int status, const json_t *answe
         job_wait(job, 0);
     } else if (status == 429 || (status >= 500 && status != 501 && status != 507))
         job_retry(job, true, message);
-    else if (status == 401 || status == 403 || status == 404 || status == 507)
+    else if (status == 401 || status == 404 || status == 507 ||
+             (status == 403 && client_header(&job->request, "x-pantera-refused")))
         job_end_all(job, status == 401 ? CLI_SIGN_IN : status == 404 ? CLI_NOT_FOUND : CLI_FAILED, message);
     else
         job_end(job, IMPORT_FAILED, message);
@@ -472,4 +473,9 @@ void import_job_start(struct import_job *job, struct import_item *item)
 void import_job_again(struct import_job *job)
 {
     job_attempt(job);
+}
+
+void import_job_give_up(struct import_job *job)
+{
+    job_end(job, IMPORT_FAILED, "the import stopped before the next attempt");
 }

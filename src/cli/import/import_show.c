@@ -6,6 +6,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/import/import.h"
 
 static const char *const words[] = { "created", "present", "failed" };
@@ -65,20 +66,48 @@ void import_draw(struct import *im, bool now)
     arena_release(&a);
 }
 
+static const struct {
+    const char *one, *many;
+} unit_names[IMPORT_UNITS] = {
+    [IMPORT_FILES] = { "file", "files" },
+    [IMPORT_FOLDERS] = { "folder", "folders" },
+    [IMPORT_IMAGES] = { "image", "images" },
+    [IMPORT_REPOSITORIES] = { "repository", "repositories" },
+};
+
+static json_t *not_tried_json(const struct import *im)
+{
+    json_t *counts = json_object();
+    for (unsigned u = 0; u < IMPORT_UNITS; u++)
+        if (im->not_tried[u])
+            json_object_set_new(counts, unit_names[u].many, json_integer(im->not_tried[u]));
+    return counts;
+}
+
+static const char *not_tried_text(const struct import *im)
+{
+    struct strbuf text = strbuf_in(&im->cli->arena);
+    for (unsigned u = 0; u < IMPORT_UNITS; u++)
+        if (im->not_tried[u])
+            strbuf_printf(&text, ", %s%lld %s", text.length ? "" : "not tried: ", (long long)im->not_tried[u],
+                          im->not_tried[u] == 1 ? unit_names[u].one : unit_names[u].many);
+    return text.text;
+}
+
 void import_summary(struct import *im)
 {
     double seconds = (double)(clock_mono_ms() - im->began_ms) / 1000;
     if (im->terminal)
         fputs("\r\033[K", stderr);
     if (im->cli->json) {
-        json_t *sum = json_pack("{s:I, s:I, s:I, s:I, s:f}", "created", (json_int_t)im->created, "present",
-                                (json_int_t)im->present, "failed", (json_int_t)im->failed, "bytes",
-                                (json_int_t)im->bytes, "seconds", seconds);
+        json_t *sum = json_pack("{s:I, s:I, s:I, s:I, s:f, s:o}", "created", (json_int_t)im->created,
+                                "present", (json_int_t)im->present, "failed", (json_int_t)im->failed, "bytes",
+                                (json_int_t)im->bytes, "seconds", seconds, "not_tried", not_tried_json(im));
         cli_print_json(sum);
         json_decref(sum);
     } else {
-        printf("%lld created, %lld present already, %lld failed; %s in %.1f s\n", (long long)im->created,
-               (long long)im->present, (long long)im->failed,
+        printf("%lld created, %lld present already, %lld failed%s; %s in %.1f s\n", (long long)im->created,
+               (long long)im->present, (long long)im->failed, not_tried_text(im),
                import_sized(&im->cli->arena, (double)im->bytes), seconds);
     }
 }

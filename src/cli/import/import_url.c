@@ -262,7 +262,9 @@ static bool url_next(struct import_source *source, struct import_item *ret)
             arena_release(&a);
             return true;
         }
-        if (!s->folders)
+        for (const struct url_folder *f = s->folders; source->stopped && f; f = f->next)
+            source->unlisted++;
+        if (!s->folders || source->stopped)
             return false;
         folder_read(s);
     }

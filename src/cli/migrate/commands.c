@@ -244,10 +244,14 @@ int cli_migrate_run(struct cli *cli, int argc, char **argv)
     if (!im)
         return CLI_USAGE;
     im->names_repo = true;
-    json_array_foreach (json_object_get(m.plan, "repositories"), i, entry)
-        if (entry_kind(entry) != ENTRY_GROUP && entry_chosen(&m, json_get_text(entry, "name")) &&
-            entry_create(&m, entry) && is_copied(&m, entry))
+    json_array_foreach (json_object_get(m.plan, "repositories"), i, entry) {
+        if (entry_kind(entry) == ENTRY_GROUP || !entry_chosen(&m, json_get_text(entry, "name")))
+            continue;
+        if (!entry_create(&m, entry))
+            im->not_tried[IMPORT_REPOSITORIES] += is_copied(&m, entry);
+        else if (is_copied(&m, entry))
             json_array_append(ready, entry);
+    }
     groups_create(&m);
     /* After an error, a name in a role might mean a repository that the plan did not make. */
     if (m.failed)
@@ -255,8 +259,10 @@ int cli_migrate_run(struct cli *cli, int argc, char **argv)
     else if (!cli_option(cli, "repo"))
         accounts_create(&m);
     json_array_foreach (ready, i, entry) {
-        if (im->stop == CLI_UNAVAILABLE || im->stop == CLI_SIGN_IN)
-            break;
+        if (im->stop == CLI_UNAVAILABLE || im->stop == CLI_SIGN_IN) {
+            im->not_tried[IMPORT_REPOSITORIES]++;
+            continue;
+        }
         im->stop = CLI_OK; /* other errors end only one repository, and were counted */
         entry_copy(&m, im, entry);
     }

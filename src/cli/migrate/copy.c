@@ -190,8 +190,10 @@ static void images_copy(struct migration *m, struct import *im, struct arena *a,
 
     arena_init(&of_image);
     json_object_foreach (images, name, untagged) {
-        if (im->stop)
-            break;
+        if (im->stop) {
+            im->not_tried[IMPORT_IMAGES]++;
+            continue;
+        }
         struct image image = image_read(&from, &of_image, name, untagged);
         image_push(im, &image);
         arena_release(&of_image);

@@ -300,7 +300,7 @@ static bool layer_next(struct import_source *source, struct import_item *ret)
         return false;
     const char *digest = json_object_iter_key(s->next_missing), *name = s->image->name;
     s->next_missing = json_object_iter_next(s->missing, s->next_missing);
-    if (from->token && clock_mono_ms() > from->token_ms + TOKEN_MS)
+    if (from->token && !source->stopped && clock_mono_ms() > from->token_ms + TOKEN_MS)
         (void)token_get(from, a); /* with the old token the download reports the error */
     s->im->source_authorization = from->token ? from->token : from->credentials;
     *ret = (struct import_item){
@@ -350,8 +350,12 @@ static void manifest_push(struct import *im, struct registry_end *to, const stru
     const char *path = arena_printf(a, "%s/manifests/%s", image->name,
                                     is_tag ? percent_encode(a, reference, false) : reference);
     const char *shown = arena_printf(a, "%s%c%s", image->name, is_tag ? ':' : '@', reference);
-    struct answer got = registry_ask(to, a, path, (struct question){ .method = "HEAD" });
 
+    if (im->stop) {
+        im->not_tried[IMPORT_FILES]++;
+        return;
+    }
+    struct answer got = registry_ask(to, a, path, (struct question){ .method = "HEAD" });
     if (got.status == 200 && got.digest && strcmp(got.digest, digest) == 0) {
         im->present++;
         return;
@@ -385,9 +389,7 @@ void image_push(struct import *im, const struct image *image)
     }
     layers_push(im, &to, image);
     json_object_foreach (image->manifests, key, value)
-        if (!im->stop)
-            manifest_push(im, &to, image, key, key);
+        manifest_push(im, &to, image, key, key);
     json_object_foreach (image->tags, key, value)
-        if (!im->stop)
-            manifest_push(im, &to, image, key, json_string_value(value));
+        manifest_push(im, &to, image, key, json_string_value(value));
 }
