@@ -86,12 +86,13 @@ def test_a_folder(node, tmp_path):
     folder = str(tmp_path / "from")
     files = tree(folder)
     os.symlink("/etc/passwd", os.path.join(folder, "link"))
+    os.mkfifo(os.path.join(folder, "pipe"))
     r = run(node, folder, "files/moved/here")
     assert r.returncode == 0, r
     lines = r.stdout.splitlines()
     assert sorted(lines[:-1]) == sorted("created " + p for p in files)
     assert lines[-1].startswith(f"{len(files)} created, 0 present already, 0 failed; ")
-    assert "link: a link, left out" in r.stderr
+    assert "link: a link, left out" in r.stderr and "pipe: not a regular file" in r.stderr
     there(admin, "files", files, "moved/here/")
     assert admin.repo("GET", "/files/moved/here/link").status == 404
     r = run(node, folder + "/", "files/moved/here/", "--json")

@@ -155,3 +155,25 @@ def test_a_copy_that_stops_counts_the_rest(node, pantera):
         assert "2 failed, not tried: 5 files, 1 image;" in pantera("migrate", "run", code=FAILED)
     finally:
         old.close()
+
+
+def test_no_image_is_skipped_silently(node, pantera, tmp_path):
+    admin = node.admin()
+    for repo in ("nested", "nested-again"):
+        oci.make_repo(admin, repo)
+    for name in ("team", "team/app"):
+        oci.push_image(admin, f"nested/{name}", "1", name.encode())
+    pantera("export", "nested", "out")
+    assert "nested-again/IMAGE" in pantera("import", "out/team", "nested-again", code=FAILED)
+    pantera("import", "out/team", "nested-again/team")
+    assert [oci.tags(admin, f"nested-again/{name}") for name in ("team", "team/app")] == [["1"], ["1"]]
+
+    shutil.copytree(tmp_path / "out/team/app", tmp_path / "out/broken")
+    (tmp_path / "out/broken/oci-layout").unlink()
+    assert "broken/index.json: it is not part of" in pantera("import", "out", "nested-again", code=FAILED)
+
+    shutil.copytree(tmp_path / "out/team/app/blobs", tmp_path / "out/team/blobs", dirs_exist_ok=True)
+    both = [json.loads((tmp_path / f"out/{name}/index.json").read_text())["manifests"][0]
+            for name in ("team", "team/app")]
+    (tmp_path / "out/team/index.json").write_text(json.dumps({"manifests": both}))
+    assert "two images have the tag 1" in pantera("import", "out/team", "nested-again/team", code=FAILED)

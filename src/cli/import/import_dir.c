@@ -33,6 +33,8 @@ static bool dir_next(struct import_source *source, struct import_item *ret)
             source->failed++;
         } else if (e->fts_info == FTS_SL || e->fts_info == FTS_SLNONE) {
             cli_say("%s: a link, left out", e->fts_path);
+        } else if (e->fts_info == FTS_DEFAULT) {
+            cli_say("%s: not a regular file, left out", e->fts_path);
         } else if (e->fts_info == FTS_F) {
             ret->from = strdup(e->fts_path);
             ret->path = strdup(e->fts_path + s->root);

@@ -48,7 +48,8 @@ void image_push(struct import *im, const struct image *image);
 /* --- layouts.c --- */
 const char *layout_blob_path(struct arena *a, const char *folder, const char *digest);
 struct answer layout_file(struct arena *a, const char *path); /* as a server would answer */
-/* Imports each folder of `source` that has a file `oci-layout`, under the folder's name. */
+/* Imports each folder of `source` that has a file `oci-layout`, under the folder's name. Files outside
+ * such folders count as failed. */
 void layouts_import(struct import *im, struct import_source *source);
 
 #endif

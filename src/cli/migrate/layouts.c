@@ -2,6 +2,7 @@
 /* Reads images from folders in the OCI image layout, as `pantera export`, skopeo and oras write them. */
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -31,6 +32,22 @@ struct answer layout_file(struct arena *a, const char *path)
     return r;
 }
 
+/* Some tools write NAME:TAG, but all images of a layout get one name here. */
+static void tag_add(struct image *image, const char *reference, const char *digest)
+{
+    const char *tag = strrchr(reference, ':') ? strrchr(reference, ':') + 1 : reference;
+    const char *taken = json_get_text(image->tags, tag);
+
+    if (*taken && strcmp(taken, digest) != 0)
+        json_array_append_new(
+            image->errors,
+            json_sprintf(
+                "%s: two images have the tag %s, so %s gets none; give each name a layout of its own",
+                image->name, tag, digest));
+    else
+        json_object_set_new(image->tags, tag, json_string(digest));
+}
+
 static void layout_import(struct import *im, struct arena *a, const char *folder, const char *name)
 {
     struct registry_end from = { .cli = im->cli, .folder = folder };
@@ -39,15 +56,15 @@ static void layout_import(struct import *im, struct arena *a, const char *folder
     const json_t *index = answer_json(a, &file), *descriptor;
     size_t i;
 
-    if (!index)
-        json_array_append_new(image.errors, json_sprintf("%s: index.json is missing or is not JSON", name));
+    if (!json_is_array(json_object_get(index, "manifests")))
+        json_array_append_new(
+            image.errors, json_sprintf("%s: index.json is missing or is not JSON with \"manifests\"", name));
     json_array_foreach (json_object_get(index, "manifests"), i, descriptor) {
         const char *digest = json_get_text(descriptor, "digest");
         const char *tag = json_get_text(json_object_get(descriptor, "annotations"), OCI_TAG_ANNOTATION);
         image_add(&image, digest, json_get_text(descriptor, "mediaType"));
-        if (*tag && json_object_get(image.manifests, digest)) /* some tools write NAME:TAG */
-            json_object_set_new(image.tags, strrchr(tag, ':') ? strrchr(tag, ':') + 1 : tag,
-                                json_string(digest));
+        if (*tag && json_object_get(image.manifests, digest))
+            tag_add(&image, tag, digest);
     }
     image_push(im, &image);
 }
@@ -60,23 +77,62 @@ static const char *folder_of(struct arena *a, const char *path)
     return arena_strndup(a, path, n ? n - 1 : 0);
 }
 
+static bool is_layout(struct arena *a, const char *folder)
+{
+    return access(arena_printf(a, "%s/oci-layout", folder), F_OK) == 0;
+}
+
+/* Layouts can be nested, so a file belongs to one only as LAYOUT/FILE or LAYOUT/blobs/ALGORITHM/FILE. */
+static bool is_in_layout(struct arena *a, const char *file)
+{
+    const char *folder = folder_of(a, file), *blobs = folder_of(a, folder);
+
+    return is_layout(a, folder) ||
+           (strcmp(path_file_name(blobs), "blobs") == 0 && is_layout(a, folder_of(a, blobs)));
+}
+
+static void file_fail(struct import *im, const struct import_item *item, const char *message)
+{
+    im->failed++;
+    import_show(im, IMPORT_FAILED, item->path, message);
+}
+
+/* `item` is the layout's file oci-layout. */
+static void layout_take(struct import *im, struct arena *a, const char *prefix,
+                        const struct import_item *item)
+{
+    const char *below = folder_of(a, item->path);
+    const char *name = arena_printf(a, "%s%s%s", prefix, *prefix && *below ? "/" : "", below);
+
+    if (!*name)
+        file_fail(
+            im, item,
+            arena_printf(
+                a,
+                "the image in the top folder needs a name: import into %s/IMAGE, or import the folder above",
+                im->repo));
+    else if (im->stop)
+        im->not_tried[IMPORT_IMAGES]++;
+    else
+        layout_import(im, a, folder_of(a, item->from), name);
+}
+
 void layouts_import(struct import *im, struct import_source *source)
 {
     const char *prefix = im->folder;
     struct import_item item = { .path = NULL };
-    unsigned found = 0;
+    bool found = false;
     struct arena a;
 
     arena_init(&a);
     im->folder = ""; /* it becomes a part of each image's name */
-    for (; !im->stop && source->next(source, &item); import_item_free(&item)) {
-        if (strcmp(path_file_name(item.path), "oci-layout") != 0)
-            continue;
-        const char *below = folder_of(&a, item.path);
-        const char *name = arena_printf(&a, "%s%s%s", prefix, *prefix && *below ? "/" : "", below);
-        if (*name) {
-            layout_import(im, &a, folder_of(&a, item.from), name);
-            found++;
+    for (; source->next(source, &item); import_item_free(&item)) {
+        if (strcmp(path_file_name(item.path), "oci-layout") == 0) {
+            layout_take(im, &a, prefix, &item);
+            found = true;
+        } else if (!is_in_layout(&a, item.from)) {
+            file_fail(im, &item,
+                      "it is not part of an OCI image layout, which is a folder with a file oci-layout");
         }
         arena_release(&a);
     }
