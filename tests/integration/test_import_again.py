@@ -177,3 +177,18 @@ def test_no_image_is_skipped_silently(node, pantera, tmp_path):
             for name in ("team", "team/app")]
     (tmp_path / "out/team/index.json").write_text(json.dumps({"manifests": both}))
     assert "two images have the tag 1" in pantera("import", "out/team", "nested-again/team", code=FAILED)
+
+
+@pytest.mark.parametrize("driver", IMPORTED, ids=str)
+def test_a_second_export_writes_nothing(node, pantera, driver, tmp_path):
+    def files():
+        return {path: path.stat().st_ino for path in (tmp_path / "out").rglob("*")}
+
+    admin = export(node, pantera, driver, f"twice-{driver}")
+    before = files()
+    assert pantera("export", f"twice-{driver}", "out").startswith("0 written")
+    assert files() == before
+    driver.publish(admin, f"twice-{driver}", driver.packages[0], "1.1.0")
+    pantera("export", f"twice-{driver}", "out")
+    for path in files():
+        assert path.name not in ("meta.json", "index.json") or "1.1.0" in path.read_text()

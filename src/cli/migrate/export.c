@@ -19,25 +19,27 @@ struct export_run {
     int64_t written, present;
 };
 
-static bool has_digest(FILE *file, const char *sha256_hex)
+/* Reads the file from its position to its end. False: it cannot be read. */
+static bool digest_read(FILE *file, char ret_hex[65])
 {
     struct digester *d = digester_new(DIGEST_SHA256);
     struct digest_values values;
-    char block[16384], hex[65];
+    char block[16384];
     size_t n;
 
     while ((n = fread(block, 1, sizeof block, file)) > 0)
         digester_update(d, block, n);
     digester_final(d, &values);
     digester_free(d);
-    hex_encode(values.sha256, 32, hex);
-    return !ferror(file) && strcmp(hex, sha256_hex) == 0;
+    hex_encode(values.sha256, 32, ret_hex);
+    return !ferror(file);
 }
 
 static bool is_written(const char *path, const char *sha256_hex)
 {
     FILE *file = sha256_hex ? fopen(path, "re") : NULL;
-    bool right = file && has_digest(file, sha256_hex);
+    char hex[65];
+    bool right = file && digest_read(file, hex) && strcmp(hex, sha256_hex) == 0;
 
     if (file)
         (void)fclose(file);
@@ -52,8 +54,8 @@ struct exported {
     int64_t time_ms;    /* 0: now */
 };
 
-/* Returns NULL, or the error. */
-static const char *content_write(struct export_run *x, const struct exported *e, FILE *file)
+/* Returns NULL, or the error. `ret_hex` gets the SHA-256 of the content. */
+static const char *content_write(struct export_run *x, const struct exported *e, FILE *file, char ret_hex[65])
 {
     struct answer r = { .status = 200 };
 
@@ -63,36 +65,49 @@ static const char *content_write(struct export_run *x, const struct exported *e,
         (void)fputs(e->text, file);
     if (r.status != 200)
         return answer_error(&x->arena, &r);
-    if (fflush(file) || ferror(file) || fseek(file, 0, SEEK_SET))
+    if (fflush(file) || ferror(file) || fseek(file, 0, SEEK_SET) || !digest_read(file, ret_hex))
         return "it cannot be written; is the disk full?";
-    if (e->sha256 && !has_digest(file, e->sha256))
+    if (e->sha256 && strcmp(ret_hex, e->sha256) != 0)
         return "the download does not have the listed digest";
     struct timespec time = { .tv_sec = e->time_ms / 1000, .tv_nsec = e->time_ms > 0 ? 0 : UTIME_NOW };
     return futimens(fileno(file), (struct timespec[]){ time, time }) ? strerror(errno) : NULL;
 }
 
+/* Returns NULL, or the error. *ret_same: the file at `path` had this content already, and stays. */
+static const char *file_write(struct export_run *x, const struct exported *e, const char *path,
+                              bool *ret_same)
+{
+    const char *partial = arena_printf(&x->arena, "%s/.pantera-export", x->folder);
+    char hex[65] = "";
+
+    if (strstr(arena_printf(&x->arena, "/%s/", e->path), "/../"))
+        return "the path leads out of the folder";
+    cli_folders_make(x->m.cli, path);
+    FILE *file = fopen(partial, "w+e");
+    if (!file)
+        return strerror(errno);
+    const char *error = content_write(x, e, file, hex);
+    /* Nobody lists the digest of a generated file, so it is known only now. */
+    *ret_same = !error && !e->sha256 && is_written(path, hex);
+    if (fclose(file) || (!error && !*ret_same && rename(partial, path)))
+        error = strerror(errno);
+    if (error || *ret_same)
+        (void)unlink(partial);
+    return error;
+}
+
 static void file_export(struct export_run *x, struct exported e)
 {
-    char *path = arena_printf(&x->arena, "%s/%s", x->folder, e.path);
-    const char *partial = arena_printf(&x->arena, "%s/.pantera-export", x->folder), *error;
+    const char *path = arena_printf(&x->arena, "%s/%s", x->folder, e.path);
+    bool same = is_written(path, e.sha256);
+    const char *error = same ? NULL : file_write(x, &e, path, &same);
 
-    if (is_written(path, e.sha256)) {
-        x->present++;
-        arena_reset(&x->arena);
-        return;
-    }
-    bool inside = !strstr(arena_printf(&x->arena, "/%s/", e.path), "/../");
-    if (inside)
-        cli_folders_make(x->m.cli, path);
-    FILE *file = inside ? fopen(partial, "w+e") : NULL;
-    error = file ? content_write(x, &e, file) : inside ? strerror(errno) : "the path leads out of the folder";
-    if (file && (fclose(file) || (!error && rename(partial, path))))
-        error = strerror(errno);
-    if (error) {
+    if (error)
         migration_fail(&x->m, "%s: %s", path, error);
-        (void)unlink(partial);
-    }
-    x->written += !error;
+    else if (same)
+        x->present++;
+    else
+        x->written++;
     arena_reset(&x->arena);
 }
 
