@@ -39,11 +39,27 @@ int cli_package_list(struct cli *cli, int argc, char **argv)
                      "after", (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated", NULL });
 }
 
+static json_t *blocked_text(const json_t *blocked)
+{
+    const char *until = json_get_text(blocked, "until");
+    return json_sprintf("%s%s%s", json_get_text(blocked, "reason"), *until ? ", until " : "", until);
+}
+
 int cli_package_show(struct cli *cli, int argc, char **argv)
 {
-    return cli_get(cli, path_of(cli, argv[0], "/packages/", argv[1]), "versions",
-                   (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
-                                          "DOWNLOADS:downloads", "STATE:state", "BLOCKED:blocked", NULL });
+    int code;
+    size_t i;
+    json_t *package =
+        json_in(&cli->arena, cli_must(cli, "GET", path_of(cli, argv[0], "/packages/", argv[1]), NULL, &code));
+    json_t *rows = json_object_get(package, "versions"), *row;
+    if (!rows)
+        return code;
+    json_array_foreach (rows, i, row)
+        if (!cli->json && json_is_object(json_object_get(row, "blocked")))
+            json_object_set_new(row, "blocked", blocked_text(json_object_get(row, "blocked")));
+    return cli_show(cli, json_incref(rows),
+                    (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
+                                           "DOWNLOADS:downloads", "STATE:state", "BLOCKED:blocked", NULL });
 }
 
 int cli_file_list(struct cli *cli, int argc, char **argv)

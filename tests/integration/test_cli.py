@@ -464,6 +464,8 @@ def test_files_and_packages(server, cli):
     assert cli("file", "download", "uploads", "piped.txt", "-") == "from a pipe"
     cli("file", "download", "uploads", "docs/a b&c.bin", "copy")
     assert cli.json("package", "show", "uploads", "a b&c.bin")[0]["size"] == len(data)
+    cli("block", "add", "file:piped.txt", "--reason", "it leaks")
+    assert cli("package", "show", "uploads", "piped.txt").endswith("  it leaks\n")
     cli("file", "delete", "uploads", "docs/a b&c.bin")
     cli("file", "download", "uploads", "docs/a b&c.bin", "copy", code=NOT_FOUND)
     assert (home / "copy").read_bytes() == data and not list(home.glob("*.part"))
