@@ -133,6 +133,7 @@ def test_artifactory(make_node, artifactory, tmp_path):
         "overwriting in repository tools",
     ):
         assert words in reasons(plan)
+    pantera("migrate", "plan")
     assert "missing here" in pantera("migrate", "verify", code=FAILED)
 
     pantera("migrate", "run")
@@ -258,6 +259,7 @@ def test_mistakes(node, pantera, artifactory):
     pantera("migrate", "run", code=USAGE)
     pantera("migrate", "artifactory", artifactory.url, "--source-user", "admin")
     assert "--force" in pantera("migrate", "artifactory", artifactory.url, code=USAGE)
+    assert "exists here with the type file" in pantera("migrate", "plan", code=USAGE)
     assert "exists here with the type file" in pantera("migrate", "run", code=FAILED)
     assert node.admin().api("GET", "/roles/artifactory-group-g").status == 404
     plan = pantera.plan()
@@ -268,7 +270,11 @@ def test_mistakes(node, pantera, artifactory):
     assert node.admin().api("GET", "/users/dora").status == 404
 
 
-ENTRY = {"from": "a", "name": "a", "copy": True, "repo": {"type": "file"}}
+FILES = {"type": "file", "storage": "default"}
+ENTRY = {"from": "a", "name": "a", "copy": True, "repo": FILES}
+IMAGES = ENTRY | {"repo": FILES | {"type": "docker"}}
+GROUP = {"from": "g", "name": "g", "copy": False, "repo": {"type": "file-group", "members": ["a", "b"]}}
+REGISTRY = {"source": {"kind": "oci", "url": "http://127.0.0.1:1"}, "repositories": [IMAGES]}
 ACCOUNT = {"name": "dora", "roles": []}
 
 
@@ -289,6 +295,21 @@ ACCOUNT = {"name": "dora", "roles": []}
     ({"users": ACCOUNT}, '"users" must be a list'),
     ({"users": [ACCOUNT | {"roles": "team"}]}, 'user 1 (dora): "roles" must be a list of texts'),
     ({"service_accounts": [ACCOUNT | {"roles": [1]}]}, 'service account 1 (dora): "roles" must be a list'),
+    ({"passwords": "banana"}, "'passwords' must be"),
+    ({"repositories": [ENTRY, ENTRY | {"from": "b"}]}, "repository 2 (a): the plan has this name twice"),
+    ({"users": [ACCOUNT], "service_accounts": [ACCOUNT]}, "account 1 (dora): the plan has this name twice"),
+    (REGISTRY | {"users": [ACCOUNT]}, "pantera user create"),
+    (REGISTRY | {"passwords": "30d"}, 'set "passwords": null'),
+    (REGISTRY | {"repositories": [IMAGES | {"image_names": []}]}, '"image_names" is empty'),
+    ({"repositories": [ENTRY | {"image_names": ["app"]}]}, '"image_names" has no effect'),
+    ({"repositories": [ENTRY | {"name": "My Images"}]}, "for example 'my-images'"),
+    ({"repositories": [ENTRY | {"repo": FILES | {"write_polcy": "once"}}]}, 'unknown key "write_polcy"'),
+    ({"repositories": [ENTRY | {"repo": FILES | {"write_policy": "one"}}]}, "one of: allow, once, never"),
+    ({"repositories": [ENTRY | {"repo": FILES | {"storage": "fast"}}]}, "there is no storage 'fast'"),
+    ({"repositories": [ENTRY | {"repo": {"type": "file"}}]}, '"storage" is missing'),
+    ({"repositories": [GROUP | {"repo": {"type": "files"}}]}, "no repository type 'files'"),
+    ({"repositories": [ENTRY, GROUP]}, "the member b is neither in the plan nor here"),
+    ({"users": [ACCOUNT | {"roles": ["reader", "taem"]}]}, "the role taem is neither in the plan nor here"),
 ])
 def test_a_mistake_in_the_plan_is_named(pantera, change, message):
     plan = {"source": {"kind": "nexus", "url": "http://127.0.0.1:1"}, "repositories": [ENTRY]}
@@ -296,6 +317,49 @@ def test_a_mistake_in_the_plan_is_named(pantera, change, message):
     pantera("migrate", "plan")
     pantera.edit(plan | change)
     assert message in pantera("migrate", "plan", code=USAGE)
+
+
+def test_the_plan_counts_the_named_images(pantera):
+    pantera.edit(REGISTRY | {"repositories": [IMAGES | {"images": 5, "image_names": ["a", "b"]}]})
+    assert "2 images" in pantera("migrate", "plan")
+
+
+def test_edits_after_the_first_run_are_noticed(make_node, tmp_path):
+    """Values count as the server understands them, and it shows no secrets."""
+    node = make_node()
+    pantera = Operator(node, tmp_path)
+    hosted = FILES | {"quota": "1GB", "keep_deleted": "2 weeks", "write_policy": "Allow"}
+    remote = {"url": "http://127.0.0.1:1", "username": "u", "password": "secret"}
+    proxy = FILES | {"type": "file-proxy", "remotes": [remote], "cache": {"negative": {"ttl": "1 hour"}}}
+    user = {"name": "edited", "roles": ["reader", "edited"]}
+    plan = {
+        "source": {"kind": "nexus", "url": "http://127.0.0.1:1"},
+        "passwords": None,
+        "repositories": [{"from": name, "name": name, "copy": False, "repo": repo}
+                         for name, repo in (("edited", hosted), ("edited-proxy", proxy))],
+        "roles": {"edited": {"edited": ["read"]}},
+        "users": [user],
+    }
+    pantera.edit(plan)
+    assert "pantera user passwd" in pantera("migrate", "run")
+    assert "differ" not in pantera("migrate", "plan") + pantera("migrate", "run")
+    pantera("migrate", "verify")
+
+    hosted["write_policy"] = "once"
+    del hosted["quota"]
+    user["roles"] = ["reader"]
+    plan["roles"]["anonymous"] = {"edited": ["read"]}
+    pantera.edit(plan)
+    outputs = [pantera("migrate", "verify", code=FAILED), pantera("migrate", "plan")]
+    assert "\n3 differences" in outputs[0]
+    del plan["roles"]["anonymous"]
+    pantera.edit(plan)
+    for output in (*outputs, pantera("migrate", "run")):
+        assert "repositories/edited: differs from the plan in write_policy, quota; " in output
+        assert "users/edited: differs from the plan in roles; " in output
+    pantera("migrate", "run", "--replace")
+    node.admin().must("PUT", "/users/edited", {"roles": ["reader"]})
+    pantera("migrate", "verify")
 
 
 def test_old_passwords(make_node, artifactory, tmp_path):
@@ -371,6 +435,7 @@ def test_harbor(make_node, harbor, tmp_path):
     }
     assert "1 images, 2.0 KiB" in pantera("migrate", "harbor", harbor.url, "--source-user", "admin")
     assert "retention of project shop" in reasons(pantera.plan())
+    pantera("migrate", "plan")
     pantera("migrate", "run")
     pantera("migrate", "verify")
     ben = Client(node, "ben", "old-ben")

@@ -14,6 +14,7 @@
 #define PANTERA_META_REPOSITORY_H
 
 #include "pantera/base/arena.h"
+#include "pantera/base/repo_name.h"
 #include "pantera/meta.h"
 
 struct repository_row {
@@ -26,11 +27,7 @@ struct repository_row {
 };
 
 const char *repository_aad(struct arena *a, int64_t id);
-/* Checks the name of a new repository, which must be usable in URLs, image names and
- * configuration files. BAD_REQUEST says which names are allowed. Older repositories may have
- * other names (name_valid). */
-enum err repo_name_check(const char *name, struct why *why);
-/* The same, and the clients of this type must be able to ask for the name. */
+/* repo_name_check, and the clients of this type must be able to ask for the name. */
 enum err repo_name_check_for(const char *type, const char *name, struct why *why);
 /* NOT_FOUND. */
 enum err repository_get(struct meta_reader *r, struct arena *a, const char *name, struct repository_row *ret);

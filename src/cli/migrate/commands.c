@@ -30,6 +30,8 @@ static const char *content_text(struct arena *a, const json_t *entry)
         return arena_printf(a, "%zu members", json_array_size(json_object_get(config, "members")));
     if (!json_is_true(json_object_get(entry, "copy")))
         return "not copied";
+    if (json_object_get(entry, "image_names"))
+        return arena_printf(a, "%zu images", json_array_size(json_object_get(entry, "image_names")));
     return arena_printf(a, "%lld %s%s%s",
                         (long long)json_integer_value(images ? images : json_object_get(entry, "files")),
                         images ? "images" : "files", bytes ? ", " : "",
@@ -222,6 +224,9 @@ int cli_migrate_plan(struct cli *cli, int argc, char **argv)
     struct migration m;
 
     if (!plan_read(cli, &m))
+        return CLI_USAGE;
+    plan_check_here(&m);
+    if (m.failed)
         return CLI_USAGE;
     plan_show(&m);
     return CLI_OK;

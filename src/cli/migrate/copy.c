@@ -213,7 +213,7 @@ static void write_policy_set(struct migration *m, const char *repo, const char *
 void entry_copy(struct migration *m, struct import *im, const json_t *entry)
 {
     /* The policy `never` also refuses imports. If the copy is killed, the next run closes the repository. */
-    bool closed = strcmp(json_get_text(json_object_get(entry, "repo"), "write_policy"), "never") == 0;
+    bool closed = entry_is_closed(entry);
     struct arena a;
 
     arena_init(&a);

@@ -55,12 +55,17 @@ bool entry_create(struct migration *m, const json_t *entry)
         create(m, cli_path(m->cli, "repositories", name, ""),
                json_pack("{s:O}", "repo", json_object_get(entry, "repo")), replacing(m), &found);
 
-    if (outcome == EXISTS && strcmp(entry_type(found), entry_type(entry)) != 0) {
-        migration_fail(m, "%s exists here with the type %s; give the %s another name in the plan", name,
-                       entry_type(found), entry_type(entry));
+    if (outcome != EXISTS)
+        return outcome == WRITTEN;
+    const char *clash = entry_type_clash(&m->cli->arena, entry, found);
+    if (clash) {
+        migration_fail(m, "%s", clash);
         return false;
     }
-    return outcome != REFUSED;
+    if (entry_is_closed(entry)) /* entry_copy sets this key in any case */
+        json_object_set_new(json_object_get(found, "repo"), "write_policy", json_string("never"));
+    difference_say(entry_difference(&m->cli->arena, entry, found));
+    return true;
 }
 
 /* Creates a group after the groups among its members. */
@@ -145,9 +150,11 @@ static void account_create(struct migration *m, const char *collection, const js
     json_t *body = json_pack("{s:O*, s:O*, s:O*}", "roles", enabled ? roles : NULL, "email",
                              json_object_get(account, "email"), "password_at_old_server",
                              is_person ? json_true() : NULL);
-    if (create(m, path, body, false, &found) != WRITTEN)
-        return;
-    if (!enabled && succeeded(m, "POST", cli_path(m->cli, "users", name, "/disable"), NULL))
+    enum outcome outcome = create(m, path, body, false, &found);
+    if (outcome == EXISTS)
+        difference_say(account_difference(&m->cli->arena, collection, account, found));
+    if (outcome == WRITTEN && !enabled &&
+        succeeded(m, "POST", cli_path(m->cli, "users", name, "/disable"), NULL))
         (void)succeeded(m, "PUT", path, json_pack("{s:O*}", "roles", roles));
 }
 
@@ -167,6 +174,8 @@ static bool passwords_begin(struct migration *m)
         !same && *json_get_text(now, "url") &&
         (json_is_true(json_object_get(now, "active")) || json_array_size(json_object_get(now, "waiting")));
 
+    if (now && !taken && !period && !json_is_true(json_object_get(now, "active")))
+        cli_say("\"passwords\" is null, so new users can sign in only after `pantera user passwd NAME`");
     if (taken)
         migration_fail(
             m,
@@ -192,7 +201,7 @@ void accounts_create(struct migration *m)
             anonymous_extend(m, value);
         else if (!role_create(m, name, value))
             json_array_append_new(bad_roles, json_string(name));
-    if (json_array_size(users) && m->server->password_path && passwords_begin(m))
+    if (json_array_size(users) && passwords_begin(m))
         json_array_foreach (users, i, value)
             account_create(m, "users", value, bad_roles);
     json_array_foreach (json_object_get(m->plan, "service_accounts"), i, value)

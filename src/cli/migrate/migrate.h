@@ -80,6 +80,7 @@ enum { MAY_READ = 1, MAY_WRITE = 2, MAY_DELETE = 4 };
 const char *entry_type(const json_t *entry); /* such as "npm-proxy" */
 bool entry_is(const json_t *entry, const char *format);
 enum entry_kind entry_kind(const json_t *entry);
+bool entry_is_closed(const json_t *entry); /* it is copied, and then takes no more files */
 bool entry_chosen(const struct migration *m, const char *name);  /* by --repo */
 json_t *plan_entry(const struct migration *m, const char *from); /* NULL: the plan does not have it */
 /* Notes that something is not carried over. `kind` and `name` are like "role" and "ci". */
@@ -107,6 +108,18 @@ bool plan_count(struct migration *m); /* the files and bytes of each entry */
 /* --- plan_check.c --- */
 /* What is wrong with the form of an edited plan and what would be right, or NULL. */
 const char *plan_mistake(const struct migration *m, struct arena *a);
+
+/* --- plan_here.c --- */
+/* Prints and counts the mistakes that this server shows without a change. Also prints differences. */
+void plan_check_here(struct migration *m);
+
+/* --- differences.c: `found` is the server's answer. Each gives a message, or NULL if nothing differs --- */
+const char *entry_type_clash(struct arena *a, const json_t *entry, const json_t *found);
+const char *entry_difference(struct arena *a, const json_t *entry, const json_t *found);
+const char *role_difference(struct arena *a, const char *name, json_t *planned, const json_t *found);
+const char *account_difference(struct arena *a, const char *collection, const json_t *account,
+                               const json_t *found);
+void difference_say(const char *text); /* as a notice, which is not counted; NULL: nothing */
 
 /* --- files.c --- */
 struct file_rules {

@@ -3,6 +3,7 @@
  * a wildcard of the old server would also cover repositories that exist only here. */
 #include <stdarg.h>
 #include <string.h>
+#include <strings.h>
 
 #include "pantera/base/text.h"
 #include "src/cli/migrate/migrate.h"
@@ -24,6 +25,12 @@ enum entry_kind entry_kind(const json_t *entry)
     if (text_has_suffix(entry_type(entry), "-group"))
         return ENTRY_GROUP;
     return text_has_suffix(entry_type(entry), "-proxy") ? ENTRY_PROXY : ENTRY_HOSTED;
+}
+
+bool entry_is_closed(const json_t *entry)
+{
+    return json_is_true(json_object_get(entry, "copy")) &&
+           strcasecmp(json_get_text(json_object_get(entry, "repo"), "write_policy"), "never") == 0;
 }
 
 bool entry_chosen(const struct migration *m, const char *name)

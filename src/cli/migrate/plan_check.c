@@ -1,11 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks the form of a plan that the operator has edited. The steps read a value of a wrong type as an empty
- * one, so they would drop it silently. The server judges configurations and permissions. */
+ * one, so they would drop it silently. plan_here.c checks what depends on the server. */
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
-#include "src/cli/migrate/migrate.h"
+#include "pantera/base/typed.h"
+#include "src/cli/migrate/images.h"
+
+#define PERIOD_MOST_MS (366LL * 24 * 3600 * 1000) /* as in PUT /old-server */
 
 enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
 
@@ -103,15 +106,18 @@ static const char *object_mistake(struct arena *a, json_t *object, const struct 
     return NULL;
 }
 
-/* `noun` is what the message calls an item of the plan's `list`. */
+/* `noun` is what the message calls an item of the plan's `list`. `names` is the set of the names so far. */
 static const char *list_mistake(const struct migration *m, struct arena *a, const char *list,
-                                const char *noun, const struct key *keys)
+                                const char *noun, const struct key *keys, json_t *names)
 {
     json_t *item;
     size_t i;
 
     json_array_foreach (json_object_get(m->plan, list), i, item) {
         const char *mistake = object_mistake(a, item, keys), *name = json_get_text(item, "name");
+        if (!mistake && json_object_get(names, name))
+            mistake = "the plan has this name twice; remove or rename one";
+        json_object_set_new(names, name, json_true());
         if (mistake && *name)
             return arena_printf(a, "%s %zu (%s): %s", noun, i + 1, name, mistake);
         if (mistake)
@@ -131,6 +137,17 @@ static const char *roles_mistake(const struct migration *m, struct arena *a)
     return NULL;
 }
 
+static const char *image_names_mistake(const struct migration *m, const json_t *entry)
+{
+    const json_t *names = json_object_get(entry, "image_names");
+
+    if (names && (!entry_is(entry, "docker") || m->server->images != registry_catalog))
+        return "has no effect for this type of repository or this kind of source; remove it";
+    if (names && !json_array_size(names))
+        return "is empty; name the images, remove the key to copy all, or set \"copy\": false";
+    return NULL;
+}
+
 static const char *copies_mistake(const struct migration *m, struct arena *a)
 {
     json_t *entry;
@@ -142,12 +159,32 @@ static const char *copies_mistake(const struct migration *m, struct arena *a)
         if (json_is_true(json_object_get(entry, "copy")) && !possible)
             return arena_printf(a, "%s: nothing can be copied into the type '%s'; set \"copy\": false",
                                 json_get_text(entry, "name"), entry_type(entry));
+        const char *mistake = image_names_mistake(m, entry);
+        if (mistake)
+            return arena_printf(a, "%s: \"image_names\" %s", json_get_text(entry, "name"), mistake);
     }
     return NULL;
 }
 
+static const char *passwords_mistake(const struct migration *m, struct arena *a)
+{
+    const char *period = json_string_value(json_object_get(m->plan, "passwords"));
+    struct why why = { "" };
+    int64_t period_ms;
+
+    if (period && typed_duration_check("passwords", period, 1000, PERIOD_MOST_MS, &period_ms, &why))
+        return arena_strdup(a, why.text);
+    if (m->server->password_path)
+        return NULL;
+    if (json_array_size(json_object_get(m->plan, "users")))
+        return "this kind of source cannot check passwords, so \"users\" must be empty; add them with "
+               "`pantera user create`";
+    return period ? "this kind of source cannot check passwords; set \"passwords\": null" : NULL;
+}
+
 const char *plan_mistake(const struct migration *m, struct arena *a)
 {
+    json_t *repositories = json_in(a, json_object()), *accounts = json_in(a, json_object());
     const char *mistake;
 
     if ((mistake = object_mistake(a, m->plan, plan_keys)))
@@ -156,10 +193,10 @@ const char *plan_mistake(const struct migration *m, struct arena *a)
         return arena_printf(a, "source: %s", mistake);
     if (!m->server)
         return "source: \"kind\" must be nexus, artifactory, harbor or oci";
-    if ((mistake = list_mistake(m, a, "repositories", "repository", entry_keys)) ||
-        (mistake = list_mistake(m, a, "users", "user", account_keys)) ||
-        (mistake = list_mistake(m, a, "service_accounts", "service account", account_keys)) ||
-        (mistake = roles_mistake(m, a)))
+    if ((mistake = list_mistake(m, a, "repositories", "repository", entry_keys, repositories)) ||
+        (mistake = list_mistake(m, a, "users", "user", account_keys, accounts)) ||
+        (mistake = list_mistake(m, a, "service_accounts", "service account", account_keys, accounts)) ||
+        (mistake = roles_mistake(m, a)) || (mistake = passwords_mistake(m, a)))
         return mistake;
     return copies_mistake(m, a);
 }

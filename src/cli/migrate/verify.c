@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares a repository on both servers, in both directions, and checks that the planned accounts exist. */
+/* Compares a repository on both servers, in both directions, and the settings here with the plan. */
 #include <string.h>
 
 #include "pantera/base/text.h"
@@ -126,6 +126,12 @@ static json_t *existing(struct migration *m, struct arena *a, const char *collec
     return found;
 }
 
+static void difference_count(struct migration *m, const char *difference)
+{
+    if (difference)
+        migration_fail(m, "%s", difference);
+}
+
 int64_t entry_verify(struct migration *m, const json_t *entry)
 {
     const char *name = json_get_text(entry, "name");
@@ -134,12 +140,26 @@ int64_t entry_verify(struct migration *m, const json_t *entry)
 
     arena_init(&a);
     const json_t *found = existing(m, &a, "repositories", name);
-    if (found && strcmp(entry_type(found), entry_type(entry)) != 0)
-        migration_fail(m, "%s: has the type %s here, not %s", name, entry_type(found), entry_type(entry));
-    else if (found && json_is_true(json_object_get(entry, "copy")))
+    const char *clash = found ? entry_type_clash(&a, entry, found) : NULL;
+    if (found)
+        difference_count(m, clash ? clash : entry_difference(&a, entry, found));
+    if (found && !clash && json_is_true(json_object_get(entry, "copy")))
         compared = entry_is(entry, "docker") ? images_verify(m, &a, entry) : files_verify(m, &a, entry);
     arena_release(&a);
     return compared;
+}
+
+static void account_list_verify(struct migration *m, const char *list, const char *collection)
+{
+    struct arena *a = &m->cli->arena;
+    const json_t *account;
+    size_t i;
+
+    json_array_foreach (json_object_get(m->plan, list), i, account) {
+        const json_t *found = existing(m, a, collection, json_get_text(account, "name"));
+        if (found)
+            difference_count(m, account_difference(a, collection, account, found));
+    }
 }
 
 void accounts_verify(struct migration *m)
@@ -147,16 +167,12 @@ void accounts_verify(struct migration *m)
     struct arena *a = &m->cli->arena;
     const char *name;
     json_t *value;
-    size_t i;
 
     json_object_foreach (json_object_get(m->plan, "roles"), name, value) {
         const json_t *found = existing(m, a, "roles", name);
-        if (found && strcmp(name, "anonymous") != 0 &&
-            !json_equal(json_object_get(found, "permissions"), value))
-            migration_fail(m, "roles/%s: other permissions here than in the plan", name);
+        if (found)
+            difference_count(m, role_difference(a, name, value, found));
     }
-    json_array_foreach (json_object_get(m->plan, "users"), i, value)
-        existing(m, a, "users", json_get_text(value, "name"));
-    json_array_foreach (json_object_get(m->plan, "service_accounts"), i, value)
-        existing(m, a, "service-accounts", json_get_text(value, "name"));
+    account_list_verify(m, "users", "users");
+    account_list_verify(m, "service_accounts", "service-accounts");
 }
