@@ -206,6 +206,8 @@ def test_the_plan_says_what_stays_behind_only_where_it_does(node, pantera, artif
         "settings of repository present",
     }
     assert "created repositories/plain\n" in pantera("migrate", "run")
+    node.admin().must("PATCH", "/repositories/present", {"repo": {"description": "ours"}})
+    assert "present: differs from the plan" in pantera("migrate", "verify", "--repo", "present")
 
 
 def test_the_prefixes_of_maven_plugins_arrive(node, pantera, artifactory):

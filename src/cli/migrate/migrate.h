@@ -83,6 +83,8 @@ enum entry_kind entry_kind(const json_t *entry);
 bool entry_is_closed(const json_t *entry); /* it is copied, and then takes no more files */
 bool entry_chosen(const struct migration *m, const char *name);  /* by --repo */
 json_t *plan_entry(const struct migration *m, const char *from); /* NULL: the plan does not have it */
+/* The repository was here before the plan, which therefore lists its settings as not carried over. */
+bool entry_keeps_settings(const struct migration *m, const json_t *entry);
 /* Notes that something is not carried over. `kind` and `name` are like "role" and "ci". */
 void plan_leave(struct migration *m, const char *kind, const char *name, const char *fmt, ...)
     PRINTF_LIKE(4, 5);

@@ -78,6 +78,21 @@ static bool exists_here(struct migration *m, const char *collection, const char 
 
 /* --- repositories --- */
 
+#define SETTINGS_NOTE "settings of repository"
+
+bool entry_keeps_settings(const struct migration *m, const json_t *entry)
+{
+    const char *from = json_get_text(entry, "from");
+    const char *what = arena_printf(&m->cli->arena, SETTINGS_NOTE "%s%s", *from ? " " : "", from);
+    const json_t *note;
+    size_t i;
+
+    json_array_foreach (json_object_get(m->plan, "not_carried"), i, note)
+        if (strcmp(json_get_text(note, "what"), what) == 0)
+            return true;
+    return false;
+}
+
 json_t *plan_repository(struct migration *m, const char *from, const char *foreign_format,
                         enum entry_kind kind)
 {
@@ -98,7 +113,7 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
         plan_leave(m, "name of repository", from, "it is reserved here; the repository becomes %s", name);
     }
     if (exists_here(m, "repositories", name))
-        plan_leave(m, "settings of repository", from,
+        plan_leave(m, SETTINGS_NOTE, from,
                    "%s exists here and keeps its settings; the planned roles also apply to its present files",
                    name);
     if (kind == ENTRY_HOSTED && rules->no_copy)

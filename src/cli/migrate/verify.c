@@ -141,7 +141,9 @@ int64_t entry_verify(struct migration *m, const json_t *entry)
     arena_init(&a);
     const json_t *found = existing(m, &a, "repositories", name);
     const char *clash = found ? entry_type_clash(&a, entry, found) : NULL;
-    if (found)
+    if (found && !clash && entry_keeps_settings(m, entry))
+        difference_say(entry_difference(&a, entry, found));
+    else if (found)
         difference_count(m, clash ? clash : entry_difference(&a, entry, found));
     if (found && !clash && json_is_true(json_object_get(entry, "copy")))
         compared = entry_is(entry, "docker") ? images_verify(m, &a, entry) : files_verify(m, &a, entry);
