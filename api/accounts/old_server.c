@@ -5,11 +5,11 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/limits.h"
 #include "pantera/base/typed.h"
 #include "pantera/client.h"
 #include "pantera/meta/setting.h"
 
-#define PERIOD_MOST_MS (366LL * 24 * 3600 * 1000)
 enum { PAGE = 1000 };
 
 static json_t *awaited_users(struct http_request *req)
@@ -57,8 +57,8 @@ static void put_body(struct http_request *req, json_t *body)
 
     if (client_url(&req->arena, NULL, json_get_text(body, "url"), &url, &why))
         reply_fail_text(req, ERR_BAD_REQUEST, "'url' must be an http or https address without a user name");
-    else if (typed_duration_check("period", json_get_text(body, "period"), 1000, PERIOD_MOST_MS, &period_ms,
-                                  &why))
+    else if (typed_duration_check("period", json_get_text(body, "period"), 1000, LIMIT_OLD_SERVER_MS,
+                                  &period_ms, &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);
     else
         period_save(req, json_pack("{s:s, s:I}", "url", url.text, "until_ms",

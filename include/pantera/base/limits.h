@@ -22,5 +22,7 @@
 #define LIMIT_OP_ARGS MIB(4)    /* one operation's arguments */
 #define LIMIT_ENTRY MIB(16)     /* one log entry */
 #define LIMIT_PENDING_OPS 65536 /* proposals that wait on a node: 503 */
+/* How long an old server may check first passwords. */
+#define LIMIT_OLD_SERVER_MS (366LL * 24 * 3600 * 1000)
 
 #endif

@@ -3,12 +3,11 @@
  * one, so they would drop it silently. plan_here.c checks what depends on the server. */
 #include <string.h>
 
+#include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "src/cli/migrate/images.h"
-
-#define PERIOD_MOST_MS (366LL * 24 * 3600 * 1000) /* as in PUT /old-server */
 
 enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
 
@@ -172,7 +171,7 @@ static const char *passwords_mistake(const struct migration *m, struct arena *a)
     struct why why = { "" };
     int64_t period_ms;
 
-    if (period && typed_duration_check("passwords", period, 1000, PERIOD_MOST_MS, &period_ms, &why))
+    if (period && typed_duration_check("passwords", period, 1000, LIMIT_OLD_SERVER_MS, &period_ms, &why))
         return arena_strdup(a, why.text);
     if (m->server->password_path)
         return NULL;
