@@ -8,6 +8,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/format/upstream.h"
 #include "pantera/meta/preset.h"
 

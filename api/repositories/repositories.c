@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/format.h"
 #include "pantera/meta/repository.h"
 #include "pantera/meta/secret.h"

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks the name of a new repository, and suggests a valid one. */
-#include "pantera/base/repo_name.h"
-
 #include <stdio.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 
 static bool in_repo_name(char c)
 {

@@ -14,7 +14,6 @@
 #define PANTERA_META_REPOSITORY_H
 
 #include "pantera/base/arena.h"
-#include "pantera/base/repo_name.h"
 #include "pantera/meta.h"
 
 struct repository_row {

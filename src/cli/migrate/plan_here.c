@@ -3,7 +3,6 @@
  * its storages, and the names that exist. The server judges all other values only when `run` saves them. */
 #include <string.h>
 
-#include "pantera/base/repo_name.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"

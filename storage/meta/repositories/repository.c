@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/meta/alias.h"
 #include "pantera/meta/format.h"
 #include "pantera/meta/secret.h"

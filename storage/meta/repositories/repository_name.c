@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks the name of a new repository against the rules of its format. */
+#include "pantera/base/typed.h"
 #include "pantera/meta/format.h"
 #include "pantera/meta/repository.h"
 
