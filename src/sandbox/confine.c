@@ -62,6 +62,8 @@ static bool rules_add(scmp_filter_ctx rules)
                 !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(mprotect), 1, no_code) &&
                 !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(newfstatat), 1, of_descriptor);
 
+    if (SANITIZED) /* AddressSanitizer asks for the signal stack before each _exit */
+        good = good && !seccomp_rule_add(rules, SCMP_ACT_ALLOW, SCMP_SYS(sigaltstack), 0);
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
         good = good && !seccomp_rule_add(rules, SCMP_ACT_ERRNO(EPERM), refused[i], 0);
     for (size_t i = 0; i < sizeof absent / sizeof *absent; i++)
@@ -91,8 +93,8 @@ bool confine_prepare(void)
     if (!confine_is_possible())
         return true;
     /* A sanitizer tries to open files while it reports, and the report is worth more than a quick end.
-     * The error is not EPERM, because libseccomp refuses rules that repeat the default. */
-    scmp_filter_ctx rules = seccomp_init(SANITIZED ? SCMP_ACT_ERRNO(EACCES) : SCMP_ACT_TRAP);
+     * The error is a rare one, because libseccomp refuses rules that repeat the default. */
+    scmp_filter_ctx rules = seccomp_init(SANITIZED ? SCMP_ACT_ERRNO(ENOTSUP) : SCMP_ACT_TRAP);
     int fd = memfd_create("filter", MFD_CLOEXEC);
     bool good = rules && fd >= 0 && rules_add(rules) && !seccomp_export_bpf(rules, fd);
     ssize_t size = good ? pread(fd, instructions, sizeof instructions, 0) : -1;
