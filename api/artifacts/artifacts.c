@@ -107,7 +107,8 @@ const struct repo *artifacts_holder(struct http_request *req, const struct repo 
         return repo;
     for (const struct repo **m = registry_members(w->registry, &req->arena, repo, REPO_GROUP); *m; m++)
         if (!artifact_get(w->reader, &req->arena, (*m)->id, path, &row) && !row.hidden &&
-            is_asked(req, repo, *m, row.name && format_rules(repo->type)->notation ? row.name : path))
+            (repository_kind(*m) == REPO_LOCAL ||
+             is_asked(req, repo, *m, row.name && format_rules(repo->type)->notation ? row.name : path)))
             return *m;
     return repo;
 }

@@ -581,7 +581,8 @@ static bool member_knows(struct http_request *req, const struct repo *member, st
     return v->file_count || known;
 }
 
-/* Begins to read the next member that knows the package. False: there is none. */
+/* The view moves on to the next group member that has the package, and on_about gets that member's data
+ * later. Returns false if no remaining member has the package. */
 static bool member_next(struct http_request *req, struct view *v)
 {
     while (v->rest < v->end) {

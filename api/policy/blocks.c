@@ -182,16 +182,13 @@ static bool args_read(struct http_request *req, const json_t *body, const char *
                 return false;
             }
             json_object_set_new(args, "until_ms", json_integer((json_int_t)until));
-        } else if (strcmp(key, "exempt") == 0) {
+        } else { /* the schema allows only "exempt" besides */
             json_t *name;
             expected = "an array with names of repositories";
             good = json_is_array(value);
             json_array_foreach (value, i, name)
                 good = good && json_is_string(name);
             json_object_set(args, key, value);
-        } else {
-            reply_fail_text(req, ERR_BAD_REQUEST, "'%.60s' is not a key of a block", key);
-            return false;
         }
         if (!good) {
             reply_fail_text(req, ERR_BAD_REQUEST, "'%s' must be %s", key, expected);

@@ -10,6 +10,8 @@
 #include "storage/meta/sql.h"
 
 enum { LATEST_ROWS = 1000, LATEST_VERSIONS = 100, FOUND_MOST = 10000, DOTS_MOST = 16, FOLDERS_MOST = 100 };
+/* package_files runs on a loop, so it passes over at most this many files of a package's namesake. */
+enum { NAMESAKE_ROWS = 2000 };
 
 /* An older schema has no such index. The statement then has no rows, instead of reading the whole table. */
 #define NAMED " FROM artifact a INDEXED BY artifact_by_name "
@@ -99,10 +101,10 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
                                 "b.md5, b.sha512, d.count" NAMED "JOIN blob b ON b.id = a.blob_id "
                                 "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
                                 "WHERE a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL "
-                                "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC");
+                                "AND (?3 IS NULL OR a.version = ?3) ORDER BY a.created_ms DESC LIMIT ?4");
     unsigned n = 0;
 
-    sql_bind(q, "iss", repo_id, *name, *version);
+    sql_bind(q, "issi", repo_id, *name, *version, (int64_t)limit + (is_title ? NAMESAKE_ROWS : 0));
     while (n < limit && sql_row(q)) {
         if (is_title && strcmp(package_title(a, type, asked, sql_str(q, 0, NULL)), asked) != 0)
             continue;
