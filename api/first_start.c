@@ -6,7 +6,7 @@
 
 #include "api/internal.h"
 #include "pantera/base/log.h"
-#include "pantera/meta/alias.h"
+#include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/secret.h"
 
 struct first_start {

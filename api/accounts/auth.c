@@ -9,9 +9,9 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/provider.h"
-#include "pantera/meta/role.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/provider.h"
+#include "pantera/meta/accounts/role.h"
+#include "pantera/meta/accounts/user.h"
 
 enum { ACCESS, REFRESH };
 

@@ -2,7 +2,7 @@
 /* Second factors of local users: enrolling, confirming, checking at sign-in, removing.
  * docs/guide/sso.md. This file checks the code. Before a token is created, an operation on the
  * leader makes sure that the code was not used before. */
-#include "pantera/meta/mfa.h"
+#include "pantera/meta/accounts/mfa.h"
 
 #include <string.h>
 

@@ -7,8 +7,8 @@
 #include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/format.h"
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry.h"
 
 static const char *role_name(struct http_request *req)

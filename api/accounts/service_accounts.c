@@ -7,7 +7,7 @@
 #include "api/internal.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/trust.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 
 enum { DESCRIPTION_MOST = 500 };
 

@@ -11,7 +11,7 @@
 #include "pantera/auth/directory.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 
 struct chain {
     struct sso_attempt attempt; /* with the current provider */

@@ -5,7 +5,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/typed.h"
-#include "pantera/meta/token.h"
+#include "pantera/meta/accounts/token.h"
 
 #define DAY (24LL * 3600 * 1000)
 enum { OVERLAP_MOST_DAYS = 30 };

@@ -13,8 +13,8 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
-#include "pantera/meta/role.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/role.h"
+#include "pantera/meta/accounts/user.h"
 
 /* --- reading --- */
 

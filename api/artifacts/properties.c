@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shows and changes the properties of files (pantera/meta/artifacts/property.h). */
+/* Shows and changes the properties of files (pantera/meta/search/property.h). */
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/artifacts/artifact.h"
-#include "pantera/meta/artifacts/property.h"
+#include "pantera/meta/search/property.h"
 #include "pantera/registry/reach.h"
 
 void properties_show(struct http_request *req)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* /api/v1/search: reads the query, and answers with pages. pantera/meta/query.h has the query grammar,
- * pantera/meta/search.h the index and pantera/registry/search_job.h the way in which a search runs. */
+/* /api/v1/search: reads the query, and answers with pages. pantera/meta/search/query.h has the query grammar,
+ * pantera/meta/search/search.h the index and pantera/registry/search_job.h the way in which a search runs. */
 #include <ctype.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -11,7 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"

@@ -10,7 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/registry/search_job.h"
 
 enum { FILES_GROUPED = 5000 };

@@ -6,7 +6,7 @@
 #include "pantera/base/text.h"
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 

@@ -13,7 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
-#include "pantera/meta/audit.h"
+#include "pantera/meta/audit/audit.h"
 
 /* --- lists --- */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The dashboard reads figures that every write keeps up to date (meta/dashboard.h). Requests are
+/* The dashboard reads figures that every write keeps up to date (meta/repositories/dashboard.h). Requests are
  * different: each worker counts them in memory (metrics.c), and each node adds them to the replicated
  * figures per minute, with one small operation per interval, or one an hour if there were no requests.
  * The same operation carries the use of each repository and the node's free space (usage.c). */
@@ -14,8 +14,8 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "pantera/meta/dashboard.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/repositories/dashboard.h"
 #include "pantera/registry/usage.h"
 
 enum { TOP = 5, UNSENT = 60, IDLE_REPORT_MS = 3600000 };

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "pantera/meta/audit.h"
+#include "pantera/meta/audit/audit.h"
 
 /* {id, type, timestamp, data}, a new reference. NULL: the row is no such event. */
 json_t *event_for_others(const struct audit_row *row);

@@ -9,7 +9,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/retention.h"
-#include "pantera/meta/dashboard.h"
+#include "pantera/meta/repositories/dashboard.h"
 #include "pantera/meta/repositories/usage.h"
 
 enum { HOUR_MS = 3600000 };

@@ -11,9 +11,9 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/notation.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/policy/notation.h"
 
 /* --- reading --- */
 

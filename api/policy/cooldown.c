@@ -10,8 +10,8 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "pantera/meta/dashboard.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/repositories/dashboard.h"
 #include "pantera/meta/setting.h"
 #include "pantera/registry/repo_field.h"
 

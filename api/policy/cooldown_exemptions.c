@@ -8,8 +8,8 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/notation.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/policy/notation.h"
 
 /* The caller may see exemptions of readable repositories, and those that apply to all proxies. To
  * create one for all proxies, the caller must be allowed to read all repositories (repo_granted). */

@@ -8,7 +8,7 @@
 #include "pantera/auth/access.h"
 #include "pantera/base/json.h"
 #include "pantera/format/view.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/registry/document.h"
 
 enum { ROLES_MOST = 1000, USERS_SHOWN = 20 };

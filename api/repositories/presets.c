@@ -8,7 +8,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/preset.h"
+#include "pantera/meta/repositories/preset.h"
 
 enum { DESCRIPTION_MOST = 200 };
 

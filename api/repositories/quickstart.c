@@ -10,7 +10,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/format/upstream.h"
-#include "pantera/meta/preset.h"
+#include "pantera/meta/repositories/preset.h"
 
 struct quickstart { /* in the request's arena */
     const struct format *format;

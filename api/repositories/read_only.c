@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Read-only mode of one repository, or of all. The leader enforces it for every format
- * (pantera/meta/read_only.h). */
-#include "pantera/meta/read_only.h"
+ * (pantera/meta/repositories/read_only.h). */
+#include "pantera/meta/repositories/read_only.h"
 
 #include <string.h>
 

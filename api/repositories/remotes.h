@@ -4,7 +4,7 @@
 #define API_REMOTES_H
 
 #include "pantera/api.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 
 /* `report`: {remotes, warnings}, as POST /api/v1/remotes/test answers; it lives as long as the request. */
 typedef void remotes_tested_cb(struct http_request *req, json_t *report);

@@ -10,7 +10,7 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/format.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry/document.h"
 #include "api/internal.h"

@@ -4,7 +4,7 @@
 #define API_REPOSITORIES_H
 
 #include "pantera/api.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 
 /* Finds a repository that the caller may read. False: there is none; the error response has been sent. */
 bool api_repository(struct http_request *req, const char *name, struct repository_row *ret);

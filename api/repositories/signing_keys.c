@@ -9,7 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/http/tether.h"
-#include "pantera/meta/repo_key.h"
+#include "pantera/meta/repositories/repo_key.h"
 #include "pantera/packages/suite.h"
 #include "pantera/sign.h"
 

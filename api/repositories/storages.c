@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Storage aliases, global ones and those of one repository. Responses show secrets
  * masked; a client that sends a masked value back keeps the stored secret. */
-#include "pantera/meta/alias.h"
+#include "pantera/meta/repositories/alias.h"
 
 #include <stdio.h>
 #include <string.h>

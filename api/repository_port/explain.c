@@ -13,7 +13,7 @@
 #include "api/repository_port/explain_policy.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply/explain.h"

@@ -4,7 +4,7 @@
 #define API_EXPLAIN_POLICY_H
 
 #include "api/internal.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 
 /* Reads a package as a person wrote it, and spells its name as the index of `repo` does. */
 struct written explain_package(struct http_request *req, const struct repo *repo, const char *text);

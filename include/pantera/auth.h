@@ -19,7 +19,7 @@
 #include "pantera/cluster.h"
 #include "pantera/http.h"
 #include "pantera/meta.h"
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
 
 /* The permission that a route requires. permissions.def lists the others. */
 enum permission {
@@ -44,7 +44,7 @@ enum repo_action { REPO_READ = 1, REPO_WRITE = 2, REPO_DELETE = 4 };
 struct grants; /* the permissions of all roles of a user; immutable, shared */
 struct signed_request;
 
-/* Hexadecimal, in a token without a signature (meta/token.h). A prefix that ends in '_' can come before
+/* Hexadecimal, in a token without a signature (meta/accounts/token.h). A prefix that ends in '_' can come before
  * them. */
 enum { SECRET_DIGITS = 64 };
 enum token_type { TOKEN_NONE, TOKEN_ACCESS, TOKEN_REFRESH, TOKEN_API };

@@ -6,7 +6,7 @@
 
 #include "pantera/auth.h"
 #include "pantera/http.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry.h"
 #include "pantera/registry/repo_field.h"
 #include "pantera/reply.h"

@@ -9,8 +9,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
-#include "pantera/meta/signing_key.h"
-#include "pantera/meta/token.h"
+#include "pantera/meta/accounts/signing_key.h"
+#include "pantera/meta/accounts/token.h"
 #include "src/auth/internal.h"
 
 enum { PASSWORD_BYTES = 18 };

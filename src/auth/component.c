@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/token.h"
 #include "pantera/meta/setting.h"
-#include "pantera/meta/token.h"
 #include "src/auth/internal.h"
 
 /* Before the component's name in the name of its image. */

@@ -14,7 +14,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/token.h"
+#include "pantera/meta/accounts/token.h"
 #include "src/auth/oidc/oidc.h"
 #include "src/auth/passwords/login.h"
 #include "src/auth/trust/trust.h"

@@ -6,10 +6,10 @@
 
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/mfa.h"
+#include "pantera/meta/accounts/role.h"
+#include "pantera/meta/accounts/token.h"
 #include "pantera/meta/accounts/trust.h"
-#include "pantera/meta/mfa.h"
-#include "pantera/meta/role.h"
-#include "pantera/meta/token.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

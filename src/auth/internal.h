@@ -8,7 +8,7 @@
 #include <openssl/evp.h>
 
 #include "pantera/auth.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 #include "src/auth/passwords/remote.h"
 
 /* --- keys.c: the keys that sign tokens, parsed once --- */
@@ -156,7 +156,7 @@ struct credential {
     int64_t expires_ms;
     char *encoded;              /* the argon2id hash that the password matched, or NULL */
     struct remote_proof remote; /* of a password that another server has accepted */
-    bool secret;                /* a token with a secret instead of a signature (meta/token.h) */
+    bool secret;                /* a token with a secret instead of a signature (meta/accounts/token.h) */
     bool has_connected;         /* audit_first_use has nothing more to do */
     int64_t use_due_ms;         /* until then audit_token_use has nothing to do */
     char text[];

@@ -15,8 +15,8 @@
 
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/alias.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/alias.h"
 #include "pantera/registry.h"
 #include "pantera/registry/mend.h"
 #include "src/jobs/check.h"

@@ -10,8 +10,8 @@
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/index_queue.h"
-#include "pantera/meta/format.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/mend.h"
 #include "src/jobs/check.h"
 

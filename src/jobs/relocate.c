@@ -12,7 +12,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/relocate.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/registry.h"
 #include "src/jobs/job.h"
 

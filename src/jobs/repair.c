@@ -6,8 +6,8 @@
 
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/alias.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry.h"
 #include "src/jobs/check.h"
 

@@ -19,10 +19,10 @@
 #include "pantera/auth/directory.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/accounts/token.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/time.h"
-#include "pantera/meta/token.h"
 #include "src/registry/proxy/evict.h"
 
 enum { GC_BATCH = 100, GC_PARALLEL = 8, SWEEP_LIMIT = 500, HOUSEKEEPING_MS = 1000, STUCK_MOST = 500 };

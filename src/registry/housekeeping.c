@@ -11,7 +11,7 @@
 #include "pantera/meta/artifacts/deleted.h"
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/meta/artifacts/session.h"
-#include "pantera/meta/audit.h"
+#include "pantera/meta/audit/audit.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/time.h"
 #include "src/registry/internal.h"

@@ -6,7 +6,7 @@
 
 #include "pantera/auth.h"
 #include "pantera/meta/artifacts/artifact.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry.h"
 #include "pantera/registry/document.h"
 #include "pantera/upstream.h"

@@ -2,11 +2,11 @@
 /* src/registry/members.c: the members of a group, recursively, in the order in which they answer. */
 #include <string.h>
 
-#include "pantera/meta/read_only.h"
+#include "pantera/meta/repositories/read_only.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/members.h"
 #include "pantera/meta/artifacts/package.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 
 enum { DEPTH_MOST = 8, MEMBERS_MOST = 256 };
 

@@ -10,7 +10,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/document.h"
 #include "src/registry/internal.h"
 

@@ -11,7 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/repo_key.h"
+#include "pantera/meta/repositories/repo_key.h"
 #include "src/sign/signer.h"
 
 /* Clients refuse keys that were made in the future, and their clocks may be behind ours. */

@@ -8,8 +8,8 @@
 
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/alias.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/setting.h"
 

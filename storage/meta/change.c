@@ -8,7 +8,7 @@
 
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
 #include "storage/meta/internal.h"
 
 enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS, USERS_OF_ROLE, NO_CACHE };

@@ -4,16 +4,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/meta/alias.h"
-#include "pantera/meta/job.h"
-#include "pantera/meta/mfa.h"
-#include "pantera/meta/provider.h"
-#include "pantera/meta/repo_key.h"
-#include "pantera/meta/repository.h"
-#include "pantera/meta/secret.h"
-#include "pantera/meta/signing_key.h"
-#include "pantera/meta/token.h"
+#include "pantera/meta/accounts/mfa.h"
+#include "pantera/meta/accounts/provider.h"
+#include "pantera/meta/accounts/signing_key.h"
+#include "pantera/meta/accounts/token.h"
 #include "pantera/meta/audit/webhook.h"
+#include "pantera/meta/job.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/repo_key.h"
+#include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "pantera/base/text.h"
-#include "pantera/meta/alias.h"
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
+#include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "pantera/format.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "storage/meta/search/search_match.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -6,7 +6,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/property.h"
+#include "pantera/meta/search/property.h"
 
 /* --- the values of an item --- */
 

@@ -8,7 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/artifacts/property.h"
+#include "pantera/meta/search/property.h"
 #include "pantera/registry/reach.h"
 
 /* `middle`: "" for the address of the download, or "api/storage/". */

@@ -6,8 +6,8 @@
 
 #include "api/dialects/dialect.h"
 #include "api/internal.h"
-#include "pantera/meta/project.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/accounts/project.h"
+#include "pantera/meta/repositories/repository.h"
 
 #define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);
 #include "api/dialects/denia/routes.def"

@@ -6,7 +6,7 @@
 #include "api/dialects/denia/denia.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 
 /* --- signing in --- */
 

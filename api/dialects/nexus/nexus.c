@@ -10,7 +10,7 @@
 #include "pantera/auth/patterns.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/read_only.h"
+#include "pantera/meta/repositories/read_only.h"
 #include "pantera/parse/xml.h"
 #include "pantera/registry/document.h"
 

@@ -4,8 +4,8 @@
 
 #include "api/dialects/packyard/packyard.h"
 #include "pantera/format.h"
+#include "pantera/meta/accounts/token.h"
 #include "pantera/meta/setting.h"
-#include "pantera/meta/token.h"
 #include "pantera/registry.h"
 
 const json_t *packyard_component(struct http_request *req, const char *name)

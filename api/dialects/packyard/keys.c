@@ -8,7 +8,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/token.h"
+#include "pantera/meta/accounts/token.h"
 
 enum { LABEL_MOST = 255 };
 

@@ -7,8 +7,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/mfa.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/mfa.h"
+#include "pantera/meta/accounts/user.h"
 
 enum { FULL_NAME_MOST = 400 }; /* bytes of 100 characters */
 

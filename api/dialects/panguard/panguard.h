@@ -5,7 +5,7 @@
 
 #include "api/dialects/dialect.h"
 #include "api/internal.h"
-#include "pantera/meta/audit.h"
+#include "pantera/meta/audit/audit.h"
 #include "pantera/meta/policy/threat.h"
 
 #define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
 
 /* A new array with "read", "write" and "delete" as far as the role allows them in the whole repository. If it
  * has docker_repository_permissions there, the array also has "images". */

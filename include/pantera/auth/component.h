@@ -9,7 +9,7 @@
  *
  * Rows:     the setting "components": {"core": {"visibility": "private" or "public", "rpm"?, "deb"?,
  *           "oci"?: repository}}.
- * Keys:     API tokens with a secret (meta/token.h) whose user is COMPONENT_OWNER "core".
+ * Keys:     API tokens with a secret (meta/accounts/token.h) whose user is COMPONENT_OWNER "core".
  * Threads:  the reader's. */
 #ifndef PANTERA_COMPONENT_H
 #define PANTERA_COMPONENT_H

@@ -7,7 +7,7 @@
 #ifndef PANTERA_AUTH_OLD_SERVER_H
 #define PANTERA_AUTH_OLD_SERVER_H
 
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 
 #define OLD_SERVER_SETTING "old_server"
 

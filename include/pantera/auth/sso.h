@@ -3,7 +3,7 @@
  * nonce.
  * What:    one implementation of OpenID Connect. The provider types okta, keycloak and oidc differ
  *          only in their configuration. The type ldap (directory.h) shares the configuration and the roles.
- * Not:     rows (meta/provider.h), HTTP bodies (api/accounts/providers.c).
+ * Not:     rows (meta/accounts/provider.h), HTTP bodies (api/accounts/providers.c).
  * Threads: the worker's loop. Callbacks may run inside the call, and do not run if the request has
  *          ended. Their strings are valid until they return.
  * Errors:  log `why` of sso_exchange, but tell the client only that the sign-in failed. */
@@ -12,7 +12,7 @@
 
 #include "pantera/auth.h"
 #include "pantera/client.h"
-#include "pantera/meta/provider.h"
+#include "pantera/meta/accounts/provider.h"
 
 /* A provider's configuration with decrypted secrets. All strings are the arena's. */
 struct provider {

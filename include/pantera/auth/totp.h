@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Time-based one-time passwords (RFC 6238: SHA-1, 6 digits, 30 s) and backup codes.
- * Not:     which codes were used already (meta/mfa.h). Threads: any. */
+ * Not:     which codes were used already (meta/accounts/mfa.h). Threads: any. */
 #ifndef PANTERA_TOTP_H
 #define PANTERA_TOTP_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Searches for requests, in the index of meta/search.h.
+/* Searches for requests, in the index of meta/search/search.h.
  * What:    each worker runs its searches one at a time on the thread pool, with a connection of their own.
  *          So no loop ever waits for a search.
  * Memory:  a job frees itself after `done`; everything in its arena ends then.
@@ -9,7 +9,7 @@
 
 #include "pantera/base/loop.h"
 #include "pantera/http.h"
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 
 struct search_job {
     struct http_request *req; /* NULL: the client has gone */

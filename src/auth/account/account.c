@@ -6,9 +6,9 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/mfa.h"
-#include "pantera/meta/token.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/mfa.h"
+#include "pantera/meta/accounts/token.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

@@ -11,7 +11,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/device.h"
+#include "pantera/meta/accounts/device.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

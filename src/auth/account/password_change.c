@@ -8,8 +8,8 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/meta/setting.h"
-#include "pantera/meta/user.h"
 #include "pantera/worker.h"
 
 /* --- hashing for a request --- */

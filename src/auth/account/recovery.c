@@ -13,7 +13,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/worker.h"
 #include "src/auth/passwords/login.h"
 

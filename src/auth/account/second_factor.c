@@ -5,7 +5,7 @@
 
 #include "pantera/auth/account.h"
 #include "pantera/auth/totp.h"
-#include "pantera/meta/mfa.h"
+#include "pantera/meta/accounts/mfa.h"
 #include "pantera/worker.h"
 
 struct asking {

@@ -12,7 +12,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/mfa.h"
+#include "pantera/meta/accounts/mfa.h"
 
 enum { BACKUP_BYTES = 10, BACKUP_CHARS = 16 };
 

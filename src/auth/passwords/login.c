@@ -15,7 +15,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/http/tether.h"
-#include "pantera/meta/provider.h"
+#include "pantera/meta/accounts/provider.h"
 
 enum { LOGINS = 256, WAITERS = 1024 };
 

@@ -15,7 +15,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/client.h"
-#include "pantera/meta/provider.h"
+#include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/setting.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"

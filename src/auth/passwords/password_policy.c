@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rules for new passwords, after NIST SP 800-63B: long enough, and none that attackers try first.
  * There are no rules about kinds of characters. scripts/check-password has the same rules, for use
- * before the first build; tests/integration/test_user_rules.py compares the two. */
+ * before the first build; tests/integration/auth/test_user_rules.py compares the two. */
 #include <ctype.h>
 #include <string.h>
 

@@ -13,7 +13,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
-#include "pantera/meta/token.h"
+#include "pantera/meta/accounts/token.h"
 #include "src/auth/internal.h"
 
 #define SESSION_END '.' /* in the id of an access token, after the id of its session */

@@ -67,7 +67,7 @@ static void issue_done(struct work *work)
     tether_free(i);
 }
 
-/* The id of a token without a signature is the hash of its text (meta/token.h). */
+/* The id of a token without a signature is the hash of its text (meta/accounts/token.h). */
 static void secret_make(struct arena *a, struct token_order *order)
 {
     char digits[SECRET_DIGITS + 1];

@@ -8,7 +8,7 @@
 
 #include "pantera/base/ids.h"
 #include "pantera/http/tether.h"
-#include "pantera/meta/signing_key.h"
+#include "pantera/meta/accounts/signing_key.h"
 #include "pantera/worker.h"
 #include "src/auth/internal.h"
 

@@ -8,7 +8,7 @@
 
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
-#include "pantera/meta/signing_key.h"
+#include "pantera/meta/accounts/signing_key.h"
 #include "src/auth/internal.h"
 
 static void private_forget(struct keyring *k)

@@ -6,7 +6,7 @@
 
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/provider.h"
+#include "pantera/meta/accounts/provider.h"
 #include "src/auth/internal.h"
 
 #define MAINTENANCE ":maintenance" /* for the audit log; no user's name begins with a colon */

@@ -10,7 +10,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/provider.h"
+#include "pantera/meta/accounts/provider.h"
 #include "src/auth/passwords/login.h"
 
 /* The claims, one per line. None of them can contain a line break. */

@@ -6,7 +6,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/typed.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/worker.h"
 #include "src/auth/trust/trust.h"
 

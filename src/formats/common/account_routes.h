@@ -14,7 +14,7 @@
  *             ANYONE  any user, but not with a limited token
  * right       On the repository: READ, or ANY, which a path below the root needs.
  *
- * tests/integration/test_routes.py calls every row as callers who lack its permission. */
+ * tests/integration/auth/test_routes.py calls every row as callers who lack its permission. */
 #ifndef FORMATS_ACCOUNT_ROUTES_H
 #define FORMATS_ACCOUNT_ROUTES_H
 

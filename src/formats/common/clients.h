@@ -10,7 +10,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/format/view.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 
 struct coordinates {
     const char *group, *name, *version; /* or NULL */

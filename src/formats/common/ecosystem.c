@@ -7,7 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "src/formats/common/clients.h"
 
 enum { VERSION_BYTES = 240 };
@@ -27,7 +27,7 @@ static const char *format_of_ecosystem(const char *purl, const char *osv)
     return NULL;
 }
 
-/* A version that would mean more than itself inside a range (meta/format.h) is refused. */
+/* A version that would mean more than itself inside a range (meta/repositories/format.h) is refused. */
 static bool is_one_version(const char *version)
 {
     return version && *version && strlen(version) <= VERSION_BYTES && !strpbrk(version, " |<>=*");

@@ -44,6 +44,6 @@ void pypi_yank(struct http_request *req, const struct repo *repo, const char *pr
 void pypi_set_status(struct http_request *req, const struct repo *repo, const char *project,
                      const char *status, const char *reason, registry_done_cb *done);
 
-extern const struct account_route pypi_account_routes[]; /* publisher/publisher.c */
+extern const struct account_route pypi_account_routes[]; /* publisher.c */
 
 #endif

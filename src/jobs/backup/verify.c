@@ -11,9 +11,9 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
-#include "pantera/meta/alias.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/alias.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/backup.h"
 

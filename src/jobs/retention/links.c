@@ -16,7 +16,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 #include "src/jobs/retention/verdict.h"
 
 #define LINKING_FILE_MOST MIB(16) /* a larger file is not what its name says */

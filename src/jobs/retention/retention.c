@@ -9,8 +9,8 @@
 #include "pantera/base/log.h"
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/retention.h"
-#include "pantera/meta/read_only.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/read_only.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/time.h"
 #include "src/jobs/retention/verdict.h"
 

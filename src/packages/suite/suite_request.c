@@ -7,7 +7,7 @@
 #include "pantera/base/gen.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/reply.h"
 #include "src/packages/suite/suite_build.h"
 

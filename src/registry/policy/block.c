@@ -6,8 +6,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/notation.h"
 #include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/registry/copy.h"
 #include "src/registry/policy/policy_view.h"
 

@@ -9,7 +9,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "src/registry/policy/policy_view.h"
 
 unsigned policy_rows_from(const struct policy_view *v, const char *version)

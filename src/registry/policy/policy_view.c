@@ -8,8 +8,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/meta/artifacts/upstream.h"
-#include "pantera/meta/notation.h"
 #include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/setting.h"
 #include "src/registry/policy/policy_view.h"
 

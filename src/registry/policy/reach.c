@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/registry/document.h"
 
 enum { DELETED_MOST = 20000 }; /* files that one deletion checks on the loop */

@@ -7,7 +7,7 @@
 
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/registry/reach.h"
 #include "src/registry/members.h"
 

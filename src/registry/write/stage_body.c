@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Receives a request's body into a stage. If the client disconnects,
  * the stage is dropped and `done` does not run. */
-#include "pantera/meta/read_only.h"
+#include "pantera/meta/repositories/read_only.h"
 #include "src/registry/write/staging.h"
 
 struct receive { /* the request's memory */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

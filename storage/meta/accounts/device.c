@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Devices that wait until a person lets them sign in (pantera/meta/device.h). */
-#include "pantera/meta/device.h"
+/* Devices that wait until a person lets them sign in (pantera/meta/accounts/device.h). */
+#include "pantera/meta/accounts/device.h"
 
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"

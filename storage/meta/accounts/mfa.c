@@ -3,7 +3,7 @@
  * is issued, that the code's time step is unused: a code works once in the whole cluster.
  * `created_ms` identifies the enrolment that the code was verified against, in case another one
  * replaced it. */
-#include "pantera/meta/mfa.h"
+#include "pantera/meta/accounts/mfa.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Projects, which are roles with a name of a certain form
- * (pantera/meta/project.h). */
-#include "pantera/meta/project.h"
+ * (pantera/meta/accounts/project.h). */
+#include "pantera/meta/accounts/project.h"
 
 #include <stdlib.h>
 #include <string.h>

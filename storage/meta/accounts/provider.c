@@ -2,7 +2,7 @@
 /* Authentication providers, unfinished sign-ins, and the identities that are linked to users. A
  * user is found by issuer and subject, never by a name from the provider, because a name can pass
  * to another person. */
-#include "pantera/meta/provider.h"
+#include "pantera/meta/accounts/provider.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Roles: rows as plain structs, and the operations that change them. The API validates permissions
  * before it proposes them; here they are text. */
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The keys that sign tokens, with sealed private halves. system.bootstrap creates the first one. */
-#include "pantera/meta/signing_key.h"
+#include "pantera/meta/accounts/signing_key.h"
 
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"

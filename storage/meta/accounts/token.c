@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tokens: rows of issued refresh and API tokens, and of revoked access tokens. auth signs the
  * tokens; they are not stored. */
-#include "pantera/meta/token.h"
+#include "pantera/meta/accounts/token.h"
 
 #include <string.h>
 

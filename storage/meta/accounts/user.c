@@ -2,7 +2,7 @@
 /* Users: rows as plain structs, and the operations that change them. Permissions are checked
  * elsewhere, except for a rule that only the leader can check: an administrator must remain
  * (admin.h). */
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/user.h"
 
 #include <string.h>
 
@@ -10,8 +10,8 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/accounts/role.h"
 #include "pantera/meta/accounts/trust.h"
-#include "pantera/meta/role.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/artifacts/objects.h"

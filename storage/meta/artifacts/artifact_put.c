@@ -7,7 +7,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/blob.h"
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"

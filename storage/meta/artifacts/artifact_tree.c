@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/artifact.h"
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/sql.h"
 

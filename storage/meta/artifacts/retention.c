@@ -11,8 +11,8 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/typed.h"
-#include "pantera/meta/format.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/repository.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "pantera/meta/artifacts/artifact.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -3,7 +3,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/artifacts/objects.h"
 
 static bool is_excepted(struct txn *t, const struct written_file *f)

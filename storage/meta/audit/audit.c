@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the audit log: lists rows by filters, newest first, with an index and
  * a limit for each query; and verifies the chain of hashes row by row. */
-#include "pantera/meta/audit.h"
+#include "pantera/meta/audit/audit.h"
 
 #include <string.h>
 
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/sql.h"
 

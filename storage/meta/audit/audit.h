@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writes the audit log; for meta.c, which runs the operations, and for the
- * audit_*.c files. To read the log, use pantera/meta/audit.h. */
+ * audit_*.c files. To read the log, use pantera/meta/audit/audit.h. */
 #ifndef STORAGE_META_AUDIT_H
 #define STORAGE_META_AUDIT_H
 
 #include <jansson.h>
 
 #include "pantera/meta.h"
-#include "pantera/meta/audit.h"
+#include "pantera/meta/audit/audit.h"
 
 /* The first schema with the audit tables. */
 #define AUDIT_SCHEMA 5

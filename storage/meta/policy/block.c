@@ -11,8 +11,8 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/notation.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "pantera/base/limits.h"
-#include "pantera/meta/notation.h"
 #include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "pantera/base/limits.h"
-#include "pantera/meta/notation.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 

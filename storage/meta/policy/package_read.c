@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the name of a package, and versions that are written with it
- * (pantera/meta/notation.h). Blocks, exemptions, decisions, package pages and explanations all read names
+ * (pantera/meta/policy/notation.h). Blocks, exemptions, decisions, package pages and explanations all read names
  * here. */
 #include <string.h>
 
 #include "pantera/base/text.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 
 #define BLANKS " \t\r\n"

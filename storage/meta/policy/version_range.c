@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Plain ranges of versions (meta/format.h), which are read anew for each
+/* Plain ranges of versions (meta/repositories/format.h), which are read anew for each
  * version: they are short, and so need no memory of their own. range_read.c makes them. */
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 
 enum { VERSION_MOST = 255 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Storage aliases. The API checks the configuration first (blob_store_check);
  * the checks here depend on other rows. */
-#include "pantera/meta/alias.h"
+#include "pantera/meta/repositories/alias.h"
 
 #include <string.h>
 

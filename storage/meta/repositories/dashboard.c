@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The size of repositories, and requests per minute. Each change updates
  * these rows, so that readers need not count. */
-#include "pantera/meta/dashboard.h"
+#include "pantera/meta/repositories/dashboard.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The types of repositories, with the rules that src/formats supplies for them. */
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 
 #include <string.h>
 

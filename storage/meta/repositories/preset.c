@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Presets of upstreams. The API has checked format and URL. */
-#include "pantera/meta/preset.h"
+#include "pantera/meta/repositories/preset.h"
 
 #include "pantera/base/json.h"
 #include "pantera/meta/setting.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Read-only mode, of one repository or of all. */
-#include "pantera/meta/read_only.h"
+#include "pantera/meta/repositories/read_only.h"
 
 #include <string.h>
 

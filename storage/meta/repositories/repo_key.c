@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The keys that sign a repository's indexes, with sealed private halves. */
-#include "pantera/meta/repo_key.h"
+#include "pantera/meta/repositories/repo_key.h"
 
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"

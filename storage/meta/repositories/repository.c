@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Repositories. The API has already asked the format about type and
  * keys; the checks here depend on other rows. */
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/repository.h"
 
 #include <string.h>
 
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "pantera/meta/alias.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/format.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"

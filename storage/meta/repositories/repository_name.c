@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Checks the name of a new repository against the rules of its format. */
 #include "pantera/base/typed.h"
-#include "pantera/meta/format.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/repository.h"
 
 enum err repo_name_check_for(const char *type, const char *name, struct why *why)
 {

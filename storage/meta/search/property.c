@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads and changes the properties of files (pantera/meta/artifacts/property.h). */
-#include "pantera/meta/artifacts/property.h"
+/* Reads and changes the properties of files (pantera/meta/search/property.h). */
+#include "pantera/meta/search/property.h"
 
 #include <string.h>
 
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"

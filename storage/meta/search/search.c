@@ -2,7 +2,7 @@
 /* Turns a parsed query into one FTS5 expression over trigrams (full-text
  * index of migration 0003), and judges single rows in the same way. search_run.c runs a query,
  * search_build.c rebuilds the index. */
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 
 #include <string.h>
 #include <strings.h>
@@ -10,7 +10,7 @@
 #include "pantera/base/buf.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
-#include "pantera/meta/format.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/search/search_match.h"
 #include "storage/meta/sql.h"
 

@@ -14,7 +14,7 @@
  *   DROP   switches queries to the new index and empties the old one
  *
  * Every step is its own transaction, so the build continues after a crash. */
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 
 #include <stdlib.h>
 #include <string.h>

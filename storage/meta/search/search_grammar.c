@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parses the query language of pantera/meta/query.h by recursive
+/* Parses the query language of pantera/meta/search/query.h by recursive
  * descent. Knows neither index nor SQL; storage/meta/search/search.c interprets the tree. */
-#include "pantera/meta/query.h"
+#include "pantera/meta/search/query.h"
 
 #include <string.h>
 #include <strings.h>

@@ -4,7 +4,7 @@
 #ifndef STORAGE_META_SEARCH_MATCH_H
 #define STORAGE_META_SEARCH_MATCH_H
 
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 
 /* --- search.c --- */
 

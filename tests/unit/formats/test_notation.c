@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "pantera/format.h"
-#include "pantera/meta/notation.h"
+#include "pantera/meta/policy/notation.h"
 
 #include "tests/support/fx_arena.h"
 

@@ -3,7 +3,7 @@
  * every edit, and lists that never scan. */
 #include "fx_meta.h"
 
-#include "pantera/meta/audit.h"
+#include "pantera/meta/audit/audit.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
 

@@ -3,7 +3,7 @@
  * requests by minute add up over nodes. */
 #include "fx_meta.h"
 
-#include "pantera/meta/dashboard.h"
+#include "pantera/meta/repositories/dashboard.h"
 
 static struct fx_meta fx;
 

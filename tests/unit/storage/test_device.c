@@ -2,7 +2,7 @@
 /* Sign-ins of devices without a browser. */
 #include "fx_meta.h"
 
-#include "pantera/meta/device.h"
+#include "pantera/meta/accounts/device.h"
 
 static struct fx_meta fx;
 

@@ -11,8 +11,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/meta/setting.h"
-#include "pantera/meta/user.h"
 #include "storage/meta/internal.h"
 #include "unit/storage/fx_replicas.h" /* last: cmocka.h has a macro fail() */
 

@@ -2,9 +2,9 @@
 /* Operations on second factors and identities: a step and a code pass once, nobody takes a name over. */
 #include "fx_meta.h"
 
-#include "pantera/meta/mfa.h"
-#include "pantera/meta/provider.h"
-#include "pantera/meta/user.h"
+#include "pantera/meta/accounts/mfa.h"
+#include "pantera/meta/accounts/provider.h"
+#include "pantera/meta/accounts/user.h"
 
 static struct fx_meta fx;
 

@@ -2,8 +2,8 @@
 /* Projects: members are users with a role of a certain name, which follows its repository. */
 #include "fx_meta.h"
 
-#include "pantera/meta/project.h"
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/project.h"
+#include "pantera/meta/accounts/role.h"
 
 static struct fx_meta fx;
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The signing keys of a repository: the newest comes first, a first key is made only once, the last
  * one stays, and no key outlives its repository. */
-#include "pantera/meta/repo_key.h"
+#include "pantera/meta/repositories/repo_key.h"
 
 #include "fx_meta.h"
 

@@ -2,9 +2,9 @@
 /* Repositories and storage aliases: references between them, moves, sweeps, secrets at rest. */
 #include "fx_meta.h"
 
-#include "pantera/meta/alias.h"
 #include "pantera/meta/artifacts/blob.h"
-#include "pantera/meta/repository.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/secret.h"
 
 static int setup(void **state)

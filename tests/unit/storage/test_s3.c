@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Two programs in one. Without arguments: what of the s3 store can be tested without a server. With
- * arguments: the driver that tests/integration/test_s3.py runs against real and misbehaving servers:
+ * arguments: the driver that tests/integration/s3/test_s3.py runs against real and misbehaving servers:
  *
  *     S3_CONFIG=<alias JSON> [S3_CACHE=<folder> S3_CACHE_BYTES=<n>] test_s3 COMMAND... [, COMMAND...]
  *     put KEY SIZE KNOWN(0|1) · putfile KEY FILE · get KEY SIZE OFFSET LENGTH FILE · abort KEY SIZE

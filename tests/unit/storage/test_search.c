@@ -4,7 +4,7 @@
 #include "fx_meta.h"
 
 #include "pantera/meta/artifacts/artifact.h"
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 #include "storage/meta/internal.h"
 
 static struct fx_meta fx;

@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "pantera/meta/query.h"
+#include "pantera/meta/search/query.h"
 
 #include <cmocka.h>
 #undef fail

@@ -6,7 +6,7 @@
 
 #include <strings.h>
 
-#include "pantera/meta/search.h"
+#include "pantera/meta/search/search.h"
 #include "storage/meta/internal.h"
 
 enum { ROUNDS = 40, OPS = 12, QUERIES = 12, NODES = 2, ROWS = 4096 };

@@ -2,10 +2,10 @@
 /* Operations on token rows: rotation, reuse, revocation, sweeping, caps. */
 #include "fx_meta.h"
 
+#include "pantera/meta/accounts/token.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/meta/setting.h"
 #include "pantera/meta/time.h"
-#include "pantera/meta/token.h"
-#include "pantera/meta/user.h"
 
 static struct fx_meta fx;
 static int64_t epoch;

@@ -2,11 +2,11 @@
 /* Operations on users and roles, and the first start, on a real replica. */
 #include "fx_meta.h"
 
-#include "pantera/meta/alias.h"
-#include "pantera/meta/role.h"
+#include "pantera/meta/accounts/role.h"
+#include "pantera/meta/accounts/signing_key.h"
+#include "pantera/meta/accounts/user.h"
+#include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/setting.h"
-#include "pantera/meta/signing_key.h"
-#include "pantera/meta/user.h"
 
 static struct fx_meta fx;
 

@@ -3,7 +3,7 @@
  * upstream. A block names a package and its versions, a file by its SHA-256, or an upstream.
  * Ops:     block.add {format, package, versions?, reason, until_ms?, exempt?: [repository], by?} → {id}
  *            or, instead of the first three, digest: hex or upstream: URL. `package` and `versions`
- *            are read by package_read (meta/notation.h). until_ms 0: until somebody removes the block.
+ *            are read by package_read (meta/policy/notation.h). until_ms 0: until somebody removes the block.
  *          block.change {id, reason?, until_ms?, exempt?}: changes what is given. NOT_FOUND.
  *          block.remove {id}. NOT_FOUND.
  *          block.feed {records: [{id, reason, blocks: [{format, package, versions}]}]}
@@ -24,7 +24,7 @@
 #include "pantera/base/arena.h"
 #include "pantera/meta.h"
 
-/* The kinds of blocks that do not belong to a format (type_family in meta/format.h). */
+/* The kinds of blocks that do not belong to a format (type_family in meta/repositories/format.h). */
 #define BLOCK_DIGEST "digest"     /* key: SHA-256, 64 lower-case hex digits */
 #define BLOCK_UPSTREAM "upstream" /* key: the beginning of URLs */
 

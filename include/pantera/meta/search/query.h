@@ -9,7 +9,7 @@
  * AND binds tighter than OR, and NOT tighter than AND. Operators are upper case; "and" is a word.
  * "x:y" with an unknown field x is a word, so "http://x" works. A field's value can contain blanks
  * in quotes. Everything inside quotes is plain text.
- * Not: what a query matches (meta/search.h). Threads: any. Errors: BAD_REQUEST; `why` names the
+ * Not: what a query matches (meta/search/search.h). Threads: any. Errors: BAD_REQUEST; `why` names the
  *      place. */
 #ifndef PANTERA_SEARCH_H
 #define PANTERA_SEARCH_H

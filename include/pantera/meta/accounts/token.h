@@ -57,7 +57,7 @@ int64_t token_each(struct meta_reader *r, struct arena *a, const char *user, int
                    void (*each)(const struct token *t, void *arg), void *arg);
 bool token_awaits_client(struct meta_reader *r, const char *user, const char *id); /* no token.connect yet */
 const char *token_aad(struct arena *a, const char *id);
-/* True if there are rows that token.sweep would delete, also users (meta/user.h, user.erase). */
+/* True if there are rows that token.sweep would delete, also users (meta/accounts/user.h, user.erase). */
 bool token_sweep_due(struct meta_reader *r, int64_t settled_ms);
 
 #endif

@@ -45,7 +45,7 @@ struct meta_format {
     int (*version_compare)(const char *a, const char *b);
     /* The grammar of versions. NULL: the notation's characters are the only rule. */
     bool (*version_valid)(const char *version);
-    /* How people write names and ranges of versions (meta/notation.h). NULL: they are taken literally. */
+    /* How people write names and ranges of versions (meta/policy/notation.h). NULL: they are taken literally. */
     const struct notation *notation;
     /* Retention deletes only versions whose path contains this, because the others belong to them or are
      * parts of several: "/_tags/". NULL: all. */
@@ -83,7 +83,7 @@ const char *type_family(struct arena *a, const char *type);
 
 /* Plain ranges of versions: "*" is all versions. Otherwise alternatives between "||", and in each of them
  * conditions between blanks that must all hold: ">=1.2 <1.4.7 || 2.0.1". The operators are <, <=, >, >=
- * and =, which may be missing. meta/notation.h translates what people write into this form. */
+ * and =, which may be missing. meta/policy/notation.h translates what people write into this form. */
 bool range_contains(const struct meta_format *rules, const char *range, const char *version);
 
 #endif

@@ -16,7 +16,7 @@
 #define PANTERA_META_SEARCH_H
 
 #include "pantera/meta.h"
-#include "pantera/meta/query.h"
+#include "pantera/meta/search/query.h"
 
 enum {
     SEARCH_OFFSET = 10000,  /* largest offset of a page */

@@ -10,7 +10,7 @@
  *          mfa.backup {user, hash}: uses a backup code. UNAUTHORIZED: unknown or used.
  *          mfa.codes {user, codes}: replaces the backup codes.
  *          mfa.remove {user, session?}
- * mfa.confirm and mfa.remove end all tokens of the user; `session`: see meta/user.h. */
+ * mfa.confirm and mfa.remove end all tokens of the user; `session`: see meta/accounts/user.h. */
 #ifndef PANTERA_META_MFA_H
 #define PANTERA_META_MFA_H
 
