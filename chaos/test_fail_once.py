@@ -15,7 +15,7 @@ import subprocess
 import pytest
 
 from pantera import ROOT, USER, Client, Patient, figure, wait_until
-from test_check import check
+from backups import check
 
 KINDS = {"memory": 1, "disk": 2, "network": 3}
 BODY = os.urandom(100_000)

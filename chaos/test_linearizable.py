@@ -18,7 +18,7 @@ import pytest
 
 from faults import Faults, all_ready, seconds_of
 from pantera import Client, figure, wait_until
-from test_revocation import new_token
+from people import new_token
 
 HERE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "linearizable")
 RIGHTS = [[], ["read"], ["read", "write"]]  # by number

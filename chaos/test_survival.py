@@ -17,7 +17,7 @@ import time
 from pantera import Client, figure
 from faults import Counters, Faults, all_ready, seconds_of
 from register import ask
-from test_revocation import new_token
+from people import new_token
 
 
 class Files:

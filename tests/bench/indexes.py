@@ -20,8 +20,8 @@ from condas import package as conda_package
 from formats import Session, in_threads, put_repo
 from pantera import Node
 from rpms import small_rpm
-from test_format_deb import small_deb
-from test_format_gem import gem
+from deb_kit import small_deb
+from gem_kit import gem
 
 
 def option(name, default):

@@ -12,7 +12,7 @@ from formats import put_repo
 from npm_clients import Home, machine_registry
 from pantera import Node
 from pydist import Tools
-from test_format_pypi_proxy import configured_index
+from pypi_kit import configured_index
 
 NPM = {"jest": "29.7.0", "eslint": "8.57.0", "webpack": "5.91.0", "express": "4.19.2", "mocha": "10.4.0"}
 PYTHON = ["jupyterlab==4.2.5", "sphinx==7.4.7"]

@@ -5,8 +5,8 @@ import json
 import os
 
 from load import DIR, LUA, SECONDS, alternate, bearer, say, wanted, wrk
+from npm_kit import document, publish, tgz
 from pantera import Node
-from test_format_npm import document, publish, tgz
 
 PUBLISHES_A_SECOND = 4000  # more than a node takes; a package that came twice would end the run with 409
 NUMBERS = itertools.count()

@@ -8,10 +8,10 @@ import os
 import large_indexes
 from condas import package as conda_package
 from condas import zstd
+from deb_kit import small_deb
 from formats import Session, in_threads, put_repo
 from load import DIR, QUICK, say, wanted
 from pantera import Node, figure_of
-from test_format_deb import small_deb
 from upstream import Upstream
 
 CLIENTS = 20

@@ -3,7 +3,7 @@
 import time
 
 from pantera import PASSWORD
-from test_mfa import totp
+from people import totp
 
 CLIENT_SECRET = "secret-of-the-client"
 ROLES = {

@@ -3,7 +3,7 @@
 from compat_accounts import step_now
 from oci import push_image
 from pantera import PASSWORD
-from test_mfa import totp
+from people import totp
 
 PACKYARD, DENIA, PANGUARD = "/packyard/api/v1", "/denia/v1", "/panguard/api"
 PROJECT = f"{DENIA}/projects/shop"

@@ -24,7 +24,7 @@ from compat_openapi import changed_operations
 from compat_releases import ACCEPTED, RELEASES, unaccepted
 from oci import sha
 from pantera import PASSWORD, ROOT, USER, Node, wait_until
-from test_mfa import totp
+from people import totp
 from upstream import Upstream
 
 # The newest release is part of every run. The older ones are long tests, because each needs another build.

@@ -7,9 +7,9 @@ import sqlite3
 
 import pytest
 
+from backups import keys
 from compat_releases import RELEASES
 from pantera import ROOT, Cluster, wait_until
-from test_rotate_key import keys
 
 MIGRATIONS = sorted(pathlib.Path(ROOT, "migrations").glob("*.sql"))
 (RELEASE,) = [release for release in RELEASES if release.version == "0.2.0"]

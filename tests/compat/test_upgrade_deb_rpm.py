@@ -5,8 +5,8 @@ index: cached files with guessed names, and blocks in the spellings that worked 
 import pytest
 
 from compat_releases import RELEASES
+from deb_kit import small_deb
 from rpms import small_rpm
-from test_format_deb import small_deb
 from vendors import Shop, apt_sees, apt_suite, stanza
 
 pytestmark = pytest.mark.long

@@ -15,21 +15,21 @@ import zlib
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from cargo_kit import crate, frames
 from condas import package as conda_package
 from condas import tar, zstd
+from deb_kit import small_deb
+from gem_kit import gem
+from go_kit import module_zip
+from helm_kit import chart
+from hexpm_kit import package as hex_package
+from npm_kit import document, tgz
+from nuget_kit import nupkg
 from oci import OCI_MANIFEST
+from pakx_kit import SKILL, bundle
+from php_kit import package as composer_package
+from pypi_kit import form
 from rpms import small_rpm
-from test_format_cargo import crate, frames
-from test_format_deb import small_deb
-from test_format_gem import gem
-from test_format_go import module_zip
-from test_format_helm import chart
-from test_format_hexpm import package as hex_package
-from test_format_npm import document, tgz
-from test_format_nuget import nupkg
-from test_format_pakx import SKILL, bundle
-from test_format_php import package as composer_package
-from test_format_pypi import form
 
 MIB = 1 << 20
 SUM = "ab" * 32

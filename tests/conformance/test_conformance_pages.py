@@ -12,8 +12,8 @@ from urllib.parse import quote, urlencode
 import pytest
 
 import drivers as d
-from conftest import Place
 from pantera import Node, wait_until
+from places import Place
 from xml_dialects import ENCODINGS, POM_DIALECTS
 
 HOME = "https://lib.example/home"

@@ -11,11 +11,11 @@ from urllib.parse import quote, urlencode
 
 import pytest
 
-from conftest import Place
+from deb_kit import source_package
 from drivers import FORMATS
+from helm_kit import prov
 from pantera import PASSWORD, Node
-from test_format_deb_sources import source_package
-from test_format_helm import prov
+from places import Place
 
 # The name of a package of the owner {}, and a pattern in another spelling if the format has one.
 NAMES = {

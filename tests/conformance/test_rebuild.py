@@ -15,19 +15,18 @@ from contextlib import closing
 
 import pytest
 
-from conftest import Place
+from backups import wait_job
+from command_line import Cli
+from deb_kit import Apt, small_deb, source_package
+from deb_kit import packages as deb_packages
 from drivers import FORMATS, SIMPLE_JSON
 from npm_clients import Home
+from npm_kit import api_token, tgz
 from oci import EMPTY, manifest, push_blob, push_image, push_manifest, referrers, sha
 from pantera import PASSWORD, Cluster, Node, import_file
+from places import Place
 from pydist import Tools, index, wheel
-from test_backup import wait_job
-from test_cli import Cli
-from test_format_deb import Apt, small_deb
-from test_format_deb import packages as deb_packages
-from test_format_deb_sources import source_package
-from test_format_npm import api_token, tgz
-from test_format_pypi import form
+from pypi_kit import form
 
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 KINDS = {kind.name: kind for kind in FORMATS}

@@ -13,19 +13,19 @@ from pathlib import Path
 
 import pytest
 
+from backups import wait_job
 from condas import package as conda_package
+from deb_kit import small_deb
 from drivers import FORMATS
+from fake_clock import Clock
+from gem_kit import gem
+from npm_kit import document, tgz
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, manifest, push_blob, push_manifest, sha, tags
 from pantera import Node, wait_until
 from pydist import wheel
+from pypi_kit import form
 from rpms import small_rpm
-from test_backup import wait_job
-from test_clock import Clock
-from test_format_deb import small_deb
-from test_format_gem import gem
-from test_format_npm import document, tgz
-from test_format_pypi import form
-from test_format_terraform import provider
+from terraform_kit import provider
 from xml_dialects import POM_DIALECTS
 
 KINDS = {kind.name: kind for kind in FORMATS}

@@ -6,9 +6,9 @@ import threading
 
 import pytest
 
-from conftest import Place
 from drivers import FORMATS
 from pantera import Cluster, figure_of
+from places import Place
 
 pytestmark = pytest.mark.long
 STATUSES = {"segfault": 400, "abort": 400, "loop": 413, "allocate": 413}

@@ -9,9 +9,9 @@ from urllib.parse import quote, urlencode
 
 import pytest
 
-from conftest import Place
 from drivers import FORMATS
 from pantera import Node, wait_until
+from places import Place
 
 PLAIN = ("1.2.0", "1.3.0", "2.0.0")
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """pakx: each route of its API, for success and every error. It is a type of repository, so the requests go to
-the repository port. tests/integration/test_format_pakx.py follows its client through whole tasks."""
+the repository port. test_format_pakx.py follows its client through whole tasks."""
 
 import hashlib
 import os
@@ -8,7 +8,7 @@ import re
 
 from dialect import BIG, Dialect, basic
 from pantera import PASSWORD, ROOT
-from test_format_pakx import SKILL, bundle
+from pakx_kit import SKILL, bundle
 
 API = "/api/v1/"
 VERSION = API + "packages/:owner/:name/:version"

@@ -6,7 +6,7 @@ import time
 
 from dialect import Dialect, basic
 from pantera import PASSWORD, USER
-from test_mfa import totp
+from people import totp
 
 OTHER = "Blue-kettle-77"
 

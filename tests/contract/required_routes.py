@@ -49,14 +49,14 @@ COMING = {}
 
 # Statuses that every row of their kind documents and that no case here provokes.
 EVERYWHERE = {
-    429: "attempts are counted by address and name: tests/integration/test_mfa.py",
+    429: "attempts are counted by address and name: tests/integration/auth/test_mfa.py",
     503: "a node that is not current: tests/integration, and test_while_one_node_restarts",
 }
 # The same for single rows: "ROUTE: status": why.
 MAKES = "it makes what is missing; 404 is for what goes while it is being changed"
-MEMBERS = "members and leadership change in tests/integration/test_cli.py"
-JOBS = "two jobs of a kind, and restoring: tests/integration/test_backup.py, test_check.py"
-PROVIDER = "a real provider: tests/integration/test_sso.py"
+MEMBERS = "members and leadership change in tests/integration/cli/test_cli.py"
+JOBS = "two jobs of a kind, and restoring: tests/integration/jobs/test_backup.py, test_check.py"
+PROVIDER = "a real provider: tests/integration/sso/test_sso.py"
 UNREACHABLE = {
     "GET /auth/me: 403": "one's own name needs no right",
     "PUT /users/{}: 404": MAKES,
@@ -77,7 +77,7 @@ UNREACHABLE = {
     "POST /cluster/members: 409": MEMBERS,
     "DELETE /cluster/members/{}: 200": MEMBERS,
     "POST /cooldown/exemptions: 409": "a thousand of them are not made here",
-    "DELETE /repositories/{}/packages/{}: 409": "a platform of an image: tests/integration/test_pages.py",
+    "DELETE /repositories/{}/packages/{}: 409": "a platform of an image: test_pages.py",
     "POST /check: 409": JOBS,
     "POST /backups: 409": JOBS,
     "POST /backups/verify: 409": JOBS,

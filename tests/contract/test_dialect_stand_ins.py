@@ -7,13 +7,13 @@ import re
 
 import pytest
 
+from deb_kit import small_deb
 from dialect import Dialect
+from gem_kit import gem
 from oci import push_image
 from pantera import PASSWORD, Client, Node
 from route_tables import STAND_INS
 from stand_ins import BOTH, form
-from test_format_deb import small_deb
-from test_format_gem import gem
 
 REST, API = "/service/rest/v1", "/artifactory/api"
 STORAGE = f"{API}/storage/:repo/*path"

@@ -10,9 +10,9 @@ import tarfile
 
 import pytest
 
+from go_kit import module_zip
+from npm_kit import tgz
 from pantera import PASSWORD, ROOT, USER, Node, free_port, wait_until
-from test_format_go import module_zip
-from test_format_npm import tgz
 from upstream import Upstream
 
 pytestmark = pytest.mark.long

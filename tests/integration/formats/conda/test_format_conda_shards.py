@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Shards stay available under blocks and cooldowns, and lack the builds that these refuse."""
+
+import hashlib
+import json
+import os
+import re
+import subprocess
+
+import pytest
+
+import tools
+from conda_kit import SHARD_LIST, build, install, micromamba_creates, publish, upload
+from condas import zstd
+from edges import WEEK, new_place, shared_admin
+from pantera import PASSWORD, USER
+
+
+@pytest.fixture(name="admin", scope="module")
+def _admin(tmp_path_factory):
+    yield from shared_admin(tmp_path_factory)
+
+
+@pytest.fixture(name="place")
+def _place(admin):
+    yield from new_place(admin, "conda")
+
+
+def shard_name(place, repo, package):
+    names = zstd(place.get(repo, SHARD_LIST).body, "-d")
+    return names[names.index(package.encode() + b"\xc4\x20") + len(package) + 2 :][:32].hex()
+
+
+def shard(place, repo, name):
+    return place.get(repo, f"noarch/shards/{name}.msgpack.zst")
+
+
+def versions(place, repo, package, name=None):
+    text = zstd(shard(place, repo, name or shard_name(place, repo, package)).body, "-d")
+    return sorted(re.findall(rf"{package}-([\d.]+)-0\.tar\.bz2", text.decode("latin-1")))
+
+
+def test_a_block_changes_only_the_shard_of_its_package(place):
+    publish(place.up, [build("tool", "1.0"), build("tool", "2.0"), build("other", "1.0")], "shards")
+    for version in "1.0", "2.0":
+        assert upload(place, "ours", version).status == 201
+    asked = [(place.proxy, "tool"), (place.group, "tool"), (place.hosted, "ours"), (place.group, "ours")]
+    before = [shard_name(place, *one) for one in asked]
+    for package in "tool", "ours":
+        place.block(package, "2.0")
+    blocked = [shard_name(place, *one) for one in asked]
+    assert not set(before) & set(blocked), "clients would use the shard in their cache"
+    assert [versions(place, *one) for one in asked] == [["1.0"]] * 4
+    assert "immutable" not in shard(place, place.group, blocked[1]).headers["Cache-Control"]
+    other = shard_name(place, place.group, "other")
+    assert hashlib.sha256(shard(place, place.group, other).body).hexdigest() == other
+    place.block("tool", "1.0")
+    assert shard_name(place, place.group, "tool") != blocked[1]
+    assert not versions(place, place.group, "tool")
+    place.unblock()
+    assert [shard_name(place, *one) for one in asked] == before
+    assert versions(place, place.group, "tool", blocked[1]) == ["1.0", "2.0"]
+
+
+def test_a_block_that_overrules_an_unblocking_changes_the_name_of_the_shard(place):
+    publish(place.up, [build("tool", "1.0"), build("tool", "2.0")], "shards")
+    decision = {"artifact": "tool", "version": "2.0"}
+    place.block("tool", "2.0")
+    place.admin.must("POST", f"/repositories/{place.proxy}/cooldown/unblock", decision)
+    allowed = shard_name(place, place.group, "tool")
+    assert versions(place, place.group, "tool") == ["1.0", "2.0"]
+    place.unblock()
+    place.block("tool", "2.0")
+    blocked = shard_name(place, place.group, "tool")
+    assert versions(place, place.group, "tool") == ["1.0"]
+    assert blocked != allowed, "clients would use the shard in their cache"
+    place.admin.must("POST", f"/repositories/{place.proxy}/cooldown/unblock", decision)
+    assert versions(place, place.group, "tool") == ["1.0", "2.0"]
+    assert shard_name(place, place.group, "tool") != blocked
+
+
+def test_a_cooldown_leaves_young_builds_out_of_shards(place):
+    builds = [build("tool", "1.0", 300), build("tool", "3.0", 1)]
+    publish(place.up, builds, "shards")
+    place.configure_proxy(cooldown=WEEK)
+    old_name = shard_name(place, place.group, "tool")
+    assert versions(place, place.group, "tool") == versions(place, place.proxy, "tool") == ["1.0"]
+    publish(place.up, [*builds, build("tool", "2.0", 30)], "shards")
+    assert shard_name(place, place.group, "tool") != old_name
+    assert versions(place, place.group, "tool", old_name) == ["1.0", "2.0"]
+    place.configure_proxy(cooldown={"duration": "PT1H"})
+    assert versions(place, place.group, "tool") == ["1.0", "2.0", "3.0"]
+    publish(place.up, [build("other", "1.0")], "shards")
+    place.get(place.group, f"noarch/shards/{old_name}.msgpack.zst", 404)
+    assert not any("repodata.json" in path for _, path, _ in place.up.log)
+
+
+def test_each_member_judges_its_own_shards(place):
+    second = place.name + "-second"
+    publish(place.up, [build("tool", "1.0", 300), build("tool", "2.0", 1)], "shards")
+    builds = [build("tool", "9.0"), build("lib", "1.0", 1), build("lib", "0.1")]
+    publish(place.up, builds, "shards", "b/noarch")
+    place.configure_proxy(cooldown={"duration": "PT1H"})
+    place.configure_proxy(second, remotes=[{"url": place.up.url + "/b"}], cooldown=WEEK)
+    place.configure_group(members=[place.proxy, second])
+    assert versions(place, place.group, "tool") == ["1.0", "2.0"]
+    assert versions(place, place.group, "lib") == ["0.1"]
+
+
+@pytest.mark.long
+def test_clients_install_from_judged_shards(place, tmp_path):
+    """The upstream has no repodata.json to which a client could fall back."""
+    builds = [build("tool", "1.0", 300), build("tool", "2.0", 30), build("tool", "3.0", 1)]
+    publish(place.up, builds, "shards")
+    place.configure_proxy(cooldown=WEEK)
+    for version in "2.0", "1.0":
+        assert micromamba_creates(tmp_path, place, place.group, "tool") == {"tool": version}
+        folder = install(tmp_path / version, place.admin.node, place.group, "tool")
+        assert (folder / "share/tool/text").read_text() == version
+        if version == "2.0":
+            place.block("tool", "2.0")
+
+
+@pytest.mark.long
+def test_conda_sees_a_block_although_it_has_cached_the_shard(place, tmp_path):
+    publish(place.up, [build("tool", version) for version in ("1.0", "2.0", "3.0")], "shards")
+    publish(place.up, [], "shards", "linux-64")
+    conda = tools.script("conda-install", "conda-index", "conda-index=0.13") + "/conda"
+    (tmp_path / ".netrc").write_text(f"machine 127.0.0.1 login {USER} password {PASSWORD}\n")
+    channel = f"http://127.0.0.1:{place.admin.node.port}/{place.group}"
+    command = [conda, "create", "--dry-run", "--json", "-p", tmp_path / "env", "--override-channels"]
+    env = {"PATH": os.environ["PATH"], "HOME": tmp_path, "CONDA_PKGS_DIRS": tmp_path / "pkgs"}
+    for version in "3.0", "2.0", "1.0":  # the shard has its digest as its name, then two aliases
+        words = [*command, "-c", channel, "tool"]
+        run = subprocess.run(words, env=env, capture_output=True, text=True, check=False, timeout=180)
+        assert run.returncode == 0, run.stdout + run.stderr
+        assert [link["version"] for link in json.loads(run.stdout)["actions"]["LINK"]] == [version]
+        place.block("tool", version)

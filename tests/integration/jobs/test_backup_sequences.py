@@ -1,0 +1,208 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Random sequences of publishing, deleting, retention, garbage collection, backup, pruning, key rotation and
+damage, over all formats. After each sequence, every backup that is listed as complete restores into an empty
+node, and each format's driver reads every version that was published when the backup was made.
+
+The seed decides the steps, but not which object is damaged, because the server names objects at random.
+PANTERA_TEST_BACKUP_SEEDS=FIRST-LAST runs other seeds."""
+import copy
+import hashlib
+import os
+import random
+from dataclasses import dataclass
+
+import pytest
+
+from backup_site import QUICK_GC, Site, objects, spoil
+from drivers import FORMATS
+from pantera import wait_until
+
+FIRST, LAST = map(int, os.environ.get("PANTERA_TEST_BACKUP_SEEDS", "1-4").split("-"))
+RECORD_BYTES = 64  # of a backup's list of objects; a record begins with a name (16 bytes) and a SHA-256
+HARMS = (spoil, os.unlink, lambda path: os.truncate(path, path.stat().st_size // 2))
+
+
+@dataclass
+class Saved:
+    """What a backup must give back: (repository, package) → version → bytes."""
+    packages: dict
+    metadata_only: bool
+    store_repaired: bool = False  # since the backup; a repair gives an object another name
+
+
+class Sequence:
+    """A node, and a model of what it and its backups hold."""
+
+    def __init__(self, site, seed):
+        self.site, self.random = site, random.Random(seed)
+        self.kinds, self.packages = {}, {}
+        self.saved, self.published = {}, 0
+        site.job("/retention")  # after this run, the daily one cannot start between two steps
+        for kind in FORMATS:
+            for number, package in enumerate(kind.packages[:2]):  # some drivers list a whole repository
+                repo = f"{kind}{number}"
+                site.put_repository(repo, kind.name, retention=[{"keep_versions": 2}])
+                self.kinds[repo], self.packages[repo, package] = kind, {}
+        for name in self.packages:
+            self.publish_version(name)
+
+    def versions(self, site, name):
+        return self.kinds[name[0]].versions(site.admin, *name)
+
+    def download(self, site, name, version):
+        return self.kinds[name[0]].download(site.admin, *name, version)
+
+    def await_index(self, site, name, versions):
+        """Some formats write their indexes after the answer."""
+        wait_until(f"{name} lists {sorted(versions)}", lambda: self.versions(site, name) == set(versions))
+
+    def publish_version(self, name):
+        self.published += 1
+        version = f"1.{self.published}.0"
+        content = self.random.choice(["shared", version])
+        response = self.kinds[name[0]].publish(self.site.admin, *name, version, content)
+        assert response.status < 300, (name, response)
+        self.await_index(self.site, name, {*self.packages[name], version})
+        response = self.download(self.site, name, version)
+        assert response.status == 200, (name, response)
+        self.packages[name][version] = response.body
+
+    # --- the steps ---
+
+    def publish(self):
+        for name in self.random.sample(list(self.packages), 16):
+            self.publish_version(name)
+
+    def delete(self):
+        for name in self.random.sample(list(self.packages), 6):
+            if self.packages[name]:
+                version = self.random.choice(list(self.packages[name]))
+                response = self.kinds[name[0]].delete(self.site.admin, *name, version)
+                assert response.status < 300, (name, response)
+                del self.packages[name][version]
+                self.await_index(self.site, name, self.packages[name])
+
+    def retain(self):
+        """Other tests judge what retention deletes. Here it must keep the newest two versions."""
+        row = self.site.job("/retention")
+        assert row["state"] == "done", row
+        for name, versions in self.packages.items():
+            for version in list(versions)[:-2]:
+                if self.download(self.site, name, version).status == 404:
+                    del versions[version]
+            self.await_index(self.site, name, versions)
+
+    def collect(self):
+        self.site.collect_garbage()
+
+    def rotate(self):
+        for _ in range(self.random.randint(1, 4)):
+            self.site.admin.must("POST", "/cluster/rotate-key")
+
+    def back_up(self, may_fail=False):
+        """Also prunes. That never costs the last complete backup with artifacts."""
+        metadata_only, keep = self.random.random() < 0.35, self.random.choice([0, 1, 2, 3])
+        before = self.complete(metadata_only=False)
+        row = self.site.job("/backups", storage="backups", metadata_only=metadata_only, keep=keep)
+        assert row["state"] == "done" or (may_fail and row["progress"].get("lost")), row
+        name, listed = row["progress"]["backup"], self.site.listed()
+        self.saved[name] = Saved(copy.deepcopy(self.packages), metadata_only)
+        assert listed[name] == (row["state"] == "done"), row
+        if metadata_only or not listed[name]:
+            assert set(before) <= set(listed)
+        elif keep:
+            assert self.complete(metadata_only=False) == [*before, name][-keep:]
+
+    def damage_store(self):
+        """A backup may run before the repair. Bytes that no backup has are put back from outside."""
+        self.collect()
+        path = self.random.choice([p for p in objects(self.site.node.data) if p.stat().st_size])
+        data, has_copy = path.read_bytes(), any(path.name in self.needs(name) for name in self.complete())
+        self.random.choice(HARMS)(path)
+        if self.random.random() < 0.7:
+            self.back_up(may_fail=True)
+            has_copy = any(path.name in self.needs(name) for name in self.complete())
+        if not has_copy:
+            path.write_bytes(data)
+            return
+        row = self.site.job("/check", repair=True, backups="backups")
+        assert row["state"] == "done" and row["progress"]["repaired"] == 1, row
+        for saved in self.saved.values():
+            saved.store_repaired = True
+
+    def damage_backup(self):
+        """Only this backup is verified; the others that share the object must not stay complete wrongly."""
+        self.collect()
+        if not self.complete():
+            return
+        name = self.random.choice(self.complete())
+        needed = self.needs(name)
+        copies = [p for p in objects(self.site.backups) if p.name in needed and p.stat().st_size]
+        live = {p.name for p in objects(self.site.node.data)}
+        copies += [p for p in copies if p.name not in live] * 20  # nothing can replace these
+        files = [self.site.backups / "backups" / f"{name}.{suffix}" for suffix in ("db", "objects")]
+        path = self.random.choice(files if self.random.random() < 0.2 else copies)
+        data = path.read_bytes()
+        self.random.choice(HARMS)(path)
+        row = self.site.verify(backup=name)
+        mended = path.exists() and path.read_bytes() == data
+        assert (row["state"] == "done", self.site.listed()[name]) == (mended, mended), row
+
+    STEPS = [publish] * 4 + [back_up] * 4 + [delete, retain, collect, rotate, damage_store, damage_backup] * 2
+
+    def run(self, count):
+        for step in [*self.random.choices(self.STEPS, k=count), Sequence.back_up, Sequence.publish]:
+            print(step.__name__)  # pytest shows the sequence of a failed test
+            step(self)
+            self.assert_copies_are_whole()
+        self.collect()
+
+    # --- the backups ---
+
+    def complete(self, metadata_only=None):
+        return [name for name, complete in self.site.listed().items()
+                if complete and metadata_only in (None, self.saved[name].metadata_only)]
+
+    def needs(self, name):
+        """The name of each object → its SHA-256."""
+        records = (self.site.backups / "backups" / f"{name}.objects").read_bytes()
+        return {records[at:at + 16].hex(): records[at + 16:at + 48]
+                for at in range(0, len(records), RECORD_BYTES)}
+
+    def assert_copies_are_whole(self):
+        """Most backups are pruned before the end, so this looks at their files after every step."""
+        copies = {(p.name, hashlib.sha256(p.read_bytes()).digest()) for p in objects(self.site.backups)}
+        for name in self.complete():
+            assert not self.needs(name).items() - copies, name
+
+    def assert_restores(self, name, new):
+        """A backup of the metadata relies on the store: files that have left it may be named as lost."""
+        saved = self.saved[name]
+        order = {"storage": "backups", "backup": name, "secret_key": self.site.key(),
+                 "keep_storages": saved.metadata_only}
+        new.admin.must("POST", "/restore", order, status=(202,))
+        wait_until("the end of the session", lambda: new.admin.api("GET", "/jobs").status == 401)
+        new.sign_in()
+        (row,) = new.admin.must("GET", "/jobs")["items"]
+        assert row["state"] == "done" or saved.metadata_only, row
+        for package, versions in saved.packages.items():
+            self.await_index(new, package, versions)
+            for version, data in versions.items():
+                has_left = saved.store_repaired or version not in self.packages[package]
+                response = self.download(new, package, version)
+                excused = row["state"] == "failed" and has_left and response.status >= 400
+                assert excused or (response.status, response.body) == (200, data), (name, package, version)
+
+
+@pytest.mark.parametrize("seed, steps", [
+    (0, 6), *(pytest.param(seed, 40, marks=pytest.mark.long) for seed in range(FIRST, LAST + 1))])
+def test_complete_backups_restore(make_node, tmp_path, seed, steps):
+    sequence = Sequence(Site(make_node(config=QUICK_GC), tmp_path / "backups"), seed)
+    sequence.run(steps)
+    complete = sequence.complete()
+    assert complete
+    sequence.site.node.kill()
+    for name in complete:
+        new = Site(make_node(config=QUICK_GC), tmp_path / "backups")
+        sequence.assert_restores(name, new)
+        new.node.kill()

@@ -1,0 +1,134 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Retention and restoring on a cluster, by the command line, and when the leader is killed."""
+import json
+import os
+import sqlite3
+import threading
+
+from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, expect, make_repo, manifest, push_blob, push_manifest, sha
+from pantera import Client, scale, wait_until
+from backups import wait_job
+from command_line import Cli
+from fake_clock import Clock
+
+
+def put_rules(admin, name, rules, **more):
+    repo = {"type": "file", "storage": "default", "retention": rules, **more}
+    admin.must("PUT", f"/repositories/{name}", {"repo": repo})
+
+
+def path_of(package, number):
+    return f"/builds/{package}/1.{number}/{package}-1.{number}.bin"
+
+
+class Publisher:
+    """Publishes more and more versions of a package, on all nodes in turn, until it is stopped."""
+
+    def __init__(self, cluster, authorization):
+        self.clients = [Client(node, timeout=20) for node in cluster.nodes]
+        for client in self.clients:
+            client.authorization = authorization
+        self.count, self.running = 0, True
+        self.thread = threading.Thread(target=self.run)
+        self.thread.start()
+
+    def run(self):
+        turn = 0
+        while self.running:
+            turn += 1
+            try:
+                r = self.clients[turn % 3].repo("PUT", path_of("live", self.count), b"%d" % self.count)
+            except OSError:
+                continue
+            self.count += r.status in (200, 201)
+
+    def stop(self):
+        self.running = False
+        self.thread.join()
+
+
+def test_the_leader_is_killed_during_the_job(cluster):
+    """Another node finishes the job. What the rules keep stays, also of packages that grow meanwhile."""
+    admin = cluster.leader().admin()
+    packages, versions = [f"p{n}" for n in range(scale(100, 12))], 15
+    put_rules(admin, "builds", [{"keep_versions": 3}])
+    for package in packages:
+        for number in range(versions):
+            admin.put(path_of(package, number), b"%d" % number)
+    publisher = Publisher(cluster, admin.authorization)
+    try:
+        leader = cluster.leader()
+        job = admin.at(leader).must("POST", "/retention", status=(202,))
+        wait_until("some deletions", lambda: admin.at(leader).repo("GET", path_of("p1", 0)).status == 404)
+        leader.kill()
+        others = cluster.others(leader)
+        row = wait_job(others, job["id"], admin.authorization)
+    finally:
+        publisher.stop()
+    assert row["state"] == "done", row
+    for client in (admin.at(node) for node in others):
+        for package in packages:
+            there = [n for n in range(versions) if client.repo("GET", path_of(package, n)).status == 200]
+            assert there == [versions - 3, versions - 2, versions - 1], (package, there)
+        for number in range(publisher.count - 3, publisher.count):
+            client.get(path_of("live", number))
+
+
+def test_the_command_line(cluster, tmp_path):
+    """Shows what goes, deletes it, lists it and restores it."""
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{cluster.node(2).api_port}").login()
+    config = tmp_path / "builds.json"
+    config.write_text(json.dumps({"repo": {"type": "file", "storage": "default", "keep_deleted": "7d",
+                                           "retention": [{"keep_versions": 1}]}}))
+    cli("repo", "create", "builds", "file", "--file", str(config))
+    admin = cluster.node(1).admin()
+    for number in range(3):
+        admin.put(path_of("tool", number), b"%d" % number)
+    assert sorted(row["version"] for row in cli.json("retention", "show", "builds")) == ["1.0", "1.1"]
+    assert "not among the newest 1" in cli("retention", "show", "builds")
+    assert "done" in cli("retention", "run")
+    assert cli.json("retention", "show", "builds") == []
+    admin.get(path_of("tool", 0), status=404)
+    assert [row["path"] for row in cli.json("repo", "deleted", "builds")] == [
+        path_of("tool", n).removeprefix("/builds/") for n in (0, 1)]
+    assert "1 files restored" in cli("repo", "restore", "builds", "tool/1.0")
+    assert admin.get(path_of("tool", 0)).body == b"0"
+    assert len(cli.json("repo", "deleted", "builds", "tool")) == 1
+    cli("repo", "restore", "builds", "tool/1.7", code=4)
+
+
+def test_images_without_a_tag(make_node, tmp_path):
+    """Manifests that no tag leads to go with their layers. What a tag needs stays: images of an index, their
+    signatures, shared layers."""
+    clock = Clock(tmp_path)
+    node = make_node({"gc": {"interval": "100ms"}}, env=clock.env)
+    client = node.client()  # with a password: a token would not be valid yet
+    make_repo(client, "images", retention=[{"older_than": "5d", "keep_versions": 2}])
+
+    def settled():
+        db = sqlite3.connect(f"file:{os.path.join(node.data, 'replica.db')}?mode=ro", uri=True)
+        return db.execute("SELECT 1 FROM counter WHERE name = 'settled_ms'").fetchone()
+
+    def image(layer, tag=None, **more):
+        config = dict(push_blob(client, "images/app", EMPTY),
+                      mediaType="application/vnd.oci.image.config.v1+json")
+        data = manifest(config, [push_blob(client, "images/app", b) for b in (b"shared", layer)], **more)
+        push_manifest(client, "images/app", data, tag)
+        return {"mediaType": OCI_MANIFEST, "digest": sha(data), "size": len(data)}
+
+    wait_until("the cluster's time", settled)
+    clock.set("-10d")
+    child, old = image(b"child"), image(b"old", "latest")
+    index = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": [child]}).encode()
+    push_manifest(client, "images/app", index, "all", OCI_INDEX)
+    signature = image(b"signature", subject=child)
+    clock.set("+0")
+    new = image(b"new", "latest")
+    job = client.must("POST", "/retention", status=(202,))
+    row = wait_job([node], job["id"], client.authorization)
+    assert row["state"] == "done" and row["progress"]["parts"] == 2, row
+    for kind, digest, status in (
+            [("manifests", d["digest"], 200) for d in (child, signature, new)] +
+            [("blobs", sha(b), 200) for b in (b"shared", b"child", b"signature", b"new", EMPTY)] +
+            [("manifests", old["digest"], 404), ("blobs", sha(b"old"), 404), ("manifests", "all", 200)]):
+        expect(client, "GET", f"/v2/images/app/{kind}/{digest}", status)

@@ -1,0 +1,395 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Service accounts, and jobs that act as one without a stored secret."""
+
+import itertools
+import json
+import os
+import subprocess
+from urllib.parse import urlencode
+
+import pytest
+
+from browser import use
+from command_line import FAILED, Cli
+from job_issuer import GRANT, JOB, Issuer, job_token, key_set, trust_rule
+from npm_clients import Home
+from oci import EMPTY, manifest, push_blob, push_manifest
+from pantera import PASSWORD, ROOT, Client, Cluster, Node, wait_until
+from pydist import Tools, wheel
+
+NUMBERS = itertools.count(2)
+GITHUB = "https://token.actions.githubusercontent.com"
+WRITER = {"*": ["read", "write"]}
+
+
+@pytest.fixture(scope="module", name="nodes")
+def nodes_fixture(tmp_path_factory):
+    cluster = Cluster(tmp_path_factory.mktemp("trust")).start()
+    admin = cluster.nodes[0].admin()
+    admin.put_role("writer", WRITER)
+    for kind in ("file", "npm", "pypi", "gem", "cargo", "nuget", "docker"):
+        admin.must("PUT", f"/repositories/{kind}-libs", {"repo": {"type": kind, "storage": "default"}})
+    yield cluster.nodes
+    cluster.stop()
+
+
+@pytest.fixture(name="admin")
+def admin_fixture(nodes):
+    return nodes[0].admin()
+
+
+class Site:
+    """A service account, and a rule of the same name for an issuer of its own."""
+
+    def __init__(self, admin, issuer):
+        self.admin, self.issuer, self.number = admin, issuer, next(NUMBERS)
+        self.name = f"ci{self.number}"
+        admin.must("PUT", f"/service-accounts/{self.name}", {"roles": ["writer"]}, status=(201,))
+
+    def trust(self, *repositories, **more):
+        rule = trust_rule(self.issuer.url, self.name, list(repositories or ["file-libs"])) | more
+        return self.admin.api("PUT", f"/trust-rules/{self.name}", rule)
+
+    def client(self, node=None, **who):
+        """The audit log takes only ten refusals of an address in a minute."""
+        client = Client(node or self.admin.node, **who)
+        client.source = (f"127.0.0.{self.number}", 0)
+        return client
+
+    def exchange(self, token, node=None):
+        client = self.client(node)
+        form = urlencode(GRANT | {"subject_token": token})
+        return client.request(
+            client.node.api_port,
+            "POST",
+            "/api/v1/auth/token/exchange",
+            form.encode(),
+            {"Content-Type": "application/x-www-form-urlencoded"},
+        )
+
+    def upload(self, token, node=None, repo="file-libs"):
+        client = self.client(node, user="__token__", password=token)
+        return client.repo("PUT", f"/{repo}/{self.name}/1.0/{self.name}-1.0.bin", self.name.encode()).status
+
+    def audit(self, action):
+        return json.dumps(self.admin.must("GET", f"/audit?action={action}&size=100")["items"])
+
+
+@pytest.fixture(name="site")
+def site_fixture(admin):
+    with Issuer() as issuer:
+        site = Site(admin, issuer)
+        yield site
+        admin.api("DELETE", f"/service-accounts/{site.name}")
+
+
+# --- service accounts ---
+
+
+def test_a_service_account_outlives_its_maker_and_has_no_password(admin):
+    admin.put_role("keeper", {**WRITER, "api_user_permissions": ["*"]})
+    admin.put_user("maker", roles=["keeper"])
+    maker = Client(admin.node).login("maker")
+    assert maker.api("PUT", "/service-accounts/robot", {"roles": ["admin"]}).status == 403
+    maker.must("PUT", "/service-accounts/robot", {"roles": ["writer"], "description": "builds"})
+    robot = Client(admin.node, token=maker.must("POST", "/service-accounts/robot/tokens", {})["token"])
+    makers_token = Client(admin.node, token=maker.must("POST", "/auth/token/generate", {})["token"])
+    assert makers_token.api("POST", "/service-accounts/robot/tokens", {}).status == 403
+    assert robot.api("POST", "/auth/token/generate", {}).status == 403
+    admin.must("PUT", "/service-accounts/mighty", {"roles": ["admin"]})
+    assert maker.api("POST", "/service-accounts/mighty/tokens", {}).status == 403
+    admin.must("DELETE", "/users/maker")
+    robot.put("/file-libs/robot", b"1")
+    assert admin.api("PUT", "/users/robot", {"pass": PASSWORD}).status == 400
+    assert admin.api("POST", "/users/robot/password", {"new_pass": PASSWORD}).status == 400
+    assert admin.api("PUT", "/service-accounts/admin", {}).status in (403, 409)
+    assert admin.api("DELETE", "/users/admin").status == 409  # "mighty" is no replacement
+    admin.must("PUT", "/service-accounts/robot", {"enabled": False})
+    assert robot.repo("GET", "/file-libs/robot").status == 401
+    assert admin.must("GET", "/service-accounts/robot")["description"] == "builds"
+
+
+def test_a_replaced_token_works_until_the_overlap_ends(site, nodes):
+    path = f"/service-accounts/{site.name}/tokens"
+    first = site.admin.must("POST", path, {"label": "deploy", "repositories": {"file-libs": ["write"]}})
+    second = site.admin.must("POST", path, {"replaces": first["id"]})
+    assert [site.upload(token["token"], node) for token in (first, second) for node in nodes] == [201] * 6
+    third = site.admin.must("POST", path, {"replaces": second["id"], "overlap": "500ms"})
+    for node in nodes:
+        wait_until("the end of the overlap", lambda n=node: site.upload(second["token"], n) == 401)
+    assert (site.upload(third["token"]), site.upload(third["token"], repo="npm-libs")) == (201, 404)
+    rows = {row["id"]: row for row in site.admin.must("GET", path)["tokens"]}
+    assert (rows[third["id"]]["label"], rows[third["id"]]["repositories"]) == (
+        "deploy",
+        {"file-libs": ["write"]},
+    )
+    assert rows[first["id"]]["expires_at"] < first["expires_at"] and "last_used_at" in rows[first["id"]]
+
+
+# --- jobs ---
+
+
+def test_a_job_gets_a_short_token_that_ends_with_its_rule(site, nodes):
+    assert site.trust().json() == {"warnings": []}
+    own, answer = site.issuer.token(), site.exchange(site.issuer.token()).json()
+    tokens = (answer["access_token"], own)
+    assert 800 < answer["expires_in"] <= 900
+    assert [site.upload(token, node) for token in tokens for node in nodes] == [201] * 6
+    for token in tokens:
+        assert site.upload(token, repo="npm-libs") == 404
+        assert site.client(token=token).api("POST", "/auth/token/generate", {}).status == 403
+    version = site.admin.must("GET", f"/repositories/file-libs/packages/{site.name}?version=1.0")["versions"][
+        0
+    ]
+    assert (version["origin"]["repository"], version["origin"]["commit"]) == ("acme/app", JOB["sha"])
+    assert JOB["workflow_ref"] in site.audit("trust.publish")
+    assert site.admin.must("GET", f"/service-accounts/{site.name}/tokens")["tokens"] == []
+    assert site.trust().status == 200 and site.upload(tokens[0]) == 201  # the same rule again
+    site.trust(lifetime="1h")
+    assert [site.upload(token) for token in tokens] == [401, 201]
+    tokens = (site.exchange(site.issuer.token()).json()["access_token"], own)
+    assert site.upload(tokens[0]) == 201
+    site.admin.must("DELETE", f"/trust-rules/{site.name}")
+    assert [site.upload(token, node) for token in tokens for node in nodes] == [401] * 6
+    wait_until(
+        "the reason",
+        lambda: f"no trust rule has the issuer '{site.issuer.url}'" in site.audit("login.failed"),
+    )
+
+
+@pytest.mark.parametrize(
+    ("changes", "reason"),
+    [
+        ({"repository_id": "4712"}, "'repository_id' is '4712'"),
+        ({"repository_id": None}, "'repository_id' is missing"),
+        ({"ref": "refs/heads/main-evil"}, "'ref' is 'refs/heads/main-evil'"),
+        ({"aud": "npm:127.0.0.1"}, "the audience is"),
+        ({"exp": 1700000000}, "expired"),
+        ({"signer": "other"}, "the signature is wrong"),
+        ({"event_name": "pull_request_target"}, "pull_request_target"),
+    ],
+)
+def test_other_tokens_are_refused_on_every_node(site, nodes, changes, reason):
+    site.trust(claims={"repository_id": 4711, "ref": ["refs/heads/main", "refs/tags/v*"]})
+    assert site.exchange(site.issuer.token(ref="refs/tags/v1.0", aud=["other", "127.0.0.1"])).status == 200
+    token = site.issuer.token(**changes)
+    for node in nodes:
+        refused = site.exchange(token, node)
+        assert (refused.status, refused.json()["error"], site.upload(token, node)) == (
+            400,
+            "invalid_request",
+            401,
+        )
+        assert b"4711" not in refused.body
+    wait_until("the reason", lambda: reason in site.audit("login.failed"))
+
+
+@pytest.mark.parametrize(
+    ("changes", "advice"),
+    [
+        ({"claims": {}}, "owner or a project"),
+        (
+            {"claims": {"ref": "refs/heads/main", "job_workflow_ref": "acme/app/w.yml@main"}},
+            "owner or a project",
+        ),
+        ({"claims": {"sub": "repo:acme*"}}, "owner or a project"),
+        ({"claims": {"repository": ["acme/*", "*/app"]}}, "owner or a project"),
+        ({"claims": {"sub": "system:serviceaccount:*:ci"}}, "owner or a project"),
+        ({"claims": {"repository_id": []}}, "'claims'"),
+        ({"issuer": GITHUB, "claims": {"repository_id": "acme/app"}}, "looks like 4711"),
+        ({"issuer": GITHUB, "claims": {"repository": "app"}}, "looks like acme/app"),
+        ({"issuer": GITHUB, "claims": {"repository_owner": "acme/app"}}, "looks like acme"),
+        ({"issuer": GITHUB, "claims": {"repository_id": 1, "ref": "v*"}}, "looks like refs/heads/main"),
+        ({"claims": {"project_path": "https://gitlab.example/acme/app"}}, "looks like acme/app"),
+        ({"claims": {"project_path": "acme/app.git"}}, "looks like acme/app"),
+        ({"service_account": None}, "'service_account' is required"),
+        ({"issuer": "http://issuer.example"}, "'issuer'"),
+        ({"audience": "*"}, "'audience'"),
+        ({"keys": {"keys": []}}, "'keys'"),
+        ({"service_account": "admin"}, "'service_account'"),
+        ({"repositories": ["nowhere"]}, "'repositories'"),
+        ({"repositories": ["file-libs/team/**"]}, "into a role"),
+        ({"lifetime": "1d"}, "'lifetime'"),
+        ({"claim": {}}, "'claim' is not a key"),
+    ],
+)
+def test_a_rule_that_is_unsafe_or_cannot_work_is_refused(site, changes, advice):
+    refused = site.admin.api(
+        "PUT", "/trust-rules/wrong", trust_rule(site.issuer.url, site.name, ["file-libs"]) | changes
+    )
+    assert refused.status == 400 and advice in refused.json()["message"], refused
+
+
+def test_the_usual_conditions_of_github_are_accepted(site):
+    """The keys are pasted, so the node has no reason to ask the issuer."""
+    claims = {"repository_id": 1, "repository": ["acme/*", "acme/app"], "ref": ["refs/tags/v*", "*/main"]}
+    assert site.trust(issuer=GITHUB, keys=key_set(), claims=claims).status == 201
+
+
+def test_case_counts_in_branches_but_not_in_the_names_of_projects(site):
+    site.trust(claims={"repository": "Acme/App", "ref": "refs/heads/main"})
+    jobs = [{}, {"repository": "ACME/app"}, {"repository": "acme/apps"}, {"ref": "refs/heads/Main"}]
+    assert [site.exchange(site.issuer.token(**job)).status for job in jobs] == [200, 200, 400, 400]
+
+
+def test_clusters_with_the_same_issuer_have_their_own_rules(site):
+    issuer, pod = f"https://kubernetes.default.svc/{site.name}", {"kubernetes.io": {"namespace": "build"}}
+    for kid, repo in (("first", "npm-libs"), ("other", "file-libs")):
+        rule = trust_rule(issuer, site.name, [repo], keys=key_set(kid), claims=pod)
+        site.admin.must("PUT", f"/trust-rules/{site.name}-{kid}", rule)
+    signed = [("first", "first"), ("other", "other"), ("other", "first")]
+    assert [site.upload(job_token(issuer, *by, **pod)) for by in signed] == [404, 201, 401]
+
+
+def test_a_pod_with_pasted_keys_pushes_an_image(site):
+    issuer = "kubernetes/serviceaccount"
+    site.trust("docker-libs", issuer=issuer, keys=key_set(), claims={"kubernetes.io": {"namespace": "build"}})
+    pod = site.client(user="anybody", password=job_token(issuer, **{"kubernetes.io": {"namespace": "build"}}))
+    made = pod.repo("GET", "/v2/token?scope=repository:docker-libs/app:pull,push").json()["token"]
+    docker, name = site.client(token=made), "docker-libs/app"
+    config = dict(push_blob(docker, name, EMPTY), mediaType="application/vnd.oci.image.config.v1+json")
+    push_manifest(docker, name, manifest(config, [push_blob(docker, name, b"layer")]), "1")
+    assert "app/_tags/1" in site.audit("trust.publish") and site.issuer.asked == []
+    site.admin.must("DELETE", f"/service-accounts/{site.name}")
+    assert docker.repo("GET", f"/v2/{name}/tags/list").status == 401
+    assert site.admin.api("GET", f"/trust-rules/{site.name}").status == 404
+
+
+def test_unknown_keys_do_not_flood_the_issuer(site):
+    site.trust()
+    client = site.client(token=site.issuer.token(kid="other"))  # one connection, and so one worker
+    assert [client.repo("GET", "/file-libs/a").status for _ in range(5)] == [401] * 5
+    assert site.issuer.asked.count("/keys") == 1
+
+
+@pytest.mark.parametrize(
+    ("kind", "path", "audience", "member"),
+    [
+        ("gem", "api/v1/oidc/trusted_publisher/exchange_token", "127.0.0.1", "rubygems_api_key"),
+        ("cargo", "api/v1/trusted_publishing/tokens", "127.0.0.1:8080/cargo-libs", "token"),
+        ("nuget", "api/v2/token", "127.0.0.1", "apiKey"),
+    ],
+)
+def test_the_requests_of_the_official_actions(site, kind, path, audience, member):
+    """Another rule fits too and comes first by name, but has other repositories."""
+    site.admin.must(
+        "PUT", f"/trust-rules/a-{site.name}", trust_rule(site.issuer.url, site.name, ["file-libs"])
+    )
+    site.trust(f"{kind}-libs")
+    token = site.issuer.token(aud=audience)
+    action = site.client(token=token if kind == "nuget" else None)
+    body = {"username": "x", "tokenType": "ApiKey"} if kind == "nuget" else {"jwt": token}
+    answer = action.repo("POST", f"/{kind}-libs/{path}", json.dumps(body).encode())
+    assert answer.status == (201 if kind == "gem" else 200), answer
+    job, index = (
+        site.client(token=answer.json()[member]),
+        {"gem": "versions", "cargo": "index/config.json", "nuget": "index.json"}[kind],
+    )
+    assert job.repo("GET", f"/{kind}-libs/{index}").status == 200
+    if kind == "cargo":
+        assert job.repo("DELETE", f"/cargo-libs/{path}").status == 204
+        assert job.repo("GET", f"/cargo-libs/{index}").status == 401
+
+
+def test_commands(site, tmp_path):
+    cli = Cli(tmp_path, f"http://127.0.0.1:{site.admin.node.api_port}").login()
+    cli("service", "put", "typed", "--role", "writer")
+    made = cli.json("service", "token", "typed", "deploy", "--repo", "file-libs=read,write", "--days", "2w")
+    new = cli("service", "token", "typed", "--replaces", made["id"], "--overlap", "1h").strip()
+    assert site.upload(new) == 201 and "file-libs" in cli("service", "tokens", "typed")
+    cli("service", "revoke", "typed", made["id"])
+    assert site.upload(made["token"]) == 401 and "typed" in cli("service", "list")
+    rule = (
+        "trust",
+        "put",
+        "typed",
+        "--issuer",
+        site.issuer.url + "/",
+        "--audience",
+        "127.0.0.1",
+        "--account",
+        "typed",
+        "--repo",
+        "file-libs",
+    )
+    cli(*rule, "ref=refs/heads/main", code=FAILED)
+    cli(*rule, "repository=other/*", "repository=acme/*")
+    assert "repository_id" in cli.err and site.upload(site.issuer.token()) == 201
+    assert cli.json("trust", "get", "typed")["claims"] == {"repository": ["other/*", "acme/*"]}
+    assert "typed" in cli("trust", "list")
+    cli("trust", "delete", "typed")
+    cli("service", "delete", "typed")
+    assert site.upload(new) == 401
+
+
+@pytest.mark.long
+def test_npm_publishes_without_a_secret(site, nodes, tmp_path):
+    site.trust("npm-libs")
+    home = Home(tmp_path, f"http://127.0.0.1:{nodes[1].port}/npm-libs")
+    package = home.package("@acme/lib", "1.0.0")
+    home.npm("publish", cwd=package, ok=False)
+    home.env |= site.issuer.github_variables()
+    home.npm("publish", cwd=package)
+    version = site.admin.must("GET", "/repositories/npm-libs/packages/@acme/lib?version=1.0.0")["versions"][0]
+    assert (version["by"], version["origin"]["workflow"]) == (site.name, JOB["workflow_ref"])
+
+
+@pytest.mark.long
+def test_uv_publishes_without_a_secret(tmp_path):
+    """uv asks only over TLS, and gives its token back."""
+    certs = str(tmp_path / "certs")
+    subprocess.run([os.path.join(ROOT, "scripts/certs"), certs, "1"], check=True)
+    node = Node(
+        str(tmp_path / "node"),
+        config={"ssl": {"enabled": True, "cert": f"{certs}/node-1.pem", "key": f"{certs}/node-1.key"}},
+    )
+    node.start(wait=False)
+    try:
+        wait_until("ready", node.announced)
+        cli, ca = Cli(tmp_path / "home", f"https://127.0.0.1:{node.api_port}"), ("--ca", f"{certs}/ca.pem")
+        cli("login", "--pass-stdin", *ca, stdin=PASSWORD + "\n")
+        cli("repo", "create", "py", "pypi", *ca)
+        cli("role", "put", "writer", "py=read,write", *ca)
+        cli("service", "put", "ci", "--role", "writer", *ca)
+        with Issuer() as issuer:
+            cli(
+                "trust",
+                "put",
+                "app",
+                "--issuer",
+                issuer.url,
+                "--audience",
+                "127.0.0.1",
+                "--account",
+                "ci",
+                "--repo",
+                "py",
+                "repository_id=4711",
+                *ca,
+            )
+            Tools(tmp_path).run(
+                "uv",
+                "publish",
+                "--trusted-publishing",
+                "always",
+                "--publish-url",
+                f"https://127.0.0.1:{node.port}/py/",
+                wheel(str(tmp_path), "lib", "1.0"),
+                SSL_CERT_FILE=ca[1],
+                **issuer.github_variables(),
+            )
+        audit = cli("audit", "--json", *ca)
+        assert JOB["sha"] in audit and "trust.publish" in audit and "trust.end" in audit
+    finally:
+        node.stop()
+
+
+@pytest.mark.long
+def test_the_console(site, nodes, tmp_path):
+    site.trust()
+    assert site.upload(site.issuer.token()) == 201
+    order = {"issuer": site.issuer.url, "published": site.name, "workflow": JOB["workflow_ref"]}
+    use("machines", nodes, tmp_path, **order)
+    rule = site.admin.must("GET", "/trust-rules/release")
+    assert rule["claims"] == {"ref": ["refs/heads/main"], "repository_id": ["4711"]}
+    assert len(site.admin.must("GET", "/service-accounts/release/tokens")["tokens"]) == 2

@@ -1,0 +1,64 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rows of all tables of routes, and the node on which tests call them."""
+import pytest
+
+from mailbox_server import Mailbox
+from pantera import Node
+from route_examples import API
+from route_tables import STAND_INS, Route, all_routes
+from route_world import World
+
+# Routes about packages are in the code of their formats. These hand out signed URLs, which are credentials.
+SIGNING = [
+    Route("file", "POST", "/:repository/dir/f", "file.file_sign"),
+    Route("pakx", "GET", "/:repository/api/v1/packages/team/:package/:version", "pakx.version_get"),
+    Route(
+        "terraform",
+        "GET",
+        "/:repository/v1/modules/team/:package/aws/:version/download",
+        "terraform.module_download",
+    ),
+]
+ROUTES = [*all_routes(), *SIGNING]
+
+
+@pytest.fixture(scope="module")
+def world(tmp_path_factory):
+    with Mailbox() as mailbox:
+        node = Node(
+            str(tmp_path_factory.mktemp("routes")),
+            config={
+                "http_server": {"trusted_proxies": ["127.0.0.1/32"]},
+                "mail": mailbox.config,
+                "dialects": {"panguard": {"registration_role": "registered"}}
+                | {name: {"enabled": True} for name in STAND_INS},
+            },
+        )
+        try:
+            yield World(node.start(), mailbox, {route.table for route in ROUTES if route.is_format} | {"deb"})
+        finally:
+            node.stop()
+
+
+def tidy_up(scene, rows):
+    """Leaves the node as the next route expects it."""
+    world = scene.world
+    for method, path in set(scene.cleanups):
+        world.admin.api(method, path)
+    if any(row["resource_type"] == "provider" for row in rows):
+        for provider in world.admin.must("GET", f"{API}/auth-providers")["providers"]:
+            if provider["type"] != "local":
+                world.admin.must("DELETE", f"{API}/auth-providers/{provider['id']}")
+    if any(row["resource_type"] == "job" for row in rows):
+        world.wait_for_jobs()
+    changed = {
+        row["resource"]
+        for row in rows
+        if row["resource_type"] == "user"
+        and row["action"] != "login"
+        and row["before"] is not None
+        or row["action"].startswith("mfa.")
+    }
+    for caller in list(world.callers.values()):
+        if caller.user in changed or (caller.token and caller.repo("GET", "/v2/").status != 200):
+            world.forget(caller)
