@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Which tests belong to `scripts/test NAME`: a format, an area, a file or a word of a file's name."""
+"""Which tests belong to `scripts/test NAME`: a format, a folder, a file or a word of a file's name."""
 import dataclasses
 import pathlib
 import re
-import tomllib
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # These need a Kubernetes, or they measure; each has a command of its own (tests/README.md).
 ELSEWHERE = ("k8s", "bench", "mutation")
+# An area is a folder of tests/integration or tests/unit. The unit tests follow the layers of the sources, so
+# a few areas take in folders with another name.
+MORE_FOLDERS = {"base": ("config", "parse", "archive"), "http": ("client",), "api": ("contract",),
+                "proxy": ("registry", "upstream"), "packages": ("unit/formats", "sign", "conformance"),
+                "limits": ("sandbox",), "linters": ("lint",), "scripts": ("runner",)}
 
 
 @dataclasses.dataclass
@@ -21,8 +25,9 @@ def formats() -> list[str]:
     return re.findall(r"^FORMAT\((\w+)", (ROOT / "src/formats/formats.def").read_text(), re.MULTILINE)
 
 
-def areas() -> dict[str, list[str]]:
-    return tomllib.loads((ROOT / "tests/areas.toml").read_text())
+def areas() -> list[str]:
+    paths = [path for path in unit_files() + pytest_files() if path.parts[1] in ("unit", "integration")]
+    return sorted({path.parts[2] for path in paths} | set(MORE_FOLDERS))
 
 
 def unit_files() -> list[pathlib.Path]:
@@ -31,12 +36,12 @@ def unit_files() -> list[pathlib.Path]:
 
 def pytest_files() -> list[pathlib.Path]:
     """Without those of chaos/, which run in a part of their own."""
-    paths = (path.relative_to(ROOT) for path in ROOT.glob("tests/*/test_*.py"))
-    return sorted(path for path in paths if path.parent.name not in ELSEWHERE)
+    paths = (path.relative_to(ROOT) for path in ROOT.glob("tests/**/test_*.py"))
+    return sorted(path for path in paths if path.parts[1] not in ELSEWHERE)
 
 
 def folders() -> list[str]:
-    return sorted({path.parent.name for path in pytest_files()})
+    return sorted({path.parts[1] for path in pytest_files()})
 
 
 def matching(*patterns: str) -> Selection:
@@ -46,21 +51,24 @@ def matching(*patterns: str) -> Selection:
 
 
 def of_format(name: str) -> Selection:
-    """The format's own files, and its cases in the tests that run over all formats."""
+    """The format's own folder, and its cases in the tests that run over all formats."""
     units = matching(f"unit/formats/test_{name}", f"unit/formats/test_{name}_*").units
-    marks = (f"test_format_{name}.py", f"test_format_{name}_", f"[{name}]", f"[{name}-", f"-{name}]",
-             f"-{name}-")
-    return Selection(units, pytest_files(), " or ".join(marks))
+    own, of_formats = in_folders(f"formats/{name}").files, in_folders("formats").files
+    shared = [path for path in pytest_files() if path not in of_formats]
+    marks = (*(path.name for path in own), f"[{name}]", f"[{name}-", f"-{name}]", f"-{name}-")
+    return Selection(units, own + shared, " or ".join(marks))
+
+
+def in_folders(*names: str) -> Selection:
+    return matching(*(name + "/*" * depth for name in names for depth in (1, 2, 3)))
 
 
 def selection(name: str) -> Selection:
     """An unknown name selects nothing."""
     if name in formats():
         return of_format(name)
-    if name in areas():
-        return matching(*areas()[name])
-    if name in folders():
-        return matching(f"tests/{name}/*")
+    if name in areas() + folders() or (name.startswith("tests/") and (ROOT / name).is_dir()):
+        return in_folders(name, *MORE_FOLDERS.get(name, ()))
     if (stem := pathlib.Path(name).stem).startswith("test_"):
         return matching(stem)
     return matching(f"test_{name}", f"test_{name}_*", f"test_*_{name}", f"test_*_{name}_*")

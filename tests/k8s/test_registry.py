@@ -4,7 +4,8 @@ import json
 import os
 import shutil
 
-from conftest import CHART, HERE, NAME, ROOT, STATE, TOOLS, Load, Registry, call, kubectl, run, wait_until
+from kubernetes_site import CHART, K8S, NAME, STATE, Load, Registry, call, kubectl, run, wait_until
+from tools import ROOT, TOOLS
 
 FIRST = "b8826bf"  # version 0.1.0, with schema 11
 OLD_CHART = "69b88bb"  # its jobs sign in as the first administrator
@@ -52,7 +53,7 @@ def test_killed_process(registry):
 
     before = container()
     with Load(registry):
-        call(f"{HERE}/cluster", "kill", before)
+        call(f"{K8S}/cluster", "kill", before)
         wait_until("a new container", lambda: container() != before)
         wait_until("three voters", lambda: registry.voters(pod=leader % 3 + 1) == [1, 2, 3])
 
@@ -81,7 +82,7 @@ def first_version():
         os.makedirs(os.path.dirname(binary), exist_ok=True)
         shutil.move(f"{source}/build/release/panterad", binary)
     call(f"{ROOT}/packaging/image", "localhost/pantera:first", PANTERA_TEST_BINARY=binary)
-    call(f"{HERE}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
+    call(f"{K8S}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
 
 
 def test_upgrade_from_the_first_version(registry):

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """scripts/test and pytest's configuration: no test is lost, and no failure goes unseen."""
+import re
 import shutil
 import subprocess
 import sys
@@ -64,15 +65,25 @@ def test_a_runner_that_crashes_or_finds_nothing_fails_the_run(tmp_path):
     assert not report.succeeded([report.Part("empty", [], 0)])
 
 
-def test_every_test_file_has_a_name_that_runs_it():
-    """A new file needs a pattern in tests/areas.toml, unless its name begins with test_format_FORMAT."""
-    chosen = [names.selection(area) for area in names.areas()]
-    chosen += [names.matching(f"test_format_{name}", f"test_format_{name}_*") for name in names.formats()]
-    chosen += [names.selection(folder) for folder in ("packaging", "compat")]
-    reached = {path for selection in chosen for path in selection.units + selection.files}
-    assert {*names.unit_files(), *names.pytest_files()} - reached == set()
+def test_every_integration_test_is_in_the_folder_of_an_area_or_format():
+    allowed = {*names.areas(), *(f"formats/{name}" for name in names.formats())} - {"formats"}
+    paths = names.selection("integration").files
+    assert paths and [path for path in paths if "/".join(path.parts[2:-1]) not in allowed] == []
 
 
-def test_every_pattern_of_an_area_matches_a_file():
-    patterns = [pattern for area in names.areas().values() for pattern in area]
-    assert [pattern for pattern in patterns if names.matching(pattern) == names.Selection([], [])] == []
+def test_an_area_has_its_unit_tests_and_its_integration_tests():
+    chosen = names.selection("http")
+    folders = {str(path.parent) for path in chosen.units + chosen.files}
+    assert folders == {"tests/unit/http", "tests/unit/client", "tests/integration/http"}
+
+
+def test_every_further_folder_of_an_area_has_tests():
+    folders = [folder for more in names.MORE_FOLDERS.values() for folder in more]
+    assert [folder for folder in folders if names.in_folders(folder) == names.Selection([], [])] == []
+
+
+def test_nothing_imports_from_a_test_or_a_conftest():
+    """Shared code belongs in tests/support."""
+    wrong = re.compile(r"^ *(from|import) +([\w.]*\.)?(test_\w+|conftest)\b", re.MULTILINE)
+    paths = [path for folder in ("tests", "chaos") for path in (names.ROOT / folder).rglob("*.py")]
+    assert [str(path) for path in paths if wrong.search(path.read_text())] == []
