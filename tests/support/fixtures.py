@@ -117,9 +117,10 @@ def s3(tmp_path_factory):
     server.stop()
 
 
-@pytest.fixture(scope="session")
-def bucket(tmp_path_factory):
-    server = S3(tmp_path_factory.mktemp("s3"), "strict")  # moto refuses signed queries with a slash
+@pytest.fixture(scope="session", params=["moto", pytest.param("strict", marks=pytest.mark.long)])
+def bucket(request, tmp_path_factory):
+    """Like s3, and the long tier repeats the test with the second server."""
+    server = S3(tmp_path_factory.mktemp("s3"), request.param)
     yield server
     server.stop()
 

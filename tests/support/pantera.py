@@ -7,6 +7,7 @@ answers is what the test sees. Only the standard library.
 """
 import base64
 import fcntl
+import functools
 import http.client
 import json
 import os
@@ -405,6 +406,15 @@ class Node:
         return Client(self, **kw).login()
 
 
+@functools.cache
+def certificates(cluster_name, count):
+    """A folder of scripts/certs, made once because that is slow. The clusters of one test have
+    different names, and so different authorities."""
+    folder = tempfile.TemporaryDirectory(prefix=f"pantera-certs-{cluster_name}-")
+    subprocess.run([os.path.join(ROOT, "scripts/certs"), folder.name, str(count)], check=True)
+    return folder
+
+
 class Cluster:
     """Three nodes. `storage`: "fs" (one shared folder) or an S3 description (s3.py)."""
 
@@ -412,7 +422,7 @@ class Cluster:
         self.dir, self.nodes = str(directory), []
         self.relays = {}
         certs = os.path.join(self.dir, "certs")
-        subprocess.run([os.path.join(ROOT, "scripts/certs"), certs, str(count)], check=True)
+        shutil.copytree(certificates(os.path.basename(self.dir), count).name, certs, dirs_exist_ok=True)
         self.blobs = os.path.join(self.dir, "blobs")
         if storage == "fs":
             storage = {"type": "fs", "path": self.blobs, "shared": True}

@@ -12,13 +12,16 @@ def pytest_addoption(parser):
                      help="default: without the tests that are marked long; long: only these; all: both")
 
 
+def tier_of(item):
+    return "long" if item.get_closest_marker("long") else "default"
+
+
 def pytest_collection_modifyitems(config, items):
     """pytest counts the tests of the other tier as deselected, so no test vanishes without a trace."""
     tier = config.getoption("--tier")
     wanted, others = [], []
     for item in items:
-        own = "long" if item.get_closest_marker("long") else "default"
-        (wanted if tier in ("all", own) else others).append(item)
+        (wanted if tier in ("all", tier_of(item)) else others).append(item)
     config.hook.pytest_deselected(items=others)
     items[:] = wanted
 
@@ -30,6 +33,7 @@ def processor_seconds():
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
+    os.environ["PANTERA_TEST_TIER"] = tier_of(item)  # for scripts/long-only
     item.stash[STARTED] = processor_seconds()
 
 

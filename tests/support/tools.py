@@ -27,7 +27,8 @@ def script(name, *arguments):
 
 
 def helm_program():
-    return script("go-install", "helm.sh/helm/v3/cmd/helm@v3.19.5")
+    """For long tests. The default tier has helm's own library as its client (helm_kit.sdk)."""
+    return script("conda-install", "helm", "kubernetes-helm=3") + "/helm"
 
 
 def sanitized(path):

@@ -11,7 +11,7 @@ from upstream import Upstream
 @pytest.fixture
 def store(tmp_path, monkeypatch):
     monkeypatch.setenv("S3_HOST", "[::1]")
-    server = S3(tmp_path / "s3", "strict")
+    server = S3(tmp_path / "s3")
     yield server.storage()
     server.stop()
 

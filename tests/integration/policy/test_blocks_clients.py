@@ -261,6 +261,7 @@ def test_go(site, tmp_path):
         site.remove_blocks()
 
 
+@pytest.mark.long
 def test_helm(site, tmp_path):
     for client in site.create("helm", "/helm-hosted"):
         for version in ("1.9.0", "1.10.0+build.5"):

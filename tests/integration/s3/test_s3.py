@@ -22,7 +22,7 @@ from s3_driver import Line, MIB, drive, key, spawn
 BIG = 1024 * MIB if os.environ.get("PANTERA_TEST_FULL") else 256 * MIB
 
 
-@pytest.fixture(scope="module", params=[pytest.param("moto", marks=pytest.mark.long), "strict"])
+@pytest.fixture(scope="module", params=["moto", pytest.param("strict", marks=pytest.mark.long)])
 def server(request, tmp_path_factory):
     made = S3(tmp_path_factory.mktemp(request.param), request.param)
     yield made
@@ -139,6 +139,7 @@ def test_abort_leaves_no_upload(server):
     assert "<UploadId>" not in body
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("server", ["strict"], indirect=True)
 def test_deleting_ends_what_a_killed_node_has_begun(server):
     """Parts of an unfinished upload are in no listing of objects: they go with their key. Moto refuses the

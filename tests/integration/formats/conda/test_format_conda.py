@@ -75,6 +75,7 @@ def test_records_are_complete(make_node):
     assert client.repo("HEAD", "/conda/noarch/repodata.json.bz2").status == 404
 
 
+@pytest.mark.long
 def test_repodata_is_that_of_conda_index(make_node, tmp_path):
     """Field by field, apart from the date of the upload, which only we have."""
     client = make_node().client()

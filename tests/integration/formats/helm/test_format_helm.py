@@ -6,6 +6,7 @@ import os
 import subprocess
 import threading
 
+import pytest
 
 from pantera import PASSWORD, USER
 from tools import helm_program
@@ -123,6 +124,7 @@ def test_museum_and_rules(make_node):
     assert c.get("/charts/api/charts").json() == {}
 
 
+@pytest.mark.long
 def test_helm(make_node, tmp_path):
     """helm repo add, search, pull, template."""
     node = make_node()

@@ -6,6 +6,8 @@ import os
 import subprocess
 import time
 
+import pytest
+
 from pantera import PASSWORD, USER
 from tools import helm_program
 from helm_kit import chart, prov, put_repo, sdk, url  # noqa: F401
@@ -166,6 +168,7 @@ def test_indexes_as_helm_reads_them(make_node, sdk, tmp_path):  # noqa: F811
         images.close()
 
 
+@pytest.mark.long
 def test_helm_with_cooldown(make_cluster, upstream, tmp_path):  # noqa: F811
     """helm itself: takes the older version; after a release on one node the newer one, through another."""
     charts = cool(upstream)

@@ -27,6 +27,7 @@ def push_provider(client, repo, name, version, platforms=("linux_amd64", "darwin
         )
 
 
+@pytest.mark.long
 def test_tofu_installs(make_site, tofu, front, tmp_path):
     """By the name of the host, with verified signatures."""
     site = make_site(config={"base_url": f"https://{front.host}"})
@@ -66,6 +67,7 @@ def answer(client, path):
     return r.json()
 
 
+@pytest.mark.long
 def test_proxy_group_mirror_and_cooldown(make_site, tofu, front, tmp_path):
     site = make_site({"base_url": f"https://{front.host}"})
     front.ports = [site.port]
