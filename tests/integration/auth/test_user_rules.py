@@ -5,6 +5,8 @@ import concurrent.futures
 import os
 import subprocess
 
+import pytest
+
 from pantera import GRANT_ALL, PASSWORD, ROOT, Client, Node, binary, free_ports
 
 NEXT = "Another-Password-2!"
@@ -61,13 +63,13 @@ def test_first_password_follows_the_policy(make_node):
     assert "PANTERA_USER_PASS" in node.tail() and not os.path.exists(os.path.join(node.data, "replica.db"))
 
 
-@pytest.mark.long
-def test_cluster_script_makes_the_given_administrator(tmp_path):
+@pytest.mark.parametrize("server", ["moto", pytest.param("strict", marks=pytest.mark.long)])
+def test_cluster_script_makes_the_given_administrator(tmp_path, server):
     """Like scripts/run. The name and password stay those of the cluster, whatever later calls are given."""
     node, base = Node(str(tmp_path / "ports")), free_ports(24)
     node.api_port = base + 11  # the second node's
     env = {**os.environ, "PANTERA_CLUSTER_DIR": str(tmp_path), "PANTERA_TEST_BINARY": binary(),
-           "PANTERA_CLUSTER_PORT_BASE": str(base)}
+           "PANTERA_CLUSTER_PORT_BASE": str(base), "PANTERA_TEST_S3_SERVER": server}
 
     def run(command, **more):
         return subprocess.run([os.path.join(ROOT, "scripts/cluster"), command], env={**env, **more},
