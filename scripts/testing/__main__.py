@@ -21,32 +21,49 @@ from .report import Part, Result
 class Step:
     name: str
     action: Callable[[], list[Result]]
+    packages: tuple[str, ...] = ()  # the groups of scripts/deps that it needs
     # The result of a background step does not depend on how busy the machine is. It runs with the lowest
     # priority, in the time that the tests with real processes leave idle.
     background: bool = False
 
 
-def build_both() -> list[Result]:
-    parts.build("release", "panterad", "simulate")
+def build_and_fetch() -> list[Result]:
+    """The downloads use the time of the builds."""
+    with concurrent.futures.ThreadPoolExecutor(1) as beside:
+        tools = beside.submit(perform, Step("tools", parts.fetch_tools))
+        parts.build("release", "panterad", "simulate")
+        parts.build("debug")
+    return tools.result().results
+
+
+def build_for_quick() -> list[Result]:
+    parts.build("release", "panterad")
     parts.build("debug")
     return []
 
 
+def quick_plan() -> list[Step]:
+    selection = names.quick()
+    return [Step("build", build_for_quick, ("quick",)),
+            Step("unit", functools.partial(parts.unit, selection.units)),
+            Step("processes", functools.partial(parts.quick, selection))]
+
+
 def fixed_steps(tier: Tier) -> dict[str, Step]:
-    steps = [Step("lint", parts.lint, background=True),
-             Step("unit", parts.unit),
-             Step("simulation", lambda: parts.simulation(tier), background=True),
-             Step("libraft", lambda: parts.second_libraft(tier), background=True),
-             Step("chaos", lambda: parts.chaos(tier)),
-             Step("tsan", parts.tsan),
-             Step("fuzz", lambda: parts.fuzz(tier))]
+    steps = [Step("lint", parts.lint, ("lint",), background=True),
+             Step("unit", parts.unit, ("unit",)),
+             Step("simulation", lambda: parts.simulation(tier), ("build",), background=True),
+             Step("libraft", lambda: parts.second_libraft(tier), ("unit", "libraft"), background=True),
+             Step("chaos", lambda: parts.chaos(tier), ("test",)),
+             Step("tsan", parts.tsan, ("clang",)),
+             Step("fuzz", lambda: parts.fuzz(tier), ("clang",))]
     return {step.name: step for step in steps}
 
 
 def whole_plan(tier: Tier) -> list[Step]:
     everything = names.Selection([], names.pytest_files())
     steps = fixed_steps(tier)
-    steps["build"] = Step("build", build_both)
+    steps["build"] = Step("build", build_and_fetch, ("clang", "libraft") if tier.has_long else ("unit",))
     steps["processes"] = Step("processes", lambda: parts.processes("processes", everything, tier))
     order = ["build", "lint", "unit", "simulation", "libraft", "processes", "chaos", "tsan", "fuzz"]
     left_out = {"default": ("libraft", "tsan", "fuzz"), "long": ("lint", "unit"), "all": ()}[tier.name]
@@ -59,6 +76,8 @@ def refuse(reason: str) -> NoReturn:
 
 
 def named_plan(name: str, tier: Tier) -> list[Step]:
+    if name == "quick":
+        return quick_plan()
     if name in fixed_steps(tier):
         return [fixed_steps(tier)[name]]
     selection, steps = names.selection(name), []
@@ -66,9 +85,9 @@ def named_plan(name: str, tier: Tier) -> list[Step]:
         refuse(f"no test belongs to '{name}'")
     name = pathlib.Path(name).stem  # it also names the log, so it must not be a path
     if selection.units and tier.name != "long":
-        steps.append(Step(f"{name}, unit", functools.partial(parts.unit, selection.units)))
+        steps.append(Step(f"{name}, unit", functools.partial(parts.unit, selection.units), ("unit",)))
     if selection.files:
-        steps.append(Step(name, functools.partial(parts.processes, name, selection, tier)))
+        steps.append(Step(name, functools.partial(parts.processes, name, selection, tier), ("test",)))
     return steps
 
 
@@ -79,6 +98,7 @@ def usage() -> str:
              "formats": sorted(names.formats()),
              "or": ["a test file, or a word of its name, such as backup"]}
     return "\n".join([
+        "scripts/test quick            a short choice that needs no root and no download",
         "scripts/test [NAME...]        the default tests: all of them, or those of the names",
         "scripts/test all [NAME...]    the default tests and the long ones",
         "scripts/test long [NAME...]   only the long ones", "",
@@ -89,6 +109,7 @@ def usage() -> str:
 def perform(step: Step) -> Part:
     started = time.monotonic()
     try:
+        parts.install_packages(*step.packages)
         results = step.action()
     except (parts.BuildError, OSError) as error:
         results = [Result(step.name, "failed", str(error))]
@@ -117,6 +138,8 @@ def perform_all(plan: list[Step]) -> list[Part]:
 
 def plan_of(words: list[str]) -> list[Step]:
     tiers = {word for word in words if word in ("all", "long")}
+    if tiers and "quick" in words:
+        refuse("quick has no long tests")
     if len(tiers) > 1:
         refuse("choose either all or long; all includes the long tests")
     if wrong := machine.wrong_numbers():
@@ -125,7 +148,7 @@ def plan_of(words: list[str]) -> list[Step]:
     chosen = [word for word in words if word != tier.name]
     if chosen:
         return [step for name in chosen for step in named_plan(name, tier)]
-    for shortcoming in machine.shortcomings():
+    for shortcoming in machine.shortcomings(tier.has_long):
         print(f"scripts/test: warning: {shortcoming}", file=sys.stderr)
     return whole_plan(tier)
 

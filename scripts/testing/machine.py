@@ -6,12 +6,13 @@ import shutil
 from .names import ROOT
 
 LOOPBACK = "localhost,127.0.0.1,::1"
+WITHHELD = ("PYTHONPATH", "PYTHONDONTWRITEBYTECODE")  # without bytecode, pytest collects four times as long
 NUMBERS = ("WORKERS", "SEEDS", "CHAOS_SECONDS", "FUZZ_SECONDS")
 
 
 def environment() -> dict[str, str]:
     """The variables of a runner. A proxy may fetch tools, but it cannot reach the nodes of a test."""
-    env = {key: value for key, value in os.environ.items() if key != "PYTHONPATH"}
+    env = {key: value for key, value in os.environ.items() if key not in WITHHELD}
     if any(key.lower() in ("http_proxy", "https_proxy", "all_proxy") for key in env):
         direct = env.get("no_proxy") or env.get("NO_PROXY")
         if direct != "*":
@@ -25,14 +26,13 @@ def wrong_numbers() -> list[str]:
             if not value.isdecimal()]
 
 
-def shortcomings() -> list[str]:
+def shortcomings(has_long: bool) -> list[str]:
     """Reasons why some tests will fail here, so that nobody learns them at the end of a long run."""
     found = []
     if os.geteuid() != 0:
         found.append("without root, the tests that mount volumes or build containers will fail")
-    if not any(map(shutil.which, ("micromamba", "mamba", "conda"))):
-        found.append("without micromamba, mamba or conda, the clients of conda and terraform "
-                     "cannot be installed")
+    if has_long and not any(map(shutil.which, ("micromamba", "mamba", "conda"))):
+        found.append("without micromamba, mamba or conda, the long tests with tools of conda-forge will fail")
     if " " in os.environ.get("PANTERA_TOOLS", str(ROOT)):
         found.append("LD_PRELOAD cannot name a path with a space; set PANTERA_TOOLS to a folder without one")
     return found

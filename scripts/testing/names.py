@@ -12,6 +12,12 @@ ELSEWHERE = ("k8s", "bench", "mutation")
 MORE_FOLDERS = {"base": ("config", "parse", "archive"), "http": ("client",), "api": ("contract",),
                 "proxy": ("registry", "upstream"), "packages": ("unit/formats", "sign", "conformance"),
                 "limits": ("sandbox",), "linters": ("lint",), "scripts": ("runner",)}
+# The files of `scripts/test quick`. They need no root, no download, and only `scripts/deps quick`.
+QUICK = ("test_conformance", "test_contract", "test_artifacts", "test_events", "test_credentials", "test_mfa",
+         "test_revocation", "test_token_policy", "test_settings", "test_cluster_visibility", "test_rolling",
+         "test_gate", "test_check", "test_rotate_key", "test_sandbox", "test_blocks", "test_cooldown",
+         "test_read_only", "test_proxy_faults", "test_format_file_index")
+UNITS_WITH_GPG = ("test_openpgp",)
 
 
 @dataclasses.dataclass
@@ -61,6 +67,11 @@ def of_format(name: str) -> Selection:
 
 def in_folders(*names: str) -> Selection:
     return matching(*(name + "/*" * depth for name in names for depth in (1, 2, 3)))
+
+
+def quick() -> Selection:
+    units = [path for path in unit_files() if path.stem not in UNITS_WITH_GPG]
+    return Selection(units, matching(*QUICK).files, "not conda")  # making its packages needs zstd
 
 
 def selection(name: str) -> Selection:

@@ -18,6 +18,9 @@ from .report import Result, read_junit
 LOGS = ROOT / "build/test"
 CORES = len(os.sched_getaffinity(0))
 DEFAULT_SEEDS = 50
+TOOLS = [("s3-server", "moto", "install", "."), ("python-clients",),
+         *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda", "webhooks")),
+         *(("npm-install", name) for name in ("linters", "console", "nuget"))]
 
 
 @dataclasses.dataclass
@@ -74,6 +77,25 @@ def build(preset: str, *targets: str) -> None:
         raise BuildError(f"the preset {preset} does not build")
 
 
+def install_packages(*groups: str) -> None:
+    """scripts/deps keeps the terminal, where it says what it installs and sudo asks for a password."""
+    code = subprocess.call([ROOT / "scripts/deps", *groups]) if groups else 0
+    interrupt.check()
+    if code != 0:
+        raise BuildError(f"scripts/deps {' '.join(groups)} failed")
+
+
+def fetch_tools() -> list[Result]:
+    """Tests install their tools themselves, but a worker that waits for a download tests nothing. If a
+    download fails here, the test that needs it tries again and reports it."""
+    install_packages("test")
+    for script, *arguments in TOOLS:
+        run("tools", [f"scripts/{script}", *arguments])
+    # Leaves the tests' bytecode behind, which every worker would otherwise compile for itself.
+    run("collection", ["/usr/bin/python3", "-m", "pytest", "-qq", "--collect-only"])
+    return []
+
+
 def lint() -> list[Result]:
     return [run_as_test("lint", ["scripts/lint"])]
 
@@ -107,9 +129,8 @@ def pytest(name: str, arguments: Sequence[object], **variables: str) -> list[Res
     """Keeps the folders and logs of the nodes only after a failure, because they take gigabytes."""
     build("release", "panterad")
     folder = tempfile.mkdtemp(prefix="pantera-test-")
-    # A worker that replaces a crashed one would run the fatal test again, or wait for ever.
-    command = ["/usr/bin/python3", "-m", "pytest", "-q", "-rfEs", "--max-worker-restart=0",
-               f"--basetemp={folder}", *arguments, "--junitxml"]
+    command = ["/usr/bin/python3", "-m", "pytest", "-q", "-rfEs", f"--basetemp={folder}", *arguments,
+               "--junitxml"]
     results = []
     try:
         results = run_with_junit(name, command, **variables)
@@ -121,17 +142,35 @@ def pytest(name: str, arguments: Sequence[object], **variables: str) -> list[Res
     return results
 
 
+def in_workers(count: int) -> list[object]:
+    """A worker that replaces a crashed one would run the fatal test again, or wait for ever."""
+    return ["-n", count, "--max-worker-restart=0"]
+
+
+def quick(selection: Selection) -> list[Result]:
+    """Works without pytest-xdist: several runs of pytest share the files."""
+    count = min(worker_count(), len(selection.files)) or 1
+    with concurrent.futures.ThreadPoolExecutor(count) as pool:
+        runs = [pool.submit(pytest, f"quick-{n + 1}", ["-k", selection.keywords, *selection.files[n::count]])
+                for n in range(count)]
+    return [result for share in runs for result in share.result()]
+
+
+def worker_count() -> int:
+    """A test waits about half of its time, so each core gets two workers."""
+    return int(os.environ.get("PANTERA_TEST_WORKERS", 2 * CORES))
+
+
 def processes(name: str, selection: Selection, tier: Tier) -> list[Result]:
-    """A test waits about half of its time, so each core gets two workers. The tests of a file stay in one
-    worker, where they can share a node."""
-    workers = min(int(os.environ.get("PANTERA_TEST_WORKERS", 2 * CORES)), len(selection.files))
-    return pytest(name, ["--tier", tier.name, "-n", workers, "--dist", "loadfile", "-k", selection.keywords,
+    """The tests of a file stay in one worker, where they can share a node."""
+    workers = in_workers(min(worker_count(), len(selection.files)))
+    return pytest(name, ["--tier", tier.name, *workers, "--dist", "loadfile", "-k", selection.keywords,
                          *selection.files])
 
 
 def chaos(tier: Tier) -> list[Result]:
     """The long tier also repeats the default tests, because it gives them more time."""
-    return pytest("chaos", ["--tier", "all" if tier.has_long else "default", "-n", CORES, "chaos"],
+    return pytest("chaos", ["--tier", "all" if tier.has_long else "default", *in_workers(CORES), "chaos"],
                   PANTERA_TEST_CHAOS_SECONDS=str(tier.budget("CHAOS_SECONDS", 20, 180)))
 
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """scripts/test and pytest's configuration: no test is lost, and no failure goes unseen."""
+import os
 import re
 import shutil
 import subprocess
@@ -87,3 +88,20 @@ def test_nothing_imports_from_a_test_or_a_conftest():
     wrong = re.compile(r"^ *(from|import) +([\w.]*\.)?(test_\w+|conftest)\b", re.MULTILINE)
     paths = [path for folder in ("tests", "chaos") for path in (names.ROOT / folder).rglob("*.py")]
     assert [str(path) for path in paths if wrong.search(path.read_text())] == []
+
+
+def test_every_file_of_the_quick_tier_exists():
+    assert sorted(path.stem for path in names.quick().files) == sorted(names.QUICK)
+
+
+@pytest.mark.parametrize(("command", "stamp"), [
+    (["conda-install", ".", "tool=1"], ".complete-tool=1"), (["go-install", "tool@v1"], ".tool-v1")])
+def test_only_long_tests_get_expensive_tools_even_if_they_are_installed(tmp_path, command, stamp):
+    def install(**env):
+        return subprocess.run([names.ROOT / "scripts" / command[0], *command[1:]], check=False, text=True,
+                              env=os.environ | {"PANTERA_TOOLS": str(tmp_path)} | env, capture_output=True)
+
+    (tmp_path / stamp).touch()
+    refused = install()
+    assert refused.returncode == 1 and "@pytest.mark.long" in refused.stderr
+    assert install(PANTERA_TEST_TIER="long", TMPDIR=str(tmp_path)).returncode == 0

@@ -17,7 +17,7 @@ import pathlib, sys
 from testing import __main__ as program, parts
 folder = pathlib.Path(sys.argv[1])
 parts.LOGS, parts.build = folder, lambda *_: None
-arguments = ["-n", 1, "--dist", "loadfile", folder / "test_sample.py"]
+arguments = [*parts.in_workers(1), "--dist", "loadfile", folder / "test_sample.py"]
 program.whole_plan = lambda tier: [
     program.Step("sample", lambda: parts.pytest("sample", arguments)),
     program.Step("later", lambda: [parts.run_as_test("later", ["true"])])]
@@ -72,6 +72,7 @@ def test_a_runner_without_results_fails_once_and_says_why(tmp_path, sample, word
 @pytest.mark.parametrize(("words", "workers", "reason"), [
     (["nosuch"], "2", "no test belongs to 'nosuch'"),
     (["all", "long"], "2", "choose either all or long"),
+    (["all", "quick"], "2", "quick has no long tests"),
     (["mfa"], "auto", "PANTERA_TEST_WORKERS must be a whole number, not 'auto'")])
 def test_wrong_use_is_refused_with_the_usage(capsys, monkeypatch, words, workers, reason):
     monkeypatch.setenv("PANTERA_TEST_WORKERS", workers)
@@ -100,6 +101,8 @@ def test_a_whole_run_names_what_the_machine_lacks_before_it_starts(capsys, monke
     monkeypatch.setenv("PATH", "")
     monkeypatch.setenv("PANTERA_TOOLS", "/tmp/my tools")
     program.plan_of([])
+    assert "micromamba" not in capsys.readouterr().err
+    program.plan_of(["all"])
     said = capsys.readouterr().err
     assert "without root" in said and "without micromamba" in said and "with a space" in said
 
@@ -109,3 +112,16 @@ def test_a_log_that_cannot_be_written_fails_its_part(monkeypatch, tmp_path):
     monkeypatch.setattr(parts, "LOGS", tmp_path / "file/logs")
     [result] = program.perform(program.Step("lint", parts.lint)).results
     assert result.outcome == "failed" and "file/logs" in result.reason
+
+
+def packages_of(*groups):
+    return set(subprocess.check_output([names.ROOT / "scripts/deps", "--list", *groups], text=True).split())
+
+
+@pytest.mark.parametrize(("name", "more"), [
+    ("quick", {"libcmocka-dev", "python3-pytest"}),
+    ("unit", {"libcmocka-dev", "gpg", "gpg-agent", "gpgv"}),
+    ("simulation", set())])
+def test_a_part_installs_only_what_it_needs(name, more):
+    groups = [group for step in program.plan_of([name]) for group in step.packages]
+    assert packages_of(*groups) == packages_of("build") | more
