@@ -4,6 +4,7 @@
 A cut relay is a network that loses every packet: nothing is reset, nothing is refused, bytes in flight wait
 as they would in a sender's buffer, and go on when the cut ends.
 """
+import functools
 import socket
 import threading
 import time
@@ -107,7 +108,13 @@ class Relay(Listener):
     def __init__(self, target_node, target_port, owner_of):
         self.target_node, self.target_port, self.owner_of = target_node, target_port, owner_of
         self.cut_nodes = frozenset()
+        self.sources = {}  # for the port of each open connection, a function that names the node there
         super().__init__()
+
+    def find_sources(self):
+        """Comes before a cut: a socket that is closed during the cut has no owner any more."""
+        for source in list(self.sources.values()):
+            source()
 
     def set_cut(self, numbers):
         with self.lock:
@@ -115,12 +122,18 @@ class Relay(Listener):
             self.lock.notify_all()
 
     def serve(self, sock, source_port):
-        source = self.owner_of(source_port)
+        # Finding the owner is slow, and only a cut needs it.
+        source = self.sources[source_port] = functools.cache(lambda: self.owner_of(source_port))
+        try:
+            self.forward(sock, source)
+        finally:
+            self.sources.pop(source_port, None)
 
+    def forward(self, sock, source):
         def gate():
             with self.lock:
-                while not self.closed and \
-                        (source in self.cut_nodes) != (self.target_node in self.cut_nodes):
+                while not self.closed and self.cut_nodes and \
+                        (source() in self.cut_nodes) != (self.target_node in self.cut_nodes):
                     self.lock.wait()
         gate()
         with socket.create_connection(("127.0.0.1", self.target_port), 5) as out:
@@ -155,6 +168,7 @@ class FaultProxy(Listener):
 
     def serve(self, sock, source_port):
         if self.mode == "hang":
+            self.requests += 1
             while self.mode == "hang" and not self.closed and sock.recv(65536):
                 pass
         elif self.mode == "error":

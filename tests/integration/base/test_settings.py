@@ -3,6 +3,7 @@
 refused. Each write goes to one node, the look at it to another."""
 import socket
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from pantera import Client, wait_until
 
@@ -94,12 +95,11 @@ def metrics_follow(a, b):
 
 def silence_is_cut_off(a, b, c):
     """A connection that waited already is measured by the new timeout, too."""
-    with socket.create_connection(("127.0.0.1", c.node.port), timeout=10) as s:
+    with socket.create_connection(("127.0.0.1", c.node.port), timeout=30) as s:
         s.sendall(b"GET /.health HTTP/1.1\r\nHost: x\r\n\r\n")
         assert b"200" in s.recv(4096)
         a.must("PUT", "/settings/http_server", {"idle_timeout": "1s", "request_timeout": "PT30S"})
-        began = time.monotonic()
-        assert s.recv(4096) == b"" and time.monotonic() - began < 5
+        assert s.recv(4096) == b""  # the default of 60 s would outlast the socket's timeout
     for client in (a, b, c):  # the server has closed what they kept open
         client.close()
     assert c.must("GET", "/settings")["http_server"] == {"request_timeout": "PT30S", "idle_timeout": "PT1S"}
@@ -147,17 +147,21 @@ def only_who_may(a, b):
 
 
 def upstreams_have_their_time(a, b):
-    """A provider that accepts and says nothing."""
-    with socket.create_server(("127.0.0.1", 0)) as mute:
+    """A provider that accepts and says nothing. A request under a short timeout overtakes an earlier one."""
+    with ThreadPoolExecutor(1) as pool, socket.create_server(("127.0.0.1", 0)) as mute:
+        mute.settimeout(30)
         url = f"http://127.0.0.1:{mute.getsockname()[1]}"
         a.must("POST", "/auth-providers", {"type": "okta", "config": {
             "issuer": url, "client-id": "x", "client-secret": "a-secret-of-it",
             "callback-urls": [url + "/cb"]}})
-        a.must("PUT", "/settings/http_client", {"proxy_timeout": "300ms"})
-        began = time.monotonic()
-        r = b.api("GET", f"/auth/providers/okta/redirect?callback_url={url}/cb")
-        took = time.monotonic() - began
-    assert r.status >= 500 and 0.25 < took < 5, (r, took)
+        path = f"/auth/providers/okta/redirect?callback_url={url}/cb"
+        a.must("PUT", "/settings/http_client", {"proxy_timeout": "60s"})
+        earlier = pool.submit(b.at(b.node).api, "GET", path)
+        with mute.accept()[0]:
+            a.must("PUT", "/settings/http_client", {"proxy_timeout": "300ms"})
+            began = time.monotonic()
+            r = b.api("GET", path)
+            assert r.status >= 500 and time.monotonic() - began > 0.25 and not earlier.done(), r
     (credential,) = [p for p in b.must("GET", "/settings")["credentials"] if p["type"] == "okta"]
     assert "a-secret-of-it" not in str(credential) and "***" in str(credential)
 
@@ -165,5 +169,5 @@ def upstreams_have_their_time(a, b):
 def each_change_is_recorded(a, c):
     row = c.must("GET", "/audit?action=setting.merge&size=1")["items"][0]
     assert (row["actor"], row["resource_type"], row["resource"]) == ("admin", "setting", "http_client")
-    assert (row["before"]["proxy_timeout"], row["after"]["proxy_timeout"]) == (10000, 300)
+    assert (row["before"]["proxy_timeout"], row["after"]["proxy_timeout"]) == (60000, 300)
     assert [r["resource"] for r in a.must("GET", "/audit?action=prefixes.put")["items"]][:1] == ["prefixes"]

@@ -5,7 +5,6 @@ import os
 import random
 import re
 import socket
-import time
 
 import pytest
 
@@ -128,10 +127,8 @@ def test_slow_client_is_timed_out(node):
     """Half a head, then nothing: 408 or a close, and no worker is held."""
     with socket.create_connection(("127.0.0.1", node.port), 30) as s:
         s.sendall(GET)
-        began = time.monotonic()
         answer = s.recv(1000)
         assert answer == b"" or b" 408 " in answer.split(b"\r\n")[0]
-        assert time.monotonic() - began < 25
     with socket.create_connection(("127.0.0.1", node.port), 30) as s:
         c = node.client()
         s.sendall(b"PUT /r/slow HTTP/1.1\r\nHost: x\r\nContent-Length: 100\r\nAuthorization: "

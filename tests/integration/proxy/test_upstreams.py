@@ -10,6 +10,7 @@ import socket
 import threading
 import time
 import zlib
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -181,13 +182,20 @@ def test_settings_hold_at_once_on_every_node(cluster, up):
     assert r.status == 502 and b"redirect" in r.body
     c.must("PUT", "/settings/http_client", {"follow_redirects": None})
     assert settled(b, "/mirror/moved").body == b"x"
-    # until an answer begins
-    up.faults["slow"] = lambda h: (time.sleep(2), h.answer(200, b"late"))
-    b.must("PUT", "/settings/http_client", {"proxy_timeout": "300ms"})
-    r, took = timed(c, "/mirror/slow")
+    # until an answer begins: a request under a short timeout ends while an earlier one still waits
+    up.files["earlier"] = up.files["slow"] = b"late"
+    up.gate = threading.Event()
+    b.must("PUT", "/settings/http_client", {"proxy_timeout": "60s"})
+    with ThreadPoolExecutor(1) as pool:
+        earlier = pool.submit(c.at(c.node).get, "/mirror/earlier")
+        wait_until("the earlier request", lambda: up.count("earlier") == 1)
+        b.must("PUT", "/settings/http_client", {"proxy_timeout": "300ms"})
+        r = c.repo("GET", "/mirror/slow")
+        up.gate.set()
+        assert earlier.result().body == b"late"
     # 503: pip repeats it, but takes a 504 for "no such package"
-    assert r.status == 503 and "Retry-After" in r.headers and took < 1.9, (r, took)
-    b.must("PUT", "/settings/http_client", {"proxy_timeout": None})
+    assert r.status == 503 and "Retry-After" in r.headers and b"no answer in time" in r.body, r
+    b.must("PUT", "/settings/http_client", {"proxy_timeout": "60s"})
     assert settled(c, "/mirror/slow").body == b"late"
     # places and their queue
     for name in ("1", "2", "3"):
@@ -199,12 +207,12 @@ def test_settings_hold_at_once_on_every_node(cluster, up):
     first = threading.Thread(target=lambda: got.append(a.at(cluster.nodes[0]).repo("GET", "/mirror/1")))
     first.start()
     wait_until("the first is there", lambda: up.count("1") == 1)
-    r, took = timed(a, "/mirror/2")
-    assert r.status == 503 and b"wait" in r.body and took < 5, r
+    r = a.repo("GET", "/mirror/2")
+    assert r.status == 503 and b"too many requests wait" in r.body, r
     b.must("PUT", "/settings/http_client", {"max_requests_queued_per_destination": 5,
                                             "connection_acquire_timeout": "300ms"})
     r, took = timed(a, "/mirror/2")
-    assert r.status == 503 and 0.25 < took < 5, (r, took)
+    assert r.status == 503 and b"was free in time" in r.body and took > 0.25 and not got, (r, took)
     b.must("PUT", "/settings/http_client", {"max_connections_per_destination": 2})
     second = threading.Thread(target=lambda: got.append(a.at(cluster.nodes[0]).repo("GET", "/mirror/3")))
     second.start()

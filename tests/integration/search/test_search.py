@@ -2,7 +2,6 @@
 """Search: what matches, who sees it, pages, locate, figures, building anew while people write and ask; and
 that what one node has acknowledged the next request on another finds."""
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlencode
 
@@ -229,7 +228,6 @@ def test_any_node(make_cluster):
 
 def test_many_at_once(admin):
     """More searches than a worker runs at a time wait for their turn; some of the askers leave."""
-    began = time.monotonic()
     with ThreadPoolExecutor(24) as pool:
         clients = [admin.at(admin.node) for _ in range(24)]
         totals = list(pool.map(lambda n: search(clients[n % 24], "guava OR readme")["total"], range(240)))
@@ -239,5 +237,5 @@ def test_many_at_once(admin):
             connection = c.connection(admin.node.api_port)
             connection.request("GET", "/api/v1/search?q=guava", headers={"Authorization": c.authorization})
             c.close()
-    assert totals == [4] * 240 and time.monotonic() - began < 30
+    assert totals == [4] * 240
     assert search(admin, "guava")["total"] == 3

@@ -402,11 +402,12 @@ static void client_stall_times_out(void **state)
     struct fx *f = *state;
     static const char *const paths[] = { "/hang", "/half" };
     for (int i = 0; i < 2; i++) {
-        struct call c = { .r.stall_timeout_ms = 300 };
+        struct call c = { .r.stall_timeout_ms = 300, .r.total_timeout_ms = 20000 };
         uint64_t start = clock_mono_ms();
         call_run(f, &c, "GET", paths[i]);
         assert_int_equal(c.r.err, ERR_UPSTREAM_TIMEOUT);
-        assert_in_range(clock_mono_ms() - start, 250, 3000);
+        assert_string_equal(c.r.why.text, "no byte moved for too long");
+        assert_true(clock_mono_ms() - start >= 250);
     }
     struct call total = { .r.total_timeout_ms = 200 };
     call_run(f, &total, "GET", "/hang");
@@ -423,11 +424,14 @@ static void client_upstreams_have_times_of_their_own(void **state)
     uint64_t start = clock_mono_ms();
     call_run(f, &upstream, "GET", "/hang");
     assert_int_equal(upstream.r.err, ERR_UPSTREAM_TIMEOUT);
-    assert_in_range(clock_mono_ms() - start, 150, 500);
+    assert_int_equal(upstream.r.total_timeout_ms, 200);
+    assert_true(clock_mono_ms() - start >= 150);
     start = clock_mono_ms();
     call_run(f, &other, "GET", "/hang");
     call_run(f, &own, "GET", "/hang");
-    assert_in_range(clock_mono_ms() - start, 1100, 4000);
+    assert_int_equal(other.r.total_timeout_ms, 600);
+    assert_int_equal(own.r.total_timeout_ms, 600);
+    assert_true(clock_mono_ms() - start >= 1100);
     client_set_timeouts(f->client, 0, 0, 0);
 }
 
