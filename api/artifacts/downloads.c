@@ -31,7 +31,7 @@ static const char *disposition(struct arena *a, const char *name)
 static void send_file(struct http_request *req, const struct repo *asked, const char *path)
 {
     const struct repo *repo = artifacts_holder(req, asked, path);
-    struct registry_as *as = arena_alloc(&req->arena, sizeof *as);
+    struct registry_as as = { .content_type = "application/octet-stream" };
     struct why why = { "" };
 
     if (!reach_has_stored(req->reach, worker_of(req), repo, path)) {
@@ -42,9 +42,8 @@ static void send_file(struct http_request *req, const struct repo *asked, const 
         reply_fail(req, ERR_FORBIDDEN, &why);
         return;
     }
-    as->content_type = "application/octet-stream";
-    as->disposition = disposition(&req->arena, path_file_name(path));
-    if (!registry_get_as(req, repo, path, as, reply_fail))
+    as.disposition = disposition(&req->arena, path_file_name(path));
+    if (!registry_get_as(req, repo, path, &as, reply_fail))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }
 

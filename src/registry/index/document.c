@@ -485,14 +485,7 @@ static struct gather *gather_new(struct http_request *req, const struct repo *re
     g->repo_name = arena_strdup(a, repo->name);
     g->base = arena_strdup(a, registry_base(req, repo));
     buf_init(&g->left_out, LEFT_OUT_MOST);
-    g->document = *d;
-    g->document.path = arena_strdup(a, d->path);
-    g->document.package = d->package ? arena_strdup(a, d->package) : NULL;
-    g->document.url_path = d->url_path ? arena_strdup(a, d->url_path) : NULL;
-    g->document.accept = d->accept ? arena_strdup(a, d->accept) : NULL;
-    g->document.variant = d->variant ? arena_strdup(a, d->variant) : NULL;
-    g->document.file = d->file ? arena_strdup(a, d->file) : NULL;
-    g->document.expected = d->expected ? arena_memdup(a, d->expected, sizeof *d->expected) : NULL;
+    g->document = document_copy(a, d);
     g->document.reach = d->kind->audience == DOCUMENT_FILTERED ? reach_copy(a, req->reach) : NULL;
     return g;
 }

@@ -23,6 +23,7 @@
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 
 enum {
@@ -354,12 +355,7 @@ static void order_copy(struct flight *f, const struct flight_order *o)
     }
     if (!o->index)
         return;
-    f->index = *o->index;
-    f->index.path = arena_strdup(a, o->index->path);
-    f->index.package = arena_strdup_or_null(a, o->index->package);
-    f->index.url_path = arena_strdup_or_null(a, o->index->url_path);
-    f->index.accept = arena_strdup_or_null(a, o->index->accept);
-    f->index.variant = arena_strdup_or_null(a, o->index->variant);
+    f->index = document_copy(a, o->index);
     f->order.index = &f->index;
 }
 

@@ -14,6 +14,7 @@
 #include "pantera/registry/reach.h"
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
+#include "src/registry/index/source.h"
 #include "src/registry/members.h"
 #include "src/registry/policy/identity.h"
 #include "src/registry/policy/policy_view.h"
@@ -52,9 +53,8 @@ struct serve { /* the request's memory */
     struct chase *chase;
     struct question *question;
     struct index_answer *answers; /* one for each member; NULL: the file has no index */
-    struct get_otherwise lost;    /* fetches a copy without object again, once */
-    bool lost_once;
-    unsigned fetches; /* flights that have stored the file for this request */
+    bool lost_once;               /* a copy without object is fetched again only once */
+    unsigned fetches;             /* flights that have stored the file for this request */
     /* the error to reply with: serve_note */
     enum err err;
     struct why why;
@@ -161,8 +161,7 @@ static enum cached get_cached(struct http_request *req, const struct repo *repo,
         warm_release(entry);
     }
     struct visit *saving = proxy && !fetched ? saving_begin(req, repo) : NULL;
-    struct registry_as *typed =
-        !proxy && want->content_type ? arena_memdup(&req->arena, &as, sizeof as) : NULL;
+    const struct registry_as *typed = !proxy && want->content_type ? &as : NULL;
     if (here ? !want->here(req, repo) : !get_or_otherwise(req, repo, want->path, typed, otherwise, failed)) {
         saving_cancel(saving);
         return CACHED_NONE;
@@ -287,6 +286,7 @@ static enum cached identify_cached(struct serve *s, const struct repo *repo, str
  * upstream. */
 static void serve_cached(struct serve *s)
 {
+    const struct get_otherwise lost = { on_lost, s };
     for (; s->at < s->members.count; s->at++) {
         const struct repo *repo = member_repo(s->worker->registry, &s->members.list[s->at]);
         struct why why = { "" };
@@ -299,7 +299,7 @@ static void serve_cached(struct serve *s)
         else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, repo, s->want.path))
             what = CACHED_NONE;
         if (what == CACHED_ANSWERED)
-            what = get_cached(s->req, repo, &s->want, told_date(s), false, s->lost_once ? NULL : &s->lost,
+            what = get_cached(s->req, repo, &s->want, told_date(s), false, s->lost_once ? NULL : &lost,
                               s->failed, &why, &until_ms);
         switch (what) {
         case CACHED_ANSWERED: return;
@@ -619,7 +619,6 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     struct serve *s = arena_alloc(a, sizeof *s);
 
     *s = (struct serve){ .req = req, .worker = worker_of(req), .want = *want, .failed = failed };
-    s->lost = (struct get_otherwise){ on_lost, s };
     s->repo = repo_ref_of(repo);
     s->want.path = arena_strdup(a, want->path);
     if (want->package)
@@ -630,8 +629,12 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
         s->want.url_path = arena_strdup(a, want->url_path);
     if (want->content_type)
         s->want.content_type = arena_strdup(a, want->content_type);
-    if (want->index)
-        s->want.index = arena_memdup(a, want->index, sizeof *want->index);
+    if (want->accept)
+        s->want.accept = arena_strdup(a, want->accept);
+    if (want->index) {
+        struct document index = document_copy(a, want->index);
+        s->want.index = arena_memdup(a, &index, sizeof index);
+    }
     s->guessed_package = s->want.package;
     s->guessed_version = s->want.version;
     const char *package = want->named_by_index ? NULL : s->want.package;
@@ -645,7 +648,7 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     return s;
 }
 
-/* Is `lost` not needed? True for local repositories, and for copies whose object is open or
+/* Is on_lost not needed? True for local repositories, and for copies whose object is open or
  * empty. */
 static bool at_hand(struct http_request *req, const struct repo *repo, const char *path)
 {

@@ -5,7 +5,9 @@
  *
  * A HEAD asks the store whether the object exists, so that it does not succeed where a GET would
  * fail. The store gives a file (for sendfile) or pieces of memory. A plain GET of a warm local
- * object takes the fast path: a prepared response head and an open descriptor. */
+ * object takes the fast path: a prepared response head and an open descriptor.
+ *
+ * The store may answer after the caller has returned, so struct get has copies of all arguments. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,7 +26,8 @@ struct get {
     struct http_request *req;
     struct registry *registry;
     registry_fail_cb *failed;
-    const struct registry_as *as; /* or NULL */
+    const char *content_type;
+    const char *disposition; /* or NULL */
     const char *path;
     struct warm_entry *entry;
     struct store *store;
@@ -36,10 +39,10 @@ struct get {
     struct http_range ranges[LIMIT_RANGES];
     unsigned count, at;
     int status;
-    int64_t length;                        /* of the reply */
-    const char *content_range;             /* or NULL */
-    int64_t copy_of;                       /* the proxy's id, if this is a proxy's copy; or 0 */
-    const struct get_otherwise *otherwise; /* or NULL */
+    int64_t length;                 /* of the reply */
+    const char *content_range;      /* or NULL */
+    int64_t copy_of;                /* the proxy's id, if this is a proxy's copy; or 0 */
+    struct get_otherwise otherwise; /* `lost` may be NULL */
     bool begun;
     char boundary[33];
     char part_head[256];
@@ -93,9 +96,9 @@ static bool get_lost(struct get *g, const struct why *reason, enum err *ret, str
                 "the copy of '%.200s' is missing from storage '%.60s'; it is fetched "
                 "again when you retry",
                 g->path, row->store);
-    if (!g->begun && g->otherwise) {
+    if (!g->begun && g->otherwise.lost) {
         s = tether_new(sizeof *s);
-        s->otherwise = *g->otherwise;
+        s->otherwise = g->otherwise;
         tether_tie(s, g->req, &s->req);
     }
     copy_forget(worker_of(g->req), g->copy_of, g->path, row->key, s ? on_forgotten : NULL, s);
@@ -120,16 +123,11 @@ static void get_fail(struct get *g, enum err e, const struct why *reason)
     }
 }
 
-static const char *content_type(const struct get *g)
-{
-    return g->as ? g->as->content_type : g->entry->content_type;
-}
-
 static void set_headers(struct get *g, bool with_body);
 
 static void get_begin(struct get *g)
 {
-    const char *type = content_type(g);
+    const char *type = g->content_type;
 
     if (g->begun)
         return;
@@ -230,7 +228,7 @@ static int part_head(const struct get *g, const struct http_range *r, char *ret,
 {
     return snprintf(
         ret, size, "\r\n--%s\r\nContent-Type: %.120s\r\nContent-Range: bytes %lld-%lld/%lld\r\n\r\n",
-        g->boundary, content_type(g), (long long)r->first, (long long)r->last, (long long)g->entry->row.size);
+        g->boundary, g->content_type, (long long)r->first, (long long)r->last, (long long)g->entry->row.size);
 }
 
 static void get_part(struct get *g)
@@ -264,8 +262,8 @@ static void set_headers(struct get *g, bool with_body)
     http_set_header(g->req, "Accept-Ranges", "bytes");
     if (!with_body)
         return;
-    if (g->as && g->as->disposition)
-        http_set_header(g->req, "Content-Disposition", g->as->disposition);
+    if (g->disposition)
+        http_set_header(g->req, "Content-Disposition", g->disposition);
     if (g->content_range)
         http_set_header(g->req, "Content-Range", g->content_range);
     hex_encode(d->sha256, 32, hex);
@@ -471,12 +469,17 @@ bool get_or_otherwise(struct http_request *req, const struct repo *repo, const c
     *g = (struct get){ .req = req,
                        .registry = worker_of(req)->registry,
                        .failed = failed,
-                       .as = as,
+                       .content_type = entry->content_type,
                        .entry = entry,
                        .path = arena_strdup(&req->arena, path),
                        .fd = -1,
-                       .copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0,
-                       .otherwise = otherwise };
+                       .copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0 };
+    if (as) {
+        g->content_type = arena_strdup(&req->arena, as->content_type);
+        g->disposition = arena_strdup_or_null(&req->arena, as->disposition);
+    }
+    if (otherwise)
+        g->otherwise = *otherwise;
     get_full(g);
     return true;
 }
