@@ -8,6 +8,7 @@ import subprocess
 import pytest
 import yaml
 
+from helm_kit import sdk  # noqa: F401 (fixture)
 from pantera import ROOT, Node
 from tools import helm_program
 
@@ -15,24 +16,35 @@ CHART = os.path.join(ROOT, "helm/pantera")
 S3 = ["storage.bucket=artifacts"]
 
 
-@pytest.fixture(name="helm", scope="session")
-def fixture_helm():
-    program = helm_program()
+def run_helm(command, values):
+    settings = [word for value in values for word in ("--set", value)]
+    done = subprocess.run([helm_program(), *command, CHART, "--kube-version", "1.34", *settings],
+                          capture_output=True, text=True, check=False)
+    return f"error: {done.stdout}{done.stderr}" if done.returncode else done.stdout
 
-    def run(command, values, *words):
-        settings = [word for value in values for word in ("--set", value)]
-        return subprocess.run([program, *command, CHART, "--kube-version", "1.34", *settings, *words],
-                              capture_output=True, text=True, check=False)
-    return run
+
+@pytest.fixture(name="template", params=["library", pytest.param("program", marks=pytest.mark.long)])
+def fixture_template(request, sdk):  # noqa: F811
+    """template(values): the manifests of a release named `r`, or "error: " and the reason."""
+    if request.param == "program":
+        return lambda values: run_helm(["template", "r"], values)
+
+    def template(values):
+        files = sdk("out = helm.Chart.load(args[0]).render(helm.parse_set_string(args[1]), name='r')",
+                    CHART, ",".join(values))
+        if isinstance(files, str):
+            return files
+        return "\n---\n".join(text for path, text in files.items() if path.endswith(".yaml"))
+    return template
 
 
 @pytest.fixture(name="render")
-def fixture_render(helm):
+def fixture_render(template):
     """{kind/name: object} of a release named `r`."""
     def render(*values):
-        done = helm(["template", "r"], values)
-        assert done.returncode == 0, done.stderr
-        objects = [o for o in yaml.safe_load_all(done.stdout) if o]
+        text = template(values)
+        assert not text.startswith("error: "), text
+        objects = [o for o in yaml.load_all(text, yaml.CSafeLoader) if o]
         return {f"{o['kind']}/{o['metadata']['name']}": o for o in objects}
     return render
 
@@ -41,9 +53,15 @@ def settings(objects):
     return yaml.safe_load(objects["ConfigMap/r-pantera"]["data"]["pantera.yml"])["meta"]
 
 
-def test_lint(helm):
-    done = helm(["lint", "--strict"], S3)
-    assert done.returncode == 0, done.stdout + done.stderr
+def test_lint(sdk):  # noqa: F811
+    report = sdk("out = helm.lint(args[0], helm.parse_set_string(args[1]), strict=True, kube_version='1.34')",
+                 CHART, *S3)
+    assert report["total_charts_linted"] == 1 and not report["errors"], report
+
+
+@pytest.mark.long
+def test_lint_of_the_program():
+    assert "1 chart(s) linted, 0 chart(s) failed" in run_helm(["lint", "--strict"], S3)
 
 
 @pytest.mark.parametrize("values, message", [
@@ -53,10 +71,10 @@ def test_lint(helm):
     (["storage.type=fs"], "ReadWriteMany"),
     (["certificates.source=cert-manager", *S3], "certificates.issuer"),
     (["storage.accessKeyId=x", *S3], "storage.secretAccessKey")])
-def test_wrong_values_are_refused(helm, values, message):
+def test_wrong_values_are_refused(template, values, message):
     """Before anything is installed, and with the name of the value."""
-    done = helm(["template", "r"], values)
-    assert done.returncode and message in done.stderr
+    text = template(values)
+    assert text.startswith("error: ") and message in text
 
 
 @pytest.mark.parametrize("replicas", [1, 3, 5])
@@ -181,7 +199,7 @@ def test_placement(render):
     assert job["affinity"] == {"podAffinity": {"z": 3}} and nodes["nodeSelector"] == {"pool": "registry"}
 
 
-def test_digest_and_name(render, helm):
+def test_digest_and_name(render, template):
     digest = "sha256:" + "a" * 64
     images = {c["image"] for pod in pods(render(*BACKUP, f"image.digest={digest}")) for c in containers(pod)}
     assert images == {f"localhost/pantera@{digest}"}
@@ -189,7 +207,8 @@ def test_digest_and_name(render, helm):
     assert all(name.split("/")[1].startswith("depot") for name in objects)
     assert "r-pantera" not in json.dumps(objects)
     for wrong in ("image.digest=abc", "fullnameOverride=Not_A_Name"):
-        assert wrong.split("=")[0].split(".")[-1] in helm(["template", "r"], [*S3, wrong]).stderr
+        text = template([*S3, wrong])
+        assert text.startswith("error: ") and wrong.split("=")[0].split(".")[-1] in text
 
 
 def test_routes(render):

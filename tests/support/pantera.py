@@ -492,6 +492,8 @@ class Cluster:
         """These nodes and the rest no longer hear each other; among themselves they do. Silently: nothing is
         reset, bytes under way wait."""
         numbers = {n.id for n in nodes}
+        for relay in self.relays.values() if nodes else ():
+            relay.find_sources()
         for relay in self.relays.values():
             relay.set_cut(numbers)
 
