@@ -116,6 +116,16 @@ enum err err_from_uv(int uv_status)
     return uv_status >= 0 ? OK : uv_status == -4095 ? ERR_CLOSED : err_from_errno(-uv_status);
 }
 
+#ifdef __SANITIZE_ADDRESS__
+/* AddressSanitizer reads its defaults from this function. It is in this file because panterad and the unit
+ * tests link it, so they get the option however they are started. */
+const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+    return "detect_stack_use_after_return=1";
+}
+#endif
+
 void check_failed(const char *cond, const char *file, int line)
 {
     fprintf(stderr, "%s:%d: check failed: %s\n", file, line, cond);
