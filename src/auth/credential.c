@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
 #include "src/auth/internal.h"
@@ -43,7 +44,7 @@ void credential_key(struct auth *a, const char *token, size_t length, unsigned c
         sha256(token, length, ret);
         return;
     }
-    struct recent_token *r = &a->recent[(unsigned char)token[length - 2] % RECENT_TOKENS];
+    struct recent_token *r = &a->recent[(unsigned char)token[length - 2] % cache_limit(RECENT_TOKENS)];
     if (r->length != length || !equal_constant_time(r->text, token, length)) {
         r->length = length;
         memcpy(r->text, token, length);
@@ -56,7 +57,7 @@ static struct credential **set_of(struct auth *a, const unsigned char key[32])
 {
     unsigned n;
     memcpy(&n, key, sizeof n);
-    return a->credentials[n % CREDENTIAL_SETS];
+    return a->credentials[n % cache_limit(CREDENTIAL_SETS)];
 }
 
 struct credential *credential_find(struct auth *a, const unsigned char key[32])
@@ -74,7 +75,7 @@ void credential_keep(struct auth *a, struct credential *c)
 {
     struct credential **set = set_of(a, c->key);
     unsigned victim = 0;
-    for (unsigned w = 0; w < CREDENTIAL_WAYS; w++) {
+    for (unsigned w = 0; w < cache_ways(CREDENTIAL_WAYS); w++) {
         if (!set[w] || memcmp(set[w]->key, c->key, 32) == 0) {
             victim = w;
             break;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/mfa.h"
@@ -87,9 +88,10 @@ static struct identity *identity_read(struct auth *a, const char *name)
 
 struct identity *identity_get(struct auth *a, const char *name)
 {
-    struct identity **set = a->identities[hash_text(name) % IDENTITY_SETS];
-    unsigned victim = (unsigned)(++a->clock % IDENTITY_WAYS);
-    for (unsigned w = 0; w < IDENTITY_WAYS; w++) {
+    struct identity **set = a->identities[hash_text(name) % cache_limit(IDENTITY_SETS)];
+    unsigned ways = cache_ways(IDENTITY_WAYS);
+    unsigned victim = (unsigned)(++a->clock % ways);
+    for (unsigned w = 0; w < ways; w++) {
         if (!set[w]) {
             victim = w;
             continue;

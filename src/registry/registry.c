@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -135,7 +136,7 @@ const struct repo *registry_repo(struct registry *r, const char *name)
     uint64_t stamp = gen_get(GEN_REPO, 0); /* before the row is read */
     struct repo_entry **bucket = &r->repos[hash_text(name) % REPO_BUCKETS], *e;
 
-    if (stamp != r->repo_stamp || r->repo_count >= REPO_CACHE) {
+    if (stamp != r->repo_stamp || r->repo_count >= cache_limit(REPO_CACHE)) {
         repos_drop(r);
         r->repo_stamp = stamp;
     }

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "src/sandbox/internal.h"
@@ -50,7 +51,7 @@ static struct memory *memory_of(const struct sandbox_job *job, const struct sand
     if (o->content_size)
         sha256_more(&state, o->content, o->content_size);
     sha256_end(&state, ret_key);
-    return &memories[ret_key[0] % MEMORIES];
+    return &memories[ret_key[0] % cache_limit(MEMORIES)];
 }
 
 /* The caller holds the lock. */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "internal.h"
+#include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
@@ -64,12 +65,12 @@ void tokens_put(const char *key, const char *value, int64_t life_ms)
     sha256(key, strlen(key), digest);
     pthread_mutex_lock(&lock);
     struct entry *e = find(digest);
-    for (unsigned i = 0; !e && i < TOKENS; i++)
+    for (unsigned i = 0; !e && i < cache_limit(TOKENS); i++)
         if (!entries[i].value)
             e = &entries[i];
     if (!e) {
         e = &entries[0];
-        for (unsigned i = 1; i < TOKENS; i++)
+        for (unsigned i = 1; i < cache_limit(TOKENS); i++)
             if (entries[i].used < e->used)
                 e = &entries[i];
     }

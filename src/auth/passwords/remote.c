@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/ids.h"
@@ -69,7 +70,7 @@ static struct remote_question **set_of(const unsigned char key[32])
 {
     unsigned n;
     memcpy(&n, key, sizeof n);
-    return shared.answered[n % SETS];
+    return shared.answered[n % cache_limit(SETS)];
 }
 
 static const struct remote_question *answered_find(const unsigned char key[32])
@@ -86,7 +87,7 @@ static void answered_keep(struct remote_question *q)
 {
     struct remote_question **set = set_of(q->key);
     unsigned victim = 0;
-    for (unsigned w = 0; w < WAYS; w++) {
+    for (unsigned w = 0; w < cache_ways(WAYS); w++) {
         if (!set[w] || memcmp(set[w]->key, q->key, 32) == 0) {
             victim = w;
             break;

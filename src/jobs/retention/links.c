@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "pantera/base/budget.h"
+#include "pantera/base/cache_size.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -44,7 +45,7 @@ static void remember(const char *key, const char *text)
     pthread_mutex_lock(&remembered.lock);
     if (!remembered.texts)
         remembered.texts = json_object();
-    if (json_object_size(remembered.texts) < REMEMBERED_MOST)
+    if (json_object_size(remembered.texts) < cache_limit(REMEMBERED_MOST))
         json_object_set_new_nocheck(remembered.texts, key, json_string(text));
     pthread_mutex_unlock(&remembered.lock);
 }

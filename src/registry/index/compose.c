@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -122,19 +123,25 @@ static struct composed *cache_get(const unsigned char key[32])
     return c;
 }
 
+static bool memory_is_full(void)
+{
+    return cache.count > cache_limit(ENTRIES) || cache.bytes > cache_limit(CACHE_BYTES);
+}
+
+static bool files_are_full(void)
+{
+    return cache.count > cache_limit(ENTRIES) || cache.files > cache_limit(FILES) ||
+           cache.file_bytes > cache_limit(CACHE_FILE_BYTES);
+}
+
 static bool is_surplus(const struct composed *c)
 {
-    if (cache.count > ENTRIES)
-        return true;
-    return c->fd < 0 ? cache.bytes > CACHE_BYTES : cache.file_bytes > CACHE_FILE_BYTES || cache.files > FILES;
+    return c->fd < 0 ? memory_is_full() : files_are_full();
 }
 
 static void cache_trim(void)
 {
-    for (struct composed *c = cache.oldest, *newer;
-         c && (cache.count > ENTRIES || cache.bytes > CACHE_BYTES || cache.file_bytes > CACHE_FILE_BYTES ||
-               cache.files > FILES);
-         c = newer) {
+    for (struct composed *c = cache.oldest, *newer; c && (memory_is_full() || files_are_full()); c = newer) {
         newer = c->newer;
         if (c->ready && is_surplus(c))
             evict(c);

@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/gen.h"
 
 enum { PLACES = 4096 };
@@ -16,7 +17,7 @@ static struct memo {
 
 static struct memo *place_of(const unsigned char key[32])
 {
-    return &memos[(key[0] | (unsigned)key[1] << 8) % PLACES];
+    return &memos[(key[0] | (unsigned)key[1] << 8) % cache_limit(PLACES)];
 }
 
 void memo_key(struct arena *a, const struct repo *repo, const struct document *d, unsigned char ret[32])

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/meta/artifacts/upstream.h"
@@ -183,7 +184,7 @@ struct policy_view *policy_view_get(struct registry *r, const struct repo *repo,
     arena_init(&a);
     const char *key = *package ? package_key(&a, repo->type, package) : "";
     uint64_t hash = gen_artifact_hash(repo->id, key);
-    struct policy_view **place = &r->policies->views[hash % VIEWS], *v = *place;
+    struct policy_view **place = &r->policies->views[hash % cache_limit(VIEWS)], *v = *place;
     if (!v || v->repo_id != repo->id || strcmp(v->package, package) != 0 ||
         strcmp(v->type, repo->type) != 0 || !view_current(v)) {
         policy_view_release(v);

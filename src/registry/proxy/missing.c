@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "src/registry/proxy/flight.h"
@@ -30,7 +31,7 @@ static void init(void)
 
 static void note_put(struct notes *notes, int64_t repo_id, const char *path, int64_t ms, uint64_t stamp)
 {
-    struct note *n = &notes->places[gen_artifact_hash(repo_id, path) % PLACES];
+    struct note *n = &notes->places[gen_artifact_hash(repo_id, path) % cache_limit(PLACES)];
     char *copy = strdup(path), *old;
 
     check(copy != NULL);
@@ -45,7 +46,7 @@ static void note_put(struct notes *notes, int64_t repo_id, const char *path, int
 /* 0: there is no note. */
 static int64_t note_get(struct notes *notes, int64_t repo_id, const char *path, uint64_t stamp)
 {
-    struct note *n = &notes->places[gen_artifact_hash(repo_id, path) % PLACES];
+    struct note *n = &notes->places[gen_artifact_hash(repo_id, path) % cache_limit(PLACES)];
     int64_t ms = 0;
 
     uv_once(&once, init);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pantera/base/cache_size.h"
 #include "pantera/base/gen.h"
 #include "src/registry/internal.h"
 
@@ -108,7 +109,9 @@ struct warm *warm_new(struct loop *loop, unsigned descriptors)
     struct warm *w = calloc(1, sizeof *w);
 
     check(w != NULL);
-    w->descriptors_most = descriptors && descriptors < WARM_DESCRIPTORS ? descriptors : WARM_DESCRIPTORS;
+    w->descriptors_most = (unsigned)cache_limit(WARM_DESCRIPTORS);
+    if (descriptors && descriptors < w->descriptors_most)
+        w->descriptors_most = descriptors;
     check(uv_timer_init(&loop->uv, &w->sweep) == 0);
     check(uv_timer_start(&w->sweep, on_sweep, WARM_SWEEP_MS, WARM_SWEEP_MS) == 0);
     return w;
@@ -159,7 +162,7 @@ void warm_add(struct warm *w, struct warm_entry *e)
     w->count++;
     if (e->fd >= 0)
         w->descriptors++;
-    while (w->count > WARM_ENTRIES)
+    while (w->count > cache_limit(WARM_ENTRIES))
         evict(w, w->oldest);
     for (struct warm_entry *old = w->oldest, *newer; old && w->descriptors > w->descriptors_most;
          old = newer) {
