@@ -142,7 +142,7 @@ static enum err index_compose(const struct document_request *q, const struct doc
         }
     if (!e) {
         helm_index_sort(m.all);
-        e = helm_index_write(m.all, ret);
+        e = helm_index_write_composed(m.all, ret);
     }
     answer->content_type = "application/x-yaml";
     json_decref(m.owned);
