@@ -7,12 +7,14 @@ import re
 import shlex
 import subprocess
 
+from old_servers import OLD_ADMIN
 from pantera import PASSWORD, USER, Client, Node, Patient, binary, wait_until
 
 DIALECTS = ("/denia/", "/packyard/", "/panguard/")
 # The parts of a path that a node chooses itself: ids, digests, codes and tokens.
 CHOSEN = re.compile(r"[0-9a-f]{8}-[0-9a-f-]{27}|[0-9a-fA-F]{32,}|(?<=/)\d+(?=/|$)|(?<=token=)[^&]+"
-                    r"|(?<=/devices/)[^/]+|(?<=tokens/)[^/]+|(?<=/sessions/)[^/]+|127\.0\.0\.1:\d+")
+                    r"|(?<=/devices/)[^/]+|(?<=tokens/)[^/]+|(?<=/sessions/)[^/]+|127\.0\.0\.1:\d+"
+                    r"|(?<=/deliveries/)[^/]+|(?<=rest/v1/assets/).+|(?<=rest/v1/components/).+")
 
 
 class Recorder(Patient):
@@ -93,10 +95,16 @@ class Installation:
     def cli(self, line):
         """Runs a command of the program's `pantera` as the administrator."""
         env = {"HOME": self.node.dir, "PANTERA_URL": f"http://127.0.0.1:{self.node.api_port}",
-               "PANTERA_TOKEN": self.admin.authorization.split()[1], "PANTERA_NEW_PASS": PASSWORD}
+               "PANTERA_TOKEN": self.admin.authorization.split()[1], "PANTERA_NEW_PASS": PASSWORD,
+               "PANTERA_REPO_URL": f"http://127.0.0.1:{self.node.port}", "PANTERA_SOURCE_PASS": OLD_ADMIN[1]}
         return subprocess.run(["pantera", *shlex.split(line)], executable=self.program, env=env, text=True,
                               cwd=self.node.dir, stdin=subprocess.DEVNULL, capture_output=True, timeout=120,
                               check=False)
+
+    def must_run(self, line):
+        done = self.cli(line)
+        assert done.returncode == 0, f"pantera {line}: {done.stdout}{done.stderr}"
+        return done.stdout
 
     def pages(self, paths, client=None):
         """The JSON of these paths of the API, by path."""
@@ -106,8 +114,10 @@ class Installation:
 def configuration(release):
     if not release.at_least("0.2.0"):
         return {}
-    return {"http_server": {"trusted_proxies": ["127.0.0.1"]},
-            "dialects": {"panguard": {"registration_role": "reader"}}}
+    dialects = {"panguard": {"registration_role": "reader"}}
+    if release.at_least("0.3.0"):
+        dialects |= {"nexus": {"enabled": True}, "artifactory": {"enabled": True}}
+    return {"http_server": {"trusted_proxies": ["127.0.0.1"]}, "dialects": dialects}
 
 
 def launcher(folder, program):

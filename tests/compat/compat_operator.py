@@ -6,7 +6,7 @@ import subprocess
 
 from compat_compare import lost_members
 
-# Commands whose exit code and JSON are compared, by the release that introduced them.
+# Commands whose exit code and JSON are compared, by the release that introduced them. MOCK is the mock's URL.
 COMMAND_LINES = {
     "0.1.0": ["whoami", "repo list", "repo get npm-proxy", "repo get none", "repo create made file",
               "repo move made moved", "repo delete moved", "repo delete moved", "user list", "user get ann",
@@ -19,6 +19,22 @@ COMMAND_LINES = {
               "provider list", "storage list", "settings show", "cooldown show", "cooldown blocked",
               "cooldown exemptions", "explain npm-group lib", "backup list backups", "read-only list",
               "block list", "retention show tidy", "retention run", "check --quick", "job list"],
+    "0.3.0": ["preset put made npm MOCK", "preset list", "preset delete made",
+              "repo create made npm --set write_policy=once", "package copy promoted @scope/lib 1.0.0 made",
+              "package move promoted @scope/lib 1.1.0 made --dry-run", "repo delete made",
+              "repo create made file", "file copy released team made", "file move made team/a.txt made b.txt",
+              "file properties made b.txt team=red", "export made export-made",
+              "service put robot --role readers", "service list", "service token robot ci --days 1",
+              "service tokens robot", "service revoke robot none",
+              "trust put made repository_id=1 --issuer MOCK --audience pantera --account robot --repo made",
+              "trust list", "trust get made", "trust delete made", "service delete robot",
+              "webhook put made MOCK/hook --repo made", "webhook list", "webhook test made",
+              "webhook deliveries ci --state delivered", "webhook retry made none", "webhook secret made",
+              "webhook disable made", "webhook enable made", "webhook delete made", "repo delete made",
+              "provider test ldap", "user create linked", "provider link oidc linked 99",
+              "provider unlink oidc linked", "user delete linked", "migrate plan",
+              "migrate verify --repo moved-first", "migrate passwords", "backup verify backups",
+              "retention show tidy --kept"],
 }
 SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,)?(?:\s*(?:NULL|"([^"]*)"),)?'
                      r"\s*(\d+),\s*(\d+),", re.M)
@@ -39,8 +55,8 @@ def offered_options(site):
     return found | {f"panterad {option}" for option in re.findall(r"(?<![\w-])--?[a-z][a-z-]*", usage)}
 
 
-def run_commands(site):
-    return {f"pantera {line} --json (#{number})": site.cli(f"{line} --json")
+def run_commands(site, mock_url):
+    return {f"pantera {line} --json (#{number})": site.cli(f"{line} --json".replace("MOCK", mock_url))
             for version, lines in COMMAND_LINES.items() if site.release.at_least(version)
             for number, line in enumerate(lines)}
 

@@ -14,7 +14,7 @@ PROVIDER = "/terraform-hosted/v1/providers/a1/google-beta/1.0.0/download/linux/a
 
 def fill(site, upstream):
     admin = site.admin
-    admin.must("PUT", "/settings/prefixes", {"prefixes": ["artifactory"]})
+    admin.must("PUT", "/settings/prefixes", {"prefixes": ["behind"]})
     admin.must("PUT", "/settings/http_client", {"connection_timeout": 24321})
     admin.must("PUT", "/admin/auth-settings", {"api_token_max_expiry_days": 45})
     admin.must("PUT", "/storages/backups", backup_storage(site))
@@ -90,7 +90,7 @@ def fill_retention(site):
 
 def look(site):
     admin = site.admin
-    seen = {"a file behind a prefix": content(admin.get("/artifactory/file-hosted/imported.txt"))}
+    seen = {"a file behind a prefix": content(admin.get("/behind/file-hosted/imported.txt"))}
     seen |= site.pages(["/settings", "/admin/auth-settings", "/cooldown/config", "/cooldown/exemptions",
                         "/cooldown/blocked", "/cooldown/overview?size=100", "/audit?action=user.put"])
     seen["cooldown"] = cooled_downloads(site)

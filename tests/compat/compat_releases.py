@@ -16,6 +16,7 @@ class Route(NamedTuple):
     method: str
     pattern: str
     works: bool  # false for the endpoints of a dialect that only answer 501
+    on_api_port: bool
 
 
 @dataclass(frozen=True)
@@ -41,20 +42,25 @@ class Release:
         return run("git", "-C", ROOT, "show", f"{self.commit}:{path}")
 
     @functools.cached_property
+    def schema(self):
+        files = run("git", "-C", ROOT, "ls-tree", "--name-only", f"{self.commit}:migrations")
+        return max(int(number) for number in re.findall(r"^\d{4}", files, re.M))
+
+    @functools.cached_property
     def formats(self):
         return re.findall(r"^FORMAT\((\w+)\)", self.source("src/formats/formats.def"), re.M)
 
     @functools.cached_property
     def routes(self):
-        """Every endpoint on the API port, with those of the dialects."""
+        """Every endpoint of the API, with those of the dialects."""
         files = run("git", "-C", ROOT, "ls-tree", "-r", "--name-only", self.commit, "api")
         found = []
         for path, dialect in re.findall(r"^(api(?:/dialects(/\w+))?/routes\.def)$", files, re.M):
-            if dialect in ("/nexus", "/artifactory"):  # they are on the repository port
-                continue
+            on_api_port = dialect not in ("/nexus", "/artifactory")
+            prefix = dialect if on_api_port else ""
             for method, pattern, rest in ROUTE.findall(self.source(path)):
                 works = "," in rest and "dialect_not_here" not in rest
-                found.append(Route(method, dialect + pattern, works))
+                found.append(Route(method, prefix + pattern, works, on_api_port))
         return found
 
 
@@ -64,7 +70,7 @@ def run(*command):
     return done.stdout
 
 
-RELEASES = [Release("0.1.0", "b8826bf"), Release("0.2.0", "69b88bb")]
+RELEASES = [Release("0.1.0", "b8826bf"), Release("0.2.0", "69b88bb"), Release("0.3.0", "ade22092")]
 
 
 class Accepted(NamedTuple):

@@ -13,7 +13,7 @@ OTHER_PASSWORD = "Another-Pass-2!"
 # usual state, and tests/integration has a test for each.
 NOT_TOURED = re.compile("|".join([
     r"/cluster/(members|transfer|recover)",  # other members
-    r"^POST /api/v1/restore",  # a new cluster; test_compat.py restores through the command line
+    r"/api/v1/restore",  # a new cluster; test_compat.py restores through the command line
     r"^DELETE /api/v1/jobs/",  # a job that is still running
     r"/auth/callback",  # a provider that signs tokens
     r"/denia/v1/bootstrap",  # a node without an administrator
@@ -24,17 +24,18 @@ NOT_TOURED = re.compile("|".join([
 
 def knock(site):
     """Every endpoint without credentials: one that is gone answers 404 or 405 instead of 401."""
-    for method, pattern, _ in site.release.routes:
-        site.client().request(site.node.api_port, method, re.sub(r"/[:*]\w+", "/unknown", pattern))
+    for method, pattern, _, on_api_port in site.release.routes:
+        port = site.node.api_port if on_api_port else site.node.port
+        site.client().request(port, method, re.sub(r"/[:*]\w+", "/unknown", pattern))
 
 
 def not_toured(site):
-    """The endpoints that have not yet answered with a success, and should have."""
+    """The endpoints that have not yet answered with a success or a redirect, and should have."""
     succeeded = [
-        name.split(" #")[0].split("?")[0] for name, answer in site.answers.items() if answer.status < 300
+        name.split(" #")[0].split("?")[0] for name, answer in site.answers.items() if answer.status < 400
     ]
     missing = []
-    for method, pattern, works in site.release.routes:
+    for method, pattern, works, _ in site.release.routes:
         path = re.sub(r"/:\w+", "/[^/]+", re.sub(r"/\*\w+", "/.+", pattern))
         if works and not any(re.fullmatch(f"{method} {path}", name) for name in succeeded):
             missing.append(f"{method} {pattern}")

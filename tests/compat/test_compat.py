@@ -13,23 +13,36 @@ from types import SimpleNamespace
 import pytest
 
 import compat_accounts as accounts
+import compat_automation as automation
 import compat_dialects as dialects
+import compat_moving as moving
 import compat_operator as operator
 import compat_packages as packages
 import compat_policies as policies
+import compat_promotion as promotion
 import compat_tour as tour
 from compat_compare import changed_answers, changed_values
 from compat_installation import Installation
 from compat_openapi import changed_operations
 from compat_releases import ACCEPTED, RELEASES, unaccepted
 from oci import sha
+from old_servers import Artifactory
 from pantera import PASSWORD, ROOT, USER, Node, wait_until
 from people import totp
+from slapd import Slapd
 from upstream import Upstream
 
+# pytest shares a fixture by its place in this list, so the newest comes first, as in the lists of since().
 # The newest release is part of every run. The older ones are long tests, because each needs another build.
 EACH_RELEASE = [pytest.param(r, id=r.version, marks=[] if r is RELEASES[-1] else pytest.mark.long)
-                for r in RELEASES]
+                for r in reversed(RELEASES)]
+SCHEMA = max(int(name[:4]) for name in os.listdir(os.path.join(ROOT, "migrations")) if name.endswith(".sql"))
+
+
+def since(version):
+    """Limits a test to the releases that have what `version` introduced."""
+    later = [each for each in EACH_RELEASE if each.values[0].at_least(version)]
+    return pytest.mark.parametrize("release", later, indirect=True, scope="module")
 
 
 def read(path):
@@ -51,19 +64,30 @@ def installation(tmp_path_factory, name, release):
 
 
 def look(site):
-    seen = packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
+    seen = {}
+    if site.release.at_least("0.3.0"):
+        seen |= automation.look(site) | promotion.look(site) | moving.look(site)
+    seen |= packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
     return seen | dialects.look(site) if site.release.at_least("0.2.0") else seen
 
 
-def use(site, upstream, issuer):
+def use(site, upstream, issuer, directory, old_server):
     """Fills a node with all that its release offers, calls the other endpoints, and notes what it shows."""
     later = site.release.at_least("0.2.0")
     packages.fill(site, upstream)
+    if site.release.at_least("0.3.0"):
+        moving.fill(site, old_server)  # before the blocks, because a blocked file is not exported
     accounts.fill(site, issuer)
     policies.fill(site, upstream)
     if later:
         dialects.fill(site, upstream)
         dialects.tour(site, upstream)
+    if site.release.at_least("0.3.0"):
+        automation.fill(site, issuer, directory)
+        automation.tour(site, issuer)
+        promotion.fill(site, issuer)
+        promotion.tour(site, issuer)
+        moving.tour(site)
     tour.tour(site, issuer)
     tour.knock(site)
     used = SimpleNamespace(site=site, cached=packages.cached_files(site), data=look(site),
@@ -71,7 +95,9 @@ def use(site, upstream, issuer):
     if later:
         site.run_job("/backups", {"storage": "backups"})
         site.admin.must("GET", "/backups?storage=backups")
-    used.commands, used.options = operator.run_commands(site), operator.offered_options(site)
+    if site.release.at_least("0.3.0"):
+        site.run_job("/backups/verify", {"storage": "backups"})
+    used.commands, used.options = operator.run_commands(site, issuer), operator.offered_options(site)
     used.metrics = operator.offered_metrics(site)
     used.openapi = site.unrecorded().must("GET", "/openapi.json")
     used.answers, used.not_toured = dict(site.answers), tour.not_toured(site)
@@ -82,10 +108,7 @@ def use(site, upstream, issuer):
 def reopen(site, upstream):
     """Notes what today's program shows of the release's data. The cached files come first and without the
     upstream, or else a proxy that has lost them would fetch them again."""
-    schema = max(
-        int(name[:4]) for name in os.listdir(os.path.join(ROOT, "migrations")) if name.endswith(".sql")
-    )
-    wait_until("today's schema", lambda: site.admin.must("GET", "/cluster")["schema"] == schema, 60)
+    wait_until("today's schema", lambda: site.admin.must("GET", "/cluster")["schema"] == SCHEMA, 60)
     upstream.node.stop()
     try:
         cached = packages.cached_files(site)
@@ -110,26 +133,44 @@ def upstream(tmp_path_factory, release):
 
 @pytest.fixture(scope="module")
 def issuer():
-    """A mock OpenID provider, which has only its description."""
+    """A mock OpenID provider, which has only its description. It also receives the webhooks."""
     with contextlib.closing(Upstream()) as mock:
         description = {"issuer": mock.url, "authorization_endpoint": f"{mock.url}/authorize",
                        "token_endpoint": f"{mock.url}/token", "jwks_uri": f"{mock.url}/keys"}
         mock.files[".well-known/openid-configuration"] = json.dumps(description).encode()
+        mock.files["hook"] = b""
         yield mock
 
 
 @pytest.fixture(scope="module")
-def old(tmp_path_factory, release, upstream, issuer):
-    """What the release showed. Its node has stopped."""
-    with installation(tmp_path_factory, "release", release) as site:
-        yield use(site.start(release.program), upstream, issuer.url)
+def directory(tmp_path_factory):
+    slapd = Slapd(tmp_path_factory.mktemp("slapd"))
+    try:
+        slapd.person(automation.DIRECTORY_USER)
+        yield slapd
+    finally:
+        slapd.stop()
 
 
 @pytest.fixture(scope="module")
-def today(tmp_path_factory, release, upstream, issuer):
+def old_server():
+    with contextlib.closing(Artifactory()) as mock:
+        moving.fill_old_server(mock)
+        yield mock
+
+
+@pytest.fixture(scope="module")
+def old(tmp_path_factory, release, upstream, issuer, directory, old_server):
+    """What the release showed. Its node has stopped."""
+    with installation(tmp_path_factory, "release", release) as site:
+        yield use(site.start(release.program), upstream, issuer.url, directory, old_server)
+
+
+@pytest.fixture(scope="module")
+def today(tmp_path_factory, release, upstream, issuer, directory, old_server):
     """What today's program showed for the same calls."""
     with installation(tmp_path_factory, "today", release) as site:
-        yield use(site.start(), upstream, issuer.url)
+        yield use(site.start(), upstream, issuer.url, directory, old_server)
 
 
 @pytest.fixture(scope="module")
@@ -143,8 +184,7 @@ def restored(tmp_path_factory, release, old, upstream):
     """Today's program, running with the backup that the release has made."""
     with installation(tmp_path_factory, "restored", release) as site:
         site.start().admin.must("PUT", "/storages/backups", policies.backup_storage(old.site))
-        done = site.cli(f"backup restore backups --key-file '{old.site.node.data}/cluster.key'")
-        assert done.returncode == 0, done.stderr
+        site.must_run(f"backup restore backups --key-file '{old.site.node.data}/cluster.key'")
         site.kept, site.admin = old.site.kept, site.sign_in(USER)
         yield reopen(site, upstream)
 
@@ -203,7 +243,7 @@ def test_the_comparison_sees_the_whole_release(release, old):
     assert_none(old.not_toured)
     assert {"pantera repo create --storage VALUE", "pantera --json", "panterad -f"} <= old.options
     assert "label method of metric pantera_http_requests_total" in old.metrics
-    assert_none([name for name, done in old.commands.items()
+    assert_none([f"{name}: {done.stderr}" for name, done in old.commands.items()
                  if done.returncode and not re.search("none|delete moved|nonsense", name)])
 
 
@@ -296,17 +336,62 @@ def test_deleted_files_come_back(release, reopened):
         assert site.admin.get(f"/{repo}/{path}").body == content
 
 
-def test_the_release_refuses_an_upgraded_folder(release, tmp_path):
-    """0.1.0 has no such check, as the changelog says. The refusal leaves the folder usable."""
+@since("0.2.0")
+def test_the_backup_of_the_release_is_sound(upgraded, restored):
+    upgraded.site.must_run("backup verify backups")
+    restored.site.must_run("backup allow-deletions")
+
+
+@since("0.3.0")
+def test_a_webhook_sends_what_the_release_held_back(reopened, issuer):
+    for now in reopened.values():
+        issuer.log.clear()
+        issuer.bodies.clear()
+        now.site.must_run("webhook enable ci")
+        (headers,) = wait_until("the event", lambda: [sent for _, path, sent in issuer.log if path == "hook"])
+        (body,) = issuer.bodies
+        assert b"held-back" in body
+        assert set(headers["webhook-signature"].split()) == automation.signatures(now.site, headers, body)
+
+
+@since("0.3.0")
+def test_the_exports_of_the_release_can_be_imported(release, upgraded):
+    site = upgraded.site
+    for kind in moving.exported(release):
+        site.put_repository(f"{kind}-imported", kind.name)
+        site.must_run(f"import export-{kind} {kind}-imported")
+        for package in packages.own_packages(kind):
+            assert kind.versions(site.admin, f"{kind}-imported", package) == set(packages.VERSIONS), kind
+            was, now = (kind.download(site.admin, f"{kind}-{role}", package, "1.0.0")
+                        for role in ("hosted", "imported"))
+            assert (now.status, now.body) == (200, was.body), (kind.name, package)
+
+
+@since("0.3.0")
+def test_a_migration_that_the_release_began_can_be_finished(upgraded, old_server):
+    site = upgraded.site
+    site.admin.get("/moved-later/a/b.txt", 404)
+    for command in ("migrate plan", "migrate run", "migrate verify"):
+        site.must_run(command)
+    ben = site.client(user="ben", password=old_server.passwords["ben"])
+    assert ben.get("/moved-later/a/b.txt").body == b"moved-later"
+
+
+def test_the_release_refuses_a_newer_schema(release, tmp_path):
+    """0.1.0 has no such check, as the changelog says. The refusal leaves the folder usable. While the schema
+    is the same, the way back is open."""
     node = Node(str(tmp_path)).start()
     node.admin().put("/files/one", b"1")
     node.stop()
     try:
-        if release.at_least("0.2.0"):
-            node.program = release.program
+        node.program = release.program
+        if release.schema == SCHEMA:
+            assert node.start().admin().get("/files/one").body == b"1"
+            node.stop()
+        elif release.at_least("0.2.0"):
             assert node.start(wait=False).process.wait(30) != 0
             assert b"made by a newer panterad" in node.errors()[-1]
-            node.program = None
+        node.program = None
         assert node.start().admin().get("/files/one").body == b"1"
     finally:
         node.kill()
