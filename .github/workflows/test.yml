@@ -1,0 +1,46 @@
+# The default tests. .ci/run has all steps, so that they are the same on every machine.
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    container:
+      image: debian:12
+      # Tests mount volumes and build containers, leave children of killed nodes to init, and run a browser.
+      options: --privileged --init --shm-size 2g
+    env:
+      LANG: C.UTF-8
+      PANTERA_TOOLS: /var/cache/pantera-tools
+    steps:
+      - name: Install git, without which the checkout has no history
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates git zstd
+          git config --system --add safe.directory '*'
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # tests/compat builds the releases
+          persist-credentials: false
+      - uses: actions/cache@v4
+        with:
+          path: ${{ env.PANTERA_TOOLS }}
+          key: tools-${{ hashFiles('scripts/**', 'tests/support/**', 'tests/compat/compat_releases.py') }}
+      - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs
+          path: build/test
