@@ -147,5 +147,8 @@ enum err registry_copy_allowed(struct registry *r, const struct repo *from, cons
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
     hex_encode(e->row.digests.sha256, 32, hex);
     enum err err = entry_judge(r, from, e, why, &until_ms);
-    return err ? err : judge(r, to, e, hex, why, &until_ms);
+    if (err == OK)
+        err = judge(r, to, e, hex, why, &until_ms);
+    warm_release(e);
+    return err;
 }
