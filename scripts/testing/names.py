@@ -15,7 +15,7 @@ MORE_FOLDERS = {"base": ("config", "parse", "archive"), "http": ("client",), "ap
 # The files of `scripts/test quick`. They need no root, no download, and only `scripts/deps quick`.
 QUICK = ("test_conformance", "test_contract", "test_artifacts", "test_events", "test_credentials", "test_mfa",
          "test_revocation", "test_token_policy", "test_settings", "test_cluster_visibility", "test_rolling",
-         "test_gate", "test_check", "test_rotate_key", "test_sandbox", "test_blocks", "test_cooldown",
+         "test_gate", "test_check", "test_rotate_key", "test_blocks", "test_cooldown",
          "test_read_only", "test_proxy_faults", "test_format_file_index")
 UNITS_WITH_GPG = ("test_openpgp",)
 
