@@ -409,8 +409,8 @@ static void run_until_stopped(struct program *p)
 static bool settled(struct program *p)
 {
     uint64_t until = clock_mono_ms() + SETTLE_MS;
-    while (!jobs_idle() || !work_pool_idle() || !remote_work_idle() || !cluster_idle(p->cluster) ||
-           p->bootstrapping) {
+    while (!suite_waits_idle() || !jobs_idle() || !work_pool_idle() || !remote_work_idle() ||
+           !cluster_idle(p->cluster) || p->bootstrapping) {
         if (clock_mono_ms() > until)
             return false;
         uv_run(&p->loop.uv, UV_RUN_NOWAIT);
@@ -423,6 +423,7 @@ static bool settled(struct program *p)
 static void stop(struct program *p)
 {
     remote_work_stop();
+    suite_waits_stop();
     for (uint64_t now_us = clock_mono_us(); registry_copies_pending(now_us);)
         usleep(1000); /* keeps the files that proxies have just sent */
     cluster_retire(p->cluster, 3000);

@@ -247,6 +247,10 @@ const struct suite_kind *suite_kind_of(const struct repo *repo); /* NULL: no sui
 typedef void suite_current_cb(enum err e, const struct why *why, void *arg);
 void suite_wait(struct worker *w, const struct repo_ref *repo, const char *package, suite_current_cb *done,
                 void *arg);
+/* A wait outlives a client that has left, so a node that stops must end it. After suite_waits_stop, waits end
+ * with UNAVAILABLE and leave the sets to the keeper. Any thread. */
+void suite_waits_stop(void);
+bool suite_waits_idle(void);
 
 /* Renders the root documents of a repository again, because its keys have changed. Calls `done` once, later;
  * also if the repository has no suites. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Waits until the sets contain a change, and sees to it that some node writes
  * them: the one whose client waits, or the leader if that node has failed. */
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,6 +25,19 @@ const struct suite_kind *suite_kind_of(const struct repo *repo)
 
 /* --- a change --- */
 
+static atomic_uint wait_count; /* of all workers */
+static atomic_bool waits_stopped;
+
+void suite_waits_stop(void)
+{
+    waits_stopped = true;
+}
+
+bool suite_waits_idle(void)
+{
+    return wait_count == 0;
+}
+
 struct wait {
     uv_timer_t timer;
     struct worker *worker;
@@ -42,6 +56,7 @@ static void on_closed(uv_handle_t *handle)
 
     free(w->package);
     free(w);
+    wait_count--;
 }
 
 static void wait_end(struct wait *w, enum err e, const struct why *why)
@@ -62,7 +77,7 @@ static void on_tick(uv_timer_t *timer)
         return;
     }
     w->stamp = stamp;
-    if (now - w->begun_ms >= PATIENCE_MS) {
+    if (waits_stopped || now - w->begun_ms >= PATIENCE_MS) {
         wait_end(
             w,
             fail(
@@ -84,6 +99,7 @@ void suite_wait(struct worker *worker, const struct repo_ref *repo, const char *
     struct wait *w = calloc(1, sizeof *w);
 
     check(w != NULL);
+    wait_count++;
     w->worker = worker;
     w->repo = *repo;
     w->package = strdup(package);
