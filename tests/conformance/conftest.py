@@ -1,20 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every test runs on one node, and on three with each request sent to the next of them."""
+"""Every case runs under every condition of conditions.py. The default tier has one of them for each file."""
 import pytest
 
-from pantera import Cluster, Node
-from places import Place
+from conditions import CONDITIONS
 
 
-@pytest.fixture(scope="module", params=[pytest.param("one node", marks=pytest.mark.long), "three nodes"])
+@pytest.fixture(scope="module", params=CONDITIONS)
 def place(request, tmp_path_factory):
-    folder = tmp_path_factory.mktemp("conformance")
-    if request.param == "one node":
-        node = Node(str(folder / "node"))
-        node.start()
-        yield Place([node], folder)
-        node.stop()
-    else:
-        cluster = Cluster(folder / "cluster")
-        yield Place(cluster.start().nodes, folder)
-        cluster.stop()
+    with CONDITIONS[request.param].place(tmp_path_factory.mktemp("conformance")) as running:
+        yield running
+
+
+def condition_of(item):
+    return item.callspec.params.get("place") if hasattr(item, "callspec") else None
+
+
+def pytest_itemcollected(item):
+    if condition_of(item) not in (None, getattr(item.module, "DEFAULT_CONDITION", "three nodes")):
+        item.add_marker(pytest.mark.long)
+
+
+@pytest.fixture(autouse=True)
+def watched_nodes(request):
+    if condition_of(request.node) is None:
+        yield
+        return
+    running = request.getfixturevalue("place")
+    for trait in running.traits:
+        trait.before_test(running)
+    yield
+    running.watch.check()

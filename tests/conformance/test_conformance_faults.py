@@ -16,8 +16,7 @@ from drivers import FORMATS, gem, hex_package, small_deb, small_rpm
 from pantera import import_file
 from relays import WEB_PAGE, Answer, Relay, days_ago
 
-PLACES = ["one node", pytest.param("three nodes", marks=pytest.mark.long)]
-pytestmark = pytest.mark.parametrize("place", PLACES, indirect=True, scope="module")
+DEFAULT_CONDITION = "one node"
 LONG_AGO_MS = 1577934245000
 WEEK = {"duration": "P7D"}
 

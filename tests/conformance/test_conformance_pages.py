@@ -12,22 +12,18 @@ from urllib.parse import quote, urlencode
 import pytest
 
 import drivers as d
-from pantera import Node, wait_until
-from places import Place
+from pantera import wait_until
 from xml_dialects import ENCODINGS, POM_DIALECTS
 
+DEFAULT_CONDITION = "one node"
 HOME = "https://lib.example/home"
 ABOUT = {"summary": "Pads texts", "license": "MIT", "homepage": HOME}
 KINDS = {kind.name: kind for kind in d.FORMATS}
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("pages")
-    node = Node(str(folder / "node"))
-    node.start()
-    yield Place([node], folder)
-    node.stop()
+def site(place):
+    return place
 
 
 def packed(files, mode="w:gz"):

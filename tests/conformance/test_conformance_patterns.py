@@ -14,9 +14,9 @@ import pytest
 from deb_kit import source_package
 from drivers import FORMATS
 from helm_kit import prov
-from pantera import PASSWORD, Node
-from places import Place
+from pantera import PASSWORD
 
+DEFAULT_CONDITION = "one node"
 # The name of a package of the owner {}, and a pattern in another spelling if the format has one.
 NAMES = {
     "cargo": ("{}_Lib", "TEAM-*"),
@@ -63,16 +63,12 @@ every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("patterns")
-    node = Node(str(folder / "node")).start()
-    place = Place([node], folder)
+def site(place):
     place.admin.must("PUT", "/roles/team", {"permissions": {}})
     place.admin.must("PUT", "/users/tess", {"pass": PASSWORD, "roles": ["team"]})
     token = place.client().must("POST", "/auth/token", {"name": "tess", "pass": PASSWORD})["token"]
     place.user = place.client(token=token)
-    yield place
-    node.stop()
+    return place
 
 
 def grant(site, permissions):

@@ -10,9 +10,9 @@ from urllib.parse import quote, urlencode
 import pytest
 
 from drivers import FORMATS
-from pantera import Node, wait_until
-from places import Place
+from pantera import wait_until
 
+DEFAULT_CONDITION = "one node"
 PLAIN = ("1.2.0", "1.3.0", "2.0.0")
 
 
@@ -97,14 +97,9 @@ every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    folder = tmp_path_factory.mktemp("spelling")
-    node = Node(str(folder / "node"))
-    node.start()
-    place = Place([node], folder)
+def site(place):
     place.admin.must("PUT", "/cooldown/config", {"enabled": False, "minimum_allowed_age": "30d"})
-    yield place
-    node.stop()
+    return place
 
 
 @pytest.fixture(autouse=True)

@@ -1,27 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
 """The nodes on which the rules for all formats are tested, and a client that asks them in turn."""
 import itertools
+import re
 
 from pantera import Client, wait_until
 from relays import SOURCES
 
-REQUESTS_OF_ONE_ADDRESS = 50
+REQUESTS_OF_ONE_ADDRESS = 12  # a condition can turn each into four
+SANITIZER_REPORT = re.compile(r"(ERROR: \w+Sanitizer|\S+: runtime error: ).{,6000}", re.S)
 
 
 class Rotating:
     """A client whose every request goes to the next node."""
 
-    def __init__(self, nodes, folder, **identity):
+    def __init__(self, nodes, folder, traits, **identity):
         self.clients = [Client(n, **identity) for n in nodes]
         self.turn, self.folder = itertools.cycle(self.clients), folder
-        self.requests = itertools.count()
+        self.requests, self.traits = itertools.count(), traits
 
-    def repo(self, *args, **kw):
+    def repo(self, method, path, body=None, headers=None):
         if next(self.requests) % REQUESTS_OF_ONE_ADDRESS == 0:
             for client in self.clients:
                 client.close()
                 client.source = next(SOURCES)
-        return next(self.turn).repo(*args, **kw)
+        client = next(self.turn)
+        traits = self.traits if method == "GET" else ()
+        for trait in traits:
+            trait.before_get(client, path, headers or {})
+        response = client.repo(method, path, body, headers)
+        for trait in traits:
+            trait.after_get(client, path, headers or {}, response)
+        return response
 
     def api(self, *args, **kw):
         return next(self.turn).api(*args, **kw)
@@ -30,10 +39,40 @@ class Rotating:
         return next(self.turn).must(*args, **kw)
 
 
-class Place:
-    """The nodes of a run and its administrator."""
+class Watch:
+    """Fails if a sanitizer has reported something since the last look, or if a node has ended."""
 
-    def __init__(self, nodes, folder):
+    def __init__(self, nodes):
+        self.offsets = dict.fromkeys(nodes, 0)
+
+    def check_logs(self):
+        reports = []
+        for node, offset in self.offsets.items():
+            with open(node.log_path, "rb") as log:
+                log.seek(offset)
+                found = SANITIZER_REPORT.search(log.read().decode(errors="replace"))
+                self.offsets[node] = log.tell()
+            if found:
+                reports.append(f"node {node.id}: {found[0]}")
+        assert not reports, "\n".join(reports)
+
+    def check(self):
+        """Starts ended nodes again, so that one crash fails one case."""
+        ended = {node: f"node {node.id} ended with {node.process.returncode}: {node.tail()}"
+                 for node in self.offsets if not node.alive()}
+        for node in ended:
+            node.start(wait=False)
+        for node in self.offsets if ended else ():
+            node.wait_ready(60)
+        self.check_logs()
+        assert not ended, "\n".join(ended.values())
+
+
+class Place:
+    """The nodes of a run and its administrator. `traits`: those of its condition (conditions.py)."""
+
+    def __init__(self, nodes, folder, traits=(), cluster=None):
+        self.traits, self.cluster, self.watch = traits, cluster, Watch(nodes)
         self.nodes, self.folder = nodes, str(folder)
         self.numbers = itertools.count()
         first = nodes[0].admin()
@@ -56,7 +95,7 @@ class Place:
         assert self.admin.must("GET", path)["state"] == "done", self.admin.must("GET", path)
 
     def client(self, **identity):
-        return Rotating(self.nodes, self.folder, **identity)
+        return Rotating(self.nodes, self.folder, self.traits, **identity)
 
     def repository(self, kind, suffix="", **keys):
         """The name of a new repository. `suffix`: "", "-proxy" or "-group"."""

@@ -43,7 +43,7 @@ unsigned helm_index_remove(json_t *index, const char *path, bool tree);
 /* Sorts the versions of each chart, highest first. */
 void helm_index_sort(json_t *index);
 enum err helm_index_write(json_t *index, struct buf *ret);
-/* "generated" is the date of the newest chart, so that every node composes the same bytes and the same ETag. */
+/* "generated" is the date of the newest chart, so that every node composes the same bytes and ETag. */
 enum err helm_index_write_composed(json_t *index, struct buf *ret);
 #define HELM_INDEX_LIMIT MIB(64)
 
