@@ -21,6 +21,12 @@ Run = subprocess.CompletedProcess[str]
 Job = Callable[[], list[Finding]]
 
 CLANG_TIDY = "clang-tidy-14"
+# The static analyzer takes most of the time. "usual" gives it 15,000 steps for the paths of each function,
+# and "deep" its own limit of 225,000.
+DEPTHS = {"fast": ["--checks=-clang-analyzer-*"],
+          "usual": ["--extra-arg=-Xclang", "--extra-arg=-analyzer-config",
+                    "--extra-arg=-Xclang", "--extra-arg=max-nodes=15000"],
+          "deep": []}
 NPM_PACKAGES = "tests/support/npm/linters.json"
 UNTYPED_FOLDERS = ("tests/", "chaos/")
 # clang-tidy, mypy and shellcheck can all print "PATH:LINE:COLUMN: LEVEL: TEXT [RULE]".
@@ -77,18 +83,17 @@ def parse(tool: str, pattern: re.Pattern[str], result: Run) -> list[Finding]:
     return findings
 
 
-def clang_tidy(name: str, fast: bool) -> list[Finding]:
+def clang_tidy(name: str, depth: str) -> list[Finding]:
     """Checks one source file, or one header on its own."""
     flags = (ROOT / "compile_flags.txt").read_text().splitlines()
     # -H prints the headers that the file includes, for the cache.
-    full = [CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", name, "--", "-xc", "-H", *flags]
-    # The static analyzer takes most of the time.
-    command = [CLANG_TIDY, "--checks=-clang-analyzer-*", *full[1:]] if fast else full
+    arguments = ["--quiet", "--config-file=.clang-tidy", name, "--", "-xc", "-H", *flags]
     version = output_of(CLANG_TIDY, "--version").splitlines()[0]
-    key, full_key = (cache.key([version, *words], [name, ".clang-tidy"]) for words in (command, full))
-    if cache.is_clean(key) or cache.is_clean(full_key):
+    key, usual_key = (cache.key([version, *DEPTHS[each], *arguments], [name, ".clang-tidy"])
+                      for each in (depth, "usual"))
+    if cache.is_clean(key) or (depth == "fast" and cache.is_clean(usual_key)):
         return []
-    result = run(*command)
+    result = run(CLANG_TIDY, *DEPTHS[depth], *arguments)
     findings = parse("clang-tidy", GCC_FORMAT, result)
     if not findings:
         headers = re.findall(r"^\.+ (.*)$", result.stderr, re.M)
@@ -154,7 +159,7 @@ def tsc(names: list[str], console: list[str]) -> list[Finding]:
     return findings
 
 
-def jobs_for(names: list[str], tree: list[str], exempt: set[str], fast: bool) -> list[Job]:
+def jobs_for(names: list[str], tree: list[str], exempt: set[str], depth: str) -> list[Job]:
     def needs_types(name: str) -> bool:
         return name not in exempt and not name.startswith(UNTYPED_FOLDERS)
 
@@ -171,7 +176,7 @@ def jobs_for(names: list[str], tree: list[str], exempt: set[str], fast: bool) ->
         (shellcheck, shell),
     ]
     jobs: list[Job] = [functools.partial(tool, files) for tool, files in batches if files]
-    return jobs + [functools.partial(clang_tidy, name, fast) for name in c]
+    return jobs + [functools.partial(clang_tidy, name, depth) for name in c]
 
 
 def findings_of(job: Job) -> list[Finding]:
@@ -181,9 +186,9 @@ def findings_of(job: Job) -> list[Finding]:
         return [Finding("scripts/lint", 1, "tool", str(error))]
 
 
-def check(names: list[str], tree: list[str], exempt: set[str], fast: bool) -> list[Finding]:
+def check(names: list[str], tree: list[str], exempt: set[str], depth: str) -> list[Finding]:
     """Checks those of `names` that are not exempt. `tree` holds the names of all files."""
-    jobs = jobs_for(names, tree, exempt, fast)
+    jobs = jobs_for(names, tree, exempt, depth)
     # Debian's packages come first, because the other tools are installed with them.
     if jobs and (failed := findings_of(install_debian_packages)):
         return failed

@@ -50,7 +50,7 @@ def quick_plan() -> list[Step]:
 
 
 def fixed_steps(tier: Tier) -> dict[str, Step]:
-    steps = [Step("lint", parts.lint, ("lint",), background=True),
+    steps = [Step("lint", lambda: parts.lint(tier), ("lint",), background=True),
              Step("unit", parts.unit, ("unit",)),
              Step("simulation", lambda: parts.simulation(tier), ("build",), background=True),
              Step("libraft", lambda: parts.second_libraft(tier), ("unit", "libraft"), background=True),
@@ -66,7 +66,7 @@ def whole_plan(tier: Tier) -> list[Step]:
     steps["build"] = Step("build", build_and_fetch, ("clang", "libraft") if tier.has_long else ("unit",))
     steps["processes"] = Step("processes", lambda: parts.processes("processes", everything, tier))
     order = ["build", "lint", "unit", "simulation", "libraft", "processes", "chaos", "tsan", "fuzz"]
-    left_out = {"default": ("libraft", "tsan", "fuzz"), "long": ("lint", "unit"), "all": ()}[tier.name]
+    left_out = {"default": ("libraft", "tsan", "fuzz"), "long": ("unit",), "all": ()}[tier.name]
     return [steps[name] for name in order if name not in left_out]
 
 

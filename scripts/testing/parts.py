@@ -19,8 +19,8 @@ LOGS = ROOT / "build/test"
 CORES = len(os.sched_getaffinity(0))
 DEFAULT_SEEDS = 50
 TOOLS = [("s3-server", "moto", "install", "."), ("python-clients",),
-         *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda", "webhooks")),
-         *(("npm-install", name) for name in ("linters", "console", "nuget"))]
+         *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda")),
+         *(("npm-install", name) for name in ("linters", "console", "nuget", "pnpm", "verdaccio"))]
 
 
 @dataclasses.dataclass
@@ -96,8 +96,8 @@ def fetch_tools() -> list[Result]:
     return []
 
 
-def lint() -> list[Result]:
-    return [run_as_test("lint", ["scripts/lint"])]
+def lint(tier: Tier) -> list[Result]:
+    return [run_as_test("lint", ["scripts/lint", "--deep"] if tier.has_long else ["scripts/lint"])]
 
 
 def ctest(preset: str, units: Sequence[pathlib.Path], before: Sequence[str] = (),

@@ -128,8 +128,8 @@ def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tr
                      f'#!/bin/sh\necho "$*" >>build/calls\nexec {shutil.which("clang-tidy-14")} "$@"\n'})
     (tree / "build/bin/clang-tidy-14").chmod(0o755)
 
-    def status_and_runs():
-        status = lint(tree, "src/base/new.c", PATH=f"{tree}/build/bin:{os.environ['PATH']}").returncode
+    def status_and_runs(*words):
+        status = lint(tree, *words, "src/base/new.c", PATH=f"{tree}/build/bin:{os.environ['PATH']}").returncode
         return status, (tree / "build/calls").read_text().count("new.c")
 
     assert status_and_runs() == (0, 1)
@@ -141,6 +141,7 @@ def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tr
     assert status_and_runs() == (0, 3)
     write(tree, {".clang-tidy": "Checks: 'clang-analyzer-*'\n"})
     assert status_and_runs() == (0, 4)
+    assert status_and_runs("--deep") == (0, 5)
 
 
 @pytest.mark.parametrize(("configuration", "name", "text"), [

@@ -110,7 +110,7 @@ def test_a_whole_run_names_what_the_machine_lacks_before_it_starts(capsys, monke
 def test_a_log_that_cannot_be_written_fails_its_part(monkeypatch, tmp_path):
     (tmp_path / "file").touch()
     monkeypatch.setattr(parts, "LOGS", tmp_path / "file/logs")
-    [result] = program.perform(program.Step("lint", parts.lint)).results
+    [result] = program.perform(program.Step("lint", lambda: parts.lint(parts.Tier("default")))).results
     assert result.outcome == "failed" and "file/logs" in result.reason
 
 
@@ -120,7 +120,7 @@ def packages_of(*groups):
 
 @pytest.mark.parametrize(("name", "more"), [
     ("quick", {"libcmocka-dev", "python3-pytest"}),
-    ("unit", {"libcmocka-dev", "gpg", "gpg-agent", "gpgv"}),
+    ("unit", {"libcmocka-dev", "gpg", "gpg-agent", "gpgv", "mold"}),
     ("simulation", set())])
 def test_a_part_installs_only_what_it_needs(name, more):
     groups = [group for step in program.plan_of([name]) for group in step.packages]
