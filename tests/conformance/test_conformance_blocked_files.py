@@ -6,6 +6,7 @@ import pytest
 
 from drivers import FORMATS
 
+DEFAULT_CONDITION = "one node"
 # Images share their layers and manifests, so a block of a tag names only the tag.
 SHARED = ("_blobs/", "_manifests/")
 

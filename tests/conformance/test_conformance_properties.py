@@ -6,6 +6,7 @@ import pytest
 
 from drivers import FORMATS
 
+DEFAULT_CONDITION = "one node"
 FILE = next(kind for kind in FORMATS if kind.name == "file")
 
 

@@ -4,6 +4,7 @@ import pytest
 
 from drivers import FORMATS
 
+DEFAULT_CONDITION = "one node"
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 # Their protocols have no index with a fixed name, and the hosted repository lacks the well-known package.
 UNVERIFIED = {"go", "maven", "gradle"}

@@ -4,6 +4,7 @@ import pytest
 
 from drivers import FORMATS
 
+DEFAULT_CONDITION = "one node"
 KINDS = {kind.name: kind for kind in FORMATS}
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 

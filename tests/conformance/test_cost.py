@@ -163,6 +163,7 @@ def test_an_index_beyond_the_limit_is_a_bad_gateway(proxy, upstream, name):
     assert str(limit).encode() in cost.response.body, cost
 
 
+@pytest.mark.long
 @pytest.mark.parametrize("name", [name for name, inputs in INPUTS.items() if inputs.dense])
 def test_a_dense_index_spends_its_budget(proxy, upstream, name):
     files, path = INPUTS[name].index(1)

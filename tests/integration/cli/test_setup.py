@@ -11,6 +11,7 @@ import pytest
 
 from pantera import PASSWORD, ROOT, Client
 from command_line import FAILED, USAGE, Cli
+from maven_kit import QUICK
 
 import drivers
 
@@ -53,14 +54,15 @@ def run(cli, command):
     env = {k: v for k, v in os.environ.items() if not k.upper().startswith(OTHERS)}
     home = os.path.expanduser("~")
     env.update(HOME=cli.home, RUSTUP_HOME=os.environ.get("RUSTUP_HOME", f"{home}/.rustup"),
-               COMPOSER_ALLOW_SUPERUSER="1", COMPOSER_NO_INTERACTION="1")
+               COMPOSER_ALLOW_SUPERUSER="1", COMPOSER_NO_INTERACTION="1", GRADLE_OPTS=QUICK)
     r = subprocess.run(command.split(), cwd=f"{cli.home}/app", env=env, capture_output=True, text=True,
                        check=False, timeout=300)
     assert r.returncode == 0, r.stdout + r.stderr
     return r.stdout + r.stderr
 
 
-@pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.parametrize("client", [pytest.param(name, marks=[pytest.mark.long] * (name == "gradle"))
+                                    for name in CLIENTS])
 def test_a_client_works_after_its_setup(admin, tmp_path, client):
     """Its token can read this repository and do nothing else."""
     driver, files, command, printed = CLIENTS[client]

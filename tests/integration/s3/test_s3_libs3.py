@@ -12,6 +12,8 @@ from pantera import ROOT
 from s3 import S3
 from s3_driver import MIB, drive, key
 
+pytestmark = pytest.mark.long  # a third S3 server, with Debian packages of its own
+
 
 class Swift(S3):
     def run(self, command):

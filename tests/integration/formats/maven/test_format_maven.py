@@ -11,6 +11,8 @@ import threading
 import zipfile
 
 
+import pytest
+
 from pantera import PASSWORD, Client
 from maven_kit import (ALL, GET, PLUGINS, deploy_file, forget, jar, metadata, mvn, plugins, put_repo, url,
                        versions)
@@ -85,6 +87,7 @@ PROJECT = """<project><modelVersion>4.0.0</modelVersion><groupId>org.example</gr
 """
 
 
+@pytest.mark.long
 def test_project_is_built_and_deployed(make_cluster, mvn, tmp_path):
     """mvn deploy of a project: a snapshot through one node, its release through another; the third has both.
     """

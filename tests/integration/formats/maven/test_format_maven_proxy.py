@@ -10,6 +10,8 @@ import time
 import zipfile
 
 
+import pytest
+
 from pantera import PASSWORD, Client, figure, scale
 from maven_kit import (ALL, GET, deploy_file, forget, jar, mvn, plugins, put_repo,  # noqa: F401
                                url, versions)
@@ -235,6 +237,7 @@ def central():
     return None
 
 
+@pytest.mark.long
 def test_tree_through_proxy_and_group(make_cluster, mvn, tmp_path):  # noqa: F811
     """A tree of more than fifty, with its plugins, from this machine's own upstream, through a proxy; then
     the same through a group and another node, of which upstream hears nothing."""

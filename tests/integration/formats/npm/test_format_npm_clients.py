@@ -119,6 +119,7 @@ def refusals(world, client):
     world.admin.get(f"/npm/{name}", 404)
 
 
+@pytest.mark.long
 def test_other_clients(world):
     """Two at a time."""
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
