@@ -88,7 +88,8 @@ def requests_of_all_nodes(cluster):
     def all_counted():
         nonlocal own
         own += 1
-        return totals(clients[own % 3])["requests"] >= 300
+        counted = totals(clients[own % 3])  # these questions count too, so the number alone proves little
+        return counted["requests"] >= 300 and counted["bytes_out"] >= 300_000
 
     wait_until("300 requests counted", all_counted, 10)
     took = time.monotonic() - began
