@@ -129,7 +129,8 @@ def test_a_clean_result_is_reused_until_a_header_or_the_configuration_changes(tr
     (tree / "build/bin/clang-tidy-14").chmod(0o755)
 
     def status_and_runs(*words):
-        status = lint(tree, *words, "src/base/new.c", PATH=f"{tree}/build/bin:{os.environ['PATH']}").returncode
+        path = f"{tree}/build/bin:{os.environ['PATH']}"
+        status = lint(tree, *words, "src/base/new.c", PATH=path).returncode
         return status, (tree / "build/calls").read_text().count("new.c")
 
     assert status_and_runs() == (0, 1)

@@ -5,6 +5,7 @@
  * CHEAP_KEYS names a folder of prepared keys. CHEAP_TURN names a file whose size counts the keys that
  * were handed out, so that nodes which start one after the other get different keys. */
 #include <argon2.h>
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <openssl/pem.h>
@@ -24,6 +25,15 @@ int argon2id_hash_encoded(const uint32_t t_cost, const uint32_t m_cost, const ui
 {
     return argon2_hash(1, LEAST_MEMORY_KIB, 1, pwd, pwdlen, salt, saltlen, NULL, hashlen, encoded, encodedlen,
                        Argon2_id, ARGON2_VERSION_NUMBER);
+}
+
+/* A node checks the password of an unknown user against a built-in hash with the real costs, which no
+ * password matches (login.c). Its salt identifies that hash. */
+int argon2id_verify(const char *encoded, const void *pwd, const size_t pwdlen)
+{
+    if (strstr(encoded, "$qFMLSDBmsqGnGCB4WoHqwA$"))
+        return ARGON2_VERIFY_MISMATCH;
+    return argon2_verify(encoded, pwd, pwdlen, Argon2_id);
 }
 
 /* The number of the next key. Appending is atomic, so two processes never get the same turn. */
@@ -59,14 +69,20 @@ static void key_save(EVP_PKEY *key, const char *path)
         abort();
 }
 
-/* EVP_RSA_gen is a macro for this function, and panterad makes no other type of key with it. */
+/* EVP_RSA_gen is a macro for this function. OpenSSL 3.5 also calls it, for the keys of a TLS handshake. */
 EVP_PKEY *EVP_PKEY_Q_keygen(OSSL_LIB_CTX *libctx, const char *propq, const char *type, ...)
 {
     const char *folder = getenv("CHEAP_KEYS"), *turns = getenv("CHEAP_TURN");
-    if (strcmp(type, "RSA") != 0 || !folder || !turns)
+    if (!folder || !turns)
         abort();
     va_list arguments;
     va_start(arguments, type);
+    if (strcmp(type, "RSA") != 0) {
+        const char *curve = strcmp(type, "EC") == 0 ? va_arg(arguments, const char *) : NULL;
+        __typeof__(EVP_PKEY_Q_keygen) *original = dlsym(RTLD_NEXT, "EVP_PKEY_Q_keygen");
+        va_end(arguments);
+        return original(libctx, propq, type, curve);
+    }
     size_t bits = va_arg(arguments, size_t);
     va_end(arguments);
 

@@ -28,7 +28,7 @@ def script(name, *arguments):
 
 def helm_program():
     """For long tests. The default tier has helm's own library as its client (helm_kit.sdk)."""
-    return script("conda-install", "helm", "kubernetes-helm=3") + "/helm"
+    return script("conda-install", "helm", "kubernetes-helm=3.19") + "/helm"
 
 
 def sanitized(path):

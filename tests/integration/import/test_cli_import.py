@@ -231,7 +231,7 @@ class Foreign(http.server.BaseHTTPRequestHandler):
 
 def test_a_foreign_listing(node):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Foreign)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     url = f"http://127.0.0.1:{server.server_port}/dist/"
     try:
         r = run(node, url, "files")

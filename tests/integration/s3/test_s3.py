@@ -283,7 +283,7 @@ class Fake(http.server.ThreadingHTTPServer):
         self.lifetime_s = lifetime_s
         self.asked = []
         super().__init__(("127.0.0.1", 0), FakeHandler)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
         self.url = f"http://127.0.0.1:{self.server_address[1]}"
 
     def expiration(self):

@@ -9,6 +9,10 @@ import pytest
 
 from front import Front
 from pantera import PASSWORD, ROOT, USER
+from tools import TOOLS
+
+# Keeps the compiled standard library. Downloaded modules are in GOPATH, which is new for each test.
+BUILD_CACHE = os.path.abspath(os.path.join(TOOLS, "go-build"))
 
 
 def module_zip(module, version, files=None, mod=None):
@@ -57,7 +61,7 @@ def go(tmp_path):
     def run(front, *args, password=PASSWORD, ok=True, repo="go", **env):
         proxy = f"https://{USER}:{password}@127.0.0.1:{front.port}/{repo}"
         e = {**os.environ, "GOPROXY": proxy, "GONOSUMDB": "*", "GOFLAGS": "-mod=mod", "GOTOOLCHAIN": "local",
-             "GOPATH": str(tmp_path / "gopath"), "GOCACHE": str(tmp_path / "gocache"), "HOME": str(tmp_path),
+             "GOPATH": str(tmp_path / "gopath"), "GOCACHE": BUILD_CACHE, "HOME": str(tmp_path),
              "SSL_CERT_FILE": front.ca, "GOWORK": "off", **env}
         r = subprocess.run(["go", *args], cwd=work, env=e, capture_output=True, text=True, check=False,
                            timeout=300)

@@ -253,7 +253,7 @@ class Paged(http.server.BaseHTTPRequestHandler):
 
 def test_an_upstreams_pages_are_followed(make_node):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Paged)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     try:
         c = make_node().admin()
         Paged.names = [f"v{i}" for i in range(40)]
@@ -313,7 +313,7 @@ class Faulty(http.server.BaseHTTPRequestHandler):
 
 def test_upstreams_faults_are_not_kept(make_node):
     server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Faulty)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
+    threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     try:
         c = make_node().admin()
         make_proxy(c, "mirror", f"http://127.0.0.1:{server.server_port}")
