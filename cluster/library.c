@@ -10,8 +10,27 @@
 
 #ifdef RAFT_VERSION_NUMBER
 
+/* raft.h declares this function, but the shared library of 0.22.1 does not export it. */
+#pragma weak raft_version_number
+
+/* Refuses a library that lacks functions of 0.22.1. Versions with the same functions look alike. */
+static enum err library_functions_check(struct why *why)
+{
+    static const char *const names[] = { "raft_step", "raft_set_capacity_threshold",
+                                         "raft_set_max_inflight_entries", "raft_uv_set_disk_retry" };
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (!dlsym(RTLD_DEFAULT, names[i]))
+            return fail(why, ERR_UNAVAILABLE,
+                        "this program needs libraft 0.22.1, but another one is installed, which could lose "
+                        "writes. Install that version, or use the portable archive");
+    return OK;
+}
+
 enum err cluster_check_library(struct why *why)
 {
+    if (!raft_version_number)
+        return library_functions_check(why);
     int found = raft_version_number();
 
     if (found == RAFT_VERSION_NUMBER)
