@@ -22,7 +22,7 @@
 #include "pantera/client/authorities.h"
 #include "src/auth/ldap/directory.h"
 
-enum { PAGE_ENTRIES = 500, PAGES = 100, MESSAGE_BYTES = 4 << 20, SHUN_MS = 30000, SHUNNED = 64 };
+enum { PAGE_ENTRIES = 500, PAGES = 100, MESSAGE_BYTES = 4 << 20, SHUN_MS = 30000, SHUNNED = 4096 };
 
 enum err step_note(struct connection *c, const char *step, enum err e, const struct why *why,
                    const char *success)
@@ -96,7 +96,9 @@ static void options_set(struct connection *c)
     ldap_set_option(c->handle, LDAP_OPT_REFERRALS, LDAP_OPT_OFF); /* they lead to servers that nobody chose */
     ldap_set_option(c->handle, LDAP_OPT_DEREF, &(int){ LDAP_DEREF_NEVER });
     ldap_set_option(c->handle, LDAP_OPT_RESTART, LDAP_OPT_ON);
-    ldap_set_option(c->handle, LDAP_OPT_CONNECT_ASYNC, LDAP_OPT_ON); /* the handshake then waits in poll */
+    /* The TLS handshake must wait in poll. libldap 2.5.13 does so with this option, 2.6.10 without it. */
+    ldap_set_option(c->handle, LDAP_OPT_CONNECT_ASYNC,
+                    LDAP_VENDOR_VERSION < 20609 ? LDAP_OPT_ON : LDAP_OPT_OFF);
     ldap_set_option(c->handle, LDAP_OPT_NETWORK_TIMEOUT, &timeout);
     ldap_set_option(c->handle, LDAP_OPT_TIMEOUT, &timeout);
     ldap_get_option(c->handle, LDAP_OPT_SOCKBUF, &socket_buffer);
@@ -127,6 +129,28 @@ static enum err tcp_open(struct connection *c, struct why *why)
     return OK;
 }
 
+/* libldap uses GnuTLS in Debian 12 and OpenSSL in Debian 13. With GnuTLS it ignores the minimum version and
+ * needs a priority string, which OpenSSL refuses. */
+static void tls_minimum_version_set(LDAP *handle)
+{
+    char *package = NULL;
+    ldap_set_option(handle, LDAP_OPT_X_TLS_PROTOCOL_MIN, &(int){ LDAP_OPT_X_TLS_PROTOCOL_TLS1_2 });
+    ldap_get_option(handle, LDAP_OPT_X_TLS_PACKAGE, (void *)&package);
+    if (!package || strcmp(package, "OpenSSL") != 0)
+        ldap_set_option(handle, LDAP_OPT_X_TLS_CIPHER_SUITE, "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1");
+    ldap_memfree(package);
+}
+
+static int tls_handshake(struct connection *c)
+{
+    Sockbuf *socket_buffer = NULL;
+    int code = c->server->ldaps ? ldap_install_tls(c->handle) : ldap_start_tls_s(c->handle, NULL, NULL);
+    /* Without LDAP_OPT_CONNECT_ASYNC, the handshake leaves the socket blocking. */
+    ldap_get_option(c->handle, LDAP_OPT_SOCKBUF, (void *)&socket_buffer);
+    ber_sockbuf_ctrl(socket_buffer, LBER_SB_OPT_SET_NONBLOCK, LBER_OPT_ON);
+    return code;
+}
+
 static enum err tls_start(struct connection *c, struct why *why)
 {
     const struct directory *d = c->directory;
@@ -138,13 +162,13 @@ static enum err tls_start(struct connection *c, struct why *why)
             return fail(why, ERR_UNAVAILABLE, "cannot read %.150s: %s", files[i], strerror(errno));
     ldap_set_option(c->handle, LDAP_OPT_X_TLS_REQUIRE_CERT, &(int){ LDAP_OPT_X_TLS_HARD });
     ldap_set_option(c->handle, LDAP_OPT_X_TLS_REQUIRE_SAN, &(int){ LDAP_OPT_X_TLS_TRY });
-    ldap_set_option(c->handle, LDAP_OPT_X_TLS_CIPHER_SUITE, "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1");
+    tls_minimum_version_set(c->handle);
     ldap_set_option(c->handle, LDAP_OPT_X_TLS_CACERTFILE, authorities);
     ldap_set_option(c->handle, LDAP_OPT_X_TLS_CERTFILE, d->cert_file);
     ldap_set_option(c->handle, LDAP_OPT_X_TLS_KEYFILE, d->key_file);
     if (ldap_set_option(c->handle, LDAP_OPT_X_TLS_NEWCTX, &(int){ 0 }))
         return fail(why, ERR_UNAVAILABLE, "ca-file, client-cert-file or client-key-file is not usable PEM");
-    int code = c->server->ldaps ? ldap_install_tls(c->handle) : ldap_start_tls_s(c->handle, NULL, NULL);
+    int code = tls_handshake(c);
     if (code == LDAP_SUCCESS)
         return OK;
     /* GnuTLS gives libldap no usable text for a certificate that it does not trust. */

@@ -3,6 +3,7 @@
 
 import json
 import socket
+import ssl
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -356,8 +357,10 @@ def silent():
 
 def test_the_next_server_takes_over(world, silent):
     urls = [f"ldap://127.0.0.1:{free_port()}", f"ldaps://127.0.0.1:{silent}", world.slapd.tls_url]
+    syncs = figure_of(world.admin, SYNCS)
     assert "one of the servers fails" in world.configure(url=urls, timeout_seconds=2)["warning"]
     assert world.basic("stays").status == 200
+    wait_until("the first comparison, which tries them too", lambda: figure_of(world.admin, SYNCS) > syncs)
     failures = figure_of(world.admin, "pantera_ldap_server_failures_total")
     assert world.basic("STAYS").status == 200
     assert figure_of(world.admin, "pantera_ldap_server_failures_total") == failures >= 2
@@ -384,6 +387,43 @@ def test_no_password_goes_to_an_untrusted_server(world, tmp_path):
     ):
         assert world.failure(config)[0] == "tls", config
     assert slapd.binds(SERVICE_DN) == binds
+
+
+def handshake(listener, context):
+    """The version of TLS that the next client agrees to, or None. The answer to its bind stops halfway."""
+    with listener.accept()[0] as connection:
+        connection.settimeout(30)
+        try:
+            with context.wrap_socket(connection, server_side=True) as secured:
+                version = secured.version()
+                secured.recv(4096)
+                secured.sendall(b"\x30\x0c\x02\x01\x01\x61\x07\x0a\x01\x00\x04")
+                secured.recv(4096)  # the client must give up first
+                return version
+        except OSError:
+            return None
+
+
+@pytest.mark.filterwarnings("ignore:ssl.TLSVersion:DeprecationWarning")
+@pytest.mark.parametrize(("offered", "agreed"), [("TLSv1_1", None), ("TLSv1_2", "TLSv1.2")])
+def test_the_oldest_version_of_tls(world, make_node, tmp_path, offered, agreed):
+    """The limit is the node's own: it holds on a machine whose OpenSSL allows all versions."""
+    lax = tmp_path / "openssl.cnf"
+    lax.write_text(
+        "openssl_conf = init\n[init]\nssl_conf = ssl\n[ssl]\nsystem_default = lax\n"
+        "[lax]\nMinProtocol = TLSv1\nCipherString = DEFAULT:@SECLEVEL=0\n"
+    )
+    lax_world = World(make_node(env={"OPENSSL_CONF": str(lax)}), world.slapd)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.set_ciphers("DEFAULT:@SECLEVEL=0")
+    context.minimum_version = context.maximum_version = ssl.TLSVersion[offered]
+    context.load_cert_chain(world.slapd.ca_file, world.slapd.folder / "server.key")
+    with socket.create_server(("127.0.0.1", 0)) as listener, ThreadPoolExecutor(1) as pool:
+        listener.settimeout(30)
+        version = pool.submit(handshake, listener, context)
+        url = f"ldaps://127.0.0.1:{listener.getsockname()[1]}"
+        step, _ = lax_world.failure(world.slapd.config(url=url, timeout_seconds=3))
+        assert (version.result(), step) == (agreed, "bind" if agreed else "tls")
 
 
 def test_a_client_certificate(world, tmp_path):
