@@ -10,7 +10,6 @@ import re
 import threading
 import zipfile
 
-
 import pytest
 
 from pantera import PASSWORD, Client

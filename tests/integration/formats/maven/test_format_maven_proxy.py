@@ -9,7 +9,6 @@ import threading
 import time
 import zipfile
 
-
 import pytest
 
 from pantera import PASSWORD, Client, figure, scale
