@@ -17,7 +17,7 @@ QUICK = ("test_conformance", "test_contract", "test_artifacts", "test_events", "
          "test_revocation", "test_token_policy", "test_settings", "test_cluster_visibility", "test_rolling",
          "test_gate", "test_check", "test_rotate_key", "test_blocks", "test_cooldown",
          "test_read_only", "test_proxy_faults", "test_format_file_index")
-UNITS_WITH_GPG = ("test_openpgp",)
+UNITS_BEYOND_QUICK = ("test_openpgp", "test_blob_fs")  # one runs gpg, the other mounts a volume
 
 
 @dataclasses.dataclass
@@ -70,7 +70,7 @@ def in_folders(*names: str) -> Selection:
 
 
 def quick() -> Selection:
-    units = [path for path in unit_files() if path.stem not in UNITS_WITH_GPG]
+    units = [path for path in unit_files() if path.stem not in UNITS_BEYOND_QUICK]
     return Selection(units, matching(*QUICK).files, "not conda")  # making its packages needs zstd
 
 
