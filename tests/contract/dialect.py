@@ -85,7 +85,10 @@ class Dialect:
             lines.append(
                 f"| {method} `{path}` | {word if note else 'works'} | {text} |".replace("|  |", "| |")
             )
-        lines += [f"| {m} `{p}` | 501 | {self.reasons[why]} |" for m, p, why in self.not_here]
+        routes_by_reason = {}
+        for method, path, why in self.not_here:
+            routes_by_reason.setdefault(self.reasons[why], []).append(f"{method} `{path}`")
+        lines += [f"| {', '.join(routes)} | 501 | {reason} |" for reason, routes in routes_by_reason.items()]
         return "\n".join(lines) + "\n"
 
     def documented(self):
