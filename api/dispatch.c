@@ -116,7 +116,7 @@ void api_on_request(struct http_request *req)
         return;
     }
     const struct api_route *route = req->route;
-    if (route->handler == health_get)
+    if (route->handler == health_get || route->handler == cluster_view_get)
         entered(req);
     else
         gate_enter(req, true, entered);

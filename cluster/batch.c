@@ -215,6 +215,10 @@ static void run_one(struct cluster *c, struct outcome *o, struct proposal *p, in
         o->err = fail(&o->why, ERR_NO_SPACE, "the disk of a node is full; only deletions are possible");
         return;
     }
+    if ((o->err = upgrade_refuses(c, p->op, args, &o->why))) {
+        json_decref(args);
+        return;
+    }
     o->err = meta_batch_run(c->meta, p->op, args, now, cluster_seal_key(c), &o->result, &o->why);
     if (o->err && o->err != ERR_NOT_FOUND && o->err != ERR_CONFLICT)
         log_debug("cluster", "%s: %s", p->op, why_text(&o->why, o->err));
@@ -267,16 +271,16 @@ static void run_waiting(struct cluster *c)
     }
 }
 
-/* Proposes the next entry if none is in flight. Migrations come first and follow each other without a pause,
- * because no node serves requests meanwhile. A new cluster has no tables until all its members have said
+/* Proposes the next entry if none is in flight. Migrations come first, because
+ * waiting operations may need them. A new cluster has no tables until all its members have said
  * which migrations they know. */
 void batch_step(struct cluster *c)
 {
     if (c->in_flight || c->handing || c->transferring || c->stopping || !guard_own_applied(&c->guard))
         return; /* a leader that stops leaves waiting operations to the next leader */
-    if (members_migration_pending(c))
+    if (upgrade_is_due(c))
         propose_migration(c, meta_schema(c->meta) + 1);
-    else if (c->queue && meta_schema(c->meta) > 0 && lease_leader_valid(c) && !is_gathering(c))
+    else if (c->queue && meta_schema(c->meta) >= V0_1 && lease_leader_valid(c) && !is_gathering(c))
         run_waiting(c);
 }
 

@@ -66,7 +66,12 @@ void forward_queue(struct cluster *c)
         if (!c->queue)
             c->queue_tail = &c->queue;
         c->queued--;
-        send_one(c, proposal, leader);
+        struct why why;
+        enum err e = upgrade_refuses(c, proposal->op, proposal->args, &why); /* an older leader would not */
+        if (e)
+            proposal_finish(c, proposal, e, &why, NULL, 0);
+        else
+            send_one(c, proposal, leader);
     }
 }
 

@@ -81,6 +81,8 @@ struct hello {
     bool in_charge; /* leads, has applied all that was committed before, and no successor can exist */
     unsigned recoveries;
     struct claim claim;
+    bool upgrade_hold; /* it was started with a hold */
+    char version[24];  /* of its program; "" before 0.4.0 */
 };
 
 struct link; /* link.c */
@@ -226,6 +228,9 @@ struct cluster {
     bool handing;   /* hand leadership over when no batch runs; begin no new one */
     int handing_to; /* 0: any voter */
     bool transferring;
+
+    /* upgrades (upgrade.c) */
+    int migrating_to; /* the schema that this leader has decided on */
 
     /* admission (admission.c) */
     uint64_t greeted_index; /* index of the configuration in the last HELLO that we sent */
@@ -381,13 +386,22 @@ void keys_rotate(struct cluster *c, struct proposal *command); /* leader, no oth
 /* members.c */
 void members_change(struct cluster *c, bool add, int id, const char *address, struct proposal *command);
 void members_step(struct cluster *c);
-void members_hand_over(struct cluster *c); /* continues a requested handover; every turn */
-bool members_migration_pending(struct cluster *c);
+void members_hand_over(struct cluster *c);  /* continues a requested handover; every turn */
+void members_note_peers(struct cluster *c); /* gives each member of the configuration its `struct peer` */
 bool members_join(struct cluster *c, int from, const void *data, size_t size);
 bool members_join_ready(struct cluster *c, int from, const void *data, size_t size);
 void members_command(struct cluster *c, struct proposal *p);
 void members_seek(struct cluster *c); /* no replica yet: found a cluster or join one */
 json_t *members_status(struct cluster *c);
+
+/* upgrade.c */
+bool upgrade_is_due(struct cluster *c);       /* leader: the next entry must be a migration */
+bool upgrade_pauses_reads(struct cluster *c); /* leader: no node may have a lease */
+bool upgrade_counts_node(struct cluster *c, int id);
+const char *upgrade_node_version(struct cluster *c, int id); /* as the node said last; NULL: not known */
+/* UNAVAILABLE: some node could not honour this change, now or after the operator has gone back. */
+enum err upgrade_refuses(struct cluster *c, const char *op, const json_t *args, struct why *why);
+json_t *upgrade_status(struct cluster *c);
 
 /* resync.c */
 bool resync_fetch(struct cluster *c, int from, const void *data, size_t size);

@@ -85,7 +85,7 @@ bool lease_leader_valid(struct cluster *c)
 void lease_refresh(struct cluster *c)
 {
     bool good = c->leader && !c->transferring && !c->stop_posted && guard_own_applied(&c->guard) &&
-                meta_schema(c->meta) > 0 && !members_migration_pending(c);
+                !upgrade_pauses_reads(c);
     atomic_store(&c->current_until_us, good ? right_until(c) : 0);
 }
 
@@ -217,7 +217,7 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     pace_applied(c, p, clock_mono_us());
     lease_refresh(c);
     if (!lease_leader_valid(c) || !guard_own_applied(&c->guard) || !node_is_member(c, from, NULL) ||
-        members_migration_pending(c) || p->pace.slow)
+        upgrade_pauses_reads(c) || p->pace.slow)
         return true;
     if (p->applied >= c->acked_index)
         grant(c, p, member_time);

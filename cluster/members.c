@@ -68,6 +68,9 @@ void members_change(struct cluster *c, bool add, int id, const char *address, st
 {
     if (add)
         change_add(c, id, address, command);
+    else if (c->running && !node_is_member(c, id, NULL) &&
+             meta_excluded(c->meta, id)) /* only the settings named it */
+        proposal_finish(c, command, OK, NULL, members_status(c), 0);
     else
         change_remove(c, id, command);
 }
@@ -218,28 +221,6 @@ void members_seek(struct cluster *c)
 
 /* --- every step --- */
 
-/* Do all members know this migration? Also those that are down: otherwise they
- * could not come back. */
-static bool all_know(struct cluster *c, int number)
-{
-    const struct raft_configuration *conf = &c->raft.configuration;
-    for (unsigned i = 0; i < conf->n; i++) {
-        if (conf->servers[i].id == c->raft.id)
-            continue;
-        struct peer *p = peer_find(c, (int)conf->servers[i].id);
-        if (!p || p->hello.schema_known < number)
-            return false;
-    }
-    return number <= meta_schema_known();
-}
-
-/* The replica lacks a migration that all members know. It comes within milliseconds, and until then
- * this version's SQL does not fit the schema. */
-bool members_migration_pending(struct cluster *c)
-{
-    return all_know(c, meta_schema(c->meta) + 1);
-}
-
 /* Makes a running member without a vote a voter. Such a member has just received its replica, or it
  * was removed and added again with its old data folder, and does not know that it has to ask. */
 static void promote_next(struct cluster *c)
@@ -259,12 +240,17 @@ static void promote_next(struct cluster *c)
     }
 }
 
-void members_step(struct cluster *c)
+void members_note_peers(struct cluster *c)
 {
     const struct raft_configuration *conf = &c->raft.configuration;
-    int role;
     for (unsigned i = 0; i < conf->n; i++)
         peer_add(c, (int)conf->servers[i].id, ADDRESS_AGREED, conf->servers[i].address);
+}
+
+void members_step(struct cluster *c)
+{
+    int role;
+    members_note_peers(c);
     admission_step(c);
     keys_step(c);
     if (c->leader)
@@ -295,9 +281,10 @@ json_t *members_status(struct cluster *c)
         int id = (int)conf->servers[i].id;
         bool self = id == c->options->id;
         struct peer *p = peer_find(c, id);
-        json_t *m = json_pack("{s:i, s:s, s:s, s:b, s:b}", "id", id, "address", conf->servers[i].address,
-                              "role", role_name(conf->servers[i].role), "leader", id == node_leader(c),
-                              "reachable", self || (p && p->up));
+        json_t *m =
+            json_pack("{s:i, s:s, s:s, s:b, s:b, s:s*}", "id", id, "address", conf->servers[i].address,
+                      "role", role_name(conf->servers[i].role), "leader", id == node_leader(c), "reachable",
+                      self || (p && p->up), "version", upgrade_node_version(c, id));
         if (c->leader) {
             json_object_set_new(m, "applied",
                                 json_integer((json_int_t)(self ? raft_last_applied(&c->raft)
@@ -313,11 +300,12 @@ json_t *members_status(struct cluster *c)
             lower += conf->servers[j].id < conf->servers[i].id;
         json_array_insert_new(members, lower, m);
     }
-    return json_pack("{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o}", "cluster_id", c->cluster_id, "node",
-                     c->options->id, "leader", node_leader(c), "term",
+    return json_pack("{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o, s:s*, s:o}", "cluster_id", c->cluster_id,
+                     "node", c->options->id, "leader", node_leader(c), "term",
                      (json_int_t)(c->running ? c->raft.current_term : 0), "applied",
                      (json_int_t)meta_applied(c->meta), "schema", meta_schema(c->meta), "current",
-                     cluster_current(c), "members", members);
+                     cluster_current(c), "members", members, "version",
+                     release_for_schema(meta_schema(c->meta)), "upgrade", upgrade_status(c));
 }
 
 static void on_transferred(struct raft_transfer *req)
@@ -441,7 +429,7 @@ void members_command(struct cluster *c, struct proposal *p)
         if (id == c->options->id) {
             fail(&why, ERR_CONFLICT, "node %d leads: transfer leadership first", id);
             proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
-        } else if (!node_is_member(c, id, NULL)) {
+        } else if (!upgrade_counts_node(c, id)) {
             change_remove(c, id, p); /* fails with NOT_FOUND */
         } else {
             c->leaving_id = 0;

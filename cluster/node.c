@@ -264,6 +264,7 @@ static void after_raft(void *arg)
     if (c->leader && (!leads || c->raft.current_term != c->last_term)) {
         log_info("cluster", "no longer leader of term %llu", (unsigned long long)c->last_term);
         c->leader = false;
+        c->migrating_to = 0;
         atomic_store(&c->is_leader, false);
         lease_lost(c);
         batch_lost_leadership(c);

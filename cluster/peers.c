@@ -6,6 +6,7 @@
 
 #include "cluster/internal.h"
 #include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 void node_name(int id, char ret[32])
 {
@@ -71,11 +72,12 @@ void hello_write(struct cluster *c, struct buf *b)
     struct claim claim;
     history_claim(c, &claim);
     bool in_charge = c->running && guard_own_applied(&c->guard) && lease_leader_valid(c);
-    buf_u8(b, (uint8_t)(c->diverged | c->leader << 1 | in_charge << 2));
+    buf_u8(b, (uint8_t)(c->diverged | c->leader << 1 | in_charge << 2 | c->options->upgrade_hold << 3));
     buf_u64(b, claim.term);
     buf_u64(b, claim.applied_term);
     buf_u64(b, claim.applied);
     buf_u32(b, c->recoveries);
+    buf_blob(b, PANTERA_VERSION, strlen(PANTERA_VERSION));
 }
 
 /* Reads the fields that older versions do not send. */
@@ -93,10 +95,19 @@ static void hello_members(struct cursor *at, struct hello *h)
     h->diverged = state & 1;
     h->leads = state & 2;
     h->in_charge = state & 4;
+    h->upgrade_hold = state & 8;
     h->claim.term = cursor_u64(at);
     h->claim.applied_term = cursor_u64(at);
     h->claim.applied = cursor_u64(at);
     h->recoveries = cursor_u32(at);
+}
+
+static void hello_version(struct cursor *at, struct hello *h)
+{
+    size_t size = 0;
+    const char *version = cursor_left(at) ? cursor_blob(at, &size) : "";
+    if (!at->bad && size < sizeof h->version && utf8_valid(version, size))
+        memcpy(h->version, version, size);
 }
 
 bool hello_read(const void *data, size_t size, struct hello *ret)
@@ -111,6 +122,7 @@ bool hello_read(const void *data, size_t size, struct hello *ret)
     ret->schema_known = (int)cursor_u32(&at);
     const char *address = cursor_blob(&at, &address_size);
     hello_members(&at, ret);
+    hello_version(&at, ret);
     if (at.bad || id_size >= sizeof ret->cluster_id || address_size >= sizeof ret->address)
         return false;
     memcpy(ret->cluster_id, cluster_id, id_size);

@@ -470,7 +470,8 @@ static enum err start_cluster(struct program *p, struct why *why)
                                  .election_ms = c->election_ms,
                                  .heartbeat_ms = c->heartbeat_ms,
                                  .lease_ms = c->lease_ms,
-                                 .lease_renew_ms = c->lease_renew_ms };
+                                 .lease_renew_ms = c->lease_renew_ms,
+                                 .upgrade_hold = c->upgrade_hold };
     return p->recover ? cluster_recover(&o, p->replace_keys, why) : cluster_start(&o, &p->cluster, why);
 }
 

@@ -7,11 +7,37 @@
 
 #include "api/internal.h"
 #include "pantera/base/endpoint.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/job.h"
 #include "pantera/meta/repositories/usage.h"
+#include "pantera/meta/upgrade.h"
 
 static void answered(struct http_request *req, json_t *result)
 {
     reply_done(req, 200, result ? json_incref(result) : json_object());
+}
+
+/* Adds the progress of the rewrites that follow a migration. */
+static void rewrite_describe(struct http_request *req, json_t *upgrade)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct rewrite rewrite;
+    struct job_row job;
+    struct job_outcome last;
+    json_t *progress = NULL;
+
+    if (rewrite_oldest(r, &req->arena, &rewrite) != OK)
+        return;
+    if (job_active(r, &req->arena, "rewrite", &job) == OK)
+        progress = json_in(&req->arena, json_loads(job.progress, 0, NULL));
+    job_outcome(r, "rewrite", &last);
+    json_object_set_new(upgrade, "rewrite",
+                        json_pack("{s:s, s:I, s:I, s:b}", "name", rewrite.name, "rows",
+                                  (json_int_t)rewrite.visited, "percent",
+                                  json_integer_value(json_object_get(progress, "percent")), "failed",
+                                  last.failed && !progress));
+    if (strcmp(json_get_text(upgrade, "state"), "done") == 0)
+        json_object_set_new(upgrade, "state", json_string("rewriting"));
 }
 
 static void status_answered(struct http_request *req, json_t *result)
@@ -26,12 +52,18 @@ static void status_answered(struct http_request *req, json_t *result)
             json_object_set_new(
                 member, "disk",
                 json_pack("{s:I, s:I}", "free", (json_int_t)free_bytes, "size", (json_int_t)size_bytes));
+    rewrite_describe(req, json_object_get(status, "upgrade"));
     reply_done(req, 200, status);
 }
 
 void cluster_get(struct http_request *req)
 {
     api_propose(req, "cluster.status", json_object(), status_answered);
+}
+
+void cluster_view_get(struct http_request *req)
+{
+    cluster_get(req);
 }
 
 static void member_add(struct http_request *req, json_t *body)

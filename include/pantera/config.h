@@ -89,7 +89,8 @@ struct config {
     const char *mail_url, *mail_from, *mail_user, *mail_password;
     bool mail_tls;
     /* first start only */
-    const char *maintenance_token;     /* or NULL */
+    const char *maintenance_token; /* or NULL */
+    bool upgrade_hold;
     const char *user_name, *user_pass; /* PANTERA_USER_NAME, PANTERA_USER_PASS, or NULL */
     const char *bootstrap_token;       /* PANTERA_BOOTSTRAP_TOKEN, or NULL */
 };

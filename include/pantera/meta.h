@@ -19,6 +19,7 @@
 #include "pantera/base/arena.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/err.h"
+#include "pantera/base/release.h"
 
 struct meta;
 struct meta_reader;
@@ -106,12 +107,16 @@ uint64_t meta_bytes(struct meta_reader *r); /* size of the replica */
 struct meta_reader *meta_reader_open(const char *dir, struct why *why);
 void meta_reader_close(struct meta_reader *r);
 uint64_t meta_reader_applied(struct meta_reader *r);
+int meta_reader_schema(struct meta_reader *r); /* the version of the cluster (base/release.h) */
 
-/* --- operations: storage/meta/ops.def; `OP(user_put, "user.put")` --- */
+/* --- operations: storage/meta/ops.def; `OP(user_put, "user.put", V0_1)` --- */
 /* An operation runs on the leader in a savepoint and reads and writes through `t`. It gets
  * times, random ids and secrets from `t` or its arguments. It must be safe to run it again with
  * the same arguments, because clients retry after an unknown outcome. Borrows `args`. */
 typedef enum err meta_op(struct txn *t, const json_t *args, json_t **ret_result, struct why *why);
+
+/* Notes the version that the operation and its arguments need. Any thread. */
+void meta_op_needs(const char *op, const json_t *args, struct version_need *need);
 
 /* Returns the first of `repos` that no role in `roles` (permissions as JSON text) allows to
  * read, or NULL. Operations use it to check their caller, because storage has the roles, but

@@ -34,6 +34,7 @@ struct cli {
     const char *token; /* sent with requests; NULL before signing in */
     bool direct;       /* sends the password with each request instead of signing in */
     bool token_stored; /* `token` belongs to the session that `pantera login` stored */
+    bool was_answered; /* the last request got a response, with any status */
     bool restoring;    /* the server restarts and forgets our session: those errors are not printed */
     struct cli_option {
         const char *name, *value; /* a flag's value is "" */

@@ -5,9 +5,40 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "src/cli/cli.h"
 
-enum { RESTART_LOOK_MS = 2000 };
+enum { RESTART_LOOK_MS = 2000, MIGRATION_LOOK_MS = 100 };
+
+/* Servers before 0.4.0 do not send these members. */
+static void print_upgrade(const json_t *status)
+{
+    const json_t *upgrade = json_object_get(status, "upgrade"),
+                 *rewrite = json_object_get(upgrade, "rewrite");
+    const json_t *obstacle, *obstacles = json_object_get(upgrade, "waits_for");
+    const char *state = json_get_text(upgrade, "state"), *version = json_get_text(status, "version");
+    size_t i;
+
+    if (!upgrade)
+        return;
+    printf("\ncluster version %s: nodes can run this release and later ones\n", version);
+    if (json_array_size(obstacles))
+        printf("the upgrade to %s waits:\n", json_get_text(upgrade, "target_version"));
+    else if (strcmp(state, "migrating") == 0)
+        printf("the schema is changing to %lld\n",
+               json_integer_value(json_object_get(upgrade, "target_schema")));
+    else if (json_is_true(json_object_get(upgrade, "hold")))
+        printf("a hold is set: the next upgrade waits for `pantera cluster upgrade finalize`\n");
+    json_array_foreach (obstacles, i, obstacle)
+        printf("  %s\n", json_get_text(obstacle, "message"));
+    if (json_is_true(json_object_get(rewrite, "failed")))
+        printf("rewriting %s has failed and will be tried again: see `pantera job list`\n",
+               json_get_text(rewrite, "name"));
+    else if (rewrite)
+        printf("rewriting %s: %lld rows, %lld %%\n", json_get_text(rewrite, "name"),
+               json_integer_value(json_object_get(rewrite, "rows")),
+               json_integer_value(json_object_get(rewrite, "percent")));
+}
 
 static void print_status(const struct cli *cli, json_t *status)
 {
@@ -20,7 +51,8 @@ static void print_status(const struct cli *cli, json_t *status)
            (long long)json_integer_value(json_object_get(status, "schema")));
     cli_table(json_object_get(status, "members"),
               (const char *const[]){ "ID:id", "ADDRESS:address", "ROLE:role", "LEADER:leader",
-                                     "REACHABLE:reachable", "APPLIED:applied", NULL });
+                                     "REACHABLE:reachable", "APPLIED:applied", "VERSION:version", NULL });
+    print_upgrade(status);
 }
 
 /* Sends the request of any cluster command, and prints the members if the response has them. */
@@ -46,9 +78,69 @@ static int member_of(const char *word)
     return 0;
 }
 
-int cli_cluster_status(struct cli *cli, int argc, char **argv)
+static int show_status(struct cli *cli)
 {
     return finish(cli, "GET", "/cluster", NULL);
+}
+
+/* Without a majority nobody can sign in, so the request carries the password, or a token that exists. */
+static void show_view_of_node(struct cli *cli)
+{
+    const json_t *member;
+    size_t i, reached = 0;
+    int http_status;
+
+    cli->direct = true;
+    json_t *status = cli_call(cli, "GET", "/cluster/view", NULL, &http_status);
+    const json_t *members = json_object_get(status, "members");
+    json_array_foreach (members, i, member)
+        reached += json_is_true(json_object_get(member, "reachable"));
+    if (members) {
+        cli_say("this is only the view of node %lld, which reaches %zu of %zu members, itself included",
+                json_integer_value(json_object_get(status, "node")), reached, json_array_size(members));
+        print_status(cli, status);
+    } else if (http_status == 401 || http_status == 403) {
+        cli_say("to see whom this node reaches, give an administrator's password or API token");
+    }
+    json_decref(status);
+}
+
+/* The exit code still tells scripts that the node does not serve. */
+int cli_cluster_status(struct cli *cli, int argc, char **argv)
+{
+    int code = cli_sign_in(cli);
+
+    if (code == CLI_OK)
+        code = show_status(cli);
+    if (code == CLI_UNAVAILABLE && cli->was_answered)
+        show_view_of_node(cli);
+    return code;
+}
+
+/* Waits for the migrations, but not for rewrites, because nothing depends on their end. */
+int cli_cluster_upgrade(struct cli *cli, int argc, char **argv)
+{
+    int code;
+
+    if (strcmp(argv[0], "hold") != 0 && strcmp(argv[0], "finalize") != 0) {
+        cli_say("expected 'hold' or 'finalize', not '%s'", argv[0]);
+        return CLI_USAGE;
+    }
+    json_t *status =
+        cli_must(cli, "POST", arena_printf(&cli->arena, "/cluster/upgrade/%s", argv[0]), NULL, &code);
+    if (code == CLI_NOT_FOUND)
+        cli_say(
+            "this node runs a release without holds: ask a node that is upgraded, or start the new program "
+            "with PANTERA_NODE_UPGRADE_HOLD=true");
+    while (strcmp(json_get_text(json_object_get(status, "upgrade"), "state"), "migrating") == 0) {
+        json_decref(status);
+        cli_pause(cli, MIGRATION_LOOK_MS);
+        status = cli_must(cli, "GET", "/cluster/view", NULL, &code);
+    }
+    if (status)
+        print_status(cli, status);
+    json_decref(status);
+    return code;
 }
 
 int cli_cluster_add(struct cli *cli, int argc, char **argv)
@@ -121,7 +213,7 @@ int cli_cluster_resize(struct cli *cli, int argc, char **argv)
             code = cli_do(cli, "POST", "/cluster/members",
                           json_pack("{s:i, s:s}", "id", id, "address", numbered(cli, argv[1], id)));
     json_decref(status);
-    return code ? code : cli_cluster_status(cli, 0, NULL);
+    return code ? code : show_status(cli);
 }
 
 int cli_cluster_transfer(struct cli *cli, int argc, char **argv)
@@ -157,7 +249,7 @@ int cli_cluster_recover(struct cli *cli, int argc, char **argv)
     cli_say("the node starts over and goes on alone");
     do {
         cli_pause(cli, RESTART_LOOK_MS);
-        code = cli_cluster_status(cli, 0, NULL);
+        code = show_status(cli);
     } while (code == CLI_UNAVAILABLE);
     return code;
 }

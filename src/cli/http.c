@@ -100,6 +100,7 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
         cli_say("%s: %s", r->url ? r->url : cli->url, why_text(&why, e));
     json_t *answer = e ? NULL : json_loadb(c.body.data ? c.body.data : "", c.body.length, 0, NULL);
     r->status = e ? 0 : c.request.status;
+    cli->was_answered = e == OK;
     if (!r->url && r->status == 200 && c.body.length && *(const char *)c.body.data == '<') {
         cli_say("%s answers with a page, not like the management API; give the address of the web console",
                 cli->url);

@@ -17,6 +17,7 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
+#include "pantera/meta/upgrade.h"
 #include "src/jobs/job.h"
 
 enum { LOOK_EVERY_MS = 250, REPORT_EVERY_MS = 1000, SCHEDULE_EVERY_MS = 60000, LOST_NAMED = 20 };
@@ -24,8 +25,9 @@ enum { LOOK_EVERY_MS = 250, REPORT_EVERY_MS = 1000, SCHEDULE_EVERY_MS = 60000, L
 static const struct kind {
     const char *name;
     job_fn *run;
+    int since;
 } kinds[] = {
-#define JOB(name) { #name, job_##name },
+#define JOB(name, since) { #name, job_##name, since },
 #include "src/jobs/jobs.def"
 #undef JOB
 };
@@ -290,14 +292,26 @@ static void begin(unsigned kind, int64_t id)
     pthread_attr_destroy(&detached);
 }
 
-/* --- the daily job --- */
+/* --- jobs that the leader starts by itself --- */
 
 static void on_scheduled(struct proposal *p)
 {
     if (p->err && p->err != ERR_CONFLICT) /* CONFLICT: somebody was faster */
-        log_warn("jobs", "the daily retention can't start: %s", why_text(&p->why, p->err));
+        log_warn("jobs", "the job %s can't start: %s", (const char *)p->arg, why_text(&p->why, p->err));
     json_decref(p->result);
     free(p);
+}
+
+static void schedule_now(const char *kind)
+{
+    struct proposal *p = calloc(1, sizeof *p);
+    check(p != NULL);
+    *p = (struct proposal){ .op = "job.start",
+                            .args = json_pack("{s:s, s:{}}", "kind", kind, "args"),
+                            .home = &jobs.worker->loop,
+                            .on_done = on_scheduled,
+                            .arg = (void *)(uintptr_t)kind };
+    cluster_propose(jobs.worker->cluster, p);
 }
 
 /* Starts the retention once a day, if a repository has rules for it. */
@@ -311,13 +325,19 @@ static void schedule(void)
     looked_ms = clock_mono_ms();
     if (clock_wall_ms() - job_latest(r, "retention") < DAY_MS || !retention_wanted(r) || deletions_held(r))
         return;
-    struct proposal *p = calloc(1, sizeof *p);
-    check(p != NULL);
-    *p = (struct proposal){ .op = "job.start",
-                            .args = json_pack("{s:s, s:{}}", "kind", "retention", "args"),
-                            .home = &jobs.worker->loop,
-                            .on_done = on_scheduled };
-    cluster_propose(jobs.worker->cluster, p);
+    schedule_now("retention");
+}
+
+/* An upgrade needs its rewrites, so a job that failed or was canceled starts again after a pause. */
+static void schedule_rewrite(struct arena *a)
+{
+    static uint64_t next_ms; /* monotonic */
+    struct rewrite rewrite;
+
+    if (clock_mono_ms() < next_ms || rewrite_oldest(jobs.worker->reader, a, &rewrite) != OK)
+        return;
+    next_ms = clock_mono_ms() + SCHEDULE_EVERY_MS;
+    schedule_now("rewrite");
 }
 
 static void on_timer(uv_timer_t *timer)
@@ -327,8 +347,9 @@ static void on_timer(uv_timer_t *timer)
 
     if (!cluster_is_leader(jobs.worker->cluster) || !cluster_current(jobs.worker->cluster))
         return;
-    schedule();
     arena_init(&a);
+    schedule();
+    schedule_rewrite(&a);
     for (unsigned i = 0; i < KINDS; i++)
         if (!atomic_load(&jobs.running[i]) && job_active(jobs.worker->reader, &a, kinds[i].name, &row) == OK)
             begin(i, row.id);

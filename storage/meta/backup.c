@@ -194,6 +194,9 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
     if (schema > meta_schema_known() || schema < JOB_SCHEMA)
         e = fail(why, ERR_NOT_IMPLEMENTED, "the backup has schema %d; this version restores %d to %d", schema,
                  JOB_SCHEMA, meta_schema_known());
+    else if (schema > order->cluster_schema)
+        e = fail(why, ERR_CONFLICT, "the backup has schema %d, and this cluster %d: finish its upgrade first",
+                 schema, order->cluster_schema);
     if (!e) {
         connection_exec(c.db, "BEGIN IMMEDIATE");
         begin_history(&t);

@@ -53,7 +53,7 @@ static const struct watched {
     UNCACHED("retention"), UNCACHED("retired_name"), UNCACHED("sso_state"), UNCACHED("threat_report"),
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"),
-    UNCACHED("webhook"), UNCACHED("webhook_delivery"),
+    UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"),
     /* clang-format on */
 };
 

@@ -353,3 +353,13 @@ uint64_t meta_reader_applied(struct meta_reader *r)
     sql_end(q);
     return applied;
 }
+
+int meta_reader_schema(struct meta_reader *r)
+{
+    if (r->schema < meta_schema_known()) { /* only then can it still change */
+        struct sql *q = sql_read(r, "SELECT value FROM local_state WHERE name = 'schema'");
+        r->schema = sql_row(q) ? (int)sql_int(q, 0) : 0;
+        sql_end(q);
+    }
+    return r->schema;
+}

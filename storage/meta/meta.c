@@ -18,23 +18,6 @@
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
-static const struct {
-    const char *name;
-    meta_op *run;
-} ops[] = {
-#define OP(suffix, name) { name, op_##suffix },
-#include "storage/meta/ops.def"
-#undef OP
-};
-
-static meta_op *op_find(const char *name)
-{
-    for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++)
-        if (strcmp(ops[i].name, name) == 0)
-            return ops[i].run;
-    return NULL;
-}
-
 static int64_t read_state(sqlite3 *db, const char *name)
 {
     sqlite3_stmt *stmt;

@@ -6,8 +6,6 @@
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
-enum { EXCLUDED_SCHEMA = 12 };
-
 enum err op_node_started(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *incarnation = arg_text(args, "incarnation"), *version = arg_text(args, "version");
@@ -53,7 +51,7 @@ enum err op_member_admit(struct txn *t, const json_t *args, json_t **ret_result,
 
 bool meta_can_exclude(const struct meta *m)
 {
-    return m->schema >= EXCLUDED_SCHEMA;
+    return m->schema >= V0_2;
 }
 
 bool meta_excluded(struct meta *m, int id)

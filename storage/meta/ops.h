@@ -9,9 +9,11 @@
 
 #include "pantera/meta.h"
 
-#define OP(function, name) meta_op op_##function;
+#define OP(function, name, since) meta_op op_##function;
 #include "storage/meta/ops.def"
 #undef OP
+
+meta_op *op_find(const char *name); /* NULL: this program has no such operation */
 
 /* A string member, or NULL. Borrowed. */
 static inline const char *arg_text(const json_t *args, const char *name)

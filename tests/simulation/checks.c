@@ -94,6 +94,7 @@ static void check_forwards(const struct machine *m)
 void check_turn(struct machine *m)
 {
     check_forwards(m);
+    check_hold(m);
     if (m->cluster->meta && !m->cluster->diverged)
         check_history(m);
     if (!m->cluster->leader)

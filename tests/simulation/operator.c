@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/upgrade.h"
 #include "tests/simulation/scenario.h"
 
 enum { LOOK_EVERY = 400 * MS };
@@ -161,6 +162,71 @@ void operator_replaces_a_disk(void)
 void operator_upgrades(struct machine *m)
 {
     m->schema = meta_schema_newest();
+}
+
+/* --- a hold, and going back --- */
+
+/* From the acknowledged hold until the operator begins to finalize: the schema that must stay. Else 0. */
+static int held_schema;
+static bool wants_hold;
+
+static void on_decision_stored(struct proposal *p)
+{
+    if (p->err == OK && wants_hold && !held_schema && meta_applied(p->cluster->meta) >= p->index) {
+        held_schema = meta_schema(p->cluster->meta);
+        trace("the upgrade is held at schema %d", held_schema);
+    }
+    proposal_discard(p);
+}
+
+static void store_decision(void *arg)
+{
+    struct machine *m = arg;
+    struct proposal *p = calloc(1, sizeof *p);
+    check(p != NULL);
+    *p = (struct proposal){ .op = "setting.put",
+                            .args = json_pack("{s:s, s:{s:b}}", "name", UPGRADE_SETTING, "value", "hold",
+                                              wants_hold),
+                            .home = &m->home,
+                            .on_done = on_decision_stored };
+    cluster_propose(m->cluster, p);
+}
+
+void operator_holds(bool hold)
+{
+    struct machine *m = &world.machines[chance(FOUNDERS)];
+    wants_hold = hold;
+    if (!hold)
+        held_schema = 0;
+    if (machine_listens(m))
+        at_thread(0, m, store_decision, m);
+}
+
+void operator_goes_back(struct machine *m)
+{
+    if (held_schema && m->id <= FOUNDERS)
+        m->schema = held_schema;
+}
+
+void check_hold(const struct machine *m)
+{
+    if (held_schema && !m->group && meta_schema(m->cluster->meta) > held_schema)
+        violated("node %d has schema %d during a hold at %d", m->id, meta_schema(m->cluster->meta),
+                 held_schema);
+}
+
+/* Ends the hold. True when the cluster has the newest schema that all its members know. */
+bool operator_finishes_upgrade(void)
+{
+    const struct machine *l = leader();
+    int common = meta_schema_newest();
+    for (unsigned i = 0; i < GROUP_NODES; i++)
+        if (world.machines[i].wanted && world.machines[i].schema < common)
+            common = world.machines[i].schema;
+    if (l && meta_schema(l->cluster->meta) >= common)
+        return true;
+    operator_holds(false);
+    return false;
 }
 
 int __real_meta_schema_known(void);

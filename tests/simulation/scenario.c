@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 
 enum {
-    OLDEST_SCHEMA = 11, /* of version 0.1.0 */
     FAULTS_FOR = 20 * SECOND,
     HEALS_WITHIN = 30 * SECOND,
     QUIET = 2 * SECOND,
@@ -33,6 +32,8 @@ static void start_again(void *arg)
     struct machine *m = arg;
     if (chance(2) && !m->runs)
         operator_upgrades(m);
+    else if (chance(2) && !m->runs)
+        operator_goes_back(m);
     if (m->wanted || m->member)
         machine_start(m);
 }
@@ -155,12 +156,17 @@ static void jump_clock(void)
     trace("the clock of node %d is off by %lld ms", m->id, (long long)m->wall_offset_ms);
 }
 
+static void hold_upgrade(void)
+{
+    operator_holds(true);
+}
+
 static void some_fault(void *arg)
 {
     static void (*const faults[])(void) = {
         crash,       crash,        stop_well, pause_one,           pause_one,        cut_network,
         cut_network, slow_network, slow_disk, operator_hands_over, operator_resizes, operator_replaces_a_disk,
-        jump_clock
+        jump_clock,  hold_upgrade
     };
     if (world.now_us > FAULTS_FOR)
         return;
@@ -217,7 +223,9 @@ static void begin(uint64_t seed, const char *dir)
         check(mkdir(m->dir, 0700) == 0);
         m->group = i / GROUP_NODES;
         m->wanted = i % GROUP_NODES < FOUNDERS && (scenario.groups || !m->group);
-        m->schema = (int)between(OLDEST_SCHEMA, (uint64_t)meta_schema_newest());
+        m->schema = meta_schema_newest();
+        if (m->wanted) /* a node that is added later must know the schema of that time */
+            m->schema = (int)between(V0_1, (uint64_t)m->schema);
         at(chance(500 * MS), NULL, start_again, m);
     }
     operator_begins();
@@ -267,7 +275,7 @@ static void describe(void)
 
 static bool healed(void)
 {
-    return operator_satisfied() && clients_satisfied();
+    return operator_satisfied() && clients_satisfied() && operator_finishes_upgrade();
 }
 
 bool scenario_run(uint64_t seed, const char *dir)

@@ -29,7 +29,11 @@ void operator_hands_over(void);
 void operator_resizes(void);
 void operator_replaces_a_disk(void);
 void operator_upgrades(struct machine *m); /* when it starts next */
-int meta_schema_newest(void);              /* of this build; nodes may have older versions */
+void operator_holds(bool hold);
+void operator_goes_back(struct machine *m); /* if a hold allows it */
+bool operator_finishes_upgrade(void);
+void check_hold(const struct machine *m);
+int meta_schema_newest(void); /* of this build; nodes may have older versions */
 
 /* groups.c */
 void groups_keep_moving(void *arg);

@@ -37,6 +37,7 @@ bool deletions_held(struct meta_reader *r);
  * cluster. Forgets what belongs to the first cluster's nodes: its log, members, uploads and jobs. Holds
  * deletions. */
 struct restore_order {
+    int cluster_schema; /* a newer backup would end a hold, and the nodes with an older program */
     /* All storages of artifacts get this configuration, with clear secrets. Objects that are not copied
      * (chunks of uploads, garbage) are forgotten. NULL: the storages stay as they are, with all their
      * objects. */

@@ -116,9 +116,11 @@ static enum err prepare(struct restore *r, struct why *why)
                            .progress = progress,
                            .created_ms = r->started_ms,
                            .updated_ms = clock_wall_ms() };
-    struct restore_order order = {
-        .storage = r->storage, .key = r->keys, .without_secrets = r->without_secrets, .job = &row
-    };
+    struct restore_order order = { .storage = r->storage,
+                                   .key = r->keys,
+                                   .without_secrets = r->without_secrets,
+                                   .job = &row,
+                                   .cluster_schema = meta_reader_schema(r->job->worker.reader) };
     enum err e = meta_restore(r->path, &order, why);
 
     free(progress);

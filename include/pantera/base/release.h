@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The version of a cluster, which is the number of its last migration (ADR 0020).
+ * What:    the marks with which rows of tables say since which release they exist, and the newest mark that
+ *          a change needs.
+ * Not:     refusing that change (cluster/upgrade.c).
+ * Threads: any. */
+#ifndef PANTERA_RELEASE_H
+#define PANTERA_RELEASE_H
+
+#include "pantera/base/err.h"
+
+/* The value of a mark is the schema of its release. */
+enum {
+#define RELEASE(mark, name, schema) mark = (schema),
+#include "pantera/base/releases.def"
+#undef RELEASE
+};
+
+/* The oldest release that runs on this schema, such as "0.3.0". NULL: it is newer than this program. */
+const char *release_for_schema(int schema);
+
+/* The newest feature that a change uses. Begin with a zeroed one. */
+struct version_need {
+    int schema;
+    char feature[100]; /* for people: "the key 'write_policy'" */
+};
+/* Keeps the feature if it is newer than all that were noted before. */
+void version_need_note(struct version_need *need, int since, const char *fmt, ...) PRINTF_LIKE(3, 4);
+
+#endif

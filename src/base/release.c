@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Names the release of a schema, and collects what a change needs. */
+#include "pantera/base/release.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+static const struct {
+    const char *name;
+    int schema;
+} releases[] = {
+#define RELEASE(mark, name, schema) { name, schema },
+#include "pantera/base/releases.def"
+#undef RELEASE
+};
+
+const char *release_for_schema(int schema)
+{
+    for (size_t i = 0; i < sizeof releases / sizeof *releases; i++)
+        if (releases[i].schema >= schema)
+            return releases[i].name;
+    return NULL;
+}
+
+void version_need_note(struct version_need *need, int since, const char *fmt, ...)
+{
+    va_list args;
+
+    if (since <= need->schema)
+        return;
+    need->schema = since;
+    va_start(args, fmt);
+    vsnprintf(need->feature, sizeof need->feature, fmt, args);
+    va_end(args);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds a range of rows with one short walk along the primary key. */
+#include "storage/meta/row_range.h"
+
+#include "pantera/base/strbuf.h"
+
+/* The first column of the first row, or NULL. */
+static const char *query_text(struct txn *t, const char *query)
+{
+    sqlite3 *db = t->connection->db;
+    sqlite3_stmt *stmt;
+    const char *text = NULL;
+
+    if (sqlite3_prepare_v2(db, query, -1, &stmt, NULL) != SQLITE_OK)
+        connection_die(db, query);
+    if (sqlite3_step(stmt) == SQLITE_ROW)
+        text = arena_printf(&t->arena, "%s", (const char *)sqlite3_column_text(stmt, 0));
+    if (sqlite3_finalize(stmt) != SQLITE_OK)
+        connection_die(db, query);
+    return text;
+}
+
+enum err row_range_next(struct txn *t, const char *table, const char *after, int rows, struct row_range *ret,
+                        struct why *why)
+{
+    struct arena *a = &t->arena;
+    struct strbuf columns = strbuf_in(a), literals = strbuf_in(a);
+    struct sql *q = sql_txn(t, "SELECT name FROM pragma_table_info(?) WHERE pk ORDER BY pk");
+
+    sql_bind(q, "s", table);
+    while (sql_row(q)) {
+        strbuf_printf(&columns, "%s\"%s\"", columns.length ? ", " : "", sql_str(q, 0, NULL));
+        strbuf_printf(&literals, "%squote(\"%s\")", literals.length ? " || ',' || " : "",
+                      sql_str(q, 0, NULL));
+    }
+    sql_end(q);
+    if (!columns.length)
+        return fail(why, ERR_NOT_FOUND, "there is no table '%.60s' with a primary key", table);
+
+    ret->where = after ? arena_printf(a, "(%s) > (%s)", columns.text, after) : "true";
+    ret->last = query_text(t, arena_printf(a, "SELECT %s FROM \"%s\" WHERE %s ORDER BY %s LIMIT 1 OFFSET %d",
+                                           literals.text, table, ret->where, columns.text, rows - 1));
+    if (ret->last)
+        ret->where = arena_printf(a, "%s AND (%s) <= (%s)", ret->where, columns.text, ret->last);
+    return OK;
+}
