@@ -287,6 +287,10 @@ static void metrics_render(struct http_request *req, bool names)
     head(&b, "pantera_certificate_expires_seconds", "gauge", "When a certificate expires, in Unix time.");
     tls_each_certificate(render_certificate, &b);
     render_cluster(&b, worker_of(req)->cluster);
+    one(&b, "pantera_cluster_schema", "gauge", "Schema of the replica: the version of the cluster.",
+        (uint64_t)meta_reader_schema(worker_of(req)->reader));
+    one(&b, "pantera_program_schema", "gauge", "Newest schema that this node's program knows.",
+        (uint64_t)meta_schema_known());
     one(&b, "pantera_store_garbage_objects", "gauge", "Objects that wait to be deleted.",
         garbage_count(worker_of(req)->reader));
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk.",

@@ -1,64 +1,184 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What docs/operate/upgrades.md says about a rolling upgrade, with real nodes of the release 0.2.0. And what
-a migration does with data that only 0.1.0 could leave."""
+"""What docs/operate/upgrades.md says, with real nodes of earlier releases. And what a migration does with
+data that only 0.1.0 could leave."""
 import json
 import pathlib
 import sqlite3
 
 import pytest
 
-from backups import keys
+from backups import back_up, folder_storage, keys, wait_job
+from command_line import FAILED, NOT_FOUND, USAGE, Cli
 from compat_releases import RELEASES
-from pantera import ROOT, Cluster, wait_until
+from membership import members
+from pantera import ROOT, figure, figure_of, wait_until
+from upgrades import HOLD_VARIABLE, PREVIOUS, TODAY, Traffic, make_leader, replace, run_previous, wait_state
 
 MIGRATIONS = sorted(pathlib.Path(ROOT, "migrations").glob("*.sql"))
-(RELEASE,) = [release for release in RELEASES if release.version == "0.2.0"]
+SCHEMA = int(MIGRATIONS[-1].name[:4])
 
 
-def replace(node, program):
-    """`program` None: today's."""
-    node.stop()
-    node.program = program
-    node.start()
+def cli_at(node):
+    return Cli(f"{node.dir}/operator", f"http://127.0.0.1:{node.api_port}").login()
+
+
+def obstacles(admin):
+    waits_for = admin.must("GET", "/cluster/view")["upgrade"]["waits_for"]
+    return [(obstacle["kind"], obstacle.get("node")) for obstacle in waits_for]
+
+
+def settled_schema(admin):
+    """A leader migrates before it runs the next write, so this sees a migration that was due."""
+    admin.put("/files/settled", b"settled")
+    return admin.must("GET", "/cluster")["schema"]
+
+
+def test_there_and_back_and_there_again(make_cluster):
+    nodes = make_cluster(prepare=run_previous).nodes
+    admin = nodes[0].admin()
+    with Traffic(admin, nodes) as traffic:
+        traffic.roll(TODAY, hold=True)
+        assert wait_state(admin, "held")["version"] == PREVIOUS.version
+        traffic.roll(PREVIOUS.program)
+        assert traffic.lost() == []
+        traffic.roll(TODAY, hold=True)
+        assert wait_state(admin, "held")["schema"] == PREVIOUS.schema
+        assert cli_at(nodes[0]).json("cluster", "upgrade", "finalize")["schema"] == SCHEMA
+        traffic.wait_for_writes()
+    figure(f"there and back: {len(traffic.seconds)} requests, the slowest in {max(traffic.seconds):.2f} s")
+    assert (traffic.failures, traffic.lost()) == ([], [])
+
+
+def test_without_a_hold_the_upgrade_finishes(make_cluster):
+    nodes = make_cluster(prepare=run_previous).nodes
+    admin = nodes[0].admin()
+    with Traffic(admin, nodes) as traffic:
+        traffic.roll(TODAY)
+        assert wait_state(admin, "done")["schema"] == SCHEMA
+        traffic.wait_for_writes()
+    assert (traffic.failures, traffic.lost()) == ([], [])
+
+
+def test_a_hold_under_an_old_leader_lasts_until_all_nodes_are_new_and_present(make_cluster):
+    first, second, last = make_cluster(prepare=run_previous).nodes
+    admin, cli = first.admin(), cli_at(first)
+    cli("cluster", "upgrade", "hold", code=NOT_FOUND)
+    assert HOLD_VARIABLE in cli.err
+    cli("cluster", "upgrade", "undo", code=USAGE)
+    replace(first, TODAY)
+    make_leader(admin, last)
+    assert "an operator has set a hold" in cli("cluster", "upgrade", "hold")
+    replace(second, TODAY)
+    wait_until("one old node", lambda: obstacles(admin) == [("older", last.id), ("hold", None)])
+    assert [m["version"] == PREVIOUS.version for m in members(admin).values()] == [False, False, True]
+    cli("cluster", "upgrade", "finalize", code=FAILED)
+    assert f"node 3 still runs {PREVIOUS.version}" in cli.err
+
+    replace(last, TODAY)
+    wait_state(admin, "held")
+    last.stop()
+    wait_state(admin, "waiting")
+    cli("cluster", "upgrade", "finalize", code=FAILED)
+    assert "node 3 is away" in cli.err
+    last.start()
+    wait_state(admin, "held")
+    assert settled_schema(admin) == PREVIOUS.schema, "a refused finalize has taken effect later"
+    status = cli.json("cluster", "upgrade", "finalize")
+    assert (status["schema"], status["upgrade"]["hold"]) == (SCHEMA, False)
+
+
+def test_an_old_node_counts_until_the_operator_removes_it(make_cluster):
+    """Although it is no member while it joins with an empty folder, and after a recovery."""
+    first, second, old = make_cluster(prepare=run_previous).nodes
+    admin, cli = first.admin(), cli_at(first)
+    for node in (first, second):
+        replace(node, TODAY)
+    old.stop()
+    old.wipe()
+    old.start()
+    assert settled_schema(admin.at(old)) == PREVIOUS.schema
+
+    second.kill()
+    old.kill()
+    wait_until("the recovery", lambda: admin.api("POST", "/cluster/recover").status == 202, pause=0.5)
+    wait_until("one member", lambda: len(admin.api("GET", "/cluster").json().get("members", ())) == 1)
+    assert obstacles(admin) == [("away", second.id), ("away", old.id)]
+    cli("cluster", "remove", "2")
+    assert settled_schema(admin) == PREVIOUS.schema
+    cli("cluster", "remove", "3")
+    assert wait_state(admin, "done")["schema"] == SCHEMA
+    cli("cluster", "remove", "3", code=NOT_FOUND)
+
+
+@pytest.fixture(name="held_node")
+def fixture_held_node(make_node):
+    node = make_node(start=False)
+    run_previous(node)
+    replace(node.start(), TODAY, hold=True)
+    return node
+
+
+def test_a_single_node_there_and_back(held_node):
+    admin = held_node.admin()
+    admin.put("/files/new", b"new")
+    assert figure_of(admin, "pantera_cluster_schema") == PREVIOUS.schema
+    assert figure_of(admin, "pantera_program_schema") == SCHEMA
+    replace(held_node, PREVIOUS.program, hold=True)
+    assert admin.get("/files/new").body == b"new"
+    replace(held_node, TODAY, hold=True)
+    assert "the next upgrade waits" in cli_at(held_node)("cluster", "upgrade", "finalize")
+    assert figure_of(admin, "pantera_cluster_schema") == SCHEMA
+
+    held_node.stop()
+    run_previous(held_node)
+    assert held_node.start(wait=False).process.wait(30) != 0
+    assert b"made by a newer panterad" in held_node.errors()[-1]
+    held_node.program = TODAY
+    assert held_node.start().admin().get("/files/new").body == b"new"
+
+
+def test_the_variable_does_not_hold_a_new_installation_back(make_node, make_cluster):
+    hold = {HOLD_VARIABLE: "true"}
+    for node in [make_node(env=hold), *make_cluster(prepare=lambda node: node.env.update(hold)).nodes]:
+        status = node.admin().must("GET", "/cluster")
+        assert (status["schema"], status["upgrade"]["hold"]) == (SCHEMA, True)
+
+
+def test_a_newer_backup_does_not_end_a_hold(held_node, make_node, tmp_path):
+    newer, admin = make_node(), held_node.admin()
+    for client in (newer.admin(), admin):
+        folder_storage(client, tmp_path)
+    back_up(newer.admin(), [newer])
+    job = admin.must("POST", "/restore", {"storage": "backups", "without_secrets": True}, status=(202,))
+    row = wait_job([held_node], job["id"], admin.authorization)
+    assert row["state"] == "failed" and "finish its upgrade first" in row["message"], row
+    assert settled_schema(admin) == PREVIOUS.schema
 
 
 @pytest.mark.long
-def test_rolling_upgrade_and_the_way_back(tmp_path):
-    cluster = Cluster(tmp_path / "cluster")
-    for node in cluster.nodes:
-        node.program = RELEASE.program
-    try:
-        first, second, last = cluster.start().nodes
-        schema = cluster.status()["schema"]
-        for node in (first, second):
-            replace(node, None)
-        first.admin().put("/files/mixed", b"mixed")
-        replace(second, RELEASE.program)  # the way back is open, because one member is still old
-        assert second.admin().get("/files/mixed").body == b"mixed"
-        replace(second, None)
-        assert cluster.status()["schema"] == schema
+def test_an_upgrade_that_skips_a_release(make_cluster):
+    (release,) = [release for release in RELEASES if release.version == "0.2.0"]
+    first, second, last = nodes = make_cluster(prepare=lambda n: setattr(n, "program", release.program)).nodes
+    for node in nodes:
+        replace(node, TODAY, hold=True)
+    admin = first.admin()
+    admin.put("/files/held", b"held")
+    assert wait_state(admin, "held")["version"] == release.version
+    replace(last, release.program)
+    assert last.admin().get("/files/held").body == b"held"
 
-        # The old member keeps only four keys.
-        if cluster.leader() is last:
-            first.admin().must("POST", "/cluster/transfer", {"id": first.id})
-        for _ in range(3):
-            first.admin().must("POST", "/cluster/rotate-key")
-        refused = first.admin().api("POST", "/cluster/rotate-key")
-        assert refused.status == 409 and f"member {last.id} would drop".encode() in refused.body
+    # The old member keeps only four keys.
+    make_leader(admin, first)
+    for _ in range(3):
+        admin.must("POST", "/cluster/rotate-key")
+    refused = admin.api("POST", "/cluster/rotate-key")
+    assert refused.status == 409 and f"member {last.id} would drop".encode() in refused.body
 
-        replace(last, None)
-        wait_until("today's schema", lambda: cluster.status()["schema"] == int(MIGRATIONS[-1].name[:4]))
-        first.admin().must("POST", "/cluster/rotate-key")
-        assert [len(keys(node)) for node in cluster.nodes] == [5, 5, 5]
-
-        last.stop()
-        last.program = RELEASE.program
-        assert last.start(wait=False).process.wait(30) != 0
-        assert b"made by a newer panterad" in last.errors()[-1]
-        replace(last, None)
-        assert last.admin().get("/files/mixed").body == b"mixed"
-    finally:
-        cluster.stop()
+    replace(last, TODAY)
+    wait_state(admin.at(second), "held")
+    assert cli_at(second).json("cluster", "upgrade", "finalize")["schema"] == SCHEMA
+    admin.must("POST", "/cluster/rotate-key")
+    assert [len(keys(node)) for node in nodes] == [5, 5, 5]
 
 
 def migrated(rows):

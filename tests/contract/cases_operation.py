@@ -334,6 +334,22 @@ def _(s):
     s.expect(200, "GET", "/cluster", shape={"cluster_id": str, "leader": int, "members": [MEMBER]})
 
 
+@case("GET /cluster/view", "200")
+def _(s):
+    s.expect(200, "GET", "/cluster/view", shape={"node": int, "current": bool, "members": [MEMBER]})
+
+
+@case("POST /cluster/upgrade/hold", "200")
+def _(s):
+    assert s.expect(200, "POST", "/cluster/upgrade/hold").json()["upgrade"]["hold"]
+
+
+@case("POST /cluster/upgrade/finalize", "200")
+def _(s):
+    upgrade = s.expect(200, "POST", "/cluster/upgrade/finalize").json()["upgrade"]
+    assert (upgrade["state"], upgrade["hold"]) == ("done", False)
+
+
 @case("POST /cluster/members", "400")
 def _(s):
     for body in ({}, {"id": 0, "address": "127.0.0.1:1"}, {"id": "x", "address": "127.0.0.1:1"}, {"id": 9},

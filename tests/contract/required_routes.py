@@ -94,6 +94,7 @@ UNREACHABLE = {
     "POST /cluster/transfer: 200": MEMBERS,
     "POST /cluster/recover: 202": MEMBERS,
     "POST /cluster/rotate-key: 409": MEMBERS,
+    "POST /cluster/upgrade/finalize: 409": "needs a node of an older release: test_mixed_versions.py",
 }
 
 
