@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Completes the arguments of commands with names from the server. The word in a command's usage
- * ("REPOSITORY") tells which list has them. */
+ * ("REPOSITORY") tells which list has them, or names the choices itself ("hold|finalize"). */
+#include <ctype.h>
 #include <string.h>
 
 #include "pantera/base/json.h"
@@ -40,6 +41,11 @@ static const struct list *list_of(struct cli *cli, const struct cli_command *c, 
 
 int cli_names(struct cli *cli, const struct cli_command *c, int position)
 {
+    if (position == 0 && islower((unsigned char)*c->words)) {
+        for (char *choices = arena_strdup(&cli->arena, c->words); choices;)
+            cli_print_line(strsep(&choices, "|"));
+        return CLI_OK;
+    }
     const struct list *list = list_of(cli, c, position);
     int code = list ? cli_sign_in(cli) : CLI_OK;
     const json_t *item;

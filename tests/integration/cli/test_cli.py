@@ -33,6 +33,7 @@ ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
              "provider unlink": "test_ldap.py",
              "repo quickstart": "test_quickstart.py", "preset": "test_quickstart.py",
              "cluster resize": "test_membership.py", "cluster recover": "test_restore.py",
+             "cluster upgrade": "test_mixed_versions.py",
              "cluster rotate-key": "test_rotate_key.py", "token rotate-key": "test_rotate_key.py"}
 
 
@@ -586,6 +587,7 @@ def test_completion(new, shell):
         pass
     assert complete("login", "--ca", "cert") == {"certificate.pem"}
     assert complete("completion", "") == set(COMPLETE)
+    assert complete("cluster", "upgrade", "") == {"hold", "finalize"}
     assert complete("whoami", "--") >= {"--json", "--ca"}
     assert complete("user", "delete", "") == set()  # not signed in
     cli.login()("repo", "create", "completed", "file")
