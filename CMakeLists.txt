@@ -161,6 +161,7 @@ endif()
 include(packaging/install.cmake)
 
 add_subdirectory(tests/simulation)
+add_subdirectory(tests/compat/next_release)
 if(PANTERA_TESTS)
   enable_testing()
   add_subdirectory(tests)

@@ -1,5 +1,5 @@
 #!/bin/sh
-# embed-migrations.sh OUT FILE...: writes the SQL files as a C table, by number. A number that
+# embed-migrations.sh OUT FILE...: writes the SQL files, given in order, as a C table. A number that
 # nobody has taken yet is an empty migration: numbers are given out before the files are written.
 set -eu
 out=$1; shift
@@ -8,7 +8,7 @@ out=$1; shift
   echo '#include "pantera/meta/migrations.h"'
   echo 'const struct migration migrations[] = {'
   last=0
-  for file in $(printf '%s\n' "$@" | sort); do
+  for file; do
     base=$(basename "$file" .sql)
     number=$(echo "$base" | sed 's/_.*//; s/^0*//')
     while last=$((last + 1)); [ "$last" -lt "$number" ]; do
