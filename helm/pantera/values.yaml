@@ -13,6 +13,9 @@ image:
   pullPolicy: "IfNotPresent"
   # Names of secrets with credentials for the registry.
   pullSecrets: []
+upgrade:
+  # Each upgrade waits for `pantera cluster upgrade finalize`. Until then `helm rollback` works, and new features are refused.
+  hold: false
 admin:
   # The administrator that the first start creates.
   username: "admin"

@@ -6,6 +6,7 @@ import shutil
 
 from kubernetes_site import CHART, K8S, NAME, STATE, Load, Registry, call, kubectl, run, wait_until
 from tools import ROOT, TOOLS
+from upgrades import PREVIOUS
 
 FIRST = "b8826bf"  # version 0.1.0, with schema 11
 OLD_CHART = "69b88bb"  # its jobs sign in as the first administrator
@@ -164,17 +165,51 @@ def test_any_user_id_and_the_jobs_credential(registry):
     other.uninstall()
 
 
+def chart_of(commit):
+    call("git", "-C", ROOT, "archive", f"--prefix={commit}/", "-o", f"{STATE}/chart.tar", commit, "helm")
+    call("tar", "-xf", f"{STATE}/chart.tar", "-C", STATE)
+    return f"{STATE}/{commit}/helm/pantera"
+
+
 def test_upgrade_from_an_older_chart(registry):
     """With --reuse-values, and although the password has changed: the pods keep their user, and the jobs get
     their token."""
-    call("git", "-C", ROOT, "archive", "-o", f"{STATE}/chart.tar", OLD_CHART, "helm")
-    call("tar", "-xf", f"{STATE}/chart.tar", "-C", STATE)
     image = kubectl("get", "pod", f"{NAME}-1", "-o", "jsonpath={.spec.containers[0].image}")
-    other = one_node(registry, "older", f"{STATE}/helm/pantera",
+    other = one_node(registry, "older", chart_of(OLD_CHART),
                      image={"pullPolicy": "Never", "tag": image.rpartition(":")[2]})
     change_password(other)
     other.chart = CHART
     other.upgrade()
     assert user_of(other) == 10001
     back_up(other)
+    other.uninstall()
+
+
+def test_hold_rollback_and_finalize(registry):
+    """From the chart and the image of the last release, with --reuse-values. No request fails."""
+    call(f"{ROOT}/packaging/image", PANTERA_TEST_BINARY=PREVIOUS.program)
+    call(f"{K8S}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
+    with open(registry.values, encoding="utf-8") as f:
+        values = json.load(f)
+    values["storage"]["prefix"] = "held"
+    with open(f"{STATE}/held.json", "w", encoding="utf-8") as f:
+        json.dump(values, f)
+    other = Registry(f"{STATE}/held.json", "held", chart_of(PREVIOUS.commit))
+    other.chart = CHART
+
+    def upgrade_with_hold():
+        other.upgrade("upgrade.hold=true")
+        wait_until("only the hold is left", lambda: other.status()["upgrade"]["state"] == "held")
+        assert other.status()["schema"] == PREVIOUS.schema
+
+    with Load(other) as load:
+        upgrade_with_hold()
+        run("helm", "rollback", other.release, "--wait", "--timeout", "5m")
+        for pod in (1, 2, 3):
+            assert PREVIOUS.version in kubectl("exec", f"{other.name}-{pod}", "--", "panterad", "--version")
+        upgrade_with_hold()
+        other.pantera("cluster", "upgrade", "finalize")
+        wait_until("the new schema", lambda: all(other.status(pod)["schema"] > PREVIOUS.schema
+                                                 for pod in (1, 2, 3)))
+    assert load.result["failures"] == []
     other.uninstall()

@@ -183,6 +183,14 @@ def test_values_of_an_older_chart(render):
     assert old[0] == new[0] and secrets_in(old[1]) == secrets_in(new[1])
 
 
+@pytest.mark.parametrize("value, holds", [("upgrade.hold=true", True), ("upgrade.hold=false", False),
+                                          ("upgrade=null", False)])
+def test_upgrade_hold(render, value, holds):
+    """After --reuse-values from 0.3.0, `upgrade` is missing."""
+    variables = pods(render(value, *BACKUP))[0]["containers"][0]["env"]
+    assert ({"name": "PANTERA_NODE_UPGRADE_HOLD", "value": "true"} in variables) == holds
+
+
 def test_placement(render):
     """Jobs run where the nodes do, unless they have values of their own."""
     common = [*BACKUP, "nodeSelector.pool=registry", "tolerations[0].key=dedicated",

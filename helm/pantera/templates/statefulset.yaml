@@ -64,6 +64,9 @@ spec:
             - name: PANTERA_NODE_MAINTENANCE_TOKEN
               valueFrom: {secretKeyRef: {name: {{ . }}, key: token}}
             {{- end }}
+            {{- if (.Values.upgrade).hold }}
+            - {name: PANTERA_NODE_UPGRADE_HOLD, value: "true"}
+            {{- end }}
             {{- with include "pantera.keySecret" . }}
             - name: PANTERA_STORAGE_CREDENTIALS_ACCESSKEYID
               valueFrom: {secretKeyRef: {name: {{ . }}, key: accessKeyId}}
