@@ -15,6 +15,7 @@ from places import Place
 from relays import SOURCES
 from slow_bucket import SlowBucket
 from tools import sanitized_binary
+from upgrades import PREVIOUS, TODAY, make_leader, replace, run_previous, wait_state
 from upstream import Upstream
 
 KINDS = {kind.name: kind for kind in FORMATS}
@@ -197,6 +198,35 @@ class LeavingClients(Trait):
                    lambda: any(LEAVER_ID.encode() in node.log() for node in place.nodes))
 
 
+class OldLeader(Trait):
+    """A cluster of the last release in the middle of its upgrade: only node 2 is still old, and it leads."""
+
+    old_id = leader_id = 2
+
+    def prepare(self, node):
+        run_previous(node)
+
+    def started(self, place):
+        for node in place.nodes:
+            if node.id != self.old_id:
+                replace(node, TODAY)
+        self.before_test(place)
+
+    def before_test(self, place):
+        make_leader(place.admin.clients[0], place.cluster.node(self.leader_id))
+
+    def prove(self, place):
+        status = wait_state(place.admin.clients[0], "waiting")
+        assert [m["id"] for m in status["members"] if m.get("version") == PREVIOUS.version] == [self.old_id]
+        assert (status["leader"], status["schema"]) == (self.leader_id, PREVIOUS.schema)
+
+
+class NewLeader(OldLeader):
+    """The same cluster, led by an upgraded node."""
+
+    leader_id = 1
+
+
 @dataclass(frozen=True)
 class Condition:
     traits: tuple = ()
@@ -226,6 +256,8 @@ class Condition:
 CONDITIONS = {
     "one node": Condition(node_count=1),
     "three nodes": Condition(),
+    "mixed_old_leader": Condition((OldLeader,)),
+    "mixed_new_leader": Condition((NewLeader,)),
     "slow_s3": Condition((Sanitized, SlowS3)),
     "small_caches": Condition((Sanitized, SmallCaches)),
     "repeated_gets": Condition((Sanitized, RepeatedGets)),
