@@ -72,7 +72,13 @@ async function screenHere() {
     history.replaceState(null, '', before);
   }
   before = location.pathname + location.search;
-  reader.me ??= await whoIsThere();
+  try {
+    reader.me ??= await whoIsThere();
+  } catch (e) {
+    // Without a majority the node cannot say who is there, but it shows an administrator whom it reaches.
+    if (e.status === 503 && location.pathname === '/console/system') return screenOfAddress(reader);
+    throw e;
+  }
   // The figures of the home screen are for users.
   if (reader.me.anonymous && /^\/console\/?$/.test(location.pathname))
     history.replaceState(null, '', '/console/repositories');

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What needs attention: failing upstreams, suspended retention rules, and for operators also backups,
-// certificates, disks and members.
+// certificates, disks, members and upgrades.
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
@@ -8,6 +8,7 @@ import {size, t, when} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
 import {readMetrics} from '../system/metrics.js';
+import {obstacleText} from '../system/upgrade.js';
 
 /** @typedef {{tone: Tone, icon: string, title: string, text: string, href?: string}} Problem */
 /** @typedef {import('../system/metrics.js').Metrics} Metrics */
@@ -99,13 +100,26 @@ const members = (status) => status.members.filter((/** @type {Json} */ m) => m.r
                                        href: '/console/system',
                                      }));
 
+/** @type {(status: Json) => Problem[]} */
+function waitingUpgrade({upgrade}) {
+  if (!upgrade?.waits_for.length) return [];
+  return [{
+    tone: 'warn',
+    icon: 'cluster',
+    title: t('attention.upgrade', {version: upgrade.target_version}),
+    text: obstacleText(upgrade.waits_for[0]),
+    href: '/console/system',
+  }];
+}
+
 /** @type {(all: Json[], stats: Json, reader: Reader) => Promise<{count: number, card: HTMLElement}>} */
 export async function attention(all, stats, reader) {
   const operator = reader.may('api_admin_permissions', 'admin');
   const [metrics, status] = await Promise.all([operator && readMetrics(reader), operator && get('/cluster')]);
   const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
-    ...upstreams(all), ...suspendedRules(all, reader), ...(status ? members(status) : []),
+    ...upstreams(all), ...suspendedRules(all, reader),
+    ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : [])
   ];
   const items = problems.map(

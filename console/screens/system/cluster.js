@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster as a picture of its nodes, and the figures of the node that answers.
-import {get} from '../../api.js';
+import {Failure, get} from '../../api.js';
 import {action, facts, row, rows, screen, tag, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {number, size, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
-import {card, grid, progressBar} from '../../ui/parts.js';
+import {card, grid, notice, progressBar} from '../../ui/parts.js';
 
 import {readMetrics} from './metrics.js';
+import {upgradeCard} from './upgrade.js';
 
 /** @typedef {import('./metrics.js').Metrics} Metrics */
 
 const BREAKERS = [['closed', 'good'], ['half open', 'warn'], ['open', 'bad']];
 
-/** Only the leader's answer tells of leases and lag. @param {Json} member */
-const isReady = (member) => member.reachable && member.lease !== false;
+/** Only the leader's answer tells of leases and lag. @type {(member: Json, status: Json) => boolean} */
+const isReady = (member, status) => status.current && member.reachable && member.lease !== false;
 
 /** @type {(label: string, free: number, total: number) => HTMLElement} */
 function diskMeter(label, free, total) {
@@ -32,23 +33,24 @@ function diskMeter(label, free, total) {
 /** @type {(member: Json, status: Json, reader: Reader) => HTMLElement} */
 function node(member, status, reader) {
   const [state, tone] = !member.reachable ? ['unreachable', 'bad'] :
-      isReady(member)                     ? ['ready', 'good'] :
+      isReady(member, status)             ? ['ready', 'good'] :
                                             ['behind', 'warn'];
   const lead = () => reader.send('POST', '/cluster/transfer', {id: member.id});
   const lag = 'applied' in member ? t('lag', {n: number(Math.max(status.applied - member.applied, 0))}) :
                                     t('lag unknown');
   return h(
-      'li', {class: `node ${member.leader ? 'leader' : ''} ${member.reachable ? '' : 'lost'}`},
+      'li', {class: `node ${member.leader ? 'leader' : ''} ${member.reachable ? '' : 'away'}`},
       h('div', null,
         h('div', {class: 'line'},
           h('span', {class: member.reachable ? 'symbol' : 'symbol bad'}, icon('server')),
           h('span', {class: 'stack'}, h('strong', null, t('node', {n: member.id})),
-            h('small', null, member.address)),
+            h('small', null, member.address),
+            member.version && h('small', null, `${t('version')} ${member.version}`)),
           tag(t(state), tone)),
         h('div', {class: 'line'},
           member.leader ? tag(t('leader'), 'info') :
-                          h('small', null, member.reachable ? lag : t(member.role)),
-          member.reachable && !member.leader &&
+                          h('small', null, member.reachable && status.current ? lag : t(member.role)),
+          status.current && member.reachable && !member.leader &&
               action(t('make leader'), lead, {kind: 'quiet', name: `${t('make leader')}: ${member.id}`})),
         member.disk && diskMeter(t('disk'), member.disk.free, member.disk.size)));
 }
@@ -94,16 +96,34 @@ const thisNode = (metrics) => card(
         [t('garbage'), number(metrics.value('store_garbage_objects'))],
         [t('missing objects'), number(metrics.value('store_missing_objects_total'))]));
 
+/** A node without a majority still tells whom it reaches. */
+async function readStatus() {
+  try {
+    return await get('/cluster');
+  } catch (error) {
+    if (!(error instanceof Failure) || error.status !== 503) throw error;
+    return get('/cluster/view').catch(() => Promise.reject(error));
+  }
+}
+
+/** @param {Json} status */
+function viewNotice(status) {
+  const reached = status.members.filter((/** @type {Json} */ member) => member.reachable).length;
+  return notice('bad', t('view of node', {n: status.node, reached, all: status.members.length}));
+}
+
 /** @type {ScreenMaker} */
 export async function cluster(_, query, reader) {
-  const [status, metrics] = await Promise.all([get('/cluster'), readMetrics(reader)]);
-  const ready = status.members.filter(isReady).length;
+  const status = await readStatus();
+  const metrics = status.current && reader.me && await readMetrics(reader);
+  const ready = status.members.filter((/** @type {Json} */ member) => isReady(member, status)).length;
   const all = status.members.length;
   return screen(
       {
         title: t('cluster'),
-        beside: tag(t('nodes ready', {ready, all}), ready === all ? 'good' : 'warn'),
+        beside: status.current && tag(t('nodes ready', {ready, all}), ready === all ? 'good' : 'warn'),
         actions: action([icon('refresh'), t('refresh')], reader.reload)
       },
-      picture(status, reader), metrics && [thisNode(metrics), grid(disks(metrics), upstreams(metrics))]);
+      !status.current && viewNotice(status), picture(status, reader), upgradeCard(status, reader),
+      metrics && [thisNode(metrics), grid(disks(metrics), upstreams(metrics))]);
 }

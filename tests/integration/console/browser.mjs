@@ -27,7 +27,10 @@ const problems = [];
 const isOurs = () => page.url().startsWith(home); // a provider's page may do what it likes
 page.on('dialog', (dialog) => { problems.push(`a script opened a dialog: ${dialog.message()}`); dialog.dismiss(); });
 page.on('pageerror', (error) => problems.push(`script: ${error.stack}`));
+const expectedStatuses = [];
+export const expectStatus = (status) => expectedStatuses.push(status);
 page.on('console', (line) => {
+  if (expectedStatuses.some((status) => line.text().includes(`status of ${status}`))) return;
   if (isOurs() && line.type() === 'error' && !/status of 4\d\d/.test(line.text())) problems.push(`console: ${line.text()}`);
 });
 page.on('request', (request) => {

@@ -15,6 +15,7 @@ import pytest
 from pantera import PASSWORD, ROOT, USER, Client, wait_until
 from command_line import Cli
 from browser import publish, use
+from upgrades import PREVIOUS, TODAY, replace, run_previous, wait_state
 
 CONSOLE = Path(ROOT, "console")
 PACKAGE = "@example/demo-lib"
@@ -158,6 +159,17 @@ def test_reader(make_node, tmp_path):
         "remotes": [{"url": f"http://127.0.0.1:{node.port}/npm", "token": token}]}})
     assert admin.repo("GET", "/proxy/other/-/other-0.1.0.tgz").status == 403
     use("reader", [node], tmp_path, package=PACKAGE, blocked="other", hostile=HOSTILE)
+
+
+@pytest.mark.long
+def test_upgrade_and_lost_majority(make_cluster, tmp_path):
+    first, *others = make_cluster(prepare=run_previous).nodes
+    replace(first, TODAY)
+    first.admin().must("POST", "/cluster/upgrade/hold")
+    for node in others:
+        replace(node, TODAY)
+    wait_state(first.admin(), "held")
+    use("upgrade", [first], tmp_path, previous=PREVIOUS.version, others=[node.process.pid for node in others])
 
 
 def test_administrator(make_cluster, tmp_path):
