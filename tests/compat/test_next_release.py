@@ -54,7 +54,8 @@ def test_a_rewrite_visits_each_row_once_in_spite_of_a_crash_and_a_cancel(cluster
     with slow_disk(others[0], STEP_MS), slow_disk(others[1], STEP_MS):
         cli("cluster", "upgrade", "finalize")
         wait_for_progress(admin)
-        assert re.search(r"rewriting visits of artifacts: [1-9]\d+ rows, [1-9]\d? %", cli("cluster", "status"))
+        status = cli("cluster", "status")
+        assert re.search(r"rewriting visits of artifacts: [1-9]\d+ rows, [1-9]\d? %", status)
         first.kill()
         cluster.leader()
         wait_for_progress(admin)
@@ -68,4 +69,5 @@ def test_a_rewrite_visits_each_row_once_in_spite_of_a_crash_and_a_cancel(cluster
     for node in cluster.nodes:
         node.stop()
         with replica_of(node) as db:
-            assert db.execute("SELECT visits, count(*) FROM artifact GROUP BY 1").fetchall() == [(1, COPIES + 1)]
+            visits = db.execute("SELECT visits, count(*) FROM artifact GROUP BY 1").fetchall()
+        assert visits == [(1, COPIES + 1)]
