@@ -51,7 +51,7 @@ static const char *const permissions[PERM_COUNT] = {
     [PERM_RESCUE] = "api_admin_permissions:admin",
     [PERM_MAINTAIN] = "api_admin_permissions:admin",
     [PERM_READER] = "any right on a repository",
-#define PERM(name, domain, action, text) [PERM_##name] = domain ":" action,
+#define PERM(name, domain, action, since, text) [PERM_##name] = domain ":" action,
 #include "pantera/auth/permissions.def"
 #undef PERM
 };

@@ -471,7 +471,8 @@ static enum err start_cluster(struct program *p, struct why *why)
                                  .heartbeat_ms = c->heartbeat_ms,
                                  .lease_ms = c->lease_ms,
                                  .lease_renew_ms = c->lease_renew_ms,
-                                 .upgrade_hold = c->upgrade_hold };
+                                 .upgrade_hold = c->upgrade_hold,
+                                 .change_needs = api_change_needs };
     return p->recover ? cluster_recover(&o, p->replace_keys, why) : cluster_start(&o, &p->cluster, why);
 }
 

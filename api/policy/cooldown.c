@@ -187,11 +187,19 @@ static void unblock_body(struct http_request *req, json_t *body)
         reply_fail_text(req, ERR_BAD_REQUEST, "'artifact' and 'version' are required and must be strings");
         return;
     }
-    if (repository_seen(req))
-        api_propose(req, "cooldown.unblock",
-                    json_pack("{s:s, s:s, s:s*, s:s}", "repo", req->params[0], "package", artifact, "version",
-                              version, "by", principal_of(req)->name),
-                    api_done_204);
+    struct repository_row repo;
+    struct why why;
+    if (!api_repository(req, req->params[0], &repo))
+        return;
+    json_t *args = json_pack("{s:s, s:s, s:s*, s:s}", "repo", req->params[0], "package", artifact, "version",
+                             version, "by", principal_of(req)->name);
+    if (meta_reader_schema(worker_of(req)->reader) < V0_3 &&
+        unblock_make_plain(&req->arena, repo.type, args, &why) != OK) {
+        json_decref(args);
+        reply_refuse(req, ERR_BAD_REQUEST, &why);
+        return;
+    }
+    api_propose(req, "cooldown.unblock", args, api_done_204);
 }
 
 void cooldown_unblock_post(struct http_request *req)

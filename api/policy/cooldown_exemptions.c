@@ -123,10 +123,12 @@ static void post_body(struct http_request *req, json_t *body)
     } else if (repo_granted(req, repo) &&
                understood(req, &(struct cooldown_exemption){
                                    .repo = repo, .package = package, .version = version ? version : "*" })) {
+        const struct repo *proxy = repo ? registry_repo(worker_of(req)->registry, repo) : NULL;
+        const char *type = proxy ? proxy->type : NULL;
         api_propose(req, "cooldown.exempt",
-                    json_pack("{s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "package", package, "version",
-                              version ? version : "*", "reason", reason, "until_ms", (json_int_t)until, "by",
-                              principal_of(req)->name),
+                    json_pack("{s:s*, s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "type", type, "package",
+                              package, "version", version ? version : "*", "reason", reason, "until_ms",
+                              (json_int_t)until, "by", principal_of(req)->name),
                     created);
     }
 }

@@ -9,6 +9,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/jobs.h"
 #include "pantera/jobs/retention_preview.h"
 #include "pantera/meta/artifacts/retention.h"
 
@@ -38,6 +39,13 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
         reply_fail(req, e, why);
         return;
     }
+    int since = job_kind_since("retention");
+    if (meta_reader_schema(worker_of(req)->reader) < since)
+        json_array_append_new(
+            page->warnings,
+            json_sprintf("this preview holds from cluster version %s on. Until then, an older "
+                         "leader deletes by its own rules, also versions that are shown as kept",
+                         release_for_schema(since)));
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
     reply_json(req, 200,
                json_pack("{s:O, s:O, s:O, s:s?, s:b}", "items", page->going, "kept", page->kept, "warnings",

@@ -19,6 +19,7 @@
 #include <jansson.h>
 
 #include "pantera/auth.h"
+#include "pantera/base/release.h"
 #include "pantera/http.h"
 #include "pantera/reply.h"
 #include "pantera/worker.h"
@@ -90,5 +91,7 @@ void api_worker_stop(struct worker *w);
 /* Ends event streams, so that their clients continue on another node. Call it before http_server_drain. */
 void api_worker_drain(struct worker *w);
 void api_init(void); /* builds the routers; call it once, before any worker starts */
+/* For cluster_options.change_needs. Any thread. */
+void api_change_needs(const char *op, const json_t *args, struct version_need *need);
 
 #endif

@@ -22,6 +22,7 @@
 #include "pantera/base/digest.h"
 #include "pantera/base/err.h"
 #include "pantera/base/loop.h"
+#include "pantera/base/release.h"
 #include "pantera/client.h"
 
 struct blob_store;
@@ -40,6 +41,7 @@ struct blob_store_options {
  * "accessKeyId":…,"secretAccessKey":…},"ca-file":…,"multipart":{"part-size":…}}, with decrypted
  * secrets. ERR_BAD_REQUEST names an unknown key or a wrong value, and what was expected. */
 enum err blob_store_check(const json_t *config, bool clustered, struct why *why); /* no I/O */
+void blob_store_needs(const json_t *config, struct version_need *need);           /* the marks of its keys */
 enum err blob_store_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                          struct why *why);
 void blob_store_close(struct blob_store *s); /* when no op runs */

@@ -14,7 +14,7 @@ void jobs_stop(void); /* starts no more jobs */
 /* True if no job runs in this process. A job ends soon after the node has lost the leadership. Any
  * thread. */
 bool jobs_idle(void);
-/* True if there is a kind of jobs with that name. */
-bool job_kind_known(const char *name);
+/* The version of the cluster that a kind of jobs needs. 0: there is no such kind. Any thread. */
+int job_kind_since(const char *name);
 
 #endif

@@ -117,6 +117,8 @@ typedef enum err meta_op(struct txn *t, const json_t *args, json_t **ret_result,
 
 /* Notes the version that the operation and its arguments need. Any thread. */
 void meta_op_needs(const char *op, const json_t *args, struct version_need *need);
+/* False: the cluster's version refuses the operation, so work in the background leaves it out. */
+bool meta_op_available(struct meta_reader *r, const char *op);
 
 /* Returns the first of `repos` that no role in `roles` (permissions as JSON text) allows to
  * read, or NULL. Operations use it to check their caller, because storage has the roles, but

@@ -192,3 +192,10 @@ enum err json_write(struct buf *b, const json_t *value, size_t flags)
     (void)json_dump_callback(value, append, b, JSON_COMPACT | JSON_ENCODE_ANY | flags);
     return buf_err(b);
 }
+
+const json_t *json_get_nested(const json_t *object, const char *path)
+{
+    for (const char *dot; (dot = strchr(path, '.')); path = dot + 1)
+        object = json_object_getn(object, path, (size_t)(dot - path));
+    return json_object_get(object, path);
+}

@@ -39,12 +39,12 @@ static struct {
     atomic_bool running[KINDS];
 } jobs;
 
-bool job_kind_known(const char *name)
+int job_kind_since(const char *name)
 {
     for (unsigned i = 0; i < KINDS; i++)
         if (strcmp(kinds[i].name, name) == 0)
-            return true;
-    return false;
+            return kinds[i].since;
+    return 0;
 }
 
 bool jobs_idle(void)
@@ -304,6 +304,8 @@ static void on_scheduled(struct proposal *p)
 
 static void schedule_now(const char *kind)
 {
+    if (meta_reader_schema(jobs.worker->reader) < job_kind_since(kind))
+        return;
     struct proposal *p = calloc(1, sizeof *p);
     check(p != NULL);
     *p = (struct proposal){ .op = "job.start",

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/artifacts/deleted.h"
@@ -26,56 +27,62 @@ const char *const field_type_names[FIELD_TYPES] = {
 
 /* docs/guide/proxies.md explains them. */
 static const struct repo_field common[] = {
-    { .name = "type", .type = FIELD_TEXT, .kinds = IN_ALL },
-    { "description", FIELD_TEXT, IN_ALL, .help = "What the repository is for" },
-    { "remotes", FIELD_REMOTES, IN_PROXY, .required = true,
+    { .name = "type", .type = FIELD_TEXT, .kinds = IN_ALL, .since = V0_1 },
+    { "description", FIELD_TEXT, IN_ALL, .since = V0_1, .help = "What the repository is for" },
+    { "remotes", FIELD_REMOTES, IN_PROXY, .since = V0_1, .required = true,
       .help = "The registries to fetch from; the highest priority is asked first" },
-    { "members", FIELD_MEMBERS, IN_GROUP, .required = true,
+    { "members", FIELD_MEMBERS, IN_GROUP, .since = V0_1, .required = true,
       .help = "Repositories of the same format; groups too" },
-    { "upload_to", FIELD_TEXT, IN_GROUP, .help = "The hosted member that takes the uploads to the group" },
-    { "storage", FIELD_STORAGE, IN_LOCAL | IN_PROXY, .required = true, .standard = "default",
+    { "upload_to", FIELD_TEXT, IN_GROUP, .since = V0_3,
+      .help = "The hosted member that takes the uploads to the group" },
+    { "storage", FIELD_STORAGE, IN_LOCAL | IN_PROXY, .since = V0_1, .required = true, .standard = "default",
       .help = "The storage that keeps the files" },
-    { .name = "storage", .type = FIELD_STORAGE, .kinds = IN_GROUP },
-    { "order", FIELD_WORD, IN_GROUP, .standard = "hosted-first", .words = "hosted-first listed",
+    { .name = "storage", .type = FIELD_STORAGE, .kinds = IN_GROUP, .since = V0_1 },
+    { "order", FIELD_WORD, IN_GROUP, .since = V0_1, .standard = "hosted-first",
+      .words = "hosted-first listed",
       .help = "Which members are asked first: hosted ones, or in the order of the list" },
-    { "deny_upstream", FIELD_LIST, IN_GROUP,
+    { "deny_upstream", FIELD_LIST, IN_GROUP, .since = V0_2,
       .help = "Names of packages that upstream is never asked about, such as corp-*" },
-    { "allow_upstream", FIELD_LIST, IN_GROUP,
+    { "allow_upstream", FIELD_LIST, IN_GROUP, .since = V0_1,
       .help = "Names of packages that upstream is asked about although a hosted member has them" },
-    { "partial_indexes", FIELD_SWITCH, IN_GROUP, .standard = "false",
+    { "partial_indexes", FIELD_SWITCH, IN_GROUP, .since = V0_1, .standard = "false",
       .help = "If a member fails, clients get the versions of the others" },
-    { "cooldown.enabled", FIELD_SWITCH, IN_PROXY, .help = "Block versions until they have a minimum age" },
-    { "cooldown.duration", FIELD_DURATION, IN_PROXY, .help = "The minimum age of versions, such as 7d" },
-    { "cooldown.unknown", FIELD_WORD, IN_PROXY, .words = "first_seen allow block",
+    { "cooldown.enabled", FIELD_SWITCH, IN_PROXY, .since = V0_1,
+      .help = "Block versions until they have a minimum age" },
+    { "cooldown.duration", FIELD_DURATION, IN_PROXY, .since = V0_1,
+      .help = "The minimum age of versions, such as 7d" },
+    { "cooldown.unknown", FIELD_WORD, IN_PROXY, .since = V0_1, .words = "first_seen allow block",
       .help = "What happens to versions whose release date is not known" },
-    { "cooldown.frozen_at", FIELD_TIME, IN_PROXY, .help = "Block versions that are newer than this time" },
-    { "cache.metadata.ttl", FIELD_DURATION, IN_PROXY, .standard = "10m",
+    { "cooldown.frozen_at", FIELD_TIME, IN_PROXY, .since = V0_1,
+      .help = "Block versions that are newer than this time" },
+    { "cache.metadata.ttl", FIELD_DURATION, IN_PROXY, .since = V0_1, .standard = "10m",
       .help = "How long an index is served before upstream is asked again" },
-    { "cache.metadata.grace", FIELD_DURATION, IN_PROXY,
+    { "cache.metadata.grace", FIELD_DURATION, IN_PROXY, .since = V0_3,
       .help = "How long an expired index is still served while it is refreshed; by default as long as it "
               "was fresh, at most 10m" },
-    { "cache.keep_vanished", FIELD_SWITCH, IN_PROXY, .standard = "false",
+    { "cache.keep_vanished", FIELD_SWITCH, IN_PROXY, .since = V0_3, .standard = "false",
       .help = "Keep and serve files and indexes that upstream no longer has, even if the cache is full" },
-    { "cache.negative.enabled", FIELD_SWITCH, IN_PROXY, .standard = "true",
+    { "cache.negative.enabled", FIELD_SWITCH, IN_PROXY, .since = V0_1, .standard = "true",
       .help = "Remember what upstream does not have" },
-    { "cache.negative.ttl", FIELD_DURATION, IN_PROXY, .standard = "10m", .help = "How long to remember it" },
-    { .name = "cache.metadata.enabled", .type = FIELD_SWITCH, .kinds = IN_PROXY },
-    { .name = "cache.enabled", .type = FIELD_SWITCH, .kinds = IN_PROXY },
-    { "quota", FIELD_BYTES, IN_LOCAL, .help = "The bytes that the repository may hold" },
-    { "quota", FIELD_BYTES, IN_PROXY,
+    { "cache.negative.ttl", FIELD_DURATION, IN_PROXY, .since = V0_1, .standard = "10m",
+      .help = "How long to remember it" },
+    { .name = "cache.metadata.enabled", .type = FIELD_SWITCH, .kinds = IN_PROXY, .since = V0_1 },
+    { .name = "cache.enabled", .type = FIELD_SWITCH, .kinds = IN_PROXY, .since = V0_1 },
+    { "quota", FIELD_BYTES, IN_LOCAL, .since = V0_2, .help = "The bytes that the repository may hold" },
+    { "quota", FIELD_BYTES, IN_PROXY, .since = V0_3,
       .help = "The bytes that the cache may hold; beyond it, the least recently used files go" },
-    { "retention", FIELD_RULES, IN_LOCAL | IN_PROXY,
+    { "retention", FIELD_RULES, IN_LOCAL | IN_PROXY, .since = V0_2,
       .help = "Rules for deleting old versions, such as [{\"older_than\": \"90d\", \"keep_versions\": 5}]" },
-    { "keep_deleted", FIELD_DURATION, IN_LOCAL,
+    { "keep_deleted", FIELD_DURATION, IN_LOCAL, .since = V0_2,
       .help = "For how long deleted files can be restored, such as 14d" },
-    { "write_policy", FIELD_WORD, IN_LOCAL, .words = "allow once never",
+    { "write_policy", FIELD_WORD, IN_LOCAL, .since = V0_3, .words = "allow once never",
       .help =
           "Whether files can be replaced, written only once, or not written; without it the format decides" },
-    { "write_policy_except", FIELD_LIST, IN_LOCAL,
+    { "write_policy_except", FIELD_LIST, IN_LOCAL, .since = V0_3,
       .help =
           "Tags, versions or paths that can be replaced under write_policy once, such as latest or dev-*" },
-    { "content-length-max", FIELD_BYTES, IN_LOCAL, .help = "The largest upload in bytes" },
-    { .name = "content-length-max", .type = FIELD_BYTES, .kinds = IN_PROXY | IN_GROUP },
+    { "content-length-max", FIELD_BYTES, IN_LOCAL, .since = V0_1, .help = "The largest upload in bytes" },
+    { .name = "content-length-max", .type = FIELD_BYTES, .kinds = IN_PROXY | IN_GROUP, .since = V0_1 },
     { 0 },
 };
 
@@ -289,6 +296,18 @@ enum err repository_check(const json_t *repo, const struct repo_field *more, str
         return fail(why, ERR_BAD_REQUEST, "'cache.enabled' can only be true: a proxy caches");
     e = upstream_check(repo, why);
     return e ? e : cooldown_own_check(json_object_get(repo, "cooldown"), why);
+}
+
+void repository_needs(const json_t *repo, const struct repo_field *more, struct version_need *need)
+{
+    struct checking c = checking_of(json_string_value(json_object_get(repo, "type")), more, NULL);
+
+    for (unsigned t = 0; t < 2; t++)
+        for (const struct repo_field *f = c.tables[t]; f && f->name; f++)
+            if (f->kinds & c.kind && json_get_nested(repo, f->name))
+                version_need_note(need, f->since, "the key '%s'", f->name);
+    upstream_needs(repo, need);
+    retention_needs(json_object_get(repo, "retention"), need);
 }
 
 void repository_fields(const char *type, const struct repo_field *more,

@@ -63,7 +63,7 @@ static bool settle(struct worker *w)
     bool fresh = now - seen_ms > LED_GAP_MS || !time_settled(w->reader); /* others may have led since */
 
     seen_ms = now;
-    if (!fresh && elapsed < TIME_SETTLE_MS)
+    if ((!fresh && elapsed < TIME_SETTLE_MS) || !meta_op_available(w->reader, "time.settle"))
         return false;
     settled_ms = now;
     propose(w, "time.settle", json_pack("{s:I}", "elapsed_ms", (json_int_t)(fresh ? 0 : TIME_SETTLE_MS)));

@@ -43,8 +43,9 @@ static enum err text_check(const char *key, const json_t *value, struct why *why
     return OK;
 }
 
-static enum err host_check(const char *host, struct why *why)
+static enum err host_check(const char *key, const json_t *value, struct why *why)
 {
+    const char *host = json_string_value(value);
     struct arena a;
     struct client_url url;
     arena_init(&a);
@@ -58,7 +59,7 @@ static enum err host_check(const char *host, struct why *why)
                        "case, like auth.example.com");
 }
 
-static enum err cache_check(const json_t *cache, struct why *why)
+static enum err cache_check(const char *key, const json_t *cache, struct why *why)
 {
     if (json_object_size(cache) == 1 && json_is_true(json_object_get(cache, "enabled")))
         return OK;
@@ -66,26 +67,58 @@ static enum err cache_check(const json_t *cache, struct why *why)
                 "'remotes[].cache' can only be {\"enabled\": true}: what is proxied is kept");
 }
 
-static enum err key_check(const char *key, const json_t *value, struct why *why)
+static enum err address_check(const char *key, const json_t *value, struct why *why)
 {
-    if (strcmp(key, "url") == 0)
-        return url_check(json_string_value(value), why);
-    if (strcmp(key, "username") == 0 || strcmp(key, "password") == 0 || strcmp(key, "token") == 0)
-        return text_check(key, value, why);
-    if (strcmp(key, "auth_host") == 0)
-        return host_check(json_string_value(value), why);
-    if (strcmp(key, "refuses_unknown") == 0)
-        return json_is_boolean(value)
-                   ? OK
-                   : fail(why, ERR_BAD_REQUEST, "'remotes[].refuses_unknown' must be true or false");
-    if (strcmp(key, "cache") == 0)
-        return cache_check(value, why);
-    if (strcmp(key, "priority") != 0)
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].%.60s' has no effect here", key);
+    return url_check(json_string_value(value), why);
+}
+
+static enum err switch_check(const char *key, const json_t *value, struct why *why)
+{
+    return json_is_boolean(value) ? OK
+                                  : fail(why, ERR_BAD_REQUEST, "'remotes[].%s' must be true or false", key);
+}
+
+static enum err priority_check(const char *key, const json_t *value, struct why *why)
+{
     if (!json_is_integer(value) || llabs(json_integer_value(value)) > PRIORITY_MOST)
         return fail(why, ERR_BAD_REQUEST, "'remotes[].priority' must be a number from -%d to %d",
                     PRIORITY_MOST, PRIORITY_MOST);
     return OK;
+}
+
+static const struct remote_key {
+    const char *name;
+    enum err (*value_check)(const char *key, const json_t *value, struct why *why);
+    int since;
+} remote_keys[] = {
+    { "url", address_check, V0_1 },
+    { "username", text_check, V0_1 },
+    { "password", text_check, V0_1 },
+    { "token", text_check, V0_1 },
+    { "cache", cache_check, V0_1 },
+    { "priority", priority_check, V0_1 },
+    { "auth_host", host_check, V0_2 },
+    { "refuses_unknown", switch_check, V0_3 },
+    { 0 },
+};
+
+static enum err key_check(const char *key, const json_t *value, struct why *why)
+{
+    for (const struct remote_key *row = remote_keys; row->name; row++)
+        if (strcmp(row->name, key) == 0)
+            return row->value_check(key, value, why);
+    return fail(why, ERR_BAD_REQUEST, "'remotes[].%.60s' has no effect here", key);
+}
+
+void upstream_needs(const json_t *repo, struct version_need *need)
+{
+    const json_t *remote;
+    size_t i;
+
+    json_array_foreach (json_object_get(repo, "remotes"), i, remote)
+        for (const struct remote_key *row = remote_keys; row->name; row++)
+            if (json_object_get(remote, row->name))
+                version_need_note(need, row->since, "the key '%s' of a remote", row->name);
 }
 
 static enum err remote_check(const json_t *remote, struct why *why)

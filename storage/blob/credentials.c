@@ -557,23 +557,27 @@ void credentials_invalidate(struct credentials *c)
 /* --- configuration --- */
 
 static const struct blob_config_key basic_keys[] = {
-    { "type", JSON_STRING, true }, { "accessKeyId", JSON_STRING, true },
-    { "secretAccessKey", JSON_STRING, true }, { "sessionToken", JSON_STRING, false },
-    { NULL, JSON_NULL, false },
+    { "type", JSON_STRING, true, V0_1 }, { "accessKeyId", JSON_STRING, true, V0_1 },
+    { "secretAccessKey", JSON_STRING, true, V0_1 }, { "sessionToken", JSON_STRING, false, V0_1 },
+    { 0 },
 }, profile_keys[] = {
-    { "type", JSON_STRING, true }, { "profile", JSON_STRING, true }, { NULL, JSON_NULL, false },
+    { "type", JSON_STRING, true, V0_1 }, { "profile", JSON_STRING, true, V0_1 }, { 0 },
 }, plain_keys[] = {
-    { "type", JSON_STRING, true }, { NULL, JSON_NULL, false },
+    { "type", JSON_STRING, true, V0_1 }, { 0 },
 };
 
 static const struct kind {
     const char *name;
     enum source source;
     const struct blob_config_key *keys;
+    int since;
 } kinds[] = {
-    { "basic", SOURCE_BASIC, basic_keys },       { "default", SOURCE_DEFAULT, plain_keys },
-    { "profile", SOURCE_PROFILE, profile_keys }, { "web-identity", SOURCE_WEB_IDENTITY, plain_keys },
-    { "imds", SOURCE_IMDS, plain_keys },         { "container", SOURCE_CONTAINER, plain_keys },
+    { "basic", SOURCE_BASIC, basic_keys, V0_1 },
+    { "default", SOURCE_DEFAULT, plain_keys, V0_1 },
+    { "profile", SOURCE_PROFILE, profile_keys, V0_1 },
+    { "web-identity", SOURCE_WEB_IDENTITY, plain_keys, V0_1 },
+    { "imds", SOURCE_IMDS, plain_keys, V0_1 },
+    { "container", SOURCE_CONTAINER, plain_keys, V0_3 },
 };
 
 static const struct kind *kind_of(const json_t *config)
@@ -593,6 +597,15 @@ enum err credentials_check(const json_t *config, struct why *why)
                     "storage: credentials.type: expected basic, default, "
                     "profile, web-identity, container or imds");
     return config ? blob_config_check(config, "credentials.", kind->keys, why) : OK;
+}
+
+void credentials_needs(const json_t *config, struct version_need *need)
+{
+    const struct kind *kind = kind_of(config);
+    if (!kind)
+        return;
+    version_need_note(need, kind->since, "the type '%s' of credentials", kind->name);
+    blob_config_needs(config, kind->keys, need);
 }
 
 struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *config,

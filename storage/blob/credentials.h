@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "pantera/base/loop.h"
+#include "pantera/base/release.h"
 #include "pantera/client.h"
 #include "sigv4.h"
 
@@ -21,6 +22,7 @@ struct credentials_wait {
 
 /* `config`: the alias's "credentials" object, or NULL for the default chain. No I/O. */
 enum err credentials_check(const json_t *config, struct why *why);
+void credentials_needs(const json_t *config, struct version_need *need);
 struct credentials *credentials_new(struct loop *loop, struct client *client, const json_t *config,
                                     const char *region);
 void credentials_free(struct credentials *c); /* cancel all waiters first */

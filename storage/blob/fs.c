@@ -19,10 +19,10 @@
 enum { PATH_BYTES = 1024 };
 
 static const struct blob_config_key fs_keys[] = {
-    { "type", JSON_STRING, true },
-    { "path", JSON_STRING, true },
-    { "shared", JSON_TRUE, false },
-    { NULL, JSON_NULL, false },
+    { "type", JSON_STRING, true, V0_1 },
+    { "path", JSON_STRING, true, V0_1 },
+    { "shared", JSON_TRUE, false, V0_1 },
+    { 0 },
 };
 
 static enum err fs_check(const json_t *config, bool clustered, struct why *why)
@@ -37,6 +37,11 @@ static enum err fs_check(const json_t *config, bool clustered, struct why *why)
                     "storage: type fs in a cluster needs a folder that every node mounts, and "
                     "\"shared\": true to say so");
     return OK;
+}
+
+static void fs_needs(const json_t *config, struct version_need *need)
+{
+    blob_config_needs(config, fs_keys, need);
 }
 
 static enum err fs_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
@@ -299,6 +304,7 @@ static enum err fs_presign(struct blob_store *s, const char *key, unsigned secon
 const struct blob_ops blob_fs_ops = {
     .type = "fs",
     .judge = fs_check,
+    .needs = fs_needs,
     .open = fs_open,
     .close = fs_close,
     .room = fs_room,

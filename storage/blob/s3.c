@@ -14,20 +14,20 @@
 /* --- configuration --- */
 
 static const struct blob_config_key s3_keys[] = {
-    { "type", JSON_STRING, true },        { "bucket", JSON_STRING, true },
-    { "region", JSON_STRING, false },     { "endpoint", JSON_STRING, false },
-    { "path-style", JSON_TRUE, false },   { "prefix", JSON_STRING, false },
-    { "ca-file", JSON_STRING, false },    { "credentials", JSON_OBJECT, false },
-    { "multipart", JSON_OBJECT, false },  { "http", JSON_OBJECT, false },
-    { "encryption", JSON_OBJECT, false }, { NULL, JSON_NULL, false },
+    { "type", JSON_STRING, true, V0_1 },        { "bucket", JSON_STRING, true, V0_1 },
+    { "region", JSON_STRING, false, V0_1 },     { "endpoint", JSON_STRING, false, V0_1 },
+    { "path-style", JSON_TRUE, false, V0_1 },   { "prefix", JSON_STRING, false, V0_1 },
+    { "ca-file", JSON_STRING, false, V0_1 },    { "credentials", JSON_OBJECT, false, V0_1 },
+    { "multipart", JSON_OBJECT, false, V0_1 },  { "http", JSON_OBJECT, false, V0_1 },
+    { "encryption", JSON_OBJECT, false, V0_3 }, { 0 },
 }, encryption_keys[] = {
-    { "type", JSON_STRING, true },        { "kms-key-id", JSON_STRING, false },
-    { "bucket-key", JSON_TRUE, false },   { NULL, JSON_NULL, false },
+    { "type", JSON_STRING, true, V0_3 },        { "kms-key-id", JSON_STRING, false, V0_3 },
+    { "bucket-key", JSON_TRUE, false, V0_3 },   { 0 },
 }, multipart_keys[] = {
-    { "part-size", JSON_INTEGER, false }, { "sign-parts", JSON_TRUE, false }, { NULL, JSON_NULL, false },
+    { "part-size", JSON_INTEGER, false, V0_1 }, { "sign-parts", JSON_TRUE, false, V0_2 }, { 0 },
 }, http_keys[] = { /* milliseconds */
-    { "connect-timeout", JSON_INTEGER, false }, { "stall-timeout", JSON_INTEGER, false },
-    { "retry-timeout", JSON_INTEGER, false },   { NULL, JSON_NULL, false },
+    { "connect-timeout", JSON_INTEGER, false, V0_1 }, { "stall-timeout", JSON_INTEGER, false, V0_1 },
+    { "retry-timeout", JSON_INTEGER, false, V0_1 },   { 0 },
 };
 
 static const char *text_of(const json_t *config, const char *name, const char *otherwise)
@@ -131,6 +131,15 @@ static enum err s3_judge(const json_t *config, bool clustered, struct why *why)
     if (e == OK)
         e = credentials_check(json_object_get(config, "credentials"), why);
     return e == OK ? check_numbers(config, why) : e;
+}
+
+static void s3_needs(const json_t *config, struct version_need *need)
+{
+    blob_config_needs(config, s3_keys, need);
+    blob_config_needs(json_object_get(config, "encryption"), encryption_keys, need);
+    blob_config_needs(json_object_get(config, "multipart"), multipart_keys, need);
+    blob_config_needs(json_object_get(config, "http"), http_keys, need);
+    credentials_needs(json_object_get(config, "credentials"), need);
 }
 
 /* --- life --- */
@@ -378,6 +387,7 @@ static enum err s3_presign(struct blob_store *store, const char *key, unsigned s
 const struct blob_ops blob_s3_ops = {
     .type = "s3",
     .judge = s3_judge,
+    .needs = s3_needs,
     .open = s3_open,
     .close = s3_close,
     .put_begin = s3_put_begin,

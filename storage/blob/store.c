@@ -89,6 +89,20 @@ enum err blob_store_check(const json_t *config, bool clustered, struct why *why)
     return ops ? ops->judge(config, clustered, why) : ERR_BAD_REQUEST;
 }
 
+void blob_config_needs(const json_t *config, const struct blob_config_key *keys, struct version_need *need)
+{
+    for (const struct blob_config_key *key = keys; key->name; key++)
+        if (json_object_get(config, key->name))
+            version_need_note(need, key->since, "the key '%s' of a storage", key->name);
+}
+
+void blob_store_needs(const json_t *config, struct version_need *need)
+{
+    const struct blob_ops *ops = kind_of(config, NULL);
+    if (ops)
+        ops->needs(config, need);
+}
+
 enum err blob_store_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                          struct why *why)
 {

@@ -6,11 +6,13 @@
 #define BLOB_STORE_H
 
 #include "figures.h"
+#include "pantera/base/release.h"
 #include "pantera/blob.h"
 
 struct blob_ops {
     const char *type;
     enum err (*judge)(const json_t *config, bool clustered, struct why *why);
+    void (*needs)(const json_t *config, struct version_need *need);
     enum err (*open)(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                      struct why *why);
     void (*close)(struct blob_store *s);
@@ -62,9 +64,11 @@ struct blob_config_key {
     const char *name;
     json_type type; /* JSON_TRUE stands for both booleans */
     bool required;
+    int since; /* a mark of base/releases.def */
 };
 /* `where` is put before the key's name in `why`: "" or "credentials.". The list ends with NULL. */
 enum err blob_config_check(const json_t *config, const char *where, const struct blob_config_key *keys,
                            struct why *why);
+void blob_config_needs(const json_t *config, const struct blob_config_key *keys, struct version_need *need);
 
 #endif

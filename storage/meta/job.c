@@ -138,10 +138,8 @@ enum err op_job_start(struct txn *t, const json_t *args, json_t **ret_result, st
     json_t *sealed;
     struct sql *q;
     int64_t id;
-    enum err e = schema_require(t, "job", why);
+    enum err e = OK;
 
-    if (e)
-        return e;
     if (!kind || !json_is_object(json_object_get(args, "args")))
         return fail(why, ERR_BAD_REQUEST, "job.start: bad arguments");
     if ((e = hold_refuses(t, kind, why)))
@@ -173,10 +171,7 @@ enum err op_job_run(struct txn *t, const json_t *args, json_t **ret_result, stru
 {
     const char *run = arg_text(args, "run");
     int64_t id = arg_int(args, "id", 0);
-    enum err e = schema_require(t, "job", why);
 
-    if (e)
-        return e;
     if (!run)
         return fail(why, ERR_BAD_REQUEST, "job.run: bad arguments");
     check(!sql_do(t,
@@ -192,10 +187,7 @@ static enum err report(struct txn *t, const json_t *args, const char *state, str
     const char *run = arg_text(args, "run");
     const json_t *progress = json_object_get(args, "progress");
     int64_t id = arg_int(args, "id", 0);
-    enum err e = schema_require(t, "job", why);
 
-    if (e)
-        return e;
     if (!run || !json_is_object(progress))
         return fail(why, ERR_BAD_REQUEST, "a job's report needs run and progress");
     check(!sql_do(t,
@@ -224,12 +216,9 @@ enum err op_job_end(struct txn *t, const json_t *args, json_t **ret_result, stru
 enum err op_job_cancel(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
-    enum err e = schema_require(t, "job", why);
     bool found, active;
     struct sql *q;
 
-    if (e)
-        return e;
     q = sql_txn(t, "SELECT " ACTIVE " FROM job WHERE id = ?");
     sql_bind(q, "i", id);
     found = sql_row(q);

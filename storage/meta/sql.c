@@ -296,8 +296,3 @@ enum err schema_too_old(struct why *why)
 {
     return fail(why, ERR_UNAVAILABLE, "the cluster is being upgraded; try again");
 }
-
-enum err schema_require(struct txn *t, const char *name, struct why *why)
-{
-    return txn_has(t, name) ? OK : schema_too_old(why);
-}

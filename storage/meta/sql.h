@@ -48,7 +48,6 @@ const char *sql_like(struct arena *a, const char *text);
 bool reader_has(struct meta_reader *r, const char *name);
 bool txn_has(struct txn *t, const char *name);
 enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps */
-enum err schema_require(struct txn *t, const char *name, struct why *why); /* OK, or schema_too_old */
 
 int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per batch */
 int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta/time.h */

@@ -37,4 +37,7 @@ const char *json_text(struct arena *a, json_t *value);
 /* Appends a value as compact text. `flags`: further ones of jansson. Returns buf_err. */
 enum err json_write(struct buf *b, const json_t *value, size_t flags);
 
+/* The member at a path such as "cache.negative.ttl", or NULL. Borrowed. */
+const json_t *json_get_nested(const json_t *object, const char *path);
+
 #endif

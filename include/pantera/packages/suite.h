@@ -192,7 +192,7 @@ unsigned suite_joint_undated(const struct document_source *s, const struct docum
 bool suite_signs(const struct repo *repo);
 #define SUITE_SIGNATURE_FIELD /* for format.fields */                                                        \
     {                                                                                                        \
-        "signature", FIELD_WORD, IN_PROXY | IN_GROUP, .words = "own upstream",                               \
+        "signature", FIELD_WORD, IN_PROXY | IN_GROUP, .since = V0_2, .words = "own upstream",                \
                                                       .help = "Whose signature of the indexes clients see"   \
     }
 /* Answers a GET of a file of the suite whose root document is at `root`. `wanted`: one line for `parts`. */

@@ -11,6 +11,7 @@
 
 #include "pantera/base/arena.h"
 #include "pantera/base/err.h"
+#include "pantera/base/release.h"
 
 enum field_type {
     FIELD_TEXT,     /* a string */
@@ -41,6 +42,7 @@ struct repo_field {
     const char *words;    /* of FIELD_WORD, separated by spaces */
     int64_t most;         /* of FIELD_NUMBER */
     bool required;
+    int since; /* a mark of base/releases.def */
 };
 
 /* Replaces what people type as `key` of the object ("10GB", "TRUE", "7 days") by the form that is stored. A
@@ -52,6 +54,8 @@ void repository_understand(struct arena *a, json_t *repo, const struct repo_fiel
  * its type, lacks a required one, or has a wrong value. `more`: the keys of its format; ends with a row
  * without a name; or NULL. */
 enum err repository_check(const json_t *repo, const struct repo_field *more, struct why *why);
+/* Notes the marks of the keys that `repo` has, with those of its remotes and retention rules. */
+void repository_needs(const json_t *repo, const struct repo_field *more, struct version_need *need);
 /* Calls `each` for the keys that a repository of this type can have, in the order in which people fill them
  * in. */
 void repository_fields(const char *type, const struct repo_field *more,

@@ -20,60 +20,100 @@ static const struct member {
     const char *name;
     enum shape shape;
     unsigned types, required;
+    int since;
 } members[] = {
-    { "issuer", TEXT, OKTA | OIDC, OKTA | OIDC },
-    { "url", TEXT, KEYCLOAK, KEYCLOAK },
-    { "realm", TEXT, KEYCLOAK, KEYCLOAK },
-    { "client-id", TEXT, OPENID, OPENID },
-    { "client-secret", TEXT, OPENID, 0 },
-    { "client-password", TEXT, KEYCLOAK, 0 },
-    { "redirect-uri", TEXT, OPENID, 0 },
-    { "callback-urls", TEXTS, OPENID, 0 },
-    { "scope", TEXT, OPENID, 0 },
-    { "username-claim", TEXT, OPENID, 0 },
-    { "groups-claim", TEXT, OPENID, 0 },
-    { "allowed-groups", TEXTS, ALL, 0 },
-    { "group-roles", GROUPS, ALL, 0 },
-    { "default-role", TEXT, ALL, 0 },
-    { "user-domains", TEXTS, OPENID, 0 },
-    { "password-login", FLAG, OPENID, 0 },
-    { "userinfo", FLAG, OPENID, 0 },
-    { "authn-url", TEXT, OKTA, 0 },
-    { "allow-http", FLAG, OPENID, 0 },
-    { "ca-file", TEXT, ALL, 0 },
-    { "url", TEXT_OR_TEXTS, LDAP, LDAP },
-    { "start-tls", FLAG, LDAP, 0 },
-    { "client-cert-file", TEXT, LDAP, 0 },
-    { "client-key-file", TEXT, LDAP, 0 },
-    { "bind-dn", TEXT, LDAP, 0 },
-    { "bind-password", TEXT, LDAP, 0 },
-    { "schema", TEXT, LDAP, 0 },
-    { "user-base", TEXT_OR_TEXTS, LDAP, LDAP },
-    { "user-filter", TEXT, LDAP, 0 },
-    { "username-attribute", TEXT, LDAP, 0 },
-    { "login-attributes", TEXT_OR_TEXTS, LDAP, 0 },
-    { "id-attribute", TEXT, LDAP, 0 },
-    { "email-attribute", TEXT, LDAP, 0 },
-    { "groups-attribute", TEXT, LDAP, 0 },
-    { "group-base", TEXT, LDAP, 0 },
-    { "group-filter", TEXT, LDAP, 0 },
-    { "member-attribute", TEXT, LDAP, 0 },
-    { "member-value", TEXT, LDAP, 0 },
-    { "nested-groups", FLAG, LDAP, 0 },
-    { "timeout-seconds", NUMBER, LDAP, 0 },
-    { "cache-seconds", NUMBER, LDAP, 0 },
-    { "sync-seconds", NUMBER, LDAP, 0 },
+    { "issuer", TEXT, OKTA | OIDC, OKTA | OIDC, V0_1 },
+    { "url", TEXT, KEYCLOAK, KEYCLOAK, V0_1 },
+    { "realm", TEXT, KEYCLOAK, KEYCLOAK, V0_1 },
+    { "client-id", TEXT, OPENID, OPENID, V0_1 },
+    { "client-secret", TEXT, OPENID, 0, V0_1 },
+    { "client-password", TEXT, KEYCLOAK, 0, V0_1 },
+    { "redirect-uri", TEXT, OPENID, 0, V0_1 },
+    { "callback-urls", TEXTS, OPENID, 0, V0_1 },
+    { "scope", TEXT, OPENID, 0, V0_1 },
+    { "username-claim", TEXT, OPENID, 0, V0_1 },
+    { "groups-claim", TEXT, OPENID, 0, V0_1 },
+    { "allowed-groups", TEXTS, ALL, 0, V0_1 },
+    { "group-roles", GROUPS, ALL, 0, V0_1 },
+    { "default-role", TEXT, ALL, 0, V0_1 },
+    { "user-domains", TEXTS, OPENID, 0, V0_1 },
+    { "password-login", FLAG, OPENID, 0, V0_1 },
+    { "userinfo", FLAG, OPENID, 0, V0_3 },
+    { "authn-url", TEXT, OKTA, 0, V0_1 },
+    { "allow-http", FLAG, OPENID, 0, V0_1 },
+    { "ca-file", TEXT, ALL, 0, V0_1 },
+    { "url", TEXT_OR_TEXTS, LDAP, LDAP, V0_3 },
+    { "start-tls", FLAG, LDAP, 0, V0_3 },
+    { "client-cert-file", TEXT, LDAP, 0, V0_3 },
+    { "client-key-file", TEXT, LDAP, 0, V0_3 },
+    { "bind-dn", TEXT, LDAP, 0, V0_3 },
+    { "bind-password", TEXT, LDAP, 0, V0_3 },
+    { "schema", TEXT, LDAP, 0, V0_3 },
+    { "user-base", TEXT_OR_TEXTS, LDAP, LDAP, V0_3 },
+    { "user-filter", TEXT, LDAP, 0, V0_3 },
+    { "username-attribute", TEXT, LDAP, 0, V0_3 },
+    { "login-attributes", TEXT_OR_TEXTS, LDAP, 0, V0_3 },
+    { "id-attribute", TEXT, LDAP, 0, V0_3 },
+    { "email-attribute", TEXT, LDAP, 0, V0_3 },
+    { "groups-attribute", TEXT, LDAP, 0, V0_3 },
+    { "group-base", TEXT, LDAP, 0, V0_3 },
+    { "group-filter", TEXT, LDAP, 0, V0_3 },
+    { "member-attribute", TEXT, LDAP, 0, V0_3 },
+    { "member-value", TEXT, LDAP, 0, V0_3 },
+    { "nested-groups", FLAG, LDAP, 0, V0_3 },
+    { "timeout-seconds", NUMBER, LDAP, 0, V0_3 },
+    { "cache-seconds", NUMBER, LDAP, 0, V0_3 },
+    { "sync-seconds", NUMBER, LDAP, 0, V0_3 },
 };
+
+static const struct provider_type {
+    const char *name;
+    unsigned bit;
+    int since;
+} provider_types[] = {
+    { "okta", OKTA, V0_1 },
+    { "keycloak", KEYCLOAK, V0_1 },
+    { "oidc", OIDC, V0_1 },
+    { "ldap", LDAP, V0_3 },
+    { 0 },
+};
+
+/* An unknown type gets the empty last row. */
+static const struct provider_type *type_find(const char *type)
+{
+    const struct provider_type *row = provider_types;
+    while (row->name && strcmp(row->name, type) != 0)
+        row++;
+    return row;
+}
 
 static unsigned type_bit(const char *type)
 {
-    if (strcmp(type, "okta") == 0)
-        return OKTA;
-    if (strcmp(type, "keycloak") == 0)
-        return KEYCLOAK;
-    if (strcmp(type, PROVIDER_LDAP) == 0)
-        return LDAP;
-    return strcmp(type, "oidc") == 0 ? OIDC : 0;
+    return type_find(type)->bit;
+}
+
+/* 0.2.0 takes "realm_access.roles" for one name. It is right if the name is a URL. */
+static void claim_needs(const json_t *config, const char *key, struct version_need *need)
+{
+    const char *claim = json_string_value(json_object_get(config, key));
+    if (claim && strchr(claim, '.') && !strpbrk(claim, ":/"))
+        version_need_note(need, V0_3, "a nested claim in '%s'", key);
+}
+
+void provider_needs(const char *type, const json_t *config, struct version_need *need)
+{
+    const char *key;
+    json_t *value;
+    if (type)
+        version_need_note(need, type_find(type)->since, "the type '%s' of sign-in providers", type);
+    json_object_foreach ((json_t *)config, key, value)
+        for (size_t i = 0; i < sizeof members / sizeof *members; i++)
+            if (strcmp(members[i].name, key) == 0) {
+                version_need_note(need, members[i].since, "the key '%s' of a sign-in provider", key);
+                break; /* a later row with this name belongs to a newer type */
+            }
+    claim_needs(config, "username-claim", need);
+    claim_needs(config, "groups-claim", need);
 }
 
 bool provider_type_known(const char *type)

@@ -330,7 +330,7 @@ static void cargo_import(struct imported *m)
 }
 
 static const struct repo_field cargo_fields[] = {
-    { "default_registry", FIELD_TEXT, IN_LOCAL,
+    { "default_registry", FIELD_TEXT, IN_LOCAL, .since = V0_3,
       .help = "For imports: the address of the index of cargo's default registry" },
     { 0 },
 };
@@ -415,6 +415,7 @@ const struct format_clients cargo_clients = {
 
 const struct format cargo_format = {
     .name = "cargo",
+    .since = V0_2,
     .clients = &cargo_clients,
     .rules.notation = &cargo_notation,
     .rules.version_valid = semver_valid,

@@ -173,6 +173,7 @@ static const char *recipe_pattern(struct arena *a, const char *pattern)
 
 const struct format conan_format = {
     .name = "conan",
+    .since = V0_2,
     .clients = &conan_clients,
     .rules.notation = &conan_notation,
     .rules.patterns = { .subject = PATTERNS_NAME_FOLDERS, .pattern = recipe_pattern, .name = recipe_of },

@@ -139,9 +139,11 @@ static const char *package_at(struct arena *a, const char *path)
 
 const struct format conda_format = {
     .name = "conda",
+    .since = V0_2,
     .clients = &conda_clients,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,
+    .rules.package_key_since = V0_3,
     .rules.patterns.package_at = package_at,
     .rules.version_compare = conda_version_compare,
     .error = reply_error_reason,

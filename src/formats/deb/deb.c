@@ -152,9 +152,9 @@ static void deb_handle(struct http_request *req, const struct repo *repo, const 
 }
 
 static const struct repo_field deb_fields[] = {
-    { "suite", FIELD_TEXT, IN_ALL,
+    { "suite", FIELD_TEXT, IN_ALL, .since = V0_2,
       .help = "The suite of uploads that name none; else the repository's name" },
-    { "architectures", FIELD_LIST, IN_ALL, .help = "Architectures that always have an index",
+    { "architectures", FIELD_LIST, IN_ALL, .since = V0_2, .help = "Architectures that always have an index",
       .standard = "amd64 arm64" },
     SUITE_SIGNATURE_FIELD,
     { 0 },
@@ -184,9 +184,11 @@ static const char *const aliases[] = { "debian", NULL };
 
 const struct format deb_format = {
     .name = "deb",
+    .since = V0_2,
     .clients = &deb_clients,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,
+    .rules.package_key_since = V0_3,
     .rules.patterns.whole_indexes = true,
     .component = "deb",
     .rules.version_compare = deb_version_compare,

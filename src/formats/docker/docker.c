@@ -275,7 +275,7 @@ static void docker_handle(struct http_request *req, const struct repo *repo, con
 }
 
 static const struct repo_field docker_fields[] = {
-    { "sparse-manifests", FIELD_SWITCH, IN_ALL, .standard = "false",
+    { "sparse-manifests", FIELD_SWITCH, IN_ALL, .since = V0_1, .standard = "false",
       .help = "Accept manifests that refer to images which are not here" },
     { 0 },
 };
@@ -308,9 +308,11 @@ static const char *image_at(struct arena *a, const char *path)
 
 const struct format docker_format = {
     .name = "docker",
+    .since = V0_1,
     .clients = &docker_clients,
     .rules.notation = &docker_notation,
     .rules.package_key = lower_case_key,
+    .rules.package_key_since = V0_3,
     .rules.patterns = { .subject = PATTERNS_NAME_FOLDERS, .name = image_at },
     .rules.repo_name_valid = oci_name_valid,
     .aliases = docker_aliases,

@@ -151,7 +151,7 @@ static void file_handle(struct http_request *req, const struct repo *repo, const
 }
 
 static const struct repo_field file_fields[] = {
-    { "index_html", FIELD_SWITCH, IN_LOCAL, .standard = "false",
+    { "index_html", FIELD_SWITCH, IN_LOCAL, .since = V0_3, .standard = "false",
       .help = "A folder that has an index.html serves it instead of a listing" },
     { 0 },
 };
@@ -164,6 +164,7 @@ const struct format_clients file_clients = {
 
 const struct format file_format = {
     .name = "file",
+    .since = V0_1,
     .clients = &file_clients,
     .rules.is_its_files = true,
     .rules.patterns.subject = PATTERNS_NAME_PATHS,

@@ -425,6 +425,7 @@ static const struct account_route account_routes[] = {
 
 const struct format gem_format = {
     .name = "gem",
+    .since = V0_2,
     .clients = &gem_clients,
     .rules.notation = &gem_notation,
     .rules.version_valid = gem_version_valid,

@@ -146,6 +146,7 @@ static const char *module_at(struct arena *a, const char *path)
 
 const struct format go_format = {
     .name = "go",
+    .since = V0_1,
     .clients = &go_clients,
     .rules.notation = &go_notation,
     .rules.patterns.package_at = module_at,

@@ -123,7 +123,7 @@ static void helm_handle(struct http_request *req, const struct repo *repo, const
 }
 
 static const struct repo_field helm_fields[] = {
-    { "redeploy", FIELD_WORD, IN_LOCAL, .standard = "deny", .words = "allow deny",
+    { "redeploy", FIELD_WORD, IN_LOCAL, .since = V0_1, .standard = "deny", .words = "allow deny",
       .help = "Whether another chart may replace a version" },
     { 0 },
 };
@@ -146,6 +146,7 @@ static const char *chart_at(struct arena *a, const char *path)
 
 const struct format helm_format = {
     .name = "helm",
+    .since = V0_1,
     .clients = &helm_clients,
     .rules.notation = &helm_notation,
     .rules.patterns.package_at = chart_at,

@@ -411,8 +411,9 @@ static void hexpm_handle(struct http_request *req, const struct repo *repo, cons
 }
 
 static const struct repo_field hexpm_fields[] = {
-    { "repository", FIELD_TEXT, IN_ALL, .help = "The name by which clients know the repository" },
-    { "upstream_signature", FIELD_SWITCH, IN_PROXY, .standard = "false",
+    { "repository", FIELD_TEXT, IN_ALL, .since = V0_2,
+      .help = "The name by which clients know the repository" },
+    { "upstream_signature", FIELD_SWITCH, IN_PROXY, .since = V0_2, .standard = "false",
       .help = "Pass on what upstream has signed; clients keep upstream's key" },
     { 0 },
 };
@@ -475,10 +476,12 @@ const struct format_clients hexpm_clients = {
 
 const struct format hexpm_format = {
     .name = "hexpm",
+    .since = V0_2,
     .clients = &hexpm_clients,
     .rules.notation = &hexpm_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,
+    .rules.package_key_since = V0_3,
     .rules.version_compare = semver_compare,
     .aliases = aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

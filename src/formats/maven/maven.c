@@ -28,13 +28,13 @@ static bool changes_by_design(struct arena *a, const char *path)
 }
 
 static const struct repo_field maven_fields[] = {
-    { "redeploy", FIELD_WORD, IN_LOCAL, .standard = "deny", .words = "allow deny",
+    { "redeploy", FIELD_WORD, IN_LOCAL, .since = V0_1, .standard = "deny", .words = "allow deny",
       .help = "Whether other bytes may replace a file of a release" },
-    { "checksums", FIELD_WORD, IN_LOCAL, .standard = "strict", .words = "strict lenient",
+    { "checksums", FIELD_WORD, IN_LOCAL, .since = V0_1, .standard = "strict", .words = "strict lenient",
       .help = "Whether a wrong checksum of a client is refused" },
-    { "snapshots", FIELD_SWITCH, IN_LOCAL, .standard = "true", .help = "Accept snapshots" },
-    { "releases", FIELD_SWITCH, IN_LOCAL, .standard = "true", .help = "Accept releases" },
-    { "accept_files", FIELD_OBJECT, IN_PROXY,
+    { "snapshots", FIELD_SWITCH, IN_LOCAL, .since = V0_1, .standard = "true", .help = "Accept snapshots" },
+    { "releases", FIELD_SWITCH, IN_LOCAL, .since = V0_1, .standard = "true", .help = "Accept releases" },
+    { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_2,
       .help = "Files whose checksums upstream has wrong: their paths with the right SHA-256" },
     { 0 },
 };
@@ -196,6 +196,6 @@ static int any_version_compare(const char *left, const char *right)
     .rules.changes_by_design = changes_by_design, .rules.package_title = maven_package_title,                \
     .copy = maven_copy
 
-const struct format maven_format = { .name = "maven", MAVEN_LAYOUT };
+const struct format maven_format = { .name = "maven", .since = V0_1, MAVEN_LAYOUT };
 /* The name that Gradle's users expect. */
-const struct format gradle_format = { .name = "gradle", MAVEN_LAYOUT };
+const struct format gradle_format = { .name = "gradle", .since = V0_1, MAVEN_LAYOUT };

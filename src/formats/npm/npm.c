@@ -146,7 +146,8 @@ static void npm_handle(struct http_request *req, const struct repo *repo, const 
 static const struct repo_field npm_fields[] = {
     { .name = "url",
       .type = FIELD_TEXT,
-      .kinds = IN_ALL }, /* of old configurations: links use the URL that the client used */
+      .kinds = IN_ALL,
+      .since = V0_1 }, /* of old configurations: links use the URL that the client used */
     { 0 },
 };
 
@@ -169,6 +170,7 @@ static const char *package_at(struct arena *a, const char *path)
 
 const struct format npm_format = {
     .name = "npm",
+    .since = V0_1,
     .clients = &npm_clients,
     .rules.notation = &npm_notation,
     .rules.patterns.package_at = package_at,

@@ -257,6 +257,7 @@ static const struct account_route account_routes[] = {
 
 const struct format nuget_format = {
     .name = "nuget",
+    .since = V0_2,
     .clients = &nuget_clients,
     .account_routes = account_routes,
     .rules.notation = &nuget_notation,

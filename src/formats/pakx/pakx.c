@@ -651,6 +651,7 @@ const struct format_clients pakx_clients = {
 
 const struct format pakx_format = {
     .name = "pakx",
+    .since = V0_2,
     .clients = &pakx_clients,
     .rules.notation = &pakx_notation,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -254,10 +254,12 @@ const struct format_clients php_clients = {
 
 const struct format php_format = {
     .name = "php",
+    .since = V0_2,
     .clients = &php_clients,
     .rules.notation = &php_notation,
     .rules.version_valid = any_version_valid,
     .rules.package_key = lower_case_key,
+    .rules.package_key_since = V0_3,
     .rules.version_compare = php_version_compare,
     .aliases = php_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

@@ -234,6 +234,7 @@ static bool any_version_valid(const char *version)
 
 const struct format pypi_format = {
     .name = "pypi",
+    .since = V0_1,
     .clients = &pypi_clients,
     .account_routes = pypi_account_routes,
     .rules.notation = &pypi_notation,

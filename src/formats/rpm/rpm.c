@@ -92,7 +92,7 @@ static void rpm_handle(struct http_request *req, const struct repo *repo, const 
 }
 
 static const struct repo_field rpm_fields[] = {
-    { "depth", FIELD_NUMBER, IN_ALL, .standard = "0", .most = DEPTH_MOST,
+    { "depth", FIELD_NUMBER, IN_ALL, .since = V0_2, .standard = "0", .most = DEPTH_MOST,
       .help = "The number of folders above repodata, as in the clients' URLs" },
     SUITE_SIGNATURE_FIELD,
     { 0 },
@@ -126,10 +126,12 @@ static const char *rpm_pattern(struct arena *a, const char *pattern)
 
 const struct format rpm_format = {
     .name = "rpm",
+    .since = V0_2,
     .clients = &rpm_clients,
     .rules.notation = &rpm_notation,
     .component = "rpm",
     .rules.package_key = rpm_package_key,
+    .rules.package_key_since = V0_3,
     .rules.patterns = { .pattern = rpm_pattern, .whole_indexes = true },
     .rules.version_compare = rpm_version_compare,
     .error = reply_error_reason, /* dnf shows only the status line */

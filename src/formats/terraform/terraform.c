@@ -410,16 +410,19 @@ static void terraform_handle(struct http_request *req, const struct repo *repo, 
 }
 
 static const struct repo_field terraform_fields[] = {
-    { "host", FIELD_TEXT, IN_ALL, .help = "The host name in the sources of providers and modules" },
+    { "host", FIELD_TEXT, IN_ALL, .since = V0_2,
+      .help = "The host name in the sources of providers and modules" },
     { 0 },
 };
 
 const struct format terraform_format = {
     .name = "terraform",
+    .since = V0_2,
     .clients = &terraform_clients,
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,
+    .rules.package_key_since = V0_3,
     .rules.version_compare = semver_compare,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = reply_error_text,

@@ -119,6 +119,23 @@ static int compare_rows(const void *a, const void *b)
     return order ? order : (int)y->allowed - (int)x->allowed; /* decisions first */
 }
 
+static int compare_blocks(const void *a, const void *b)
+{
+    const struct policy_block *x = a, *y = b;
+
+    return strcmp(x->key, y->key);
+}
+
+/* Blocks arrive in the order of their stored keys, which differs only before migration 35. */
+static void blocks_sort(struct policy_view *v)
+{
+    for (unsigned i = 1; i < v->block_count; i++)
+        if (compare_blocks(&v->blocks[i - 1], &v->blocks[i]) > 0) {
+            qsort(v->blocks, v->block_count, sizeof *v->blocks, compare_blocks);
+            return;
+        }
+}
+
 static struct policy_view *view_load(struct registry *r, const struct repo *repo, const char *package,
                                      const char *key, uint64_t hash)
 {
@@ -148,6 +165,7 @@ static struct policy_view *view_load(struct registry *r, const struct repo *repo
     if (stem) /* sorts before the key, which it begins */
         blocks_of(r->worker->reader, family, stem, add_block, v);
     blocks_of(r->worker->reader, family, *key ? key : NULL, add_block, v);
+    blocks_sort(v);
     if (v->rule.enabled)
         exemptions_load(v, r->worker->reader, key);
     if (v->rule.enabled && *key) {

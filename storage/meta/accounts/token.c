@@ -268,8 +268,7 @@ enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, st
     const char *secret = arg_text(args, "secret");
     if (e || !secret)
         return e;
-    e = sql_do(t, "UPDATE token SET secret = ? WHERE user = ? AND id = ?", "sss", secret, user, id);
-    return e == ERR_NOT_IMPLEMENTED ? schema_too_old(why) : e;
+    return sql_do(t, "UPDATE token SET secret = ? WHERE user = ? AND id = ?", "sss", secret, user, id);
 }
 
 static enum err family_end(struct txn *t, const char *user, const char *id, const char *family)
@@ -386,7 +385,7 @@ enum err op_token_use(struct txn *t, const json_t *args, json_t **ret_result, st
         e = sql_do(t,
                    "UPDATE token SET used_ms = ?1 WHERE user = ?2 AND id = ?3 AND ifnull(used_ms, 0) <= ?4",
                    "issi", txn_now(t), user, id, txn_now(t) - TOKEN_USE_STEP_MS);
-    return e == ERR_NOT_IMPLEMENTED ? schema_too_old(why) : e;
+    return e;
 }
 
 /* --- revoking all tokens of a user --- */

@@ -97,10 +97,7 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
 {
     const char *name = arg_text(args, "name"), *account = arg_text(args, "account");
     json_t *config = json_object_get(args, "config");
-    enum err e = schema_require(t, "trust_rule", why);
 
-    if (e)
-        return e;
     if (!name || !account || !json_is_object(config))
         return fail(why, ERR_BAD_REQUEST, "trust.put: bad arguments");
     if (!is_service_account(t, account))
@@ -125,10 +122,7 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
 enum err op_trust_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *name = json_get_text(args, "name");
-    enum err e = schema_require(t, "trust_rule", why);
 
-    if (e)
-        return e;
     tokens_end(t, name);
     check(!sql_do(t, "DELETE FROM trust_rule WHERE name = ?", "s", name));
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "Trust rule '%.100s' not found", name);
@@ -147,10 +141,7 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
     const char *rule = json_get_text(args, "rule"), *user = json_get_text(args, "user"),
                *id = json_get_text(args, "id");
     const char *family = family_of(t, rule);
-    enum err e = schema_require(t, "trust_rule", why);
 
-    if (e)
-        return e;
     struct sql *q = sql_txn(
         t, "SELECT 1 FROM trust_rule r JOIN user u ON u.name = r.account "
            "WHERE r.name = ?1 AND r.version = ?2 AND u.name = ?3 AND u.enabled AND u.epoch_ms = ?4 "
@@ -175,13 +166,11 @@ enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_resul
 
 enum err op_trust_end(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    enum err e = schema_require(t, "trust_rule", why);
-
-    e = e ? e
-          : sql_do(t,
-                   "UPDATE token SET revoked_ms = ifnull(revoked_ms, ?) WHERE user = ? AND id = ? AND origin "
-                   "IS NOT NULL",
-                   "iss", txn_now(t), json_get_text(args, "user"), json_get_text(args, "id"));
+    enum err e =
+        sql_do(t,
+               "UPDATE token SET revoked_ms = ifnull(revoked_ms, ?) WHERE user = ? AND id = ? AND origin "
+               "IS NOT NULL",
+               "iss", txn_now(t), json_get_text(args, "user"), json_get_text(args, "id"));
     return e || sql_changes(t) ? e
                                : fail(why, ERR_FORBIDDEN, "only the token of a job can be given back here");
 }

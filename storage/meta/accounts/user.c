@@ -275,8 +275,8 @@ enum err op_user_service(struct txn *t, const json_t *args, json_t **ret_result,
 enum err op_user_register(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *name;
-    enum err e = schema_require(t, "user_by_email", why);
-    if (e || (e = name_arg(args, &name, why)))
+    enum err e;
+    if ((e = name_arg(args, &name, why)))
         return e;
     if (sql_exists(t, "SELECT 1 FROM user WHERE name = ? OR email = ? COLLATE NOCASE", "ss", name,
                    arg_text(args, "email")))
@@ -353,8 +353,6 @@ enum err op_user_erase(struct txn *t, const json_t *args, json_t **ret_result, s
     json_decref(disable);
     if (!e)
         e = sql_do(t, "UPDATE user SET erase_ms = ? WHERE name = ?", "is", due, arg_text(args, "name"));
-    if (e == ERR_NOT_IMPLEMENTED)
-        return schema_too_old(why);
     if (!e)
         *ret_result = json_pack("{s:I}", "due_ms", (json_int_t)due);
     return e;

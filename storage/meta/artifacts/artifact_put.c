@@ -281,7 +281,7 @@ enum err op_artifact_put(struct txn *t, const json_t *args, json_t **ret_result,
     struct put p;
     enum err e = put_parse(args, &p, why);
 
-    return e || (e = schema_ready(t, why)) ? e : put_run(t, &p, ret_result, why);
+    return e ? e : put_run(t, &p, ret_result, why);
 }
 
 /* --- artifact.delete --- */
@@ -559,11 +559,11 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
 {
     const json_t *items = json_object_get(args, "items"), *item, *import = json_object_get(args, "import");
     const char *session = arg_text(args, "session");
-    enum err e = schema_ready(t, why);
+    enum err e = OK;
     bool done = false;
     size_t i;
 
-    if (!e && import)
+    if (import)
         e = import_begin(t, import, &done, why);
     if (!e && done)
         return commit_already(t, items, ret_result, why);

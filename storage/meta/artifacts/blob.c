@@ -8,11 +8,6 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum err schema_ready(struct txn *t, struct why *why)
-{
-    return schema_require(t, "artifact_by_doc", why);
-}
-
 void blob_unref(struct txn *t, int64_t blob_id)
 {
     struct sql *q = sql_txn(t, "SELECT refs, key, store FROM blob WHERE id = ?");

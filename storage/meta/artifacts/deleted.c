@@ -221,8 +221,6 @@ enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result
     int64_t limit = arg_int(args, "limit", SWEEP_MOST);
     struct sql *q;
 
-    if (!txn_has(t, "deleted_artifact"))
-        return schema_too_old(why);
     if (limit < 1 || limit > SWEEP_MOST)
         return fail(why, ERR_BAD_REQUEST, "deleted.sweep: limit is 1 to %d", SWEEP_MOST);
     q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE until_ms < ? ORDER BY until_ms LIMIT ?");
@@ -236,8 +234,6 @@ enum err op_deleted_lose(struct txn *t, const json_t *args, json_t **ret_result,
     const char *store = arg_text(args, "store"), *key = arg_text(args, "key");
     struct sql *q;
 
-    if (!txn_has(t, "deleted_artifact"))
-        return schema_too_old(why);
     if (!store || !key)
         return fail(why, ERR_BAD_REQUEST, "deleted.lose: expected store and key");
     q = sql_txn(t, "SELECT d.id, d.blob_id FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "

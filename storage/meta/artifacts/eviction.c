@@ -104,11 +104,8 @@ static bool copy_keep(struct txn *t, const json_t *copy)
 enum err op_cache_evict(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     json_t *copies = json_object_get(args, "copies"), *copy;
-    enum err e = schema_require(t, EVICTION_SCHEMA, why);
     size_t i;
 
-    if (e)
-        return e;
     if (!json_is_array(copies) || json_array_size(copies) > EVICTION_BATCH)
         return fail(why, ERR_BAD_REQUEST, "cache.evict: 'copies' must list at most %d", EVICTION_BATCH);
     json_t *done = json_array();

@@ -180,10 +180,7 @@ enum err import_begin(struct txn *t, const json_t *args, bool *ret_done, struct 
     const json_t *session = json_object_get(args, "session");
     const char *key = arg_text(session, "key");
     struct import_session s;
-    enum err e = schema_require(t, "import_session", why);
     *ret_done = false;
-    if (e)
-        return e;
     if (!key || !*key || strlen(key) > IMPORT_KEY_MOST)
         return fail(why, ERR_BAD_REQUEST, "import.put: bad key");
     if (session_read(sql_txn(t, SESSION), txn_arena(t), arg_int(args, "repo_id", 0), key, &s))
@@ -231,9 +228,6 @@ enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, s
 enum err op_import_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t limit = arg_int(args, "limit", 500);
-    enum err e = schema_require(t, "import_session", why);
-    if (e)
-        return e;
     if (limit < 1 || limit > 500)
         return fail(why, ERR_BAD_REQUEST, "import.sweep: limit is 1 to 500");
     check(!sql_do(t,

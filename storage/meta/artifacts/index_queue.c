@@ -60,26 +60,22 @@ enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, st
 {
     int64_t serial = counter_next(t, "index_queue");
     /* Without a row, the indexes contain all earlier changes. */
-    enum err e = sql_do(t,
-                        "INSERT INTO index_queue (repo_id, package, serial, indexed) VALUES (?, ?, ?, ?) "
-                        "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
-                        "isii", repo_id, package, serial, serial - 1);
-
-    return e ? schema_too_old(why) : OK;
+    return sql_do(t,
+                  "INSERT INTO index_queue (repo_id, package, serial, indexed) VALUES (?, ?, ?, ?) "
+                  "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
+                  "isii", repo_id, package, serial, serial - 1);
 }
 
 enum err index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
                              struct why *why)
 {
-    enum err e = sql_do(t,
-                        "INSERT INTO index_queue (repo_id, package, serial, indexed) "
-                        "SELECT ?1, substr(path, length(?2) + 1, length(path) - length(?2) - length(?3)), "
-                        "?4, ?4 - 1 FROM artifact WHERE repo_id = ?1 AND path > ?2 "
-                        "AND path < ?2 || char(0x10ffff) AND substr(path, -length(?3)) = ?3 "
-                        "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
-                        "issi", repo_id, prefix, suffix, counter_next(t, "index_queue"));
-
-    return e ? schema_too_old(why) : OK;
+    return sql_do(t,
+                  "INSERT INTO index_queue (repo_id, package, serial, indexed) "
+                  "SELECT ?1, substr(path, length(?2) + 1, length(path) - length(?2) - length(?3)), "
+                  "?4, ?4 - 1 FROM artifact WHERE repo_id = ?1 AND path > ?2 "
+                  "AND path < ?2 || char(0x10ffff) AND substr(path, -length(?3)) = ?3 "
+                  "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
+                  "issi", repo_id, prefix, suffix, counter_next(t, "index_queue"));
 }
 
 void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial)

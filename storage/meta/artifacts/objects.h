@@ -6,9 +6,6 @@
 
 #include "storage/meta/sql.h"
 
-/* UNAVAILABLE before migration 0003: in a new cluster and during an upgrade. The first step of
- * operations that need its tables. */
-enum err schema_ready(struct txn *t, struct why *why);
 /* Marks an object for deletion. The caller has removed its key from `upload` or `blob`. */
 void garbage_add(struct txn *t, const char *key, const char *store);
 /* Drops one reference. With the last one, the blob's object becomes garbage. */

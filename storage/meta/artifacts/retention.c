@@ -22,6 +22,24 @@ enum { RULES_MEANING = 2 };
 
 /* --- rules --- */
 
+static const struct rule_key {
+    const char *name;
+    int since;
+} rule_keys[] = {
+    { "match", V0_2 }, { "older_than", V0_2 }, { "unused_for", V0_2 }, { "keep_versions", V0_2 }, { 0 },
+};
+
+void retention_needs(const json_t *rules, struct version_need *need)
+{
+    const json_t *rule;
+    size_t i;
+
+    json_array_foreach (rules, i, rule)
+        for (const struct rule_key *key = rule_keys; key->name; key++)
+            if (json_object_get(rule, key->name))
+                version_need_note(need, key->since, "the key '%s' of a retention rule", key->name);
+}
+
 static enum err duration_read(const json_t *rule, const char *key, int64_t most_ms, const char **ret_text,
                               int64_t *ret_ms, struct why *why)
 {
@@ -33,13 +51,12 @@ static enum err duration_read(const json_t *rule, const char *key, int64_t most_
 
 static enum err rule_read(const json_t *rule, struct retention_rule *ret, struct why *why)
 {
-    static const char *const keys[] = { "match", "older_than", "unused_for", "keep_versions" };
     const json_t *match = json_object_get(rule, "match"), *keep = json_object_get(rule, "keep_versions");
     size_t known = 0;
     enum err e;
 
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-        known += json_object_get(rule, keys[i]) != NULL;
+    for (const struct rule_key *key = rule_keys; key->name; key++)
+        known += json_object_get(rule, key->name) != NULL;
     if (!known || known != json_object_size(rule) || (known == 1 && match))
         return fail(why, ERR_BAD_REQUEST,
                     "a rule has older_than, unused_for or keep_versions, and perhaps match");
@@ -350,10 +367,7 @@ bool retention_wanted(struct meta_reader *r)
 enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *rules = arg_text(args, "rules");
-    enum err e = schema_require(t, "retention", why);
 
-    if (e)
-        return e;
     if (!rules)
         return fail(why, ERR_BAD_REQUEST, "retention.done: bad arguments");
     return sql_do(t,
@@ -364,7 +378,7 @@ enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_resul
 
 void retention_drop(struct txn *t, int64_t repo_id)
 {
-    if (!schema_require(t, "retention", NULL))
+    if (txn_has(t, "retention"))
         check(!sql_do(t, "DELETE FROM retention WHERE repo_id = ?", "i", repo_id));
 }
 
@@ -372,22 +386,19 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
 {
     const json_t *files = json_object_get(args, "files"), *file;
     int64_t day = arg_int(args, "day", 0);
-    enum err e = schema_require(t, "retention", why);
     size_t i;
 
-    if (e)
-        return e;
     if (day < 1 || day > txn_now(t) / DAY_MS + 1 || json_array_size(files) > DOWNLOAD_NOTES)
         return fail(why, ERR_BAD_REQUEST, "download.note: bad arguments");
     check(!sql_do(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_since', ?)", "i", day));
     json_array_foreach ((json_t *)files, i, file) {
         const char *path = json_string_value(json_array_get(file, 1));
         int64_t count = json_array_size(file) > 2 ? json_integer_value(json_array_get(file, 2)) : 1;
-        if (path && sql_do(t,
-                           "INSERT INTO download (repo_id, path, day, count) VALUES (?1, ?2, ?3, ?4) "
-                           "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4",
-                           "isii", json_integer_value(json_array_get(file, 0)), path, day, count))
-            return schema_too_old(why);
+        if (path)
+            check(!sql_do(t,
+                          "INSERT INTO download (repo_id, path, day, count) VALUES (?1, ?2, ?3, ?4) "
+                          "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4",
+                          "isii", json_integer_value(json_array_get(file, 0)), path, day, count));
         if (path && txn_has(t, EVICTION_SCHEMA))
             check(!sql_do(t, "UPDATE download SET used_ms = ? WHERE repo_id = ? AND path = ?", "iis",
                           txn_now(t), json_integer_value(json_array_get(file, 0)), path));

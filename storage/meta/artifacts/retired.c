@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/policy/old_keys.h"
 
 /* --- operations --- */
 
@@ -37,7 +38,7 @@ void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *p
 
     if (!type || !name) /* a proxy's copy, or a hidden document */
         return;
-    add(t, repo_id, package_key(a, type, name));
+    add(t, repo_id, package_key_to_store(t, type, name));
     add(t, repo_id, arena_printf(a, "/%.*s/", (int)(slash ? slash - path : (long)strlen(path)), path));
 }
 
@@ -53,14 +54,21 @@ bool retired_forget(struct txn *t, int64_t repo_id, int64_t limit)
 
 /* --- reading --- */
 
+#define NAMES "SELECT name FROM retired_name WHERE repo_id = ?1"
+
 bool artifact_retired(struct meta_reader *r, int64_t repo_id, const char *package)
 {
-    struct sql *q = sql_read(r, "SELECT 1 FROM retired_name WHERE repo_id = ? AND name = ?");
-    bool found;
+    struct key_reader keys;
+    bool found = false;
 
+    key_reader_for_repo(&keys, r, repo_id);
+    struct sql *q = sql_read(r, keys.old && *package ? NAMES " AND name >= '0'" MAY_BE_OLD_KEY("name")
+                                                     : NAMES " AND name = ?2");
     sql_bind(q, "is", repo_id, package);
-    found = sql_row(q);
+    while (!found && sql_row(q))
+        found = key_reader_match(&keys, sql_str(q, 0, NULL), package) != NULL;
     sql_end(q);
+    key_reader_release(&keys);
     return found;
 }
 
@@ -94,10 +102,13 @@ bool artifact_retired_releases(struct meta_reader *r, struct arena *a, int64_t r
 void artifact_retired_each(struct meta_reader *r, int64_t repo_id,
                            void (*each)(const char *package, void *arg), void *arg)
 {
-    struct sql *q = sql_read(r, "SELECT name FROM retired_name WHERE repo_id = ? AND name >= '0'");
+    struct sql *q = sql_read(r, NAMES " AND name >= '0'");
+    struct key_reader keys;
 
+    key_reader_for_repo(&keys, r, repo_id);
     sql_bind(q, "i", repo_id); /* '0' is the byte after '/', with which folders begin */
     while (sql_row(q))
-        each(sql_str(q, 0, NULL), arg);
+        each(key_reader_match(&keys, sql_str(q, 0, NULL), NULL), arg);
     sql_end(q);
+    key_reader_release(&keys);
 }

@@ -119,11 +119,9 @@ enum err op_session_open(struct txn *t, const json_t *args, json_t **ret_result,
 {
     const char *id = arg_text(args, "id"), *scope = arg_text(args, "scope");
     int64_t repo_id = arg_int(args, "repo_id", 0);
-    enum err e = schema_require(t, "upload_session", why);
+    enum err e = OK;
 
     (void)ret_result;
-    if (e)
-        return e;
     if (!id || !*id || !scope)
         return fail(why, ERR_BAD_REQUEST, "session.open: bad arguments");
     if (!repository_has(t, "SELECT 1 FROM repository WHERE id = ?", repo_id))
@@ -199,9 +197,9 @@ enum err op_session_append(struct txn *t, const json_t *args, json_t **ret_resul
 {
     struct append p;
     bool done;
-    enum err e = schema_require(t, "upload_session", why);
+    enum err e;
 
-    if (e || (e = append_parse(args, &p, why)) || (e = append_check(t, &p, &done, why)))
+    if ((e = append_parse(args, &p, why)) || (e = append_check(t, &p, &done, why)))
         return e;
     *ret_result = json_pack("{s:I}", "size", (json_int_t)(p.offset + p.size));
     if (done)
@@ -254,10 +252,6 @@ static void rows_delete(struct txn *t, const char *id)
 /* Moves the session's keys back to `upload`, where the rest of the operation can use them. */
 enum err session_begin_end(struct txn *t, const char *id, struct why *why)
 {
-    enum err e = schema_require(t, "upload_session", why);
-
-    if (e)
-        return e;
     for (struct object *o = objects_of(t, CHUNKS, id); o; o = o->next)
         check(!sql_do(t,
                       "INSERT INTO upload (key, store, node, incarnation, created_ms) "
@@ -280,7 +274,7 @@ void session_finish_end(struct txn *t, const char *id)
 
 bool session_in_store(struct txn *t, const char *store)
 {
-    return !schema_require(t, "upload_session", NULL) &&
+    return txn_has(t, "upload_session") &&
            sql_exists(t, "SELECT 1 FROM upload_chunk WHERE store = ? LIMIT 1", "s", store, NULL);
 }
 
@@ -296,11 +290,8 @@ enum err op_session_cancel(struct txn *t, const json_t *args, json_t **ret_resul
     const char *id = arg_text(args, "id");
     struct sql *q;
     bool found;
-    enum err e = schema_require(t, "upload_session", why);
 
     (void)ret_result;
-    if (e)
-        return e;
     if (!id)
         return fail(why, ERR_BAD_REQUEST, "session.cancel: no id");
     q = sql_txn(t, "SELECT 1 FROM upload_session WHERE id = ? AND repo_id = ?");
@@ -321,10 +312,7 @@ enum err op_session_sweep(struct txn *t, const json_t *args, json_t **ret_result
     int64_t chunks = 0;
     unsigned n = 0;
     struct sql *q;
-    enum err e = schema_require(t, "upload_session", why);
 
-    if (e)
-        return e;
     q = sql_txn(t, "SELECT id, chunks FROM upload_session WHERE touched_ms < ? ORDER BY touched_ms");
     sql_bind(q, "i", arg_int(args, "before_ms", 0));
     /* The changes must fit into one log entry. */

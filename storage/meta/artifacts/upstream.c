@@ -92,9 +92,9 @@ static void searches_trim(struct txn *t, int64_t repo_id, const char *path)
 
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    enum err e = schema_require(t, "upstream_purge", why);
+    enum err e;
 
-    if (e || (e = op_artifact_put(t, args, ret_result, why)))
+    if ((e = op_artifact_put(t, args, ret_result, why)))
         return e;
     claim_end(t, args);
     if (strncmp(arg_text(args, "path"), CACHED_SEARCHES, strlen(CACHED_SEARCHES)) == 0)
@@ -104,11 +104,7 @@ enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_resul
 
 enum err op_upstream_seen(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    enum err e = schema_require(t, "upstream_purge", why);
-
     (void)ret_result;
-    if (e)
-        return e;
     claim_end(t, args);
     if (!sql_exists(t, "SELECT 1 FROM repository WHERE id = ?", "s",
                     arena_printf(txn_arena(t), "%lld", (long long)arg_int(args, "repo_id", 0)), NULL))
@@ -127,10 +123,7 @@ enum err op_fetch_claim(struct txn *t, const json_t *args, json_t **ret_result, 
     int64_t repo_id = arg_int(args, "repo_id", 0), ttl = arg_int(args, "ttl_ms", 0);
     bool taken = false;
     struct sql *q;
-    enum err e = schema_require(t, "upstream_purge", why);
 
-    if (e)
-        return e;
     if (!path || !token || !incarnation || ttl < 1)
         return fail(why, ERR_BAD_REQUEST, "fetch.claim: bad arguments");
     q = sql_txn(t, "SELECT token <> ? AND until_ms > ? FROM fetch_claim WHERE repo_id = ? AND path = ?");
@@ -151,24 +144,21 @@ enum err op_fetch_claim(struct txn *t, const json_t *args, json_t **ret_result, 
 
 enum err op_fetch_release(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    enum err e = schema_require(t, "upstream_purge", why);
-
     (void)ret_result;
-    if (!e)
-        claim_end(t, args);
-    return e;
+    claim_end(t, args);
+    return OK;
 }
 
 void claims_drop(struct txn *t, int64_t node, const char *incarnation)
 {
-    if (!schema_require(t, "upstream_purge", NULL))
+    if (txn_has(t, "upstream_purge"))
         check(!sql_do(t, "DELETE FROM fetch_claim WHERE node = ? AND incarnation <> ?", "is", node,
                       incarnation));
 }
 
 bool upstream_forget(struct txn *t, int64_t repo_id, int64_t limit)
 {
-    if (schema_require(t, "upstream_purge", NULL))
+    if (!txn_has(t, "upstream_purge"))
         return true;
     check(!sql_do(t, "DELETE FROM fetch_claim WHERE repo_id = ?", "i", repo_id));
     check(!sql_do(t, "DELETE FROM upstream_purge WHERE repo_id = ?", "i", repo_id));
@@ -214,10 +204,7 @@ enum err op_upstream_purge(struct txn *t, const json_t *args, json_t **ret_resul
     const char *path = arg_text(args, "path"), *first, *end;
     int64_t repo_id = arg_int(args, "repo_id", 0), limit = arg_int(args, "limit", PURGE_STEP);
     unsigned n = 0;
-    enum err e = schema_require(t, "upstream_purge", why);
 
-    if (e)
-        return e;
     if (!path || limit < 1 || limit > PURGE_STEP)
         return fail(why, ERR_BAD_REQUEST, "upstream.purge: bad arguments");
     if (*path) /* the path itself: up to its first successor */

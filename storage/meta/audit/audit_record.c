@@ -231,10 +231,7 @@ enum err op_audit_note(struct txn *t, const json_t *args, json_t **ret_result, s
         .resource = arg_text(args, "resource"),
         .after = json_object_get(args, "detail"),
     };
-    enum err ready_err = schema_require(t, "audit", why);
     (void)ret_result;
-    if (ready_err)
-        return ready_err;
     if (!e.actor || !e.action || !e.type)
         return fail(why, ERR_BAD_REQUEST, "audit.note: bad arguments");
     audit_append(t, &e);
@@ -258,9 +255,6 @@ enum err op_audit_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
     int64_t before = arg_int(args, "before_ms", 0), limit = arg_int(args, "limit", 500);
     struct audit_row head, last = { 0 };
     int64_t first = 0;
-    enum err ready_err = schema_require(t, "audit", why);
-    if (ready_err)
-        return ready_err;
     if (limit < 1 || limit > 500)
         return fail(why, ERR_BAD_REQUEST, "audit.sweep: limit is 1 to 500");
     head_read(t, &head);

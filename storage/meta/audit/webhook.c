@@ -63,10 +63,7 @@ unsigned webhook_list(struct meta_reader *r, struct arena *a, const char *name, 
 static enum err id_find(struct txn *t, const json_t *args, int64_t *ret_id, struct why *why)
 {
     const char *name = json_get_text(args, "name");
-    enum err e = schema_require(t, "webhook", why);
 
-    if (e)
-        return e;
     struct sql *q = sql_txn(t, "SELECT id FROM webhook WHERE name = ?");
     sql_bind(q, "s", name);
     *ret_id = sql_row(q) ? sql_int(q, 0) : 0;

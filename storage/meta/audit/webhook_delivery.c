@@ -146,11 +146,9 @@ enum err op_webhook_report(struct txn *t, const json_t *args, json_t **ret_resul
     int64_t id = arg_int(args, "id", 0);
     const json_t *attempt;
     size_t i;
-    enum err e = schema_require(t, "webhook", why);
 
-    e = e ? e
-          : sql_do(t, "UPDATE webhook SET position = max(position, ?) WHERE id = ?", "ii",
-                   arg_int(args, "position", 0), id);
+    enum err e = sql_do(t, "UPDATE webhook SET position = max(position, ?) WHERE id = ?", "ii",
+                        arg_int(args, "position", 0), id);
     if (e || !sql_changes(t)) /* somebody has deleted the webhook */
         return e;
     json_array_foreach (json_object_get(args, "attempts"), i, attempt) {

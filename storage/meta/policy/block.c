@@ -15,6 +15,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/policy/old_keys.h"
 
 enum { RANGE_MOST = 4000, REASON_MOST = 500, EXEMPT_MOST = 100, ENDED_ROWS = 100 };
 #define KEPT_MS (30ll * 24 * 3600 * 1000) /* a block that has ended is listed for so long */
@@ -52,7 +53,7 @@ enum err block_check(struct arena *a, const struct block *b, struct why *why)
     struct written w;
     enum err e = package_read(a, b->kind, b->package, NULL, &w, why);
 
-    if (!e && strcmp(package_key(a, b->kind, w.name), b->key) != 0)
+    if (!e && strcmp(package_key(a, b->kind, w.name), package_key(a, b->kind, b->key)) != 0)
         e = fail(why, ERR_BAD_REQUEST, "no package has the name '%.100s'", b->package);
     return e ? e : range_check(a, package_rules(a, b->kind, b->key), b->versions, why);
 }
@@ -85,14 +86,22 @@ void blocks_of(struct meta_reader *r, const char *kind, const char *key,
 {
     if (!blocks_ready(r))
         return;
-    struct sql *q = sql_read(r, key ? "SELECT " COLUMNS " FROM block WHERE kind = ? AND key = ?"
-                                    : "SELECT " COLUMNS " FROM block WHERE kind = ?");
+    const char *text = "SELECT " COLUMNS " FROM block WHERE kind = ?1";
+    struct key_reader keys;
+    key_reader_for_type(&keys, r, kind);
+    if (key && keys.old)
+        text = "SELECT " COLUMNS " FROM block WHERE kind = ?1" MAY_BE_OLD_KEY("key");
+    else if (key)
+        text = "SELECT " COLUMNS " FROM block WHERE kind = ?1 AND key = ?2";
+    struct sql *q = sql_read(r, text);
     sql_bind(q, key ? "ss" : "s", kind, key);
     while (sql_row(q)) {
         struct block b = row_read(q, NULL);
-        each(&b, arg);
+        if ((b.key = key_reader_match(&keys, b.key, key)))
+            each(&b, arg);
     }
     sql_end(q);
+    key_reader_release(&keys);
 }
 
 #define BY_ID " WHERE id = ?3"
@@ -203,6 +212,39 @@ enum err block_subject_read(struct arena *a, const json_t *args, struct block_su
                       : named_read(a, args, false, ret, why);
 }
 
+/* What 0.2.0 would misread in a block that means `w`, or NULL. */
+static const char *misread_part(struct arena *a, const char *format, struct written literal, struct written w)
+{
+    const struct meta_format *rules = type_rules(format);
+
+    if (strcmp(literal.name, w.name) != 0 || strcmp(literal.versions, w.versions) != 0)
+        return "in this notation";
+    if (rules != package_rules(a, format, w.name))
+        return "of several packages";
+    if (rules->package_key_since && !strstr(w.name, package_key(a, format, w.name)))
+        return "with capitals";
+    bool has_revisions = rules->notation && rules->notation->detail_mark == '-';
+    if (has_revisions && strcmp(w.versions, "*") != 0 && !strchr(w.versions, '-'))
+        return "of versions without their revision";
+    return NULL;
+}
+
+void block_needs(const json_t *args, struct version_need *need)
+{
+    const char *format = json_get_text(args, "format"), *versions = arg_text(args, "versions");
+    struct written literal = { arg_text(args, "package"), versions ? versions : "*" };
+    struct block_subject s = { 0 };
+    const char *part = NULL;
+    struct arena a;
+
+    arena_init(&a);
+    if (type_rules(format) && named_read(&a, args, false, &s, NULL) == OK)
+        part = misread_part(&a, format, literal, (struct written){ s.package, s.versions });
+    if (part)
+        version_need_note(need, V0_3, "a block %s", part);
+    arena_release(&a);
+}
+
 static enum err reason_check(const char *reason, struct why *why)
 {
     if (!reason || !*reason || strlen(reason) > REASON_MOST || strpbrk(reason, "\r\n"))
@@ -258,9 +300,9 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
     const char *reason = arg_text(args, "reason"), *exempt;
     int64_t until = arg_int(args, "until_ms", 0), id;
     struct block_subject s;
-    enum err e = schema_require(t, "block", why);
+    enum err e;
 
-    if (e || (e = block_subject_read(txn_arena(t), args, &s, why)) || (e = reason_check(reason, why)) ||
+    if ((e = block_subject_read(txn_arena(t), args, &s, why)) || (e = reason_check(reason, why)) ||
         (e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why)) ||
         (e = until_check(t, &until, why)))
         return e;
@@ -268,6 +310,7 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
                   "DELETE FROM block WHERE id IN (SELECT id FROM block WHERE " NOT_OF_FEED
                   " AND until_ms <= ? LIMIT ?)",
                   "ii", txn_settled(t) - KEPT_MS, (int64_t)ENDED_ROWS));
+    block_subject_to_store(t, &s);
     id = same_block(t, &s, NULL);
     if (id)
         check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
@@ -284,9 +327,9 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
 {
     const char *reason = arg_text(args, "reason"), *exempt = NULL;
     int64_t until = arg_int(args, "until_ms", 0), id = arg_int(args, "id", 0);
-    enum err e = schema_require(t, "block", why);
+    enum err e = OK;
 
-    if (!e && reason)
+    if (reason)
         e = reason_check(reason, why);
     if (!e && json_object_get(args, "exempt"))
         e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why);
@@ -304,10 +347,7 @@ enum err op_block_change(struct txn *t, const json_t *args, json_t **ret_result,
 enum err op_block_remove(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
-    enum err e = schema_require(t, "block", why);
 
-    if (e)
-        return e;
     threat_block_removed(t, id);
     check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no block %lld", (long long)id);
@@ -349,8 +389,6 @@ enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, s
     size_t i, k;
     int invalid = 0;
 
-    if (!txn_has(t, "block_by_creator"))
-        return schema_too_old(why);
     json_array_foreach (json_object_get(args, "records"), i, record) {
         const json_t *blocks = json_object_get(record, "blocks");
         const char *id = arg_text(record, "id"), *reason = arg_text(record, "reason");
@@ -359,7 +397,8 @@ enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, s
         if (!id || reason_check(reason, NULL))
             return fail(why, ERR_BAD_REQUEST, "block.feed: each record needs an id and a reason");
         json_array_foreach (blocks, k, block)
-            count += named_read(a, block, true, &subjects[count], NULL) == OK;
+            if (named_read(a, block, true, &subjects[count], NULL) == OK)
+                block_subject_to_store(t, &subjects[count++]);
         invalid += (int)(json_array_size(blocks) - count);
         blocks_replace(t, arena_printf(a, FEED "%s", id), reason, subjects, count, &changes);
     }

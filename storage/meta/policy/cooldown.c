@@ -13,6 +13,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/policy/old_keys.h"
 
 #define TOO_YOUNG "TOO_YOUNG"
 #define UNKNOWN_AGE "UNKNOWN_AGE"
@@ -52,28 +53,36 @@ void cooldown_state(struct meta_reader *r, int64_t repo_id, const char *key, con
     sql_end(q);
 }
 
-#define ROWS(version, package)                                                                               \
-    "SELECT " version                                                                                        \
-    ", NULL, decided_ms, 0 FROM cooldown_decision WHERE repo_id = ?1 AND decision = 'allow'" package         \
-    " UNION ALL SELECT " version                                                                             \
-    ", reason, released_ms, until_ms FROM cooldown_block WHERE repo_id = ?1" package
+#define ROWS(package)                                                                                        \
+    "SELECT version, NULL, decided_ms, 0, key FROM cooldown_decision WHERE repo_id = ?1 AND "                \
+    "decision = 'allow'" package " UNION ALL "                                                               \
+    "SELECT version, reason, released_ms, until_ms, key FROM cooldown_block WHERE repo_id = ?1" package
 
 void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const struct cooldown_row_of *row, void *arg), void *arg)
 {
-    struct sql *q = sql_read(r, *key ? ROWS("version", " AND key = ?2") : ROWS("key || ' ' || version", ""));
+    struct key_reader keys;
 
+    key_reader_for_repo(&keys, r, repo_id);
+    const char *of_package = keys.old ? ROWS(MAY_BE_OLD_KEY("key")) : ROWS(" AND key = ?2");
+    struct sql *q = sql_read(r, *key ? of_package : ROWS(""));
     sql_bind(q, *key ? "is" : "i", repo_id, key);
     while (sql_row(q)) {
+        const char *row_key = key_reader_match(&keys, sql_str(q, 4, NULL), key);
+        if (!row_key)
+            continue;
         struct cooldown_row_of row = { .version = sql_str(q, 0, NULL),
                                        .reason = sql_str(q, 1, NULL),
                                        .released_ms = sql_int(q, 2),
                                        .until_ms = sql_int(q, 3) };
+        if (!*key)
+            row.version = arena_printf(&keys.arena, "%s %s", row_key, sql_str(q, 0, NULL));
         row.allowed = !row.reason;
         row.by_age = row.reason && is_age(row.reason);
         each(&row, arg);
     }
     sql_end(q);
+    key_reader_release(&keys);
 }
 
 /* The '+' stops SQLite from using an index for the filter: it walks the index of the ORDER BY
@@ -258,9 +267,9 @@ enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_resu
     int64_t limit = limit_of(args), left = limit;
     struct reviewed *repos;
     size_t count;
-    enum err e = schema_require(t, "cooldown_decision", why);
+    enum err e;
 
-    if (e || (e = cooldown_config_check(patch, why)))
+    if ((e = cooldown_config_check(patch, why)))
         return e;
     config = setting_of(t, COOLDOWN_SETTING);
     if (!json_is_object(config)) {
@@ -286,11 +295,10 @@ enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_resu
 
 bool cooldown_review(struct txn *t, int64_t repo_id, const char *type, const json_t *config, int64_t limit)
 {
-    struct why why;
     int64_t changed;
     json_t *all;
 
-    if (schema_require(t, "cooldown_decision", &why))
+    if (!txn_has(t, "cooldown_decision"))
         return false;
     all = setting_of(t, COOLDOWN_SETTING);
     changed = blocks_review(t, repo_id, cooldown_rule(all, type, config), limit);
@@ -305,10 +313,7 @@ enum err op_cooldown_review(struct txn *t, const json_t *args, json_t **ret_resu
     json_t *config = NULL;
     bool more = false;
     struct sql *q;
-    enum err e = schema_require(t, "cooldown_decision", why);
 
-    if (e)
-        return e;
     q = sql_txn(t, "SELECT type, config FROM repository WHERE id = ?");
     sql_bind(q, "i", repo_id);
     if (sql_row(q)) {
@@ -331,9 +336,9 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     int64_t released = arg_int(args, "released_ms", 0);
     struct sql *q;
     bool allowed;
-    enum err e = schema_require(t, "cooldown_decision", why);
+    enum err e;
 
-    if (e || (e = names_check(package, version, why)))
+    if ((e = names_check(package, version, why)))
         return e;
     if (!reason || until < 0)
         return fail(why, ERR_BAD_REQUEST, "cooldown.block: bad arguments");
@@ -348,7 +353,7 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     sql_end(q);
     if (!type)
         return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
-    key = package_key(txn_arena(t), type, package);
+    key = package_key_to_store(t, type, package);
     q = sql_txn(t, "SELECT 1 FROM cooldown_decision WHERE repo_id = ? AND key = ? AND version = ?");
     sql_bind(q, "iss", repo_id, key, version);
     allowed = sql_row(q);
@@ -384,7 +389,7 @@ static size_t spellings_allow(struct txn *t, int64_t repo_id, const char *type, 
                               const char *by)
 {
     struct arena *a = txn_arena(t);
-    const char *key = package_key(a, type, w.name), **found = NULL;
+    const char *key = package_key_to_store(t, type, w.name), **found = NULL;
     size_t count = 0;
     struct sql *q = sql_txn(t, "SELECT version FROM cooldown_block WHERE repo_id = ?1 AND key = ?2 UNION "
                                "SELECT version FROM cooldown_seen WHERE repo_id = ?1 AND key = ?2 UNION "
@@ -429,6 +434,20 @@ static enum err decided_read(struct arena *a, const char *type, const json_t *ar
     return OK;
 }
 
+enum err unblock_make_plain(struct arena *a, const char *type, json_t *args, struct why *why)
+{
+    const char *version = arg_text(args, "version");
+    struct written w = { "", "" };
+    enum err e = decided_read(a, type, args, &w, why);
+
+    if (e)
+        return e;
+    if (version && version_read(a, package_rules(a, type, w.name), version))
+        w.versions = version; /* it may be the spelling of the index */
+    json_object_update_new(args, json_pack("{s:s, s:s}", "package", w.name, "version", w.versions));
+    return OK;
+}
+
 enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *repo = arg_text(args, "repo"), *version = arg_text(args, "version"), *type;
@@ -436,11 +455,9 @@ enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_res
     struct arena *a = txn_arena(t);
     struct written w = { "", "" };
     int64_t id;
-    enum err e = schema_require(t, "cooldown_decision", why);
+    enum err e = OK;
 
     (void)ret_result;
-    if (e)
-        return e;
     if (!repo || !repo_by_name(t, repo, &id, &type))
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
     if ((e = decided_read(a, type, args, &w, why)))
@@ -448,9 +465,9 @@ enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_res
     if (spellings_allow(t, id, type, w, by))
         return OK;
     /* The version is not known yet, so upstream may spell it in either way. */
-    allow(t, id, package_key(a, type, w.name), w.versions, by);
+    allow(t, id, package_key_to_store(t, type, w.name), w.versions, by);
     if (version && version_read(a, package_rules(a, type, w.name), version))
-        allow(t, id, package_key(a, type, w.name), version, by);
+        allow(t, id, package_key_to_store(t, type, w.name), version, by);
     return OK;
 }
 
@@ -462,10 +479,7 @@ enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret
         const char *key, *version;
     } * rows;
     struct sql *q;
-    enum err e = schema_require(t, "cooldown_decision", why);
 
-    if (e)
-        return e;
     if (!repo || !repo_by_name(t, repo, &id, &type))
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
     rows = arena_alloc(txn_arena(t), (size_t)limit * sizeof *rows);
@@ -487,9 +501,8 @@ enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret
 bool cooldown_forget(struct txn *t, int64_t repo_id, int64_t limit)
 {
     int64_t gone;
-    struct why why;
 
-    if (schema_require(t, "cooldown_decision", &why))
+    if (!txn_has(t, "cooldown_decision"))
         return true;
     check(!sql_do(t,
                   "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "

@@ -8,6 +8,7 @@
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/policy/old_keys.h"
 
 enum { VERSIONS_MOST = 1000, VERSION_MOST = 255, REASON_MOST = 500, STARS_MOST = 8 };
 
@@ -72,6 +73,30 @@ enum err exemption_usable(struct arena *a, const char *type, const struct cooldo
     return range_read(a, rules, w.versions, &range, why);
 }
 
+static bool is_only_patterns(struct arena *a, const char *type, const struct cooldown_exemption *e)
+{
+    if (strpbrk(e->version, " ,|<>=[(") || strspn(e->version, "^~") || strstr(e->version, ".x"))
+        return false;
+    if (!type) /* npm's scopes begin with '@' */
+        return !strpbrk(e->package + strspn(e->package, "@"), "@ <>=");
+    struct exempted read = exempted_read(a, type, e);
+    if (strcmp(read.key, package_key(a, type, e->package)) != 0)
+        return false;
+    return !read.range || strpbrk(e->version, "*?") || !strpbrk(read.range, "<>|");
+}
+
+void exemption_needs(const json_t *args, struct version_need *need)
+{
+    struct cooldown_exemption e = { .package = arg_text(args, "package"),
+                                    .version = arg_text(args, "version") };
+    struct arena a;
+
+    arena_init(&a);
+    if (e.package && e.version && !is_only_patterns(&a, arg_text(args, "type"), &e))
+        version_need_note(need, V0_3, "an exemption with a range or with NAME@VERSION");
+    arena_release(&a);
+}
+
 bool exemption_names(struct arena *a, const char *type, const struct cooldown_exemption *e, const char *key)
 {
     const char *pattern = exemption_split(a, type, e).name, *stem = package_stem(a, type, key).name;
@@ -127,6 +152,8 @@ void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id
     *ret_count = n;
 }
 
+#define SEEN "SELECT version, seen_ms, key FROM cooldown_seen WHERE repo_id = ?1"
+
 void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const char *version, int64_t seen_ms, void *arg), void *arg)
 {
@@ -134,11 +161,15 @@ void cooldown_seen(struct meta_reader *r, int64_t repo_id, const char *key,
 
     if (!reader_has(r, "cooldown_exemption"))
         return;
-    q = sql_read(r, "SELECT version, seen_ms FROM cooldown_seen WHERE repo_id = ? AND key = ?");
+    struct key_reader keys;
+    key_reader_for_repo(&keys, r, repo_id);
+    q = sql_read(r, keys.old ? SEEN MAY_BE_OLD_KEY("key") : SEEN " AND key = ?2");
     sql_bind(q, "is", repo_id, key);
     while (sql_row(q))
-        each(sql_str(q, 0, NULL), sql_int(q, 1), arg);
+        if (key_reader_match(&keys, sql_str(q, 2, NULL), key))
+            each(sql_str(q, 0, NULL), sql_int(q, 1), arg);
     sql_end(q);
+    key_reader_release(&keys);
 }
 
 /* --- operations --- */
@@ -184,9 +215,9 @@ enum err op_cooldown_exempt(struct txn *t, const json_t *args, json_t **ret_resu
     const char *repo = arg_text(args, "repo");
     int64_t repo_id = 0, until = arg_int(args, "until_ms", 0), id;
     struct sql *q;
-    enum err e = schema_require(t, "cooldown_exemption", why);
+    enum err e;
 
-    if (e || (e = exemption_check(args, why)))
+    if ((e = exemption_check(args, why)))
         return e;
     if (until && until <= txn_now(t))
         return fail(why, ERR_BAD_REQUEST, "'expires' is in the past");
@@ -216,11 +247,8 @@ enum err op_cooldown_exempt(struct txn *t, const json_t *args, json_t **ret_resu
 enum err op_cooldown_unexempt(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t id = arg_int(args, "id", 0);
-    enum err e = schema_require(t, "cooldown_exemption", why);
 
     (void)ret_result;
-    if (e)
-        return e;
     check(!sql_do(t, "DELETE FROM cooldown_exemption WHERE id = ?", "i", id));
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no exemption %lld", (long long)id);
 }
@@ -232,11 +260,8 @@ enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result
     int64_t repo_id = arg_int(args, "repo_id", 0);
     struct sql *q;
     size_t i;
-    enum err e = schema_require(t, "cooldown_exemption", why);
 
     (void)ret_result;
-    if (e)
-        return e;
     if (!package || !*package || strlen(package) > LIMIT_PATH || json_array_size(versions) > VERSIONS_MOST)
         return fail(why, ERR_BAD_REQUEST, "cooldown.seen: bad arguments");
     q = sql_txn(t, "SELECT type FROM repository WHERE id = ?");
@@ -246,7 +271,7 @@ enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result
     sql_end(q);
     if (!type)
         return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
-    key = package_key(txn_arena(t), type, package);
+    key = package_key_to_store(t, type, package);
     json_array_foreach ((json_t *)versions, i, version) {
         const char *text = json_string_value(version);
         if (text && *text && strlen(text) <= VERSION_MOST)
@@ -261,9 +286,8 @@ enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result
 int64_t cooldown_exemptions_forget(struct txn *t, int64_t repo_id, int64_t limit)
 {
     int64_t gone;
-    struct why why;
 
-    if (schema_require(t, "cooldown_exemption", &why))
+    if (!txn_has(t, "cooldown_exemption"))
         return 0;
     check(!sql_do(t,
                   "DELETE FROM cooldown_exemption WHERE id IN (SELECT id FROM cooldown_exemption WHERE "

@@ -9,6 +9,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
+#include "storage/meta/policy/old_keys.h"
 
 enum { CATEGORY_MOST = 60, DETAILS_MOST = 2000, VALUE_MOST = 2000 };
 #define KEPT_MS (90ll * 24 * 3600 * 1000)
@@ -55,6 +56,12 @@ static bool find(struct sql *q, struct arena *a, const struct block_subject *sub
 enum err indicator_get(struct meta_reader *r, struct arena *a, const struct block_subject *subject,
                        int64_t id, struct indicator *ret)
 {
+    if (subject && meta_reader_schema(r) < V0_3) { /* old_keys.h */
+        struct block_subject as_written = *subject;
+        as_written.key = subject->package;
+        if (find(sql_read(r, BY_SUBJECT), a, &as_written, id, ret))
+            return OK;
+    }
     return find(sql_read(r, subject ? BY_SUBJECT : BY_ID), a, subject, id, ret) ? OK : ERR_NOT_FOUND;
 }
 
@@ -189,14 +196,15 @@ static enum err indicator_open(struct txn *t, const json_t *args, struct indicat
 {
     const char *value = arg_text(args, "value"), *category = arg_text(args, "category");
     struct block_subject s;
-    enum err e = schema_require(t, "indicator", why);
+    enum err e;
 
-    if (e || (e = block_subject_read(txn_arena(t), args, &s, why)))
+    if ((e = block_subject_read(txn_arena(t), args, &s, why)))
         return e;
     if (!value || strlen(value) > VALUE_MOST || strpbrk(value, "\r\n"))
         return fail(why, ERR_BAD_REQUEST, "'value' must be one line of at most %d bytes", VALUE_MOST);
     if (category && !category_valid(category))
         return fail(why, ERR_BAD_REQUEST, "'category' must be a word in lower case, such as \"typosquat\"");
+    block_subject_to_store(t, &s);
     if (find(sql_txn(t, BY_SUBJECT), txn_arena(t), &s, 0, ret))
         return OK;
     expire_one(t);

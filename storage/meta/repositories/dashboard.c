@@ -99,8 +99,6 @@ enum err op_dashboard_flush(struct txn *t, const json_t *args, json_t **ret_resu
     size_t i;
 
     (void)ret_result;
-    if (!txn_has(t, "request_minute"))
-        return schema_too_old(why);
     if (node < 1 || !start || strlen(start) > 64 || !json_is_array(minutes) ||
         json_array_size(minutes) > MOST_MINUTES)
         return fail(why, ERR_BAD_REQUEST, "dashboard.flush: bad arguments");

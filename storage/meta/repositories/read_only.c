@@ -72,8 +72,6 @@ static enum err target(struct txn *t, const json_t *args, int64_t *ret, struct w
     bool found;
 
     *ret = 0;
-    if (!txn_has(t, "read_only"))
-        return schema_too_old(why);
     if (!name)
         return OK;
     q = sql_txn(t, "SELECT id FROM repository WHERE name = ?");

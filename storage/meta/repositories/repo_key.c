@@ -59,10 +59,7 @@ enum err op_repo_key_add(struct txn *t, const json_t *args, json_t **ret_result,
     const char *id = arg_text(args, "id"), *issuer = arg_text(args, "issuer"), *newest;
     const char *private = arg_text(args, "private"), *certificate = arg_text(args, "certificate");
     int64_t repo_id = arg_int(args, "repo_id", 0), newest_ms, now = txn_now(t);
-    enum err e = schema_require(t, "repo_key", why);
 
-    if (e)
-        return e;
     if (!id || !issuer || !private || !certificate)
         return fail(why, ERR_BAD_REQUEST, "repo_key.add: bad arguments");
     struct sql *q = sql_txn(t, "SELECT 1 FROM repository WHERE id = ?");
@@ -93,11 +90,8 @@ enum err op_repo_key_delete(struct txn *t, const json_t *args, json_t **ret_resu
 {
     const char *id = arg_text(args, "id"), *newest;
     int64_t repo_id = arg_int(args, "repo_id", 0), newest_ms;
-    enum err e = schema_require(t, "repo_key", why);
 
     (void)ret_result;
-    if (e)
-        return e;
     int64_t count = keys_count(t, repo_id, &newest, &newest_ms);
     if (!id || sql_do(t, "DELETE FROM repo_key WHERE repo_id = ? AND id = ?", "is", repo_id, id) ||
         !sql_changes(t))

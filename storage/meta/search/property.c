@@ -196,7 +196,7 @@ enum err op_property_change(struct txn *t, const json_t *args, json_t **ret_resu
     json_int_t files = 0;
     enum err e;
 
-    if ((e = schema_require(t, "property", why)) || (e = change_check(c.set, c.remove, why)))
+    if ((e = change_check(c.set, c.remove, why)))
         return e;
     if (!path || !retired_type(t, c.repo_id))
         return fail(why, ERR_BAD_REQUEST, "only files of hosted repositories have properties");

@@ -139,7 +139,6 @@ static void the_migration_counts_what_is_there(void **state)
     fx_meta_basics(&fx);
     assert_int_equal(fx_store(&fx, 1, "a", 10), OK);
     assert_int_equal(fx_store(&fx, 1, "b", 30), OK);
-    assert_int_equal(flush(1, "a", json_array()), ERR_UNAVAILABLE);
     for (int i = 4; i <= meta_schema_known(); i++)
         meta_apply_migration(fx.meta, ++fx.index, i);
     assert_counted(1);

@@ -147,28 +147,15 @@ static void no_query_scans(void **state)
     assert_true(explained >= 4); /* three tables and the sweep's index */
 }
 
-/* During an upgrade a request finds no table: it is told to come again, and the leader lives. */
-static void before_the_migration_it_is_not_available(void **state)
-{
-    connection_exec(fx.meta->connection.db, "DROP TABLE import_session");
-    assert_int_equal(put("k", "a", "blobs/aa/1", 1), ERR_UNAVAILABLE);
-    assert_int_equal(fx_run(&fx, "import.sweep", json_pack("{s:i}", "before_ms", 1), NULL), ERR_UNAVAILABLE);
-    connection_exec(fx.meta->connection.db, "DROP TABLE audit");
-    assert_int_equal(
-        fx_run(&fx, "audit.note",
-               json_pack("{s:s, s:s, s:s}", "actor", "x", "action", "login.failed", "type", "user"), NULL),
-        ERR_UNAVAILABLE);
-    assert_int_equal(fx_run(&fx, "audit.sweep", json_pack("{s:i}", "before_ms", 1), NULL), ERR_UNAVAILABLE);
-}
-
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, open_it, close_it)
-    const struct CMUnitTest tests[] = { T(a_key_is_for_one_import),
-                                        T(a_bare_key_of_an_older_release_counts_in_its_repository),
-                                        T(a_format_may_choose_the_place),
-                                        T(old_keys_go),
-                                        T(no_query_scans),
-                                        T(before_the_migration_it_is_not_available) };
+    const struct CMUnitTest tests[] = {
+        T(a_key_is_for_one_import),
+        T(a_bare_key_of_an_older_release_counts_in_its_repository),
+        T(a_format_may_choose_the_place),
+        T(old_keys_go),
+        T(no_query_scans),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

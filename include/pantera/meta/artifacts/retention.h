@@ -14,6 +14,7 @@
 #define PANTERA_META_RETENTION_H
 
 #include "pantera/base/arena.h"
+#include "pantera/base/release.h"
 #include "pantera/meta.h"
 
 enum { RETENTION_RULES = 32, DOWNLOAD_NOTES = 500 }; /* DOWNLOAD_NOTES: files of one operation */
@@ -53,6 +54,7 @@ struct retention_facts {
 
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
 enum err retention_check(const json_t *rules, struct why *why);
+void retention_needs(const json_t *rules, struct version_need *need); /* the marks of their keys */
 /* Reads the rules of a repository. The result and its strings are the arena's. NULL: it has none, or the
  * tables do not exist yet. */
 const struct retention *retention_of(struct meta_reader *r, struct arena *a, const char *repo);

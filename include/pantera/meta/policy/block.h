@@ -22,6 +22,7 @@
 #include <jansson.h>
 
 #include "pantera/base/arena.h"
+#include "pantera/base/release.h"
 #include "pantera/meta.h"
 
 /* The kinds of blocks that do not belong to a format (type_family in meta/repositories/format.h). */
@@ -52,6 +53,8 @@ struct block_subject {
 };
 /* Reads it from arguments like those of block.add. The strings belong to `a` or `args`. BAD_REQUEST. */
 enum err block_subject_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why);
+/* Notes if 0.2.0, which takes name and range literally, would misread the arguments of block.add. */
+void block_needs(const json_t *args, struct version_need *need);
 
 /* Calls `each` for the blocks of a key; key NULL: for all blocks of a kind. Also for blocks that have
  * ended. Strings are valid until `each` returns. */

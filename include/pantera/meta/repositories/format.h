@@ -37,6 +37,9 @@ struct meta_format {
     const char *family;
     /* The normal form of a package's name, by which names are compared. NULL: the name itself. */
     const char *(*package_key)(struct arena *a, const char *package);
+    /* The mark of the release that added package_key to a released format, or 0. Until the cluster has that
+     * version, the key of a row is the name as it was written (storage/meta/policy/old_keys.h). */
+    int package_key_since;
     /* Where several packages can have one key: the exact name of a file's package, or NULL. */
     const char *(*package_title)(struct arena *a, const char *path);
     struct pattern_rules patterns;
