@@ -1,0 +1,157 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A request for each row that has the mark of a release after the first. They succeed in this order."""
+from typing import NamedTuple
+
+from pantera import PASSWORD
+
+
+class Request(NamedTuple):
+    method: str
+    path: str
+    body: object = None
+    headers: object = None
+
+
+# No request reaches these rows in an older cluster. tests/unit/api/test_change_needs.c asks the gate itself.
+WITHOUT_REQUEST = {
+    "a node proposes it in the background": [
+        "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
+        "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite"],
+    "only a job or a sweep proposes it": [
+        "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
+        "blob.move", "rewrite.step", "unchanged"],
+    "it needs something that the older cluster cannot store": [
+        "trust.put", "trust.delete", "trust.exchange", "trust.end", "token.add replaces",
+        "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
+        "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
+        "token.add secret", "device.answer", "device.take", "queue", "restore", "user.erase"],
+    "it needs a new cluster, or changes members or keys": [
+        "system.admin", "member.exclude", "member.admit", "secrets.reseal", "restore"],
+    "it needs a configuration with which the older release does not start": ["user.register"],
+}
+
+REPOSITORY_VALUES = {
+    "signature": "own", "default_registry": "sparse+https://crates.example/", "suite": "stable",
+    "architectures": ["amd64"], "index_html": True, "repository": "acme", "upstream_signature": True,
+    "accept_files": {"a/b/1/b-1.jar": "0" * 64}, "depth": 1, "host": "modules.example", "upload_to": "files",
+    "deny_upstream": ["corp-*"], "cache.metadata.grace": "1m", "cache.keep_vanished": True, "quota": 10**9,
+    "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
+    "write_policy_except": ["latest"],
+}
+REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True}
+RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5}
+LDAP = {
+    "start-tls": False, "client-cert-file": "/missing.pem", "client-key-file": "/missing.key",
+    "bind-dn": "cn=reader", "bind-password": "secret", "schema": "openldap", "user-base": "ou=people",
+    "user-filter": "(uid=*)", "username-attribute": "uid", "login-attributes": "uid", "id-attribute": "uid",
+    "email-attribute": "mail", "groups-attribute": "memberOf", "group-base": "ou=groups",
+    "group-filter": "(cn=*)", "member-attribute": "member", "member-value": "dn", "nested-groups": False,
+    "timeout-seconds": 1, "cache-seconds": 60, "sync-seconds": 600,
+}
+
+
+def put_repository(name, kind, address, keys):
+    repo = {"members": ["files"]} if kind.endswith("-group") else {"storage": "default"}
+    if kind.endswith("-proxy"):
+        repo["remotes"] = [{"url": f"http://{address}"}]
+    return Request("PUT", f"/repositories/{name}", {"repo": {"type": kind, **repo, **keys}})
+
+
+def generated(row, name, address):
+    """The request for a row of a table whose rows are all used alike, or None."""
+    key = row.name[0]
+    if row.table == "format":
+        return put_repository(name, key, address, {})
+    if row.table == "permission":
+        return Request("PUT", f"/roles/{name}", {"permissions": {key: [row.name[1]]}})
+    if row.table == "remote key" and key in REMOTE_VALUES:
+        remote = {"url": f"http://{address}", key: REMOTE_VALUES[key]}
+        return put_repository(name, "file-proxy", address, {"remotes": [remote]})
+    if row.table == "retention key" and key in RULE_VALUES:
+        rule = {"keep_versions": 9, key: RULE_VALUES[key]}
+        return put_repository(name, "file", address, {"retention": [rule]})
+    if row.table != "repository key" or key not in REPOSITORY_VALUES:
+        return None
+    keys = REPOSITORY_VALUES[key]
+    for part in reversed(key.split(".")):
+        keys = {part: keys}
+    if key == "write_policy_except":
+        keys["write_policy"] = "once"
+    kind = row.owner or ("deb" if key == "signature" else "file")
+    kind += {"IN_PROXY": "-proxy", "IN_GROUP": "-group"}.get(row.name[1].split()[0], "")
+    return put_repository(name, kind, address, keys)
+
+
+def written(address):
+    """(table, name): request. `address` refuses connections."""
+    url = f"http://{address}"
+    s3 = {"type": "s3", "bucket": "bucket", "endpoint": url, "path-style": True, "region": "here",
+          "http": {"retry-timeout": 100},
+          "credentials": {"type": "basic", "accessKeyId": "id", "secretAccessKey": "secret"}}
+    encryption = {"type": "aws:kms", "kms-key-id": "key", "bucket-key": True}
+    oidc = {"issuer": url, "client-id": "pantera", "allow-http": True, "userinfo": False}
+    ldap = {"url": f"ldaps://{address}", **LDAP}
+    by_search = {key: value for key, value in ldap.items() if key != "groups-attribute"}
+    by_attribute = {key: ldap[key] for key in ("url", "user-base", "groups-attribute")}
+    preset = ("PUT", "/presets/office", {"format": "npm", "url": url})
+    copy = {"to": "target", "path": "a.txt"}
+    examples = [
+        ("operation", ["user.service"], "PUT", "/service-accounts/builder", {"roles": []}),
+        ("operation", ["repo.quickstart"], "POST", "/quickstart",
+         {"format": "file", "name": "quick", "remotes": [{"url": url}], "force": True}),
+        ("operation", ["preset.put"], *preset),
+        ("stored setting", ["presets"], *preset),
+        ("operation", ["preset.delete"], "DELETE", "/presets/office"),
+        ("operation", ["property.change"], "PATCH", "/repositories/files/properties?path=a.txt",
+         {"set": {"stage": ["tested"]}}),
+        ("operation", ["webhook.put"], "PUT", "/webhooks/ci", {"url": url, "enabled": False}),
+        ("operation", ["webhook.secret"], "POST", "/webhooks/ci/secret", {}),
+        ("operation", ["webhook.delete"], "DELETE", "/webhooks/ci"),
+        ("operation", ["block.add"], "POST", "/blocks", {"format": "npm", "package": "a", "reason": "bad"}),
+        ("operation", ["block.change"], "PUT", "/blocks/1", {"reason": "worse"}),
+        ("operation", ["block.remove"], "DELETE", "/blocks/1"),
+        ("operation", ["block.feed"], "POST", "/block-imports", {"records": [{"id": "MAL-1"}]}),
+        ("operation", ["read_only.put"], "PUT", "/read-only", {"reason": "moving"}),
+        ("operation", ["read_only.delete"], "DELETE", "/read-only"),
+        ("operation", ["signing_key.replace"], "POST", "/auth/signing-key", {}),
+        ("operation", ["device.begin"], "POST", "/auth/devices", {"client": "a laptop"}),
+        ("operation", ["threat.report"], "POST", "/panguard/api/threats", {"value": "pkg:npm/b", "risk": 50}),
+        ("operation", ["threat.judge"], "POST", "/panguard/api/iocs", {"value": "pkg:npm/c"}),
+        ("argument", ["mfa.enrol codes"], "POST", "/panguard/api/auth/totp/setup", {"password": PASSWORD}),
+        ("stored setting", ["components"], "PUT", "/packyard/api/v1/components/a", {"visibility": "private"}),
+        ("operation", ["job.start"], "POST", "/check", {}),
+        ("job", ["check"], "POST", "/check", {}),
+        ("job", ["backup"], "POST", "/backups", {"storage": "backups"}),
+        ("argument", ["job.start args.verify"], "POST", "/backups", {"storage": "backups", "verify": 50}),
+        ("job", ["verify"], "POST", "/backups/verify", {"storage": "backups"}),
+        ("job", ["retention"], "POST", "/retention"),
+        ("job", ["relocate"], "POST", "/repositories/target/relocate", {"storage": "second"}),
+        ("argument", ["* only_new"], "PUT", "/storages/once", s3, {"If-None-Match": "*"}),
+        ("argument", ["user.put enabled"], "PUT", "/users/idle", {"pass": PASSWORD, "enabled": False}),
+        ("item", ["inherit"], "POST", "/repositories/files/copy", copy),
+        ("item", ["join"], "POST", "/repositories/files/copy", copy | {"to_path": "b.txt", "move": True}),
+        ("setting", ["password min_length"], "PUT", "/settings/password", {"min_length": 9}),
+        ("stored setting", ["old_server"], "PUT", "/old-server", {"url": url, "period": "1d"}),
+        ("storage key", ["encryption", *encryption], "PUT", "/storages/s3", s3 | {"encryption": encryption}),
+        ("storage key", ["sign-parts"], "PUT", "/storages/s3", s3 | {"multipart": {"sign-parts": True}}),
+        ("credentials", ["container"], "PUT", "/storages/s3", s3 | {"credentials": {"type": "container"}}),
+        ("provider key", ["userinfo"], "POST", "/auth-providers", {"type": "oidc", "config": oidc}),
+        ("provider key", by_search, "POST", "/auth-providers", {"type": "ldap", "config": by_search}),
+        ("provider key", by_attribute, "POST", "/auth-providers", {"type": "ldap", "config": by_attribute}),
+        ("provider type", ["ldap"], "POST", "/auth-providers", {"type": "ldap", "config": by_attribute}),
+    ]
+    return {(table, name): Request(*request) for table, names, *request in examples for name in names}
+
+
+def requests_for(rows, address):
+    """(table, name): request, for all rows that a request can reach. Fails for a row without an example."""
+    names = {(row.table, " ".join(row.name)): row for row in rows}
+    requests = {name: request for name, request in written(address).items() if name in names}
+    excused = {name for group in WITHOUT_REQUEST.values() for name in group}
+    for number, row in enumerate(rows):
+        name = " ".join(row.name)
+        if request := generated(row, f"row{number}", address):
+            requests[row.table, f"{row.owner} {name}"] = request
+        else:
+            assert (row.table, name) in requests or name in excused, f"no example: {row.table} {name}"
+    return requests

@@ -1,0 +1,216 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a cluster with mixed versions accepts holds on every node. It refuses the rest, and names the node."""
+import json
+import re
+import socket
+
+import pytest
+
+from backups import back_up, folder_storage, wait_job
+from command_line import Cli
+from compat_installation import launcher
+from compat_marks import Request, put_repository, requests_for
+from compat_releases import RELEASES
+from linters import marks
+from linters.tree import ROOT
+from npm_kit import publish, put_npm
+from pantera import PASSWORD, wait_until
+from rpms import small_rpm
+from upgrades import TODAY, make_leader, replace, wait_state
+
+SECOND = RELEASES[1]
+DIALECTS = ("/packyard/", "/panguard/")
+ONLY_NEW = {"If-None-Match": "*"}
+EACH_LEADER = pytest.mark.parametrize("leader", ["old", "new"])
+
+
+def is_ignorable(row):
+    return row.text.startswith("IGNORABLE") or (row.table == "stored setting" and "NULL" not in row.text)
+
+
+@pytest.fixture(scope="module")
+def rows_after():
+    """For each version, the rows that the next release has added."""
+    sources = marks.read_tree(ROOT)
+    rows, releases = marks.rows_of(sources), marks.releases_of(sources)
+    return {version: [row for row in rows if row.mark == next_mark and not is_ignorable(row)]
+            for version, next_mark in zip(releases.values(), list(releases)[1:], strict=False)}
+
+
+@pytest.fixture
+def address(monkeypatch):
+    """A port of this test that refuses connections. Nodes learn of no agent for credentials either."""
+    for kind in ("RELATIVE", "FULL"):
+        monkeypatch.delenv(f"AWS_CONTAINER_CREDENTIALS_{kind}_URI", raising=False)
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield f"127.0.0.1:{reserved.getsockname()[1]}"
+
+
+class Mixed:
+    """Node 3 runs a release, and the other two run today's program. `admin` asks a new follower."""
+
+    def __init__(self, make_cluster, release, leader, before=lambda admin: None):
+        def run_release(node):
+            node.program = launcher(node.dir, release.program)
+
+        self.nodes = make_cluster(prepare=run_release).nodes
+        self.old = self.nodes[2]
+        before(self.old.admin())
+        for node in self.nodes[:2]:
+            replace(node, TODAY)
+        self.admin = self.nodes[0].admin()
+        make_leader(self.admin, self.old if leader == "old" else self.nodes[1])
+        for node in self.nodes:
+            node.wait_ready()
+        wait_until("one old node",
+                   lambda: len(wait_state(self.admin, "waiting")["upgrade"]["waits_for"]) == 1)
+
+    def send(self, request):
+        body = None if request.body is None else json.dumps(request.body).encode()
+        headers = {"Content-Type": "application/json", **(request.headers or {})}
+        path = request.path if request.path.startswith(DIALECTS) else "/api/v1" + request.path
+        return self.admin.request(self.admin.node.api_port, request.method, path, body, headers)
+
+    def not_refused(self, requests):
+        answers = [(request.path, self.send(request)) for request in requests]
+        return [(path, r) for path, r in answers if r.status != 503 or b"node 3 still runs" not in r.body]
+
+    def not_accepted(self, requests):
+        failed = []
+        for request in requests:
+            answer = self.send(request)
+            if answer.status >= 300:
+                failed.append((request.path, answer))
+            elif answer.status == 202:
+                wait_job(self.nodes, answer.json()["id"], self.admin.authorization)
+            elif request.path == "/auth-providers":  # there is one of each type
+                self.admin.must("DELETE", f"/auth-providers/{answer.json()['id']}")
+        return failed
+
+    def statuses(self, path):
+        return {self.admin.at(node).repo("GET", path).status for node in self.nodes}
+
+    def finish(self):
+        make_leader(self.admin, self.nodes[1])
+        replace(self.old, TODAY)
+        wait_state(self.admin, "done")
+        for node in self.nodes:
+            node.wait_ready()
+
+
+def test_every_marked_row_has_an_example(rows_after):
+    rows = [row for added in rows_after.values() for row in added]
+    assert requests_for(rows, "localhost:1")
+    with pytest.raises(AssertionError, match="no example"):
+        requests_for([rows[0]._replace(name=("novel",))], "localhost:1")
+
+
+def ordinary_work(mixed, address):
+    admin = mixed.admin
+    creations = [put_repository("target", "file", address, {}),
+                 put_repository("far", "npm-proxy", address, {}),
+                 Request("PUT", "/roles/idle", {"permissions": {}}),
+                 Request("PUT", "/users/ann", {"pass": PASSWORD, "enabled": True})]
+    for request in creations:
+        assert mixed.not_accepted([request._replace(headers=ONLY_NEW)]) == []
+        assert mixed.send(request._replace(headers=ONLY_NEW)).status == 412
+    admin.login("ann")
+    admin.must("PATCH", "/repositories/target", {"repo": {"description": "Copies"}})
+    put_npm(admin)
+    assert publish(admin, "lib", "1.0.0").status < 300
+    assert mixed.statuses("/npm/lib/-/lib-1.0.0.tgz") == {200}
+
+
+@pytest.mark.long
+@EACH_LEADER
+@pytest.mark.parametrize("release", RELEASES, ids=str)
+def test_marked_rows_wait_for_the_upgrade(make_cluster, tmp_path, rows_after, address, release, leader):
+    mixed = Mixed(make_cluster, release, leader)
+    admin = mixed.admin
+    ordinary_work(mixed, address)
+    token = admin.must("POST", "/auth/token/generate", {})
+    type(admin)(admin.node, token=token["token"]).put("/files/a.txt", b"a")
+    for storage in ("backups", "second"):
+        folder_storage(admin, tmp_path, storage)
+    if release.at_least("0.2.0"):
+        back_up(admin, mixed.nodes)
+    for node in mixed.nodes[:2]:
+        assert re.findall(rb".*needs cluster version.*", node.log()) == []
+
+    requests = requests_for(rows_after[release.version], address).values()
+    assert mixed.not_refused(requests) == []
+    mixed.finish()
+    assert mixed.not_accepted(requests) == []
+
+
+def block(package, **more):
+    return Request("POST", "/blocks", {"package": package, "reason": "malware", **more})
+
+
+def exemption(package, version, **more):
+    body = {"package": package, "version": version, "reason": "needed", **more}
+    return Request("POST", "/cooldown/exemptions", body)
+
+
+@pytest.mark.long
+@EACH_LEADER
+def test_notations_hold_on_every_node_or_are_refused(make_cluster, tmp_path, address, leader):
+    mixed = Mixed(make_cluster, SECOND, leader)
+    admin, versions = mixed.admin, ["1.3.0", "2.1.0", "3.0.0"]
+    put_npm(admin, retention=[{"keep_versions": 9}])
+    for version in versions:
+        publish(admin, "left-pad", version)
+
+    def statuses():
+        return [mixed.statuses(f"/npm/left-pad/-/left-pad-{version}.tgz") for version in versions]
+
+    assert mixed.not_accepted([
+        block("npm:left-pad@1.3.0"), block("npm:left-pad@^2"), block("deb:tool=1.0-1"),
+        block("pypi:Six==1.0"), put_repository("far", "npm-proxy", address, {}), exemption("@scope/*", "1.*"),
+        exemption("lib", "1.2.3", repo="far")]) == []
+    assert statuses() == [{403}, {403}, {200}]
+    unblock = "/repositories/npm/cooldown/unblock"
+    admin.must("POST", unblock, {"artifact": "left-pad", "version": "^2"}, status=(400,))
+    admin.must("POST", unblock, {"artifact": "left-pad@1.3.0"})
+    assert statuses() == [{200}, {403}, {200}]
+    cli = Cli(str(tmp_path / "operator"), f"http://127.0.0.1:{admin.node.api_port}").login()
+    cli("retention", "show", "npm")
+    assert "cluster version 0.3.0" in cli.err
+
+    oidc = {"issuer": f"http://{address}", "client-id": "c", "allow-http": True, "groups-claim": "app.roles"}
+    misread = [block("conan:zlib"), block("php:Acme/Lib"), block("deb:tool=1.0"),
+               exemption("lib", "^1.2"), exemption("lib@1.2.3", "*"), exemption("lib", "1.2", repo="far"),
+               Request("PUT", "/roles/team", {"permissions": {"npm/@team/*": ["read"]}}),
+               Request("POST", "/auth-providers", {"type": "oidc", "config": oidc})]
+    assert mixed.not_refused(misread) == []
+    mixed.finish()
+    assert mixed.not_accepted(misread) == []
+    assert statuses() == [{200}, {403}, {200}]
+    assert admin.must("GET", "/repositories/npm/retention")["warnings"] == []
+
+
+@pytest.mark.long
+@EACH_LEADER
+def test_old_keys_hold_on_every_node(make_cluster, leader):
+    paths = {}
+
+    def before(admin):
+        admin.must("PUT", "/repositories/r", {"repo": {"type": "rpm", "storage": "default", "depth": 1}})
+        for name in ("early", "late"):
+            assert admin.repo("PUT", f"/r/el9/{name}-1.0-1.noarch.rpm", small_rpm(name, "1.0")).status < 300
+            paths[name] = "/r/" + admin.must("GET", f"/search?q={name}")["items"][0]["artifact_path"]
+        admin.must(*block("el9/early", format="rpm")[:3])
+
+    def statuses():
+        return [mixed.statuses(path) for path in paths.values()]
+
+    mixed = Mixed(make_cluster, SECOND, leader, before)
+    assert statuses() == [{403}, {200}]
+    assert mixed.not_accepted([block("rpm:el9/late")]) == []
+    assert statuses() == [{403}, {403}]
+    version = {"artifact": "el9/early", "version": "1.0-1"}
+    mixed.admin.must("POST", "/repositories/r/cooldown/unblock", version)
+    assert statuses() == [{200}, {403}]
+    mixed.finish()
+    assert statuses() == [{200}, {403}]
