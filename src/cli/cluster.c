@@ -10,7 +10,7 @@
 
 enum { RESTART_LOOK_MS = 2000, MIGRATION_LOOK_MS = 100 };
 
-/* Servers before 0.4.0 do not send these members. */
+/* Prints nothing between upgrades, because scripts read the table to the end of the output. */
 static void print_upgrade(const json_t *status)
 {
     const json_t *upgrade = json_object_get(status, "upgrade"),
@@ -19,7 +19,7 @@ static void print_upgrade(const json_t *status)
     const char *state = json_get_text(upgrade, "state"), *version = json_get_text(status, "version");
     size_t i;
 
-    if (!upgrade)
+    if (!upgrade || (strcmp(state, "done") == 0 && !json_is_true(json_object_get(upgrade, "hold"))))
         return;
     printf("\ncluster version %s: nodes can run this release and later ones\n", version);
     if (json_array_size(obstacles))
@@ -139,6 +139,9 @@ int cli_cluster_upgrade(struct cli *cli, int argc, char **argv)
     }
     if (status)
         print_status(cli, status);
+    if (strcmp(argv[0], "finalize") == 0 && status && !cli->json)
+        printf("the cluster version is %s; older releases cannot run any more\n",
+               json_get_text(status, "version"));
     json_decref(status);
     return code;
 }

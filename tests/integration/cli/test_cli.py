@@ -325,8 +325,6 @@ def test_cluster(make_cluster, tmp_path):
     cli = Cli(tmp_path / "home", f"http://127.0.0.1:{follower.api_port}").login()
     text = cli("cluster", "status")
     assert re.match(r"cluster [0-9a-f-]+, term \d+, schema \d+\n", text)
-    text, upgrade = text.split("\n\n")
-    assert upgrade.startswith("cluster version ")
     assert sorted(r[0] for r in rows(text)[1:]) == ["1", "2", "3", "ID"]
     assert cli.json("cluster", "status")["leader"] == leader.id
     # Whoever answers may be without a lease for a moment after leadership has moved: 5, try again.
