@@ -14,6 +14,8 @@ def pytest_runtest_setup():
     """These tests belong to no tier, so they may install any tool."""
     del os.environ["PANTERA_TEST_TIER"]
 
+S3_KIND = os.environ.get("PANTERA_TEST_S3_SERVER", "strict")
+
 
 @pytest.fixture(scope="session")
 def registry():
@@ -23,9 +25,9 @@ def registry():
         call(f"{ROOT}/packaging/image")
         call(f"{K8S}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
         # Here, because the pods' network has no way out.
-        call(f"{ROOT}/scripts/s3-server", "strict", "install", f"{STATE}/s3")
+        call(f"{ROOT}/scripts/s3-server", S3_KIND, "install", f"{STATE}/s3")
         s3 = dict(line.split("=", 1) for line in run(
-            f"{ROOT}/scripts/s3-server", "strict", "start", f"{STATE}/s3", S3_HOST="10.244.0.1").splitlines())
+            f"{ROOT}/scripts/s3-server", S3_KIND, "start", f"{STATE}/s3", S3_HOST="10.244.0.1").splitlines())
         values = {"image": {"pullPolicy": "Never"}, "persistence": {"size": "1Gi", "storageClass": "folders"},
                   "storage": {"bucket": s3["S3_BUCKET"], "region": s3["S3_REGION"], "pathStyle": True,
                               "endpoint": s3["S3_ENDPOINT"], "accessKeyId": s3["S3_ACCESS_KEY"],
@@ -36,5 +38,5 @@ def registry():
         yield Registry(f"{STATE}/values.json")
     finally:
         if os.environ.get("PANTERA_K8S_KEEP") != "1":
-            call(f"{ROOT}/scripts/s3-server", "strict", "stop", f"{STATE}/s3", check=False)
+            call(f"{ROOT}/scripts/s3-server", S3_KIND, "stop", f"{STATE}/s3", check=False)
             call(f"{K8S}/cluster", "down")
