@@ -205,8 +205,10 @@ void field_understand(struct arena *a, enum field_type type, json_t *object, con
     json_t *value = json_object_get(object, key), *better, *item;
     size_t i;
 
-    if (json_is_string(value) && (better = understood(a, type, json_string_value(value))))
-        json_object_set_new(object, key, better);
+    if (json_is_string(value) && (better = understood(a, type, json_string_value(value)))) {
+        json_object_set_new(object, key, better); /* frees the value */
+        return;
+    }
     json_array_foreach (value, i, item) {
         if (type == FIELD_LIST && json_is_string(item))
             json_string_set(item, typed_trim(a, json_string_value(item)));
