@@ -45,7 +45,8 @@ enum repo_action { REPO_READ = 1, REPO_WRITE = 2, REPO_DELETE = 4 };
 struct grants; /* the permissions of all roles of a user; immutable, shared */
 struct signed_request;
 
-/* Hexadecimal, in a token without a signature (meta/accounts/token.h). A prefix that ends in '_' can come before
+/* Hexadecimal, in a token without a signature (meta/accounts/token.h). A prefix that ends in '_'
+ * can come before
  * them. */
 enum { SECRET_DIGITS = 64 };
 enum token_type { TOKEN_NONE, TOKEN_ACCESS, TOKEN_REFRESH, TOKEN_API };

@@ -39,7 +39,8 @@ struct cluster_options {
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms; /* 0: 500, 40, 500, 100 */
     bool upgrade_hold; /* the schema changes only after the operator has finalized the upgrade */
     /* Notes the version that the content of a change needs, by the tables of the layers above: keys of
-     * repositories, kinds of jobs and the like. Runs on the cluster thread, only during an upgrade. Or NULL. */
+     * repositories, kinds of jobs and the like. Runs on the cluster thread, only during an
+     * upgrade. Or NULL. */
     void (*change_needs)(const char *op, const json_t *args, struct version_need *need);
 };
 

@@ -52,7 +52,8 @@ size_t typed_mark(const void *data, size_t size);
 enum err typed_name_check(const char *name, struct why *why);
 /* repo_name.c: checks the name of a new repository, which must be usable in URLs, image names and
  * configuration files. BAD_REQUEST says which names are allowed. Older repositories may have other names
- * (name_valid), and single formats have stricter rules (repo_name_check_for in meta/repositories/repository.h). */
+ * (name_valid), and single formats have stricter rules (repo_name_check_for in
+ * meta/repositories/repository.h). */
 enum err repo_name_check(const char *name, struct why *why);
 /* "My Repo" → "my-repo". */
 void repo_name_suggest(const char *name, char *ret, size_t room);

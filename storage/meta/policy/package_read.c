@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the name of a package, and versions that are written with it
- * (pantera/meta/policy/notation.h). Blocks, exemptions, decisions, package pages and explanations all read names
+ * (pantera/meta/policy/notation.h). Blocks, exemptions, decisions, package pages and explanations
+ * all read names
  * here. */
 #include <string.h>
 

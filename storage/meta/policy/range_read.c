@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Translates a range from the notation of a format's client into a plain range
- * (pantera/meta/policy/notation.h). Every condition becomes a set of intervals, and conditions that must all hold
+ * (pantera/meta/policy/notation.h). Every condition becomes a set of intervals, and conditions
+ * that must all hold
  * intersect their sets. An empty result shows that no version can match.
  *
  *   range       = alternative { ("||" | "|" | "or") alternative }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Each migration after 0.3.0 does constant work: as many steps of SQLite on a large replica as on a small one.
+/* Each migration after 0.3.0 does constant work: as many steps of SQLite on a large replica as on
+ * a small one.
  * Two more measures close the gaps of that one. A single step can read a whole table, so pages count too. And
  * a statement can miss the made-up rows, so it must not touch the rows of existing tables at all. */
 #include "pantera/meta/migrations.h"

@@ -43,7 +43,8 @@ struct package_stored {
     const char *name, *version; /* as the artifact has them */
 };
 /* Finds a package under every spelling of its name, in all repositories that fit `type`. For a stem
- * (meta/policy/notation.h) it finds the packages with that stem, and in a format without a notation also the file
+ * (meta/policy/notation.h) it finds the packages with that stem, and in a format without a
+ * notation also the file
  * with that path. It stops after 10,000 versions. Strings are valid until `each` returns. */
 void package_find(struct meta_reader *r, struct arena *a, const char *type, const char *name,
                   void (*each)(const struct package_stored *stored, void *arg), void *arg);

@@ -91,7 +91,8 @@ void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const struct cooldown_row_of *row, void *arg), void *arg);
 
 /* Exempts versions from blocks by age, but not from blocks by lists. `package` and `version` are
- * patterns with * and ?, or what a block accepts (meta/policy/notation.h). They are stored as they were written,
+ * patterns with * and ?, or what a block accepts (meta/policy/notation.h). They are stored as they
+ * were written,
  * because an exemption for every proxy has no format. */
 struct cooldown_exemption {
     int64_t id, repo_id; /* repo_id 0: for every proxy */

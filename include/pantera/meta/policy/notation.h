@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads packages and versions as people write them for a format's own client.
  * What:      "pad@^1.2.0" becomes the name "pad" and the plain range ">=1.2.0 <2.0.0-0". Only plain ranges
- *            (meta/repositories/format.h) are stored and matched, so nodes of every release agree on their meaning.
+ *            (meta/repositories/format.h) are stored and matched, so nodes of every release agree
+ * on their meaning.
  * Not here:  the notation of each format, which is a table in its folder.
  * Threads:   any.
  * Ownership: results belong to the arena or to the arguments.

@@ -48,7 +48,8 @@ struct meta_format {
     int (*version_compare)(const char *a, const char *b);
     /* The grammar of versions. NULL: the notation's characters are the only rule. */
     bool (*version_valid)(const char *version);
-    /* How people write names and ranges of versions (meta/policy/notation.h). NULL: they are taken literally. */
+    /* How people write names and ranges of versions (meta/policy/notation.h). NULL: they are taken
+     * literally. */
     const struct notation *notation;
     /* Retention deletes only versions whose path contains this, because the others belong to them or are
      * parts of several: "/_tags/". NULL: all. */

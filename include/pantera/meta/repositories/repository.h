@@ -2,7 +2,8 @@
 /* Rows of repositories.
  * Ops: repo.put {name, type, storage, config, by, expect: "create"|"update"|"any", project?} → {id,
  *        created, more}: more: the caller must propose cooldown.review to update the remaining blocks.
- *        project: meta/accounts/project.h. based_on?: CONFLICT unless this is the text of the stored configuration.
+ *        project: meta/accounts/project.h. based_on?: CONFLICT unless this is the text of the
+ * stored configuration.
  *      repo.quickstart {name, puts: [arguments of repo.put]} → {created: [names]}: creates those that are
  *        missing. CONFLICT: one exists with another type, or without the members or remotes.
  *      repo.delete {name, by, if_empty?: bool}: CONFLICT; repo.move {name, new_name, by}; repo.sweep {limit}

@@ -2,7 +2,8 @@
 /* How repositories are used, by the hour, and how full the nodes' disks are.
  * What:    sums over all nodes for the last 8 days. They are kept for each repository, so that a user can be
  *          shown only the repositories that the user may read.
- * Ops:     dashboard.flush (meta/repositories/dashboard.h) has two optional members. repositories: [{id, requests,
+ * Ops:     dashboard.flush (meta/repositories/dashboard.h) has two optional members. repositories:
+ * [{id, requests,
  *            bytes_out, hits, misses, blocked, good_ms, bad_ms}, ...] is added to the present hour, so a node
  *            must not send it twice. disk: {free, size} replaces the node's last report.
  * Threads: the reader's. */
