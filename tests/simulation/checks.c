@@ -95,7 +95,7 @@ void check_turn(struct machine *m)
 {
     check_forwards(m);
     check_hold(m);
-    if (m->cluster->meta && !m->cluster->diverged)
+    if (m->cluster->meta && !m->cluster->diverged && !scenario.bad_disks)
         check_history(m);
     if (!m->cluster->leader)
         return;
@@ -137,8 +137,18 @@ static uint64_t digest_of(sqlite3 *db, const char *table)
     return sum;
 }
 
+static bool is_whole(sqlite3 *db)
+{
+    sqlite3_stmt *result = NULL;
+    bool whole = sqlite3_prepare_v2(db, "PRAGMA quick_check(1)", -1, &result, NULL) == SQLITE_OK &&
+                 sqlite3_step(result) == SQLITE_ROW &&
+                 strcmp((const char *)sqlite3_column_text(result, 0), "ok") == 0;
+    sqlite3_finalize(result);
+    return whole;
+}
+
 /* All tables but those that each node keeps for itself: local_state and the full-text index. */
-void check_replicas(int group)
+bool replicas_are_equal(int group)
 {
     static const char tables[] =
         "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'local_%' "
@@ -154,8 +164,16 @@ void check_replicas(int group)
         if (m->group != group || !m->runs)
             continue;
         snprintf(path, sizeof path, "%s/" META_FILE, m->dir);
-        check(sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK &&
-              sqlite3_prepare_v2(db, tables, -1, &names, NULL) == SQLITE_OK);
+        check(sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK);
+        if (!is_whole(db)) {
+            sqlite3_close(db);
+            trace("the replica of node %d is damaged", m->id);
+            return false;
+        }
+        struct meta_history history;
+        meta_history(m->cluster->meta, &history);
+        size += (size_t)snprintf(text, sizeof text, "chain %llx\n", (unsigned long long)history.chain);
+        check(sqlite3_prepare_v2(db, tables, -1, &names, NULL) == SQLITE_OK);
         while (sqlite3_step(names) == SQLITE_ROW) {
             const char *name = (const char *)sqlite3_column_text(names, 0);
             size += (size_t)snprintf(text + size, sizeof text - size, "%s %llx\n", name,
@@ -170,8 +188,9 @@ void check_replicas(int group)
             first = m;
             memcpy(first_text, text, size + 1);
         } else if (strcmp(text, first_text) != 0) {
-            violated("the replicas or the members of nodes %d and %d differ", first->id, m->id);
             trace("node %d:\n%snode %d:\n%s", first->id, first_text, m->id, text);
+            return false;
         }
     }
+    return true;
 }

@@ -40,6 +40,7 @@ struct log_disk {
     struct stored *entries;
     size_t count;
     uint64_t most_us;
+    bool damaged;
     /* of the running process */
     struct raft_io *io;
     struct write *writes, **last;
@@ -51,6 +52,11 @@ struct log_disk {
 void log_disk_delay(struct machine *m, uint64_t most_us)
 {
     m->log->most_us = most_us;
+}
+
+void log_disk_damage(struct machine *m)
+{
+    m->log->damaged = true;
 }
 
 /* --- what is stored --- */
@@ -219,6 +225,8 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *vote, struct ra
                    raft_index *start_index, struct raft_entry **entries, size_t *count)
 {
     struct log_disk *d = disk_of(io);
+    if (d->damaged)
+        return RAFT_CORRUPT;
     *term = d->term;
     *vote = d->vote;
     *snapshot = d->snapshot ? copy_of_snapshot(d->snapshot) : NULL;

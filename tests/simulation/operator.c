@@ -136,7 +136,7 @@ void operator_resizes(void)
 /* --- a new disk, a new version --- */
 
 /* Every member has all there is, so one of them may lose it. */
-static bool all_have_all(void)
+bool operator_all_have_all(void)
 {
     const struct machine *l = leader();
     for (unsigned i = 0; l && i < GROUP_NODES; i++) {
@@ -151,7 +151,7 @@ static bool all_have_all(void)
 void operator_replaces_a_disk(void)
 {
     struct machine *m = scenario_any();
-    if (m->group || !all_have_all())
+    if (m->group || !operator_all_have_all())
         return;
     machine_end(m, KILLED);
     machine_wipe(m); /* `look` starts it again */

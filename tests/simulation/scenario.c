@@ -10,6 +10,7 @@
 enum {
     FAULTS_FOR = 20 * SECOND,
     HEALS_WITHIN = 30 * SECOND,
+    REPAIRED_WITHIN = 100 * SECOND, /* the comparison rests for a minute between its rounds */
     QUIET = 2 * SECOND,
 };
 
@@ -170,10 +171,14 @@ static void some_fault(void *arg)
     };
     if (world.now_us > FAULTS_FOR)
         return;
+    void (*fault)(void) = faults[chance(sizeof faults / sizeof faults[0])];
     if (chance(25) == 0)
         crash_all();
+    else if (scenario.bad_disks &&
+             (fault == operator_resizes || fault == operator_replaces_a_disk || chance(3) == 0))
+        bad_disk_strikes();
     else
-        faults[chance(sizeof faults / sizeof faults[0])]();
+        fault();
     at(between(10 * MS, scenario.groups ? SECOND : 2 * SECOND), NULL, some_fault, NULL);
 }
 
@@ -212,6 +217,7 @@ static void begin(uint64_t seed, const char *dir)
     for (unsigned i = 0; i < 16; i++)
         chance(2);
     log_divisor = chance(3) ? (unsigned)between(100, 1000) : 1;
+    scenario.bad_disks = !scenario.groups && chance(3) == 0;
     json_object_seed(1);
     replica_disk_begin();
     network_begin();
@@ -224,7 +230,8 @@ static void begin(uint64_t seed, const char *dir)
         m->group = i / GROUP_NODES;
         m->wanted = i % GROUP_NODES < FOUNDERS && (scenario.groups || !m->group);
         m->schema = meta_schema_newest();
-        if (m->wanted) /* a node that is added later must know the schema of that time */
+        if (m->wanted &&
+            !scenario.bad_disks) /* a node that is added later must know the schema of that time */
             m->schema = (int)between(V0_1, (uint64_t)m->schema);
         at(chance(500 * MS), NULL, start_again, m);
     }
@@ -278,6 +285,11 @@ static bool healed(void)
     return operator_satisfied() && clients_satisfied() && operator_finishes_upgrade();
 }
 
+static bool repaired(void)
+{
+    return operator_all_have_all() && replicas_are_equal(0);
+}
+
 bool scenario_run(uint64_t seed, const char *dir)
 {
     begin(seed, dir);
@@ -293,11 +305,15 @@ bool scenario_run(uint64_t seed, const char *dir)
     if (!healed())
         violated("the cluster does not work, %d s after the last fault", HEALS_WITHIN / SECOND);
     world.quiet = true;
+    while (scenario.bad_disks && !*world.violation && !repaired() &&
+           world.now_us < FAULTS_FOR + REPAIRED_WITHIN)
+        run_until(world.now_us + SECOND);
     if (!*world.violation)
         clients_check_speed();
     run_until(world.now_us + QUIET);
     for (int group = 0; group < SIM_GROUPS && !*world.violation; group++)
-        check_replicas(group);
+        if (!replicas_are_equal(group))
+            violated("the replicas or the members of the nodes differ");
     if (*world.violation)
         printf("seed %llu: %s\n", (unsigned long long)seed, world.violation);
     fflush(stdout);

@@ -6,7 +6,8 @@
 #include "tests/simulation/sim.h"
 
 struct scenario {
-    bool groups; /* also two data groups (groups.c) */
+    bool groups;    /* also two data groups (groups.c) */
+    bool bad_disks; /* the seed damages files, instead of changing members, disks and versions */
     /* Planted defects, to see that the simulation finds them. */
     unsigned disabled_rules; /* of cluster/guard/guard.h */
     bool without_fence;      /* data groups take writes in any state */
@@ -25,6 +26,7 @@ struct machine *scenario_any(void); /* one that is wanted as a member */
 /* operator.c */
 void operator_begins(void);
 bool operator_satisfied(void); /* the members are those that are wanted */
+bool operator_all_have_all(void);
 void operator_hands_over(void);
 void operator_resizes(void);
 void operator_replaces_a_disk(void);
@@ -34,6 +36,9 @@ void operator_goes_back(struct machine *m); /* if a hold allows it */
 bool operator_finishes_upgrade(void);
 void check_hold(const struct machine *m);
 int meta_schema_newest(void); /* of this build; nodes may have older versions */
+
+/* bad_disk.c */
+void bad_disk_strikes(void);
 
 /* groups.c */
 void groups_keep_moving(void *arg);

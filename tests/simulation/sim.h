@@ -102,6 +102,7 @@ void network_process_ended(struct machine *m, enum ending how);
 void log_disk_turn(struct machine *m);
 void log_disk_crash(struct machine *m); /* unfinished writes: some are there, some are not */
 struct log_disk *log_disk_copy(const struct log_disk *d);
+void log_disk_damage(struct machine *m); /* raft cannot load these files any more */
 void log_disk_delay(struct machine *m, uint64_t most_us);
 
 /* --- replica_disk.c: SQLite's files --- */
@@ -118,6 +119,6 @@ void clients_check_speed(void);
 bool clients_satisfied(void); /* a write and a read have succeeded on each running node since then */
 void check_note_vote(const struct machine *m, raft_term term, raft_id candidate);
 void check_turn(struct machine *m); /* after each turn of a node */
-void check_replicas(int group);     /* when all nodes are healthy and quiet: are they equal? */
+bool replicas_are_equal(int group); /* and whole, with the same history and members */
 
 #endif
