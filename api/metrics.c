@@ -205,6 +205,15 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_cluster_reachable", "gauge", "Members that this node reaches.", f.reachable);
     one(b, "pantera_cluster_slow_members", "gauge",
         "Members that the leader gives no lease because writes had to wait for them.", f.slow);
+    one(b, "pantera_replica_damaged", "gauge", "1: the replica or the log of this node is known to be bad.",
+        f.damaged);
+    one(b, "pantera_replica_disputed", "gauge", "1: replicas differ, and no majority agrees.", f.disputed);
+    one(b, "pantera_replica_compared_rows_total", "counter", "Rows that were compared with other members.",
+        f.compared_rows);
+    one(b, "pantera_replica_compared_timestamp_seconds", "gauge",
+        "When this node last led a comparison of all rows to its end.", (uint64_t)f.compared_ms / 1000);
+    one(b, "pantera_replica_replaced_timestamp_seconds", "gauge",
+        "When this node last set a bad replica aside.", (uint64_t)f.set_aside_ms / 1000);
     one(b, "pantera_cluster_batches_total", "counter", "Batches committed.", f.batches);
     one(b, "pantera_cluster_operations_total", "counter", "Operations run here.", f.ops);
     one(b, "pantera_cluster_snapshots_total", "counter", "Snapshots taken.", f.snapshots);

@@ -164,10 +164,29 @@ struct errand {
     int id;
     char address[128];
     uint64_t due_us; /* removal of a node that works: when load balancers have noticed */
+    struct why refusal;
 };
 
+static void on_removal_undone(struct proposal *done)
+{
+    struct errand *e = container_of(done, struct errand, proposal);
+    json_decref(done->result);
+    proposal_finish(e->cluster, e->command, ERR_CONFLICT, &e->refusal, NULL, 0);
+    free(e);
+}
+
+/* Another member can fail while a removal waits. The node then stays, and must report ready again. */
 static void change_members(struct errand *e)
 {
+    struct cluster *c = e->cluster;
+    if (!e->add && c->running && members_refuse_removal(c, e->id, &e->refusal)) {
+        e->proposal = (struct proposal){ .op = "member.admit",
+                                         .args = json_incref(e->command->args),
+                                         .home = &c->loop,
+                                         .on_done = on_removal_undone };
+        cluster_propose(c, &e->proposal);
+        return;
+    }
     members_change(e->cluster, e->add, e->id, e->address, e->command);
     free(e);
 }

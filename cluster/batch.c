@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Group commit on the leader. All waiting operations run in one open transaction, and its changeset
  * becomes one log entry. When raft has committed the entry, the transaction is committed. The
- * answers are sent when every member with a lease has applied the entry (the fence). Only one entry
- * is in flight at a time: this also avoids libraft's starvation (guard.h, rule 4). */
+ * answers are sent when a majority and every member with a lease have applied the entry (the fence).
+ * Only one entry is in flight at a time: this also avoids libraft's starvation (guard.h, rule 4). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,7 +25,7 @@ struct batch {
     struct batch *next;
     struct raft_apply apply;
     struct cluster *cluster;
-    uint64_t id, index, proposed_us;
+    uint64_t id, index, proposed_us, fenced_us;
     int migration;
     bool waited; /* its answers had to wait for a member */
     unsigned count;
@@ -67,16 +67,22 @@ static void answer(struct cluster *c, struct batch *b, enum err all)
 static void to_fence(struct cluster *c, struct batch *b)
 {
     b->next = NULL;
+    b->fenced_us = clock_mono_us();
     *c->fencing_tail = b;
     c->fencing_tail = &b->next;
 }
 
-/* Answers batches in log order, each when all members with a lease have applied it. */
+enum { AGREEMENT_WITHIN_US = 10000000 };
+
+/* Answers batches in log order. An entry that no majority has applied may still be skipped (agreement.c). */
 void batch_fence_step(struct cluster *c)
 {
     while (c->fencing) {
         struct batch *b = c->fencing;
-        if (lease_holder_behind(c, b->index)) {
+        bool agreed = agreement_reaches(c, b->index);
+        if (!agreed && c->leader && clock_mono_us() - b->fenced_us < AGREEMENT_WITHIN_US)
+            return;
+        if (agreed && lease_holder_behind(c, b->index)) {
             if (!b->waited)
                 atomic_fetch_add(&c->f_lease_waits, 1);
             b->waited = true;
@@ -85,9 +91,9 @@ void batch_fence_step(struct cluster *c)
         c->fencing = b->next;
         if (!c->fencing)
             c->fencing_tail = &c->fencing;
-        if (b->index > c->acked_index)
+        if (agreed && b->index > c->acked_index)
             c->acked_index = b->index;
-        answer(c, b, OK);
+        answer(c, b, agreed ? OK : ERR_OUTCOME_UNKNOWN);
     }
 }
 
@@ -162,7 +168,11 @@ static void on_applied(struct raft_apply *req, int status, void *result)
 static bool propose(struct cluster *c, struct batch *b, enum entry_kind kind, const void *data, size_t size)
 {
     struct raft_buffer buf;
-    struct entry e = { .kind = kind, .batch_id = b->id, .payload = data, .payload_size = size };
+    struct meta_history history;
+    meta_history(c->meta, &history);
+    struct entry e = {
+        .kind = kind, .batch_id = b->id, .payload = data, .payload_size = size, .chain = history.chain
+    };
     if (!entry_encode(&e, &buf))
         return false;
     b->apply.data = b;
@@ -179,13 +189,6 @@ static bool propose(struct cluster *c, struct batch *b, enum entry_kind kind, co
     if (status != RAFT_NOTLEADER)
         node_fatal(c, "raft_apply refused an entry");
     return false;
-}
-
-/* A member with a full disk cannot store the entry: its process would end, and
- * again at every start. */
-static bool disk_is_full(struct cluster *c)
-{
-    return lease_worst_disk(c) == DISK_FULL;
 }
 
 /* Deletions stay possible on a full disk, because they free space. */
@@ -210,9 +213,12 @@ static void run_one(struct cluster *c, struct outcome *o, struct proposal *p, in
     o->proposal = p;
     json_t *args = p->args;
     p->args = NULL;
-    if (disk_is_full(c) && !frees_space(p->op)) {
+    int full_node;
+    /* A member with a full disk cannot store the entry: its process would end, and again at every start. */
+    if (lease_worst_disk(c, &full_node) == DISK_FULL && !frees_space(p->op)) {
         json_decref(args);
-        o->err = fail(&o->why, ERR_NO_SPACE, "the disk of a node is full; only deletions are possible");
+        o->err = fail(&o->why, ERR_NO_SPACE, "the disk of node %d is full; only deletions are possible",
+                      full_node);
         return;
     }
     if ((o->err = upgrade_refuses(c, p->op, args, &o->why))) {
@@ -235,6 +241,12 @@ static void propose_migration(struct cluster *c, int number)
                                  (unsigned char)(number >> 16), (unsigned char)(number >> 24) };
     if (!propose(c, b, ENTRY_MIGRATE, payload, sizeof payload))
         free(b);
+}
+
+/* Nobody can outvote the only voter, so its own replica must never skip one of its entries. */
+static enum entry_kind changeset_kind(const struct cluster *c)
+{
+    return agreement_is_on(c) && voters_count(c) > 1 ? ENTRY_CHAINED : ENTRY_CHANGESET;
 }
 
 static void run_waiting(struct cluster *c)
@@ -265,7 +277,7 @@ static void run_waiting(struct cluster *c)
         b->index = raft_last_applied(&c->raft);
         to_fence(c, b);
         batch_fence_step(c);
-    } else if (!propose(c, b, ENTRY_CHANGESET, changes, size)) {
+    } else if (!propose(c, b, changeset_kind(c), changes, size)) {
         meta_batch_rollback(c->meta);
         answer(c, b, ERR_NOT_LEADER);
     }
@@ -278,6 +290,8 @@ void batch_step(struct cluster *c)
 {
     if (c->in_flight || c->handing || c->transferring || c->stopping || !guard_own_applied(&c->guard))
         return; /* a leader that stops leaves waiting operations to the next leader */
+    if (!agreement_confirms_leader(c) || agreement_opponent(c) || c->health.outvoted)
+        return; /* its rows may be wrong */
     if (upgrade_is_due(c))
         propose_migration(c, meta_schema(c->meta) + 1);
     else if (c->queue && meta_schema(c->meta) >= V0_1 && lease_leader_valid(c) && !is_gathering(c))

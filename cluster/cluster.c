@@ -131,6 +131,11 @@ void cluster_figures(const struct cluster *shared, struct cluster_figures *ret)
         .members = atomic_load(&c->f_members),
         .reachable = atomic_load(&c->f_reachable),
         .slow = atomic_load(&c->f_slow),
+        .damaged = atomic_load(&c->f_damaged),
+        .disputed = atomic_load(&c->f_disputed),
+        .compared_rows = atomic_load(&c->f_compared_rows),
+        .compared_ms = atomic_load(&c->f_compared_ms),
+        .set_aside_ms = c->set_aside_ms,
         .commit_times = &c->commit_times,
         .write_times = &c->guard.write_times,
     };

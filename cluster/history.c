@@ -6,7 +6,8 @@
  *   1. The node serves nothing until its replica has matched the leader's. With each lease the
  *      leader sends the index of the last entry that changed its own replica, and a hash chain over
  *      all entries up to it. Both are stored in the transaction of the change (storage/meta). The
- *      node compares them when it has applied the same entry.
+ *      node compares them when it has applied the same entry. From cluster version 0.4.0 on, the
+ *      leader compares instead, because it may be the wrong one (agreement.c).
  *   2. The node votes for no candidate whose log ends before an entry that it or another member has
  *      applied. Such an entry is committed, and only voters that have forgotten it could help that
  *      candidate to win.
@@ -31,8 +32,6 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
-#define ASIDE_FILE "replica.diverged.db"
-
 enum { VOTE_WARN_EVERY_S = 10 };
 
 static void mark(const struct cluster *c, const char *name)
@@ -50,14 +49,14 @@ void history_diverged(struct cluster *c, const char *reason)
         log_fatal("cluster", "'%s' holds a replica and a log of different times; restore one backup whole",
                   c->options->data_dir);
     mark(c, META_DIVERGED);
-    node_restart(c, "to fetch a copy from the cluster");
+    node_restart("to fetch a copy from the cluster");
 }
 
 /* Starts over as a new node: the leader has removed this one, or does so when it asks to join. */
 void history_leave(struct cluster *c)
 {
     mark(c, "rejoin");
-    node_restart(c, "with an empty folder");
+    node_restart("with an empty folder");
 }
 
 void history_drop_log(const struct cluster *c)
@@ -74,10 +73,12 @@ void history_drop_log(const struct cluster *c)
         closedir(dir);
 }
 
-static void put_aside(const struct cluster *c)
+void history_put_aside(const struct cluster *c)
 {
     static const char *const parts[] = { "", "-wal", "-shm" };
     char from[4096], to[4096], name[64];
+    if (!folder_has(c->options, META_FILE))
+        return;
     for (unsigned i = 0; i < 3; i++) {
         snprintf(name, sizeof name, META_FILE "%s", parts[i]);
         folder_path(c->options, name, from);
@@ -95,9 +96,9 @@ void history_begin(struct cluster *c)
 {
     if (folder_has(c->options, "rejoin")) {
         folder_drop(c->options, "node.json");
-        if (folder_has(c->options, META_FILE))
-            put_aside(c);
+        history_put_aside(c);
         history_drop_log(c);
+        folder_drop(c->options, "resync");
         folder_drop(c->options, META_DIVERGED);
         folder_drop(c->options, "rejoin");
         log_warn("cluster",

@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "cluster/guard/guard.h"
+#include "cluster/health.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/histogram.h"
 #include "pantera/base/loop.h"
@@ -49,6 +50,9 @@ enum frame_type {
     FRAME_FETCH_REFUSED, /* the sender cannot give a copy now: ask another member */
     FRAME_KEYS,          /* leader → member: the keys of secrets (keys.c) */
     FRAME_KEYS_KEPT,     /* the ids of these keys: the member has stored them */
+    FRAME_COMPARE,       /* compare.c describes COMPARE and DIGEST */
+    FRAME_DIGEST,
+    FRAME_VERDICT, /* leader → member: what to do about its replica (damage.c) */
 };
 
 struct key_list {
@@ -83,6 +87,7 @@ struct hello {
     struct claim claim;
     bool upgrade_hold; /* it was started with a hold */
     char version[24];  /* of its program; "" before 0.4.0 */
+    struct health health;
 };
 
 struct link; /* link.c */
@@ -116,7 +121,7 @@ struct peer {
     bool confirmed;            /* has answered in this term: leases from older terms have ended */
     uint64_t applied;
     uint64_t told_commit; /* the last commit index that tell_commit announced */
-    uint8_t disk;         /* enum disk_state of its data folder */
+    struct peer_chain chain;
     bool leaving;
     struct pace {
         bool slow;                   /* gets no lease because it delays writes (pace.c) */
@@ -162,6 +167,10 @@ struct cluster {
         f_lease_waits, f_log_bytes;
     _Atomic int f_state, f_leader;
     _Atomic unsigned f_members, f_reachable, f_slow;
+    _Atomic bool f_damaged, f_disputed;
+    _Atomic uint64_t f_compared_rows;
+    _Atomic int64_t f_compared_ms;
+    int64_t set_aside_ms; /* constant after the start */
     struct histogram commit_times;
 
     /* state of this node */
@@ -229,6 +238,15 @@ struct cluster {
     int handing_to; /* 0: any voter */
     bool transferring;
 
+    /* bad replicas and full disks (health.h) */
+    struct health health, health_told;
+    struct agreement agreement;
+    struct comparison *comparison;
+    struct inspection inspection;
+    uint64_t hand_over_at_us;
+    bool log_is_damaged;
+    bool skipped_last_entry;
+
     /* upgrades (upgrade.c) */
     int migrating_to; /* the schema that this leader has decided on */
 
@@ -268,9 +286,10 @@ struct cluster {
 /* node.c */
 void node_start_raft(struct cluster *c);
 bool node_is_member(struct cluster *c, int id, int *ret_role);
-int node_leader(struct cluster *c); /* id, or 0 */
+int node_leader(struct cluster *c);                              /* id, or 0 */
+bool node_follows(struct cluster *c, int leader, uint64_t term); /* and does not stop */
 void node_fatal(void *arg, const char *what);
-void node_restart(struct cluster *c, const char *reason) __attribute__((noreturn));
+void node_restart(const char *reason) __attribute__((noreturn));
 void node_stop_step(struct cluster *c);
 
 /* peers.c: what this node knows about the others */
@@ -340,7 +359,8 @@ bool lease_applied(struct cluster *c, int from, const void *data, size_t size);
 void lease_tell_applied(struct cluster *c);
 bool lease_leader_valid(struct cluster *c);
 const struct peer *lease_holder_behind(struct cluster *c, uint64_t index);
-enum disk_state lease_worst_disk(struct cluster *c); /* the worst of the members that answer */
+/* The worst of the members that answer and do not stand aside. *ret_node: which; may be NULL. */
+enum disk_state lease_worst_disk(struct cluster *c, int *ret_node);
 bool lease_may_vote(void *arg, const struct raft_request_vote *rv);
 bool lease_may_campaign(void *arg);
 void lease_release(struct cluster *c); /* leader: call it before handing leadership over */
@@ -359,8 +379,10 @@ void admission_step(struct cluster *c);
 void admission_record(struct cluster *c, bool add, int id, const char *address, struct proposal *command);
 
 /* history.c: does this node's data belong to the cluster's history? */
+#define ASIDE_FILE "replica.diverged.db"
 void history_begin(struct cluster *c);
-void history_drop_log(const struct cluster *c); /* deletes raft's files */
+void history_put_aside(const struct cluster *c); /* renames the replica, if there is one */
+void history_drop_log(const struct cluster *c);  /* deletes raft's files */
 void history_diverged(struct cluster *c, const char *reason) __attribute__((noreturn));
 void history_greeted(struct cluster *c, const struct hello *h); /* before any other frame of the peer */
 bool history_log_is_behind(struct cluster *c);                  /* it ends before the replica's last entry */
@@ -385,6 +407,7 @@ void keys_rotate(struct cluster *c, struct proposal *command); /* leader, no oth
 
 /* members.c */
 void members_change(struct cluster *c, bool add, int id, const char *address, struct proposal *command);
+enum err members_refuse_removal(struct cluster *c, int id, struct why *why); /* no majority would answer */
 void members_step(struct cluster *c);
 void members_hand_over(struct cluster *c);  /* continues a requested handover; every turn */
 void members_note_peers(struct cluster *c); /* gives each member of the configuration its `struct peer` */

@@ -16,10 +16,10 @@
  * The leader grants a lease only while it may answer reads itself, and only to a member that has
  * applied all acknowledged writes. A new leader assumes that every lease of its predecessor is
  * valid until the member has answered in the new term (a PING of a new term ends older leases) or a
- * lease's time has passed. A GRANT also describes the history of the leader's replica: a member
- * whose replica does not match uses no lease (history.c).
+ * lease's time has passed.
  *
- * A member that would delay every write gets no lease (pace.c). */
+ * A member has no lease if its history differs (agreement.c, history.c), if it stands aside (health.c), or
+ * if it would delay every write (pace.c). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,8 +84,8 @@ bool lease_leader_valid(struct cluster *c)
  * it is acknowledged. */
 void lease_refresh(struct cluster *c)
 {
-    bool good = c->leader && !c->transferring && !c->stop_posted && guard_own_applied(&c->guard) &&
-                !upgrade_pauses_reads(c);
+    bool good = c->leader && !c->transferring && !c->stop_posted && agreement_confirms_leader(c) &&
+                !c->health.outvoted && !upgrade_pauses_reads(c);
     atomic_store(&c->current_until_us, good ? right_until(c) : 0);
 }
 
@@ -151,7 +151,7 @@ void lease_step(struct cluster *c)
     bool all = now >= c->ping_at_us;
     if (all) {
         c->ping_at_us = now + (uint64_t)c->options->lease_renew_ms * 1000;
-        lease_worst_disk(c);
+        lease_worst_disk(c, NULL);
     }
     for (unsigned i = 0; i < MOST_MEMBERS && !c->transferring; i++) {
         struct peer *p = &c->peers[i];
@@ -162,18 +162,22 @@ void lease_step(struct cluster *c)
     lease_refresh(c);
 }
 
-/* The worst disk state of the members that answer. The leader sends it to the members
- * with their leases. */
-enum disk_state lease_worst_disk(struct cluster *c)
+/* The leader sends the result to the members with their leases. */
+enum disk_state lease_worst_disk(struct cluster *c, int *ret_node)
 {
     uint64_t now = clock_mono_us();
     enum disk_state worst = disk_state(c->disk);
+    int node = c->options->id;
     for (unsigned i = 0; i < MOST_MEMBERS; i++) {
         const struct peer *p = &c->peers[i];
-        if (p->id && p->id != c->options->id && p->promise_until_us > now && p->disk > worst)
-            worst = p->disk >= DISK_FULL ? DISK_FULL : (enum disk_state)p->disk;
+        if (p->promise_until_us > now && p->hello.health.disk > worst && !member_stands_aside(c, p->id)) {
+            worst = p->hello.health.disk >= DISK_FULL ? DISK_FULL : DISK_LOW;
+            node = p->id;
+        }
     }
     atomic_store(&c->worst_disk, (int)worst);
+    if (ret_node)
+        *ret_node = node;
     return worst;
 }
 
@@ -187,8 +191,8 @@ static void grant(struct cluster *c, struct peer *p, uint64_t member_time)
     struct meta_history history;
     meta_history(c->meta, &history);
     buf_u64(&b, history.index);
-    buf_u64(&b, history.chain);
-    buf_u8(&b, (uint8_t)lease_worst_disk(c));
+    buf_u64(&b, agreement_is_on(c) ? 0 : history.chain); /* 0: the leader has compared */
+    buf_u8(&b, (uint8_t)lease_worst_disk(c, NULL));
     p->lease_until_us = clock_mono_us() + longer(lease_us(c));
     peer_send(c, p->id, FRAME_GRANT, b.data, b.length);
     buf_free(&b);
@@ -211,17 +215,19 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     }
     p->leaving = false;
     p->promise_until_us = our_time + shorter(promise_us(c));
-    p->disk = disk;
-    if (applied > p->applied)
+    p->hello.health.disk = disk;
+    agreement_report_read(c, p, &at);
+    if (applied > p->applied && !p->chain.forked_at)
         p->applied = applied;
     pace_applied(c, p, clock_mono_us());
     lease_refresh(c);
-    if (!lease_leader_valid(c) || !guard_own_applied(&c->guard) || !node_is_member(c, from, NULL) ||
-        upgrade_pauses_reads(c) || p->pace.slow)
+    if (!lease_leader_valid(c) || !agreement_confirms_leader(c) || !node_is_member(c, from, NULL) ||
+        upgrade_pauses_reads(c) || p->pace.slow || p->chain.forked_at || member_stands_aside(c, from))
         return true;
-    if (p->applied >= c->acked_index)
+    uint64_t reached = agreement_is_on(c) ? p->chain.matched : p->applied;
+    if (reached >= c->acked_index)
         grant(c, p, member_time);
-    else if (c->acked_index - p->applied < NEARLY_THERE)
+    else if (reached && c->acked_index - reached < NEARLY_THERE)
         /* Under steady load this member would always be a little behind. Let the next
          * acknowledgements wait for it, as if it had a lease: then it will have caught
          * up by its next PONG. */
@@ -236,7 +242,10 @@ bool lease_applied(struct cluster *c, int from, const void *data, size_t size)
     struct peer *p = peer_find(c, from);
     if (at.bad)
         return false;
-    if (c->running && p && term == c->raft.current_term && index > p->applied) {
+    if (!c->running || !p || term != c->raft.current_term)
+        return true;
+    agreement_report_read(c, p, &at);
+    if (index > p->applied && !p->chain.forked_at) {
         p->applied = index;
         pace_applied(c, p, clock_mono_us());
     }
@@ -264,7 +273,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     uint64_t term = cursor_u64(&at), leader_time = cursor_u64(&at);
     if (at.bad)
         return false;
-    if (!c->running || c->stopping || term != c->raft.current_term || node_leader(c) != from)
+    if (!node_follows(c, from, term))
         return true;
     if (c->lease_term != term) { /* a new term ends older leases */
         atomic_store(&c->current_until_us, 0);
@@ -280,6 +289,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     buf_u64(&b, now);
     buf_u64(&b, raft_last_applied(&c->raft));
     buf_u8(&b, (uint8_t)disk_state(c->disk));
+    agreement_report_write(c, &b);
     peer_send(c, from, FRAME_PONG, b.data, b.length);
     buf_free(&b);
     return true;
@@ -295,7 +305,7 @@ bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
     if (at.bad || lease_ms > 60000)
         return false;
     if (!c->running || c->leader || c->stopping || term != c->raft.current_term || term != c->lease_term ||
-        node_leader(c) != from || meta_schema(c->meta) == 0 || c->diverged ||
+        node_leader(c) != from || meta_schema(c->meta) == 0 || c->diverged || c->health.outvoted ||
         (chain && !history_matches(c, index, chain)))
         return true;
     if (cursor_left(&at) > 0) /* older versions do not send it */
@@ -316,6 +326,7 @@ void lease_tell_applied(struct cluster *c)
     buf_init(&b, 64);
     buf_u64(&b, c->raft.current_term);
     buf_u64(&b, applied);
+    agreement_report_write(c, &b);
     if (peer_send(c, leader, FRAME_APPLIED, b.data, b.length))
         c->applied_told = applied;
     buf_free(&b);

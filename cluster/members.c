@@ -64,6 +64,21 @@ static void change_remove(struct cluster *c, int id, struct proposal *p)
     started(c, guard_remove(&c->guard, &c->change, (raft_id)id, on_changed), p, "removing", id);
 }
 
+enum err members_refuse_removal(struct cluster *c, int id, struct why *why)
+{
+    const struct peer *p = peer_find(c, id);
+    if (!p || !peer_is_voter(c, p))
+        return OK;
+    unsigned left = voters_count(c) - 1, answering = voters_answering_but(c, id);
+    if (2 * answering > left)
+        return OK;
+    return fail(
+        why, ERR_CONFLICT,
+        "without node %d, only %u of %u members would answer, and the cluster would stop: first start or "
+        "remove the members that `pantera cluster status` shows as unreachable",
+        id, answering, left);
+}
+
 void members_change(struct cluster *c, bool add, int id, const char *address, struct proposal *command)
 {
     if (add)
@@ -127,7 +142,7 @@ bool members_join(struct cluster *c, int from, const void *data, size_t size)
     if (!member && from != c->leaving_id && !admission_may_join(c, peer_find(c, from), address))
         return true;
     if (fresh && member && role != RAFT_SPARE) {
-        if (others_join(c, from))
+        if (others_join(c, from) || members_refuse_removal(c, from, NULL))
             return true;
         c->leaving_id = from;
         change_remove(c, from, NULL);
@@ -171,9 +186,9 @@ bool members_join_ready(struct cluster *c, int from, const void *data, size_t si
     if (at.bad || id_size >= sizeof c->cluster_id || key_id_size >= sizeof keys.keys->id ||
         key_size != sizeof keys.keys->key)
         return false;
-    if (c->diverged)
+    if (c->diverged || (c->log_is_damaged && strncmp(c->cluster_id, id, id_size) == 0))
         history_leave(c);
-    if (c->running || c->resync)
+    if (c->running || c->resync || c->log_is_damaged)
         return true;
     memset(c->cluster_id, 0, sizeof c->cluster_id);
     c->recoveries = recoveries;
@@ -192,7 +207,7 @@ static bool all_peers_are_new(struct cluster *c)
         struct peer *p = peer_find(c, c->options->peers[i].id);
         if (p->id == c->options->id)
             continue;
-        if (p->id < c->options->id || !p->up || !p->greeted || p->hello.member)
+        if (p->id < c->options->id || !p->up || !p->greeted || *p->hello.cluster_id)
             return false;
     }
     return true;
@@ -210,7 +225,7 @@ void members_seek(struct cluster *c)
         resync_ask(c);
     } else if (member) {
         ask_to_join(c, true);
-    } else if (!resync_marked(c) && all_peers_are_new(c)) {
+    } else if (!resync_marked(c) && !c->log_is_damaged && all_peers_are_new(c)) {
         identity_new(c);
         c->seeking = false;
         c->joined = true;
@@ -295,17 +310,18 @@ json_t *members_status(struct cluster *c)
                 m, "lease",
                 json_boolean(self ? lease_leader_valid(c) : p && p->confirmed && p->lease_until_us > now));
         }
+        health_describe(c, id, m);
         size_t lower = 0; /* sorts by id, because raft lists members in the order in which they joined */
         for (unsigned j = 0; j < i; j++)
             lower += conf->servers[j].id < conf->servers[i].id;
         json_array_insert_new(members, lower, m);
     }
-    return json_pack("{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o, s:s*, s:o}", "cluster_id", c->cluster_id,
-                     "node", c->options->id, "leader", node_leader(c), "term",
-                     (json_int_t)(c->running ? c->raft.current_term : 0), "applied",
-                     (json_int_t)meta_applied(c->meta), "schema", meta_schema(c->meta), "current",
-                     cluster_current(c), "members", members, "version",
-                     release_for_schema(meta_schema(c->meta)), "upgrade", upgrade_status(c));
+    return json_pack(
+        "{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o, s:s*, s:o, s:s*}", "cluster_id", c->cluster_id, "node",
+        c->options->id, "leader", node_leader(c), "term", (json_int_t)(c->running ? c->raft.current_term : 0),
+        "applied", (json_int_t)meta_applied(c->meta), "schema", meta_schema(c->meta), "current",
+        cluster_current(c), "members", members, "version", release_for_schema(meta_schema(c->meta)),
+        "upgrade", upgrade_status(c), "dispute", health_dispute(c));
 }
 
 static void on_transferred(struct raft_transfer *req)
@@ -326,7 +342,7 @@ static void on_transferred(struct raft_transfer *req)
 }
 
 /* Refuses transfers for which raft has no clear error. */
-static bool transfer_possible(const struct cluster *c, int id, struct why *why)
+static bool transfer_possible(struct cluster *c, int id, struct why *why)
 {
     const struct raft_configuration *conf = &c->raft.configuration;
     bool there = false;
@@ -341,6 +357,8 @@ static bool transfer_possible(const struct cluster *c, int id, struct why *why)
         fail(why, ERR_CONFLICT, "node %d leads already", id);
     else if (id && !there)
         fail(why, ERR_CONFLICT, "node %d is not a member that could lead", id);
+    else if (id && (!peer_find(c, id) || !peer_find(c, id)->up || member_stands_aside(c, id)))
+        fail(why, ERR_CONFLICT, "node %d cannot lead now: see `pantera cluster status`", id);
     else
         return true;
     return false;
@@ -417,6 +435,8 @@ void members_command(struct cluster *c, struct proposal *p)
         proposal_finish(c, p, OK, NULL, members_status(c), 0);
     } else if (strcmp(command, "recover") == 0) {
         recover_running(c, p);
+    } else if (strcmp(command, "compare") == 0) {
+        compare_command(c, p);
     } else if (!c->leader) {
         batch_enqueue(c, p); /* forwarded like any operation */
     } else if (c->change_busy || c->departure || !guard_own_applied(&c->guard)) {
@@ -431,6 +451,8 @@ void members_command(struct cluster *c, struct proposal *p)
             proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
         } else if (!upgrade_counts_node(c, id)) {
             change_remove(c, id, p); /* fails with NOT_FOUND */
+        } else if (members_refuse_removal(c, id, &why)) {
+            proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
         } else {
             c->leaving_id = 0;
             admission_record(c, false, id, NULL, p);

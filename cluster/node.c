@@ -37,7 +37,7 @@ void node_fatal(void *arg, const char *what)
 }
 
 /* Executes the program again in the same process: sockets close on exec, the pid stays. */
-void node_restart(struct cluster *c, const char *reason)
+void node_restart(const char *reason)
 {
     char *argv[64], text[8192];
     size_t size = 0, count = 0;
@@ -59,6 +59,14 @@ void node_restart(struct cluster *c, const char *reason)
 
 /* --- the state machine --- */
 
+/* Either this replica or the leader's is wrong if the entry is skipped. The leader finds out which. */
+static void apply_chained(struct cluster *c, uint64_t index, const struct entry *e)
+{
+    c->skipped_last_entry = !meta_apply_chained(c->meta, index, e->chain, e->payload, e->payload_size);
+    if (c->skipped_last_entry)
+        atomic_store(&c->current_until_us, 0);
+}
+
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **ret)
 {
     struct cluster *c = fsm->data;
@@ -79,17 +87,22 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
     meta_next_entry(c->meta, e.kind == ENTRY_NOOP ? 0 : e.batch_id);
     if (batch_is_ours(c, e.batch_id)) {
         batch_applied(c, index);
+        agreement_applied(c);
         return 0;
     }
     if (meta_batch_open(c->meta))
         meta_batch_rollback(c->meta);
-    if (e.kind == ENTRY_CHANGESET)
+    if (e.kind == ENTRY_CHAINED)
+        apply_chained(c, index, &e);
+    else if (e.kind == ENTRY_CHANGESET)
         meta_apply_changeset(c->meta, index, e.payload, e.payload_size);
     else if (e.kind == ENTRY_MIGRATE && entry_migration(&e, &number))
         meta_apply_migration(c->meta, index, (int)number);
     else
         meta_note_applied(c->meta, index);
     history_applied(c);
+    agreement_applied(c);
+    compare_applied(c);
     return 0;
 }
 
@@ -142,12 +155,12 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     if (buf->len == sizeof m)
         memcpy(&m, buf->base, sizeof m);
     if (m.magic != MANIFEST_MAGIC)
-        log_fatal("cluster", "the snapshot is not one of ours");
-    if (strcmp(m.cluster_id, c->cluster_id) != 0)
-        log_fatal("cluster", "the snapshot is of cluster %.36s, ours is %s", m.cluster_id, c->cluster_id);
+        damage_in_log(c, "the snapshot is not one of ours");
+    if (strncmp(m.cluster_id, c->cluster_id, sizeof c->cluster_id) != 0)
+        damage_in_log(c, "the snapshot is of another cluster");
     if (m.applied > meta_applied(c->meta) && !c->diverged) {
         resync_mark(c, m.applied);
-        node_restart(c, "the log no longer reaches back to our replica; a copy is needed");
+        node_restart("the log no longer reaches back to our replica; a copy is needed");
     }
     raft_free(buf->base);
     return 0;
@@ -178,7 +191,7 @@ static int on_send(void *arg, const struct raft_message *m)
     struct cluster *c = arg;
     struct peer *p = peer_find(c, (int)m->server_id);
     /* A node that waits for a copy drops these messages, and each of them carries its whole backlog. */
-    if (!p || !p->up || (p->greeted && !p->hello.member))
+    if (!p || !p->up || (p->greeted && !p->hello.member) || member_takes_no_log(c, p->id))
         return RAFT_NOCONNECTION;
     struct buf b;
     buf_init(&b, WIRE_MESSAGE_MAX);
@@ -208,6 +221,11 @@ int node_leader(struct cluster *c)
     if (c->running)
         raft_leader(&c->raft, &id, &address);
     return (int)id;
+}
+
+bool node_follows(struct cluster *c, int leader, uint64_t term)
+{
+    return c->running && !c->stopping && term == c->raft.current_term && node_leader(c) == leader;
 }
 
 static void publish_figures(struct cluster *c)
@@ -276,6 +294,8 @@ static void after_raft(void *arg)
         c->leader = true;
         atomic_store(&c->is_leader, true);
         atomic_fetch_add(&c->f_elections, 1);
+        agreement_elected(c);
+        compare_elected(c);
         lease_elected(c);
     }
 }
@@ -363,6 +383,7 @@ static void on_tick(uv_timer_t *timer)
     } else {
         lease_step(c);
         members_step(c);
+        health_step(c);
         bound_log(c);
         publish_figures(c);
     }
@@ -378,6 +399,17 @@ static void die_if(struct cluster *c, int status, const char *what)
 {
     if (status)
         log_fatal("cluster", "%s: %s (%s, %s)", what, raft_strerror(status), c->io.errmsg, c->raft.errmsg);
+}
+
+/* libraft reports a file that is too short as an I/O error. */
+static void check_loaded(struct cluster *c, int status, const char *what)
+{
+    char reason[600];
+    if (status == RAFT_CORRUPT || status == RAFT_MALFORMED || status == RAFT_IOERR) {
+        snprintf(reason, sizeof reason, "%s (%s, %s)", raft_strerror(status), c->io.errmsg, c->raft.errmsg);
+        damage_in_log(c, reason);
+    }
+    die_if(c, status, what);
 }
 
 static void bootstrap_if_founder(struct cluster *c, const char *dir)
@@ -419,7 +451,7 @@ void node_start_raft(struct cluster *c)
                                 .restore = fsm_restore,
                                 .snapshot_finalize = fsm_snapshot_finalize,
                                 .snapshot_async = fsm_snapshot_async };
-    die_if(c, raft_init(&c->raft, &c->io, &c->fsm, (raft_id)o->id, c->address), "raft_init");
+    check_loaded(c, raft_init(&c->raft, &c->io, &c->fsm, (raft_id)o->id, c->address), "raft_init");
     struct guard_hooks hooks = { .arg = c,
                                  .send = on_send,
                                  .may_vote = lease_may_vote,
@@ -441,7 +473,7 @@ void node_start_raft(struct cluster *c)
     recover_if_asked(c);
     c->running = true;
     lease_started(c);
-    die_if(c, raft_start(&c->raft), "raft_start");
+    check_loaded(c, raft_start(&c->raft), "raft_start");
     c->leader_seen_us = clock_mono_us();
     if (c->alone && raft_last_index(&c->raft) < meta_applied(c->meta))
         history_diverged(c, "the log ends before the replica's last change");
@@ -456,6 +488,8 @@ static void setup(struct loop *loop, void *arg)
     struct cluster *c = arg;
     restore_if_asked(c);
     history_begin(c);
+    damage_begin(c);
+    compare_open(c);
     c->meta = meta_open(c->options->data_dir);
     c->applied_at_start = meta_applied(c->meta);
     if (!c->alone && (c->start_err = link_listen(c, &c->start_why)))
@@ -465,7 +499,7 @@ static void setup(struct loop *loop, void *arg)
     uv_check_init(&loop->uv, &c->check);
     uv_prepare_init(&loop->uv, &c->prepare);
     bool known = identity_load(c);
-    if (known && !resync_marked(c)) {
+    if (known && !resync_marked(c) && !c->log_is_damaged) {
         node_start_raft(c);
     } else if (c->alone) {
         identity_new(c);
@@ -537,6 +571,7 @@ enum err cluster_start(const struct cluster_options *o, struct cluster **ret, st
     }
     c->started_us = clock_mono_us();
     c->disk = disk_watch_home(o->data_dir); /* on a full disk: frees room for the log */
+    c->health.disk = (uint8_t)disk_state(c->disk);
     uv_sem_init(&c->stopped, 0);
     loop_init(&c->loop, "cluster", -1);
     loop_start(&c->loop, setup, c);
@@ -591,7 +626,8 @@ static void on_transferred(struct raft_transfer *req)
 void node_stop_step(struct cluster *c)
 {
     bool late = clock_mono_us() > c->stop_deadline_us;
-    if (c->stop_posted || ((c->in_flight || c->fencing) && !late))
+    bool busy = c->in_flight || c->fencing || c->health.inspection == INSPECTION_RUNS;
+    if (c->stop_posted || (busy && !late))
         return;
     if (c->running && c->leader && others_can_lead(c) && !late) {
         if (!c->transferring) {
@@ -628,6 +664,7 @@ static void on_stop(struct task *task)
 {
     struct cluster *c = container_of(task, struct stop_task, task)->c;
     c->stopping = true;
+    atomic_store(&c->inspection.canceled, true);
     node_stop_step(c);
 }
 
@@ -649,6 +686,7 @@ void cluster_stop(struct cluster *c, unsigned grace_ms)
     loop_join(&c->loop);
     if (c->raft_closed)
         raft_uv_close(&c->io);
+    compare_close(c);
     meta_close(c->meta);
     tls_context_free(c->tls_server);
     tls_context_free(c->tls_client);

@@ -20,20 +20,6 @@ enum {
     DEBT_MOST_US = 2000000,
 };
 
-static bool is_other_voter(struct cluster *c, const struct peer *p)
-{
-    int role;
-    return p->id && p->id != c->options->id && node_is_member(c, p->id, &role) && role == RAFT_VOTER;
-}
-
-static unsigned count_voters(const struct cluster *c)
-{
-    unsigned voters = 0;
-    for (unsigned i = 0; i < c->raft.configuration.n; i++)
-        voters += c->raft.configuration.servers[i].role == RAFT_VOTER;
-    return voters;
-}
-
 /* What the member usually takes, or what its present entry has taken if that is more. */
 static uint64_t needs_us(const struct pace *m, uint64_t now_us)
 {
@@ -46,9 +32,9 @@ static bool majority_is_faster(struct cluster *c, uint64_t took_us, uint64_t now
 {
     unsigned faster = 1;
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
-        faster += is_other_voter(c, p) && !p->pace.slow &&
+        faster += peer_is_voter(c, p) && !p->pace.slow &&
                   ALWAYS_FAST_US + TIMES_THE_MAJORITY * needs_us(&p->pace, now_us) < took_us;
-    return took_us > ALWAYS_FAST_US && 2 * faster > count_voters(c);
+    return took_us > ALWAYS_FAST_US && 2 * faster > voters_count(c);
 }
 
 /* A member that has lost its lease for another reason delays nobody, and may come back at once. */

@@ -78,6 +78,7 @@ void hello_write(struct cluster *c, struct buf *b)
     buf_u64(b, claim.applied);
     buf_u32(b, c->recoveries);
     buf_blob(b, PANTERA_VERSION, strlen(PANTERA_VERSION));
+    health_write(&c->health, b);
 }
 
 /* Reads the fields that older versions do not send. */
@@ -123,6 +124,7 @@ bool hello_read(const void *data, size_t size, struct hello *ret)
     const char *address = cursor_blob(&at, &address_size);
     hello_members(&at, ret);
     hello_version(&at, ret);
+    health_read(&at, &ret->health);
     if (at.bad || id_size >= sizeof ret->cluster_id || address_size >= sizeof ret->address)
         return false;
     memcpy(ret->cluster_id, cluster_id, id_size);

@@ -123,8 +123,7 @@ struct rescue {
 
 static void on_replied(uv_timer_t *timer)
 {
-    const struct rescue *r = timer->data;
-    node_restart(r->cluster, "to go on without the lost members");
+    node_restart("to go on without the lost members");
 }
 
 static void ask_others(struct work *work)
@@ -144,7 +143,6 @@ static void others_asked(struct work *work)
         return;
     }
     check(uv_timer_init(&c->loop.uv, &r->replied) == 0);
-    r->replied.data = r;
     uv_timer_start(&r->replied, on_replied, REPLY_MS, 0);
 }
 

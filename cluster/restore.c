@@ -24,7 +24,7 @@ static void on_replace(struct task *task)
 {
     struct replacement *r = container_of(task, struct replacement, task);
     identity_write(r->cluster, MARKER, r->keys);
-    node_restart(r->cluster, "with restored metadata");
+    node_restart("with restored metadata");
 }
 
 void cluster_replace(struct cluster *c, const struct seal_key *key)

@@ -118,6 +118,10 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
         refuse(c, from, "this node is not up to date itself");
         return true;
     }
+    if (c->health.outvoted || agreement_opponent(c) || (c->skipped_last_entry && !cluster_current(c))) {
+        refuse(c, from, "the replica of this node may be wrong");
+        return true;
+    }
     if (!has_room(c)) {
         refuse(c, from, "the data folder has less than 128 MiB left");
         return true;
@@ -326,5 +330,5 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
     folder_sync(c->options);
     log_info("cluster", "have a copy of the replica at %llu, %llu bytes", (unsigned long long)applied,
              (unsigned long long)r->bytes);
-    node_restart(c, "on the copy");
+    node_restart("on the copy");
 }

@@ -387,10 +387,16 @@ static size_t padded(size_t size)
     return (size + 7) & ~(size_t)7;
 }
 
+static size_t head_bytes(enum entry_kind kind)
+{
+    return ENTRY_HEAD_BYTES + (kind == ENTRY_CHAINED ? sizeof(uint64_t) : 0);
+}
+
 static bool payload_fits(enum entry_kind kind, size_t size)
 {
     switch (kind) {
-    case ENTRY_CHANGESET: return size > 0 && size <= LIMIT_ENTRY - ENTRY_HEAD_BYTES;
+    case ENTRY_CHAINED:
+    case ENTRY_CHANGESET: return size > 0 && size <= LIMIT_ENTRY - head_bytes(kind);
     case ENTRY_MIGRATE: return size == sizeof(uint32_t);
     case ENTRY_NOOP: return size == 0;
     }
@@ -401,23 +407,25 @@ bool entry_encode(const struct entry *e, struct raft_buffer *ret)
 {
     if (!payload_fits(e->kind, e->payload_size))
         return false;
-    size_t size = padded(ENTRY_HEAD_BYTES + e->payload_size);
+    size_t head_size = head_bytes(e->kind), size = padded(head_size + e->payload_size);
     char *base = raft_calloc(1, size);
     if (base == NULL)
         return false;
     struct buf head;
-    buf_init(&head, ENTRY_HEAD_BYTES);
+    buf_init(&head, head_size);
     buf_u32(&head, ENTRY_MAGIC);
     buf_u8(&head, ENTRY_VERSION);
     buf_u8(&head, (uint8_t)e->kind);
     buf_u16(&head, 0);
     buf_u64(&head, e->batch_id);
     buf_u64(&head, e->payload_size);
-    check(head.length == ENTRY_HEAD_BYTES);
-    memcpy(base, head.data, ENTRY_HEAD_BYTES);
+    if (e->kind == ENTRY_CHAINED)
+        buf_u64(&head, e->chain);
+    check(head.length == head_size);
+    memcpy(base, head.data, head_size);
     buf_free(&head);
     if (e->payload_size > 0)
-        memcpy(base + ENTRY_HEAD_BYTES, e->payload, e->payload_size);
+        memcpy(base + head_size, e->payload, e->payload_size);
     *ret = (struct raft_buffer){ base, size };
     return true;
 }
@@ -430,16 +438,17 @@ bool entry_decode(const void *data, size_t size, struct entry *ret)
     uint16_t zero = cursor_u16(&c);
     uint64_t batch_id = cursor_u64(&c);
     uint64_t payload_size = cursor_u64(&c);
-    if (c.bad || !known || zero != 0 || kind < ENTRY_CHANGESET || kind > ENTRY_NOOP ||
+    uint64_t chain = kind == ENTRY_CHAINED ? cursor_u64(&c) : 0;
+    if (c.bad || !known || zero != 0 || kind < ENTRY_CHANGESET || kind > ENTRY_CHAINED ||
         payload_size > LIMIT_ENTRY || !payload_fits((enum entry_kind)kind, payload_size) ||
-        size != padded(ENTRY_HEAD_BYTES + payload_size))
+        size != padded(head_bytes((enum entry_kind)kind) + payload_size))
         return false;
     const void *payload = cursor_bytes(&c, payload_size);
     while (cursor_left(&c) > 0) {
         if (cursor_u8(&c) != 0)
             return false;
     }
-    *ret = (struct entry){ (enum entry_kind)kind, batch_id, payload, payload_size };
+    *ret = (struct entry){ (enum entry_kind)kind, batch_id, payload, payload_size, chain };
     return true;
 }
 

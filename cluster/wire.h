@@ -52,17 +52,18 @@ void wire_message_release(struct raft_message *m);
 
 /* ---- log entries: the content of a RAFT_COMMAND ---- */
 
-enum entry_kind { ENTRY_CHANGESET = 1, ENTRY_MIGRATE = 2, ENTRY_NOOP = 3 };
+enum entry_kind { ENTRY_CHANGESET = 1, ENTRY_MIGRATE = 2, ENTRY_NOOP = 3, ENTRY_CHAINED = 4 };
 
 #define ENTRY_HEAD_BYTES 24
 
 /* CHANGESET: the payload is the SQLite changeset. MIGRATE: the migration's number,
- * u32. NOOP: no payload. */
+ * u32. NOOP: no payload. CHAINED: a changeset, with `chain` between the head and the payload. */
 struct entry {
     enum entry_kind kind;
     uint64_t batch_id;   /* random, so that a leader recognizes its own open batch */
     const void *payload; /* borrowed by the encoder; the decoder points into its input */
     size_t payload_size;
+    uint64_t chain; /* of the replica on which the changeset was made */
 };
 
 /* Returns a buffer from raft_malloc, padded to a multiple of 8 (libraft's rule). False: larger than

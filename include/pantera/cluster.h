@@ -109,7 +109,7 @@ const char *cluster_data_dir(const struct cluster *c);
 int cluster_node_id(const struct cluster *c);
 const char *cluster_name(const struct cluster *c); /* the random id (UUID) of the cluster */
 bool cluster_alone(const struct cluster *c);       /* a cluster of one without a peer listener */
-/* The worst state of the members' data folders. Uploads are refused unless it is DISK_OK. */
+/* The worst state of the data folders that writes need. Uploads are refused unless it is DISK_OK. */
 enum disk_state cluster_disk(const struct cluster *c);
 /* Figures for /metrics. Does not wait for the cluster thread. */
 struct cluster_figures {
@@ -120,12 +120,20 @@ struct cluster_figures {
     unsigned members, reachable;
     const struct histogram *commit_times, *write_times; /* of batches; of the log to the disk */
     unsigned slow; /* leader: members without a lease because writes had to wait for them */
+    bool damaged;  /* this node's replica or log is known to be bad */
+    bool disputed; /* replicas differ, and no majority agrees */
+    uint64_t compared_rows;
+    int64_t compared_ms;  /* when this node last led a whole round of comparing to its end; or 0 */
+    int64_t set_aside_ms; /* when it last set a bad replica aside; or 0 */
 };
 void cluster_figures(const struct cluster *c, struct cluster_figures *ret);
 
 /* --- the operator's commands --- */
 /* Propose them like operations; any node forwards them to the leader: "cluster.status",
- * "cluster.add" {id, address}, "cluster.remove" {id}, "cluster.transfer" {id: 0 for any}. */
+ * "cluster.add" {id, address}, "cluster.remove" {id}, "cluster.transfer" {id: 0 for any}.
+ * Only on the leader: "cluster.compare" {begin} → {runs, rows, wrong: [id], skipped: [id], dispute}. With `begin`,
+ * all members inspect their replicas and compare every row; ask again until `runs` is false. */
+
 /* The on_done of a proposal from malloc whose outcome nobody needs. */
 void proposal_discard(struct proposal *p);
 

@@ -4,7 +4,7 @@
  *          connection for each worker with prepared statements.
  * Not:     replication (cluster.h); the meaning of the tables (pantera/meta/ and storage/meta).
  * Threads: `struct meta` belongs to the cluster thread, each `struct meta_reader` to one worker.
- * Errors:  functions return only errors that a request can cause. If the disk fails, or a changeset
+ * Errors:  functions return only errors that a request can cause. If the disk fails, or a plain changeset
  *          does not fit the replica, the process ends.
  *
  * Only storage/ includes sqlite3.h. The functions of pantera/meta/ take a reader and return plain
@@ -50,6 +50,9 @@ bool meta_batch_open(const struct meta *m);
 /* On every node: applies a log entry that is not this node's own open batch. Skips entries that
  * the replica has. */
 void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size_t size);
+/* For a changeset that was made on a replica with this `chain` (meta_history). False: the entry was skipped,
+ * because this replica has another chain, or gets one now because its rows do not fit (ADR 0021). */
+bool meta_apply_chained(struct meta *m, uint64_t index, uint64_t chain, const void *data, size_t size);
 void meta_apply_migration(struct meta *m, uint64_t index, int number);
 /* For log entries without a change (barriers, raft's configurations): the index is stored with
  * the next change. */
@@ -98,7 +101,7 @@ void meta_checkpointer_start(const char *dir);
 void meta_checkpointer_stop(void);
 /* The name of the replica's file in a data folder. */
 #define META_FILE "replica.db"
-/* This file exists if a changeset did not fit the replica. The node must then fetch a new copy
+/* This file exists if a plain changeset did not fit the replica. The node must then fetch a new copy
  * of the replica. */
 #define META_DIVERGED "diverged"
 

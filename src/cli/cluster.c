@@ -40,6 +40,18 @@ static void print_upgrade(const json_t *status)
                json_integer_value(json_object_get(rewrite, "percent")));
 }
 
+static void print_problems(const json_t *status)
+{
+    const json_t *member;
+    size_t i;
+
+    json_array_foreach (json_object_get(status, "members"), i, member)
+        if (json_object_get(member, "problem"))
+            printf("node %lld: %s\n", json_integer_value(json_object_get(member, "id")),
+                   json_get_text(member, "problem"));
+    cli_print_line(json_string_value(json_object_get(status, "dispute")));
+}
+
 static void print_status(const struct cli *cli, json_t *status)
 {
     if (cli->json) {
@@ -52,6 +64,7 @@ static void print_status(const struct cli *cli, json_t *status)
     cli_table(json_object_get(status, "members"),
               (const char *const[]){ "ID:id", "ADDRESS:address", "ROLE:role", "LEADER:leader",
                                      "REACHABLE:reachable", "APPLIED:applied", "VERSION:version", NULL });
+    print_problems(status);
     print_upgrade(status);
 }
 

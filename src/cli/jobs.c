@@ -47,12 +47,16 @@ static void show(struct cli *cli, const json_t *job)
         puts(line_of(cli, job));
 }
 
-/* What a check could not recover when it rebuilt indexes. */
+/* What a check has left out, and what it could not recover when it rebuilt indexes. */
 static void notes_show(const json_t *progress)
 {
     const json_t *notes = json_object_get(progress, "notes"), *note;
     size_t i;
 
+    json_array_foreach (json_object_get(progress, "skipped_replicas"), i, note)
+        cli_say("the replica of node %lld was not checked whole: the node is away, busy, or runs an older "
+                "release",
+                json_integer_value(note));
     json_array_foreach (notes, i, note)
         cli_say("%s%s%s: %s", json_get_text(note, "repository"), *json_get_text(note, "package") ? "/" : "",
                 json_get_text(note, "package"), json_get_text(note, "note"));

@@ -296,7 +296,11 @@ enum err job_check(struct job *j, struct why *why)
                        .deletes_surplus = wants(j, "delete_surplus") };
     const char *begun = json_string_value(json_object_get(j->progress, "store"));
     unsigned first = (unsigned)json_integer_value(json_object_get(j->progress, "folder"));
-    enum err e = repair_open(&c.repair, j, json_string_value(json_object_get(j->args, "backups")), why);
+    enum err e = replicas_check(j, why);
+
+    if (e)
+        return e;
+    e = repair_open(&c.repair, j, json_string_value(json_object_get(j->args, "backups")), why);
 
     /* The list of objects to rebuild ended with the earlier attempt, so this one must find them again. */
     if (json_object_del(j->progress, "to_rebuild") == 0)

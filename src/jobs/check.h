@@ -35,6 +35,9 @@ enum err repair_object(struct repair *r, struct blob_store *to, const char *stor
  * they would fail every check and backup until their time is over. Acts only if backups were searched. */
 enum err repair_give_up(struct repair *r, const char *store, const struct bad_object *bad, struct why *why);
 
+/* replicas.c. CONFLICT: the rows of this node cannot be trusted. */
+enum err replicas_check(struct job *j, struct why *why);
+
 /* rebuild.c */
 /* False: the object was replaced, or no row needs it any more. */
 bool object_is_needed(struct job *j, const char *store, const struct bad_object *bad);

@@ -2,11 +2,8 @@
 /* storage/meta/apply.c: applies a log entry's changeset to the replica, with statements that are
  * prepared once. sqlite3changeset_apply prepares them again for each entry, which is most of the
  * cost of a small entry, and it fails on rows that swap a unique value. */
-#include <fcntl.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "pantera/base/log.h"
 #include "storage/meta/table.h"
@@ -60,43 +57,40 @@ static sqlite3_stmt *prepare(struct connection *c, struct table *t, sqlite3_chan
     return stmt;
 }
 
-enum applied { APPLIED, NOT_OURS, DIVERGED };
-
-static enum applied apply_one(struct connection *c, sqlite3_changeset_iter *change)
+/* False: the row is missing, or in the way. */
+static bool run(struct connection *c, sqlite3_stmt *stmt)
 {
-    struct table *t;
-    sqlite3_stmt *stmt;
-    const char *table;
-    int columns, op, indirect, status;
+    int status = sqlite3_step(stmt);
 
-    if (sqlite3changeset_op(change, &table, &columns, &op, &indirect) != SQLITE_OK)
-        return DIVERGED;
-    t = table_of(c, table);
-    if (!table_fits(t, change, columns) || !(stmt = prepare(c, t, change, op)))
-        return NOT_OURS;
-    status = sqlite3_step(stmt);
+    if (status != SQLITE_DONE && (status & 0xff) != SQLITE_CONSTRAINT)
+        connection_die(c->db, "applying a change");
     sqlite3_reset(stmt);
     sqlite3_clear_bindings(stmt);
-    if ((status & 0xff) == SQLITE_CONSTRAINT)
-        return NOT_OURS;
-    if (status != SQLITE_DONE)
-        connection_die(c->db, "applying a change");
-    if (sqlite3_changes(c->db) == 1)
-        return APPLIED;
-    log_error("storage", "changeset does not fit the replica: table %s, operation %d", table, op);
-    return DIVERGED;
+    return status == SQLITE_DONE && sqlite3_changes(c->db) == 1;
 }
 
-static enum applied apply_all(struct connection *c, const void *data, size_t size)
+static bool apply_one(struct connection *c, sqlite3_changeset_iter *change)
+{
+    const char *table;
+    int columns, op, indirect;
+
+    if (sqlite3changeset_op(change, &table, &columns, &op, &indirect) != SQLITE_OK)
+        return false;
+    struct table *t = table_of(c, table);
+    sqlite3_stmt *stmt = table_fits(t, change, columns) ? prepare(c, t, change, op) : NULL;
+    return stmt && run(c, stmt);
+}
+
+/* False: the second way must decide. */
+static bool apply_all(struct connection *c, const void *data, size_t size)
 {
     sqlite3_changeset_iter *change;
-    enum applied result = APPLIED;
+    bool applied = true;
 
-    if (sqlite3changeset_start(&change, (int)size, (void *)(uintptr_t)data) != SQLITE_OK)
-        return DIVERGED;
-    while (result == APPLIED && sqlite3changeset_next(change) == SQLITE_ROW)
-        result = apply_one(c, change);
-    return sqlite3changeset_finalize(change) == SQLITE_OK ? result : DIVERGED;
+    check(sqlite3changeset_start(&change, (int)size, (void *)(uintptr_t)data) == SQLITE_OK);
+    while (applied && sqlite3changeset_next(change) == SQLITE_ROW)
+        applied = apply_one(c, change);
+    return sqlite3changeset_finalize(change) == SQLITE_OK && applied;
 }
 
 /* --- the second way, if rows swap a unique value: delete all old rows, insert all new ones --- */
@@ -107,56 +101,55 @@ struct late { /* an updated row: deleted, not inserted again yet */
     sqlite3_value *values[COLUMNS_MOST];
 };
 
-/* Ends the process and leaves a file for the next start: see META_DIVERGED. */
-static void diverged(struct connection *c)
+/* The statement that stands on this replica's row with the change's key; reset it. NULL: there is no such row. */
+static sqlite3_stmt *row_find(struct connection *c, struct table *t, sqlite3_changeset_iter *change, int op)
 {
-    const char *file = sqlite3_db_filename(c->db, "main"), *slash = strrchr(file, '/');
-    char path[4096];
-    snprintf(path, sizeof path, "%.*s/" META_DIVERGED, slash ? (int)(slash - file) : 1, slash ? file : ".");
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd >= 0)
-        close(fd);
-    connection_die(c->db, "the replica does not fit the log; a member of a cluster fetches a copy when it "
-                          "is started again");
-}
-
-static void run(struct connection *c, sqlite3_stmt *stmt)
-{
-    int status = sqlite3_step(stmt);
-
-    if (status != SQLITE_DONE || sqlite3_changes(c->db) != 1)
-        diverged(c);
-    sqlite3_reset(stmt);
-    sqlite3_clear_bindings(stmt);
-}
-
-/* Deletes a row that the change updates, and returns its new values. */
-static struct late *late_new(struct connection *c, struct table *t, sqlite3_changeset_iter *change)
-{
-    struct late *late = calloc(1, sizeof *late);
-    sqlite3_value *value;
     sqlite3_stmt *stmt = table_select(c, t);
 
-    check(late != NULL);
-    late->table = t;
-    for (int i = 0; i < t->columns; i++)
-        if (t->key >> i & 1 && sqlite3changeset_old(change, i, &value) == SQLITE_OK)
-            bind(c, stmt, i + 1, value);
-    if (sqlite3_step(stmt) != SQLITE_ROW)
-        diverged(c);
     for (int i = 0; i < t->columns; i++) {
-        bind(c, table_remove(c, t), i + 1, sqlite3_column_value(stmt, i));
+        sqlite3_value *value = NULL;
+        if (op == SQLITE_INSERT)
+            sqlite3changeset_new(change, i, &value);
+        else
+            sqlite3changeset_old(change, i, &value);
+        if (t->key >> i & 1 && value)
+            bind(c, stmt, i + 1, value);
+    }
+    if (sqlite3_step(stmt) == SQLITE_ROW)
+        return stmt;
+    if (sqlite3_reset(stmt) != SQLITE_OK)
+        connection_die(c->db, "reading a changed row");
+    return NULL;
+}
+
+/* Deletes a row that the change updates, and adds its new values to `list`. Nodes can take different ways for one
+ * entry, so this compares the old values as the first way does. */
+static bool late_add(struct connection *c, struct table *t, sqlite3_changeset_iter *change,
+                     struct late **list)
+{
+    sqlite3_stmt *row = row_find(c, t, change, SQLITE_UPDATE);
+    sqlite3_value *value;
+
+    if (!row)
+        return false;
+    struct late *late = calloc(1, sizeof *late);
+    check(late != NULL);
+    *late = (struct late){ .next = *list, .table = t };
+    *list = late;
+    for (int i = 0; i < t->columns; i++) {
+        if (sqlite3changeset_old(change, i, &value) != SQLITE_OK || !value)
+            value = sqlite3_column_value(row, i);
+        bind(c, table_remove(c, t), i + 1, value);
         if (sqlite3changeset_new(change, i, &value) != SQLITE_OK || !value)
-            value = sqlite3_column_value(stmt, i);
+            value = sqlite3_column_value(row, i);
         late->values[i] = sqlite3_value_dup(value);
         check(late->values[i] != NULL);
     }
-    sqlite3_reset(stmt);
-    run(c, table_remove(c, t));
-    return late;
+    sqlite3_reset(row);
+    return run(c, table_remove(c, t));
 }
 
-static void late_insert(struct connection *c, struct late *late)
+static bool late_insert(struct connection *c, struct late *late)
 {
     sqlite3_stmt *stmt = table_insert(c, late->table);
 
@@ -164,57 +157,73 @@ static void late_insert(struct connection *c, struct late *late)
         bind(c, stmt, i + 1, late->values[i]);
         sqlite3_value_free(late->values[i]);
     }
-    run(c, stmt);
     free(late);
+    return run(c, stmt);
 }
 
 /* The first pass deletes, the second inserts. Updated rows go to `late` in the first pass. */
-static void pass(struct connection *c, const void *data, size_t size, bool inserts, struct late **late)
+static bool pass(struct connection *c, const void *data, size_t size, bool inserts, struct late **late)
 {
     sqlite3_changeset_iter *change;
     const char *table;
     int columns, op, indirect;
+    bool fits = true;
 
-    if (sqlite3changeset_start(&change, (int)size, (void *)(uintptr_t)data) != SQLITE_OK)
-        diverged(c);
-    while (sqlite3changeset_next(change) == SQLITE_ROW) {
+    check(sqlite3changeset_start(&change, (int)size, (void *)(uintptr_t)data) == SQLITE_OK);
+    while (fits && sqlite3changeset_next(change) == SQLITE_ROW) {
         sqlite3changeset_op(change, &table, &columns, &op, &indirect);
         struct table *t = table_of(c, table);
         if (!table_fits(t, change, columns))
-            log_fatal("storage", "an entry has changes for table %s that do not fit this replica", table);
-        if (op == SQLITE_UPDATE && !inserts) {
-            struct late *one = late_new(c, t, change);
-            one->next = *late;
-            *late = one;
-        } else if (op != SQLITE_UPDATE && (op == SQLITE_INSERT) == inserts) {
-            run(c, prepare(c, t, change, op));
-        }
+            fits = false;
+        else if (op == SQLITE_UPDATE && !inserts)
+            fits = late_add(c, t, change, late);
+        else if (op != SQLITE_UPDATE && (op == SQLITE_INSERT) == inserts)
+            fits = run(c, prepare(c, t, change, op));
+        if (!fits)
+            log_error("storage", "changeset does not fit the replica: table %s, operation %d", table, op);
     }
-    if (sqlite3changeset_finalize(change) != SQLITE_OK)
-        diverged(c);
+    return sqlite3changeset_finalize(change) == SQLITE_OK && fits;
 }
 
-static void apply_apart(struct connection *c, const void *data, size_t size)
+static bool apply_apart(struct connection *c, const void *data, size_t size)
 {
     struct late *late = NULL;
+    bool fits = pass(c, data, size, false, &late);
 
-    pass(c, data, size, false, &late);
     while (late) {
         struct late *one = late;
         late = one->next;
-        late_insert(c, one);
+        fits = late_insert(c, one) && fits;
     }
-    pass(c, data, size, true, NULL);
+    return fits && pass(c, data, size, true, NULL);
 }
 
-void apply_changeset(struct connection *c, const void *data, size_t size)
+bool apply_changeset(struct connection *c, const void *data, size_t size)
 {
-    enum applied result = size ? apply_all(c, data, size) : APPLIED;
-
-    if (result == DIVERGED)
-        diverged(c);
-    if (result == APPLIED)
-        return;
+    if (size == 0 || apply_all(c, data, size))
+        return true;
     connection_exec(c->db, "ROLLBACK; BEGIN IMMEDIATE");
-    apply_apart(c, data, size);
+    if (apply_apart(c, data, size))
+        return true;
+    connection_exec(c->db, "ROLLBACK; BEGIN IMMEDIATE");
+    return false;
+}
+
+uint64_t changeset_rows_digest(struct connection *c, const void *data, size_t size)
+{
+    sqlite3_changeset_iter *change;
+    const char *table;
+    int columns, op, indirect;
+    uint64_t digest = 0;
+
+    check(sqlite3changeset_start(&change, (int)size, (void *)(uintptr_t)data) == SQLITE_OK);
+    while (sqlite3changeset_next(change) == SQLITE_ROW) {
+        sqlite3changeset_op(change, &table, &columns, &op, &indirect);
+        struct table *t = table_of(c, table);
+        sqlite3_stmt *row = table_fits(t, change, columns) ? row_find(c, t, change, op) : NULL;
+        digest += row ? row_digest(row) : 0;
+        sqlite3_reset(row);
+    }
+    sqlite3changeset_finalize(change);
+    return digest;
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "pantera/base/log.h"
+#include "pantera/meta/scrub.h"
 #include "storage/meta/internal.h"
 
 enum {
@@ -25,6 +26,7 @@ enum {
     FULL_TRIES = 40,
     CATCH_UP_ROUNDS = 6,
     WAL_PAGES_FEW = 300,
+    WAL_PAGES_FOR_AN_INSPECTION = 250000,
 };
 
 /* What all connections of this process to the replica in one data folder share. */
@@ -40,6 +42,10 @@ struct shared {
      * not change. */
     pthread_mutex_t copying;
     unsigned copies;
+    /* An inspection is one long read, which no checkpoint can pass. It holds this mutex, and ends early if a copy
+     * waits for it. */
+    pthread_mutex_t inspecting;
+    atomic_uint copies_waiting;
     char dir[];
 };
 
@@ -57,6 +63,7 @@ static struct shared *shared_of(const char *dir)
         memcpy(s->dir, dir, strlen(dir) + 1);
         pthread_mutex_init(&s->lock, NULL);
         pthread_mutex_init(&s->copying, NULL);
+        pthread_mutex_init(&s->inspecting, NULL);
         s->fd = -1;
         s->next = all;
         all = s;
@@ -183,12 +190,16 @@ enum err meta_copy_open(const char *dir, struct meta_copy *ret, struct why *why)
     struct stat st;
     struct shared *of = shared_of(dir);
     struct meta_copy copy = { .fd = -1, .of = of };
+    atomic_fetch_add(&of->copies_waiting, 1);
+    pthread_mutex_lock(&of->inspecting);
+    atomic_fetch_sub(&of->copies_waiting, 1);
     pthread_mutex_lock(&of->copying);
     bool good = (of->copies > 0 || checkpoint_all(dir)) && (copy.fd = main_file_open(of)) >= 0 &&
                 fstat(copy.fd, &st) == 0 && read_applied(copy.fd, &copy.applied);
     if (good)
         of->copies++;
     pthread_mutex_unlock(&of->copying);
+    pthread_mutex_unlock(&of->inspecting);
     if (!good)
         return fail(why, ERR_IO, "cannot read the replica in '%s' as a file", dir);
     copy.size_bytes = (uint64_t)st.st_size;
@@ -263,9 +274,10 @@ void checkpointer_step(struct checkpointer *c)
     if (c->shared->copies == 0 && atomic_load(&commits) != c->seen) {
         /* PASSIVE never blocks the writer; RESTART waits for readers so that the WAL starts over. */
         sqlite3_wal_checkpoint_v2(c->db, NULL, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
-        if (pages > WAL_PAGES_TOO_MANY) {
+        if (pages > WAL_PAGES_TOO_MANY && pthread_mutex_trylock(&c->shared->inspecting) == 0) {
             catch_up(c, pages);
             checkpoint_blocking(c->db, SQLITE_CHECKPOINT_RESTART);
+            pthread_mutex_unlock(&c->shared->inspecting);
         }
         c->seen = atomic_load(&commits);
     }
@@ -318,6 +330,34 @@ void meta_checkpointer_stop(void)
     pthread_join(thread.thread, NULL);
     close(thread.wake);
     thread.running = false;
+}
+
+/* --- inspections --- */
+
+struct live_inspection {
+    struct shared *of;
+    bool (*goes_on)(void *arg);
+    void *arg;
+};
+
+static bool live_inspection_goes_on(void *arg)
+{
+    const struct live_inspection *i = arg;
+    return !atomic_load(&i->of->copies_waiting) && atomic_load(&wal_pages) < WAL_PAGES_FOR_AN_INSPECTION &&
+           i->goes_on(i->arg);
+}
+
+enum err meta_inspect_replica(const char *dir, bool (*goes_on)(void *arg), void *arg, struct why *why)
+{
+    struct live_inspection inspection = { .of = shared_of(dir), .goes_on = goes_on, .arg = arg };
+    struct meta_reader r = { .connection.db = open_plain(dir, SQLITE_OPEN_READONLY) };
+    if (!r.connection.db)
+        return fail(why, ERR_CANCELED, "cannot open the replica in '%s'", dir);
+    pthread_mutex_lock(&inspection.of->inspecting);
+    enum err e = meta_inspect(&r, live_inspection_goes_on, &inspection, why);
+    pthread_mutex_unlock(&inspection.of->inspecting);
+    connection_close(&r.connection);
+    return e;
 }
 
 /* --- readers --- */

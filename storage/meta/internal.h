@@ -53,6 +53,9 @@ struct meta_reader {
 
 /* Ends the process, because the disk or the replica is damaged. */
 void connection_die(sqlite3 *db, const char *what) __attribute__((noreturn));
+bool connection_is_damaged(sqlite3 *db); /* by its last error */
+/* While this is set, this thread runs statements that fit every sound replica, so any error means damage. */
+void connection_expect_fit(bool on);
 void connection_exec(sqlite3 *db, const char *sql); /* or dies */
 void connection_close(struct connection *c);
 int connection_schema(sqlite3 *db); /* the last migration that was applied */
@@ -73,9 +76,20 @@ void wal_committed(void);             /* after each COMMIT of the writer */
 void change_hold_generations(struct meta *m, const void *changeset, int size);
 const char *change_table(size_t i); /* the tables that it knows; NULL after the last one */
 
-/* apply.c: applies to the open transaction. Ends the process if the changeset does not fit the
- * replica. */
-void apply_changeset(struct connection *c, const void *data, size_t size);
+/* apply.c: applies to the open transaction. False: the changeset does not fit, and nothing has changed. */
+bool apply_changeset(struct connection *c, const void *data, size_t size);
+/* A digest of this replica's rows with the keys that the changeset names. */
+uint64_t changeset_rows_digest(struct connection *c, const void *data, size_t size);
+
+/* scrub.c */
+uint64_t row_digest(sqlite3_stmt *row);
+
+static inline uint64_t digest_mix(uint64_t x) /* from splitmix64 */
+{
+    x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9u;
+    x = (x ^ (x >> 27)) * 0x94d049bb133111ebu;
+    return x ^ (x >> 31);
+}
 
 /* record.c: watches the connection's changes of replicated tables, from start to stop. */
 struct recorder *recorder_start(struct connection *c);

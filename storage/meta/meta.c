@@ -4,6 +4,7 @@
  * neither raft nor the meaning of tables. */
 #include "pantera/meta.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,16 +54,9 @@ static void write_state(struct meta *m, const char *name, int64_t value)
 
 /* --- history --- */
 
-static uint64_t mixed(uint64_t x) /* from splitmix64 */
-{
-    x = (x ^ (x >> 30)) * 0xbf58476d1ce4e5b9u;
-    x = (x ^ (x >> 27)) * 0x94d049bb133111ebu;
-    return x ^ (x >> 31);
-}
-
 static uint64_t chained(uint64_t chain, uint64_t index, uint64_t batch_id)
 {
-    uint64_t next = mixed(mixed(chain + index * 0x9e3779b97f4a7c15u) + batch_id);
+    uint64_t next = digest_mix(digest_mix(chain + index * 0x9e3779b97f4a7c15u) + batch_id);
     return next ? next : 1;
 }
 
@@ -130,6 +124,7 @@ struct meta *meta_open(const char *dir)
         log_fatal("storage", "out of memory");
     m->connection.db = open_db(m->path, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE);
     sqlite3 *db = m->connection.db;
+    connection_expect_fit(true);
     /* NORMAL is enough: the log is synced by a quorum and replayed from the applied index. */
     connection_exec(db, "PRAGMA journal_mode = WAL");
     connection_exec(db, "PRAGMA synchronous = NORMAL");
@@ -147,6 +142,7 @@ struct meta *meta_open(const char *dir)
             ") knows schemas up to %d: start the newer version",
             m->path, m->schema, meta_schema_known());
     read_history(m);
+    connection_expect_fit(false);
     return m;
 }
 
@@ -294,15 +290,49 @@ void meta_batch_rollback(struct meta *m)
 
 /* --- applying --- */
 
+/* False: the changeset does not fit, and an empty transaction is open. */
+static bool apply_and_commit(struct meta *m, uint64_t index, const void *data, size_t size)
+{
+    connection_expect_fit(true);
+    wal_begin(&m->connection);
+    bool fits = apply_changeset(&m->connection, data, size);
+    if (fits) {
+        change_hold_generations(m, data, (int)size);
+        commit_at(m, index, false);
+    }
+    connection_expect_fit(false);
+    return fits;
+}
+
 void meta_apply_changeset(struct meta *m, uint64_t index, const void *data, size_t size)
 {
+    char path[4096];
     check(!m->recorder);
-    if (index <= m->applied)
+    if (index <= m->applied || apply_and_commit(m, index, data, size))
         return;
-    wal_begin(&m->connection);
-    apply_changeset(&m->connection, data, size);
-    change_hold_generations(m, data, (int)size);
+    snprintf(path, sizeof path, "%s/" META_DIVERGED, m->dir);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd >= 0)
+        close(fd);
+    log_fatal(
+        "storage",
+        "the replica does not fit the log; a member of a cluster fetches a copy when it is started again");
+}
+
+bool meta_apply_chained(struct meta *m, uint64_t index, uint64_t chain, const void *data, size_t size)
+{
+    check(!m->recorder && index > m->applied);
+    if (chain != m->history.chain) {
+        m->next_batch_id = 0;
+        meta_note_applied(m, index);
+        return false;
+    }
+    if (apply_and_commit(m, index, data, size))
+        return true;
+    /* Replicas that refuse the entry for different reasons must not look like a majority. */
+    m->history.chain = chained(chain, index, changeset_rows_digest(&m->connection, data, size));
     commit_at(m, index, false);
+    return false;
 }
 
 void meta_apply_migration(struct meta *m, uint64_t index, int number)

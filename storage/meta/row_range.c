@@ -4,20 +4,23 @@
 
 #include "pantera/base/strbuf.h"
 
-/* The first column of the first row, or NULL. */
-static const char *query_text(struct txn *t, const char *query)
+/* *ret: the first column of the first row, or NULL. False: the query is malformed. */
+static bool query_text(struct txn *t, const char *query, const char **ret)
 {
     sqlite3 *db = t->connection->db;
     sqlite3_stmt *stmt;
-    const char *text = NULL;
+    int status = sqlite3_prepare_v2(db, query, -1, &stmt, NULL);
 
-    if (sqlite3_prepare_v2(db, query, -1, &stmt, NULL) != SQLITE_OK)
+    *ret = NULL;
+    if (status == SQLITE_ERROR)
+        return false;
+    if (status != SQLITE_OK)
         connection_die(db, query);
     if (sqlite3_step(stmt) == SQLITE_ROW)
-        text = arena_printf(&t->arena, "%s", (const char *)sqlite3_column_text(stmt, 0));
+        *ret = arena_printf(&t->arena, "%s", (const char *)sqlite3_column_text(stmt, 0));
     if (sqlite3_finalize(stmt) != SQLITE_OK)
         connection_die(db, query);
-    return text;
+    return true;
 }
 
 enum err row_range_next(struct txn *t, const char *table, const char *after, int rows, struct row_range *ret,
@@ -38,8 +41,10 @@ enum err row_range_next(struct txn *t, const char *table, const char *after, int
         return fail(why, ERR_NOT_FOUND, "there is no table '%.60s' with a primary key", table);
 
     ret->where = after ? arena_printf(a, "(%s) > (%s)", columns.text, after) : "true";
-    ret->last = query_text(t, arena_printf(a, "SELECT %s FROM \"%s\" WHERE %s ORDER BY %s LIMIT 1 OFFSET %d",
-                                           literals.text, table, ret->where, columns.text, rows - 1));
+    const char *query = arena_printf(a, "SELECT %s FROM \"%s\" WHERE %s ORDER BY %s LIMIT 1 OFFSET %d",
+                                     literals.text, table, ret->where, columns.text, rows - 1);
+    if (!query_text(t, query, &ret->last))
+        return fail(why, ERR_BAD_REQUEST, "the position in '%.60s' is not a key of that table", table);
     if (ret->last)
         ret->where = arena_printf(a, "%s AND (%s) <= (%s)", ret->where, columns.text, ret->last);
     return OK;

@@ -13,7 +13,7 @@ struct row_range {
 };
 
 /* The next `rows` rows behind the key `after`, or from the first row if that is NULL. NOT_FOUND: there is no
- * such table with a primary key. */
+ * such table with a primary key. BAD_REQUEST: `after` does not fit it. */
 enum err row_range_next(struct txn *t, const char *table, const char *after, int rows, struct row_range *ret,
                         struct why *why);
 

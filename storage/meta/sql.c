@@ -18,11 +18,6 @@ struct sql {
     bool in_use;
 };
 
-void connection_die(sqlite3 *db, const char *what)
-{
-    log_fatal("storage", "%s: %s (%d)", what, sqlite3_errmsg(db), sqlite3_extended_errcode(db));
-}
-
 void connection_exec(sqlite3 *db, const char *sql)
 {
     if (sqlite3_exec(db, sql, NULL, NULL, NULL) != SQLITE_OK)

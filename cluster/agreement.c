@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds out whether the leader's chain is that of the majority. A replica that an entry does not fit takes
+ * another chain, and skips all later entries of this leader (meta_apply_chained). Members report their chain with
+ * each applied entry, and the leader compares it with its own at that entry:
+ *
+ *   a majority has the leader's chain  → the write is acknowledged; members with another chain join again
+ *   a majority has one other chain     → the leader joins again; its write was never acknowledged
+ *   neither                            → writes wait, and nothing is discarded */
+#include "cluster/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+
+enum { JUDGE_EVERY_MS = 1000 };
+
+/* Older releases neither read chained entries nor report their chain. */
+bool agreement_is_on(const struct cluster *c)
+{
+    return meta_schema(c->meta) >= V0_4;
+}
+
+/* --- the leader's own chain --- */
+
+void agreement_applied(struct cluster *c)
+{
+    struct agreement *a = &c->agreement;
+    struct meta_history own;
+
+    meta_history(c->meta, &own);
+    a->trail[a->trail_count++ % TRAIL_ENTRIES] =
+        (struct trail_entry){ .index = own.index, .chain = own.chain };
+}
+
+void agreement_elected(struct cluster *c)
+{
+    for (struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        p->chain = (struct peer_chain){ 0 };
+    agreement_applied(c);
+}
+
+/* The last change up to the entry `index`. NULL: that was too long ago. */
+static const struct trail_entry *trail_at(const struct agreement *a, uint64_t index)
+{
+    for (uint64_t back = 1; back <= a->trail_count && back <= TRAIL_ENTRIES; back++) {
+        const struct trail_entry *entry = &a->trail[(a->trail_count - back) % TRAIL_ENTRIES];
+        if (entry->index <= index)
+            return entry;
+    }
+    return NULL;
+}
+
+/* --- reports --- */
+
+void agreement_report_write(struct cluster *c, struct buf *b)
+{
+    struct meta_history own;
+
+    meta_history(c->meta, &own);
+    buf_u64(b, c->diverged ? 0 : meta_applied(c->meta));
+    buf_u64(b, own.chain);
+}
+
+void agreement_report_read(struct cluster *c, struct peer *p, struct cursor *at)
+{
+    uint64_t index = cursor_u64(at), chain = cursor_u64(at), own_index = raft_last_applied(&c->raft);
+
+    if (at->bad || !c->leader || !guard_own_applied(&c->guard)) /* bad: older versions do not send it */
+        return;
+    const struct trail_entry *own = index ? trail_at(&c->agreement, index) : NULL;
+    if (!own) {
+        p->chain = (struct peer_chain){ 0 };
+    } else if (index <= own_index && chain == own->chain) { /* a leader applies each entry first */
+        p->chain = (struct peer_chain){ .matched = index };
+    } else if (agreement_is_on(c) && (!p->chain.forked_at || p->chain.chain != chain)) {
+        p->chain = (struct peer_chain){ .forked_at = index < own_index ? index : own_index, .chain = chain };
+        log_warn("cluster", "the replica of node %d differs from ours at entry %llu", p->id,
+                 (unsigned long long)index);
+    }
+}
+
+/* --- counting --- */
+
+bool agreement_reaches(struct cluster *c, uint64_t index)
+{
+    unsigned count = 1;
+
+    if (!agreement_is_on(c) || index <= c->agreement.confirmed)
+        return true;
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        count += p->chain.matched >= index && peer_is_voter(c, p);
+    if (2 * count <= voters_count(c))
+        return false;
+    c->agreement.confirmed = index;
+    return true;
+}
+
+/* A complete log does not prove it: a damaged replica may have skipped acknowledged entries. */
+bool agreement_confirms_leader(struct cluster *c)
+{
+    return guard_own_applied(&c->guard) && agreement_reaches(c, guard_own_index(&c->guard));
+}
+
+int agreement_opponent(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; c->leader && p < c->peers + MOST_MEMBERS; p++)
+        if (p->chain.forked_at && peer_is_voter(c, p) && !agreement_reaches(c, p->chain.forked_at))
+            return p->id;
+    return 0;
+}
+
+static bool majority_has_chain(struct cluster *c, uint64_t chain)
+{
+    unsigned count = 0;
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        count += p->chain.forked_at && p->chain.chain == chain && peer_is_voter(c, p);
+    return 2 * count > voters_count(c);
+}
+
+void agreement_step(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        if (!p->chain.forked_at || !lease_leader_valid(c))
+            continue;
+        if (majority_has_chain(c, p->chain.chain))
+            history_diverged(c, "the majority agrees on another replica than that of this leader");
+        if (p->up && agreement_reaches(c, p->chain.forked_at) &&
+            clock_mono_us() >= c->agreement.judge_at_us &&
+            2 * voters_answering_but(c, p->id) > voters_count(c)) {
+            c->agreement.judge_at_us = clock_mono_us() + (uint64_t)JUDGE_EVERY_MS * 1000;
+            verdict_give(c, p->id, VERDICT_REJOIN);
+        }
+    }
+}

@@ -1,0 +1,476 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Compares the rows of all replicas, a few at a time, without the log.
+ *
+ *   leader → member  COMPARE  a table, a key, and the entry that last changed the leader's replica
+ *   member → leader  DIGEST   of the rows behind that key, taken when it has applied exactly that entry
+ *
+ * Frames keep their order and a leader applies each entry first, so a member is never past that entry when it is
+ * asked. Two rounds take turns: one over the urgent tables, and one over all. A member that a majority outvotes
+ * stands aside at once. It fetches a copy after a whole round in a hurry, which proves the others' replicas. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/scrub.h"
+
+enum {
+    PAUSE_FOR_A_ROW_US = 400,
+    ANSWER_WITHIN_US = 2000000,
+    RESTART_WITHIN_US = 3000000,
+    URGENT_REST_US = 10000000,
+    WHOLE_REST_US = 60000000,
+    QUESTION_BYTES = 1 << 20,
+};
+
+struct round {
+    size_t table; /* for scrub_table */
+    char *after;  /* the last key that was compared in it, or NULL */
+    uint64_t rest_until_us;
+    bool repeats;                                             /* the next round follows without a rest */
+    char dispute[DISPUTE_BYTES], last_dispute[DISPUTE_BYTES]; /* of this round, and of the one before */
+};
+
+struct ballot { /* of the member in the same place of cluster.peers */
+    enum { NOT_ASKED, ASKED, ANSWERED } state;
+    uint64_t digest;
+    bool took_part;         /* when the leader last looked */
+    bool skipped, differed; /* since the last hurry began; since the last command */
+};
+
+struct comparison {
+    struct meta_reader *reader;
+    struct round urgent, whole;
+    /* the leader's */
+    struct round *waiting; /* its question is out; or NULL */
+    bool urgent_is_next, hurries;
+    uint64_t question_id, next_us, repair_at_us;
+    uint64_t hurried_rows;
+    struct arena own_memory;
+    struct scrub_digest own;
+    struct ballot ballots[MOST_MEMBERS];
+    /* a member's: the question that waits for its entry */
+    struct {
+        int from; /* 0: none */
+        uint64_t id, index, chain;
+        struct round *round;
+    } asked;
+};
+
+void compare_open(struct cluster *c)
+{
+    c->comparison = calloc(1, sizeof *c->comparison);
+    check(c->comparison != NULL);
+    arena_init(&c->comparison->own_memory);
+}
+
+void compare_close(struct cluster *c)
+{
+    meta_reader_close(c->comparison->reader);
+    arena_release(&c->comparison->own_memory);
+    free(c->comparison->urgent.after);
+    free(c->comparison->whole.after);
+    free(c->comparison);
+}
+
+/* --- positions --- */
+
+static const char *round_table(const struct comparison *cmp, const struct round *round)
+{
+    return scrub_table(round == &cmp->urgent, round->table);
+}
+
+static void round_move(struct round *round, size_t table, const char *after, size_t after_size)
+{
+    free(round->after);
+    round->table = table;
+    round->after = after_size ? strndup(after, after_size) : NULL;
+}
+
+/* Sees to it that a round begins from the first table soon. */
+static void round_wake(struct round *round)
+{
+    round->rest_until_us = 0;
+    round->repeats = round->table > 0;
+}
+
+/* A connection of its own sees no open batch. */
+static void digest_own_rows(struct cluster *c, const struct round *round)
+{
+    struct comparison *cmp = c->comparison;
+    struct why why;
+
+    if (!cmp->reader && !(cmp->reader = meta_reader_open(c->options->data_dir, &why)))
+        log_fatal("cluster", "%s", why.text);
+    arena_release(&cmp->own_memory);
+    arena_init(&cmp->own_memory);
+    cmp->own = scrub_rows(cmp->reader, &cmp->own_memory, round_table(cmp, round), round->after);
+    atomic_fetch_add(&c->f_compared_rows, cmp->own.rows);
+}
+
+/* --- a member --- */
+
+void compare_applied(struct cluster *c)
+{
+    struct comparison *cmp = c->comparison;
+    struct meta_history own;
+    struct buf b;
+
+    meta_history(c->meta, &own);
+    if (!cmp->asked.from || own.index != cmp->asked.index || own.chain != cmp->asked.chain)
+        return;
+    digest_own_rows(c, cmp->asked.round);
+    buf_init(&b, 64);
+    buf_u64(&b, cmp->asked.id);
+    buf_u64(&b, cmp->own.digest);
+    peer_send(c, cmp->asked.from, FRAME_DIGEST, b.data, b.length);
+    buf_free(&b);
+    cmp->asked.from = 0;
+}
+
+/* The member keeps the position, so it continues the round if it becomes the leader. */
+bool compare_asked(struct cluster *c, int from, const void *data, size_t size)
+{
+    struct comparison *cmp = c->comparison;
+    struct cursor at = cursor_of(data, size);
+    size_t table_size, after_size;
+    uint64_t term = cursor_u64(&at), id = cursor_u64(&at), index = cursor_u64(&at), chain = cursor_u64(&at);
+    bool urgent = cursor_u8(&at);
+    const char *table = cursor_blob(&at, &table_size), *after = cursor_blob(&at, &after_size);
+
+    if (at.bad)
+        return false;
+    if (!node_follows(c, from, term))
+        return true;
+    for (size_t i = 0; scrub_table(urgent, i); i++) {
+        const char *known = scrub_table(urgent, i);
+        if (strlen(known) != table_size || memcmp(known, table, table_size) != 0)
+            continue;
+        cmp->asked.from = from;
+        cmp->asked.id = id;
+        cmp->asked.index = index;
+        cmp->asked.chain = chain;
+        cmp->asked.round = urgent ? &cmp->urgent : &cmp->whole;
+        round_move(cmp->asked.round, i, after, after_size);
+        compare_applied(c);
+    }
+    return true;
+}
+
+/* --- the leader asks --- */
+
+static struct ballot *ballot_of(struct cluster *c, const struct peer *p)
+{
+    return &c->comparison->ballots[p - c->peers];
+}
+
+static bool takes_part(struct cluster *c, const struct peer *p)
+{
+    return p->chain.matched && voter_answers(c, p->id);
+}
+
+static void question_send(struct cluster *c, struct round *round)
+{
+    struct comparison *cmp = c->comparison;
+    const char *table = round_table(cmp, round), *after = round->after ? round->after : "";
+    struct meta_history own;
+    struct buf b;
+
+    meta_history(c->meta, &own);
+    digest_own_rows(c, round);
+    cmp->waiting = round;
+    cmp->question_id = random_u64();
+    cmp->next_us = clock_mono_us() + ANSWER_WITHIN_US;
+    buf_init(&b, QUESTION_BYTES);
+    buf_u64(&b, c->raft.current_term);
+    buf_u64(&b, cmp->question_id);
+    buf_u64(&b, own.index);
+    buf_u64(&b, own.chain);
+    buf_u8(&b, round == &cmp->urgent);
+    buf_blob(&b, table, strlen(table));
+    buf_blob(&b, after, strlen(after));
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        struct ballot *ballot = ballot_of(c, p);
+        ballot->state = NOT_ASKED;
+        if (p->id == c->options->id) {
+            ballot->state = ANSWERED;
+            ballot->digest = cmp->own.digest;
+        } else if (takes_part(c, p) && peer_send(c, p->id, FRAME_COMPARE, b.data, b.length)) {
+            ballot->state = ASKED;
+        }
+    }
+    buf_free(&b);
+}
+
+/* Begins the whole round anew, without pauses. */
+static void hurry(struct comparison *cmp)
+{
+    round_move(&cmp->whole, 0, NULL, 0);
+    cmp->hurries = true;
+    cmp->hurried_rows = 0;
+    cmp->waiting = NULL;
+    cmp->next_us = 0;
+    for (struct ballot *b = cmp->ballots; b < cmp->ballots + MOST_MEMBERS; b++)
+        b->skipped = false;
+}
+
+void compare_elected(struct cluster *c)
+{
+    struct comparison *cmp = c->comparison;
+
+    cmp->asked.from = 0;
+    cmp->waiting = NULL;
+    cmp->hurries = false;
+    *cmp->urgent.dispute = *cmp->urgent.last_dispute = *cmp->whole.dispute = *cmp->whole.last_dispute = 0;
+    memset(cmp->ballots, 0, sizeof cmp->ballots);
+}
+
+/* --- the leader judges --- */
+
+const char *compare_dispute(const struct cluster *c)
+{
+    const struct comparison *cmp = c->comparison;
+    const char *all[] = { cmp->urgent.last_dispute, cmp->urgent.dispute, cmp->whole.last_dispute,
+                          cmp->whole.dispute };
+
+    for (size_t i = 0; i < sizeof all / sizeof *all; i++)
+        if (*all[i])
+            return all[i];
+    return "";
+}
+
+/* False: the member goes on serving, because no other one could. */
+static bool outvote(struct cluster *c, const struct peer *p, const char *where)
+{
+    ballot_of(c, p)->differed = true;
+    if (health_of(c, p->id)->outvoted)
+        return true;
+    if (!sound_voter_but(c, p->id))
+        return false;
+    log_error("cluster", "the replica of node %d is wrong (%s)", p->id, where);
+    verdict_give(c, p->id, VERDICT_OUTVOTED);
+    health_of(c, p->id)->outvoted = true; /* until its next HELLO says so */
+    return true;
+}
+
+/* A ballot with the digest that most voters have given, or NULL. */
+static const struct ballot *majority_ballot(const struct cluster *c)
+{
+    const struct ballot *ballots = c->comparison->ballots;
+
+    for (const struct ballot *b = ballots; b < ballots + MOST_MEMBERS; b++) {
+        unsigned count = 0;
+        for (const struct ballot *other = ballots; other < ballots + MOST_MEMBERS; other++)
+            count += other->state == ANSWERED && other->digest == b->digest;
+        if (2 * count > voters_count(c))
+            return b;
+    }
+    return NULL;
+}
+
+static void ballots_judge(struct cluster *c, struct round *round)
+{
+    struct comparison *cmp = c->comparison;
+    const struct ballot *majority = majority_ballot(c);
+    const char *table = round_table(cmp, round);
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        struct ballot *ballot = ballot_of(c, p);
+        if (ballot->state != ANSWERED)
+            ballot->skipped = ballot->skipped || cmp->hurries;
+        else if (!majority && ballot->digest != cmp->own.digest)
+            snprintf(round->dispute, DISPUTE_BYTES,
+                     "the replicas of nodes %d and %d differ in the table '%s', and no majority agrees",
+                     c->options->id, p->id, table);
+        else if (majority && ballot->digest != majority->digest && !outvote(c, p, table))
+            snprintf(round->dispute, DISPUTE_BYTES,
+                     "the replica of node %d is wrong in the table '%s', and no other one is sound", p->id,
+                     table);
+    }
+}
+
+/* An outvoted member that can fetch a copy now, or 0. Members do that one at a time, beside a majority. */
+static int repairable_member(struct cluster *c)
+{
+    int found = 0;
+
+    if (c->health.outvoted || *compare_dispute(c) || clock_mono_us() < c->comparison->repair_at_us)
+        return 0;
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        if (!p->greeted || !node_is_member(c, p->id, NULL))
+            continue;
+        if (!p->hello.member || p->hello.diverged)
+            return 0;
+        if (p->hello.health.outvoted && voter_answers(c, p->id) &&
+            2 * voters_answering_but(c, p->id) > voters_count(c))
+            found = p->id;
+    }
+    return found;
+}
+
+static void round_end(struct cluster *c, struct round *round)
+{
+    struct comparison *cmp = c->comparison;
+
+    round->table = 0;
+    round->rest_until_us = clock_mono_us() + (round == &cmp->urgent ? URGENT_REST_US : WHOLE_REST_US);
+    if (round->repeats)
+        round_wake(round);
+    memcpy(round->last_dispute, round->dispute, DISPUTE_BYTES);
+    *round->dispute = 0;
+    if (round == &cmp->urgent)
+        return;
+    atomic_store(&c->f_compared_ms, clock_wall_ms());
+    int id = cmp->hurries ? repairable_member(c) : 0;
+    cmp->hurries = false;
+    if (id) {
+        log_warn("cluster", "node %d fetches a new copy of the replica", id);
+        verdict_give(c, id, VERDICT_FETCH_COPY);
+        cmp->repair_at_us = clock_mono_us() + RESTART_WITHIN_US;
+    }
+}
+
+static void question_end(struct cluster *c)
+{
+    struct comparison *cmp = c->comparison;
+    struct round *round = cmp->waiting;
+
+    cmp->waiting = NULL;
+    ballots_judge(c, round);
+    cmp->next_us = clock_mono_us();
+    if (cmp->hurries)
+        cmp->hurried_rows += cmp->own.rows;
+    else
+        cmp->next_us += (uint64_t)cmp->own.rows * PAUSE_FOR_A_ROW_US;
+    if (cmp->own.last)
+        round_move(round, round->table, cmp->own.last, strlen(cmp->own.last));
+    else
+        round_move(round, round->table + 1, NULL, 0);
+    if (!round_table(cmp, round))
+        round_end(c, round);
+}
+
+static bool answers_are_due(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (ballot_of(c, p)->state == ASKED && takes_part(c, p))
+            return true;
+    return false;
+}
+
+bool compare_answered(struct cluster *c, int from, const void *data, size_t size)
+{
+    struct comparison *cmp = c->comparison;
+    struct cursor at = cursor_of(data, size);
+    uint64_t id = cursor_u64(&at), digest = cursor_u64(&at);
+    const struct peer *p = peer_find(c, from);
+
+    if (at.bad)
+        return false;
+    if (!c->leader || c->stopping || !p || !cmp->waiting || id != cmp->question_id)
+        return true;
+    ballot_of(c, p)->state = ANSWERED;
+    ballot_of(c, p)->digest = digest;
+    if (answers_are_due(c))
+        return true;
+    question_end(c);
+    if (cmp->hurries)
+        question_send(c, &cmp->whole);
+    return true;
+}
+
+/* --- the leader's turn --- */
+
+/* Returns how many other members take part. A member that returns may have had its disk repaired or changed, so
+ * it ends the rests. */
+static unsigned members_review(struct cluster *c)
+{
+    struct comparison *cmp = c->comparison;
+    unsigned count = 0;
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        struct ballot *ballot = ballot_of(c, p);
+        bool is_back = takes_part(c, p) && !ballot->took_part;
+        if (is_back) {
+            round_wake(&cmp->urgent);
+            round_wake(&cmp->whole);
+        }
+        ballot->took_part = takes_part(c, p);
+        count += ballot->took_part;
+        if (p->id && voter_answers(c, p->id) && health_of(c, p->id)->inspection == INSPECTION_FLAWED)
+            outvote(c, p, "pages or indexes");
+    }
+    return count;
+}
+
+void compare_step(struct cluster *c)
+{
+    struct comparison *cmp = c->comparison;
+    uint64_t now = clock_mono_us();
+
+    if (!agreement_confirms_leader(c) || upgrade_pauses_reads(c))
+        return;
+    unsigned others = members_review(c);
+    if (!cmp->hurries && repairable_member(c))
+        hurry(cmp);
+    if (cmp->waiting && (now >= cmp->next_us || !answers_are_due(c)))
+        question_end(c);
+    if (cmp->waiting || now < cmp->next_us)
+        return;
+    if (others == 0) {
+        for (struct ballot *b = cmp->ballots; b < cmp->ballots + MOST_MEMBERS; b++)
+            b->skipped = true;
+        cmp->hurries = false;
+        return;
+    }
+    bool urgent_is_due = !cmp->hurries && now >= cmp->urgent.rest_until_us;
+    bool whole_is_due = cmp->hurries || now >= cmp->whole.rest_until_us;
+    if (urgent_is_due && (cmp->urgent_is_next || !whole_is_due))
+        question_send(c, &cmp->urgent);
+    else if (whole_is_due)
+        question_send(c, &cmp->whole);
+    cmp->urgent_is_next = !cmp->urgent_is_next;
+}
+
+/* --- "cluster.compare" --- */
+
+static json_t *check_result(struct cluster *c)
+{
+    json_t *wrong = json_array(), *skipped = json_array();
+    bool runs = c->comparison->hurries;
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        if (!p->id || !node_is_member(c, p->id, NULL))
+            continue;
+        const struct ballot *ballot = ballot_of(c, p);
+        uint8_t inspection = health_of(c, p->id)->inspection;
+        runs = runs || (inspection == INSPECTION_RUNS && voter_answers(c, p->id));
+        if (ballot->differed || inspection == INSPECTION_FLAWED)
+            json_array_append_new(wrong, json_integer(p->id));
+        else if ((ballot->skipped && p->id != c->options->id) || inspection != INSPECTION_PASSED)
+            json_array_append_new(skipped, json_integer(p->id));
+    }
+    return json_pack("{s:b, s:I, s:o, s:o, s:s}", "runs", runs, "rows",
+                     (json_int_t)c->comparison->hurried_rows, "wrong", wrong, "skipped", skipped, "dispute",
+                     compare_dispute(c));
+}
+
+void compare_command(struct cluster *c, struct proposal *command)
+{
+    if (!c->leader) {
+        proposal_finish(c, command, ERR_NOT_LEADER, NULL, NULL, 0);
+        return;
+    }
+    if (json_is_true(json_object_get(command->args, "begin"))) {
+        hurry(c->comparison);
+        for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+            ballot_of(c, p)->differed = false;
+            if (p->id && voter_answers(c, p->id))
+                verdict_give(c, p->id, VERDICT_INSPECT);
+        }
+    }
+    proposal_finish(c, command, OK, NULL, check_result(c), 0);
+}

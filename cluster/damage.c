@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a node does about damage in its own data folder.
+ *
+ *   a page cannot be read     → it starts over, sets the replica aside and fetches a copy; log and vote stay
+ *   the log cannot be read    → it starts over without raft, and asks to join again. Its files stay until a
+ *                               leader has taken its vote away, so a new start tries the log once more
+ *   an inspection finds flaws → it tells the leader, which knows whether a better replica exists
+ *   the leader sends a verdict → it obeys */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "cluster/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/scrub.h"
+
+#define REPLICA_MARKER "damaged-replica"
+#define LOG_MARKER "damaged-log"
+
+#define HOUR_US (3600ULL * 1000 * 1000)
+/* Reading a larger replica right after the start would compete with clients for cold caches. */
+enum { INSPECTED_AT_START_BYTES = 128 << 20 };
+
+/* --- starting over --- */
+
+static bool has_peers(const struct cluster *c)
+{
+    return !c->alone && c->options->peer_count > 1;
+}
+
+__attribute__((noreturn)) static void restart_with_marker(const char *dir, const char *marker)
+{
+    if (!folder_mark(&(struct cluster_options){ .data_dir = dir }, marker))
+        log_fatal("cluster", "cannot write '%s/%s': %s", dir, marker, strerror(errno));
+    node_restart("to fetch a copy from the cluster");
+}
+
+/* Any thread. */
+static void replace_replica(const char *dir)
+{
+    restart_with_marker(dir, REPLICA_MARKER);
+}
+
+void damage_in_log(struct cluster *c, const char *reason)
+{
+    if (!has_peers(c) || folder_has(c->options, "founding"))
+        log_fatal("cluster", "cannot read the log in '%s/raft': %s; see docs/operate/recovery.md",
+                  c->options->data_dir, reason);
+    log_error("cluster", "cannot read the log in '%s/raft': %s", c->options->data_dir, reason);
+    restart_with_marker(c->options->data_dir, LOG_MARKER);
+}
+
+static bool folder_stat(const struct cluster *c, const char *name, struct stat *ret)
+{
+    char path[4096];
+
+    folder_path(c->options, name, path);
+    return stat(path, ret) == 0;
+}
+
+void damage_begin(struct cluster *c)
+{
+    struct stat file;
+
+    if (folder_has(c->options, REPLICA_MARKER)) {
+        /* The log continues any copy that is not older than the last one. */
+        if (identity_load(c))
+            resync_mark(c, c->copied.index ? c->copied.index : 1);
+        history_put_aside(c);
+        folder_drop(c->options, REPLICA_MARKER);
+        folder_sync(c->options);
+    }
+    c->log_is_damaged = has_peers(c) && folder_has(c->options, LOG_MARKER);
+    folder_drop(c->options, LOG_MARKER);
+    if (has_peers(c))
+        meta_on_damage(replace_replica);
+    if (folder_stat(c, ASIDE_FILE, &file))
+        c->set_aside_ms = (int64_t)file.st_ctime * 1000;
+    atomic_store(&c->f_damaged, c->log_is_damaged || (c->set_aside_ms && resync_marked(c)));
+    if (!folder_stat(c, META_FILE, &file) || file.st_size > INSPECTED_AT_START_BYTES)
+        c->inspection.due_us = clock_mono_us() + HOUR_US;
+}
+
+/* --- inspections --- */
+
+static bool inspection_goes_on(void *arg)
+{
+    struct cluster *c = arg;
+
+    return !atomic_load(&c->inspection.canceled) && disk_state(c->disk) == DISK_OK;
+}
+
+static void inspection_run(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, inspection.work);
+
+    c->inspection.err = meta_inspect_replica(c->options->data_dir, inspection_goes_on, c, &c->inspection.why);
+}
+
+static void inspection_done(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, inspection.work);
+
+    c->inspection.due_us = clock_mono_us() + 24 * HOUR_US;
+    if (c->inspection.err == OK) {
+        c->health.inspection = INSPECTION_PASSED;
+    } else if (c->inspection.err == ERR_DIGEST_MISMATCH) {
+        c->health.inspection = INSPECTION_FLAWED;
+        log_error("cluster", "%s; see docs/operate/recovery.md", c->inspection.why.text);
+    } else {
+        c->health.inspection = INSPECTION_UNFINISHED;
+        c->inspection.due_us = clock_mono_us() + HOUR_US;
+        log_info("cluster", "%s", c->inspection.why.text);
+    }
+}
+
+static void inspection_begin(struct cluster *c)
+{
+    if (c->stopping || c->health.inspection == INSPECTION_RUNS || c->health.inspection == INSPECTION_FLAWED)
+        return;
+    c->health.inspection = INSPECTION_RUNS;
+    work_submit(&c->inspection.work, &c->loop, inspection_run, inspection_done);
+}
+
+void damage_step(struct cluster *c)
+{
+    if (clock_mono_us() >= c->inspection.due_us)
+        inspection_begin(c);
+}
+
+/* --- verdicts --- */
+
+/* A verdict can reach a node that has been repaired meanwhile, so the node checks that it is meant. */
+static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
+{
+    struct meta_history own;
+
+    meta_history(c->meta, &own);
+    if (verdict == VERDICT_INSPECT) {
+        inspection_begin(c);
+    } else if (verdict == VERDICT_OUTVOTED && !c->health.outvoted) {
+        log_error("cluster",
+                  "the replica of this node is wrong; it serves no requests until it has a new copy");
+        c->health.outvoted = true;
+        atomic_store(&c->current_until_us, 0);
+    } else if (verdict == VERDICT_FETCH_COPY && c->health.outvoted) {
+        replace_replica(c->options->data_dir);
+    } else if (verdict == VERDICT_REJOIN && !c->diverged && chain == own.chain) {
+        history_diverged(c, "the majority has applied other changes");
+    }
+    health_tell(c);
+}
+
+void verdict_give(struct cluster *c, int id, enum verdict verdict)
+{
+    struct buf b;
+
+    if (id == c->options->id) {
+        verdict_obey(c, verdict, 0);
+        return;
+    }
+    buf_init(&b, 64);
+    buf_u64(&b, c->raft.current_term);
+    buf_u8(&b, (uint8_t)verdict);
+    buf_u64(&b, peer_find(c, id)->chain.chain);
+    peer_send(c, id, FRAME_VERDICT, b.data, b.length);
+    buf_free(&b);
+}
+
+bool verdict_received(struct cluster *c, int from, const void *data, size_t size)
+{
+    struct cursor at = cursor_of(data, size);
+    uint64_t term = cursor_u64(&at);
+    uint8_t verdict = cursor_u8(&at);
+    uint64_t chain = cursor_u64(&at);
+
+    if (at.bad)
+        return false;
+    if (node_follows(c, from, term))
+        verdict_obey(c, verdict, chain);
+    return true;
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which members answer, and which stand aside. A member stands aside if its replica is wrong, or if its disk is
+ * low while a majority has room. It then gets no lease, so load balancers avoid it and no write waits for it.
+ * A leader in that condition hands over. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+
+enum { HAND_OVER_EVERY_MS = 2000, ELECTIONS_UNTIL_SILENT = 2, ELECTIONS_UNTIL_GONE = 6 };
+
+/* --- in HELLO --- */
+
+void health_write(const struct health *h, struct buf *b)
+{
+    buf_u8(b, h->disk);
+    buf_u8(b, h->inspection);
+    buf_u8(b, h->outvoted);
+    buf_blob(b, h->dispute, strlen(h->dispute));
+}
+
+void health_read(struct cursor *at, struct health *ret)
+{
+    size_t size;
+
+    if (cursor_left(at) == 0) /* older versions do not send it */
+        return;
+    ret->disk = cursor_u8(at);
+    ret->inspection = cursor_u8(at);
+    ret->outvoted = cursor_u8(at);
+    const char *dispute = cursor_blob(at, &size);
+    if (!at->bad && size < sizeof ret->dispute && utf8_valid(dispute, size))
+        memcpy(ret->dispute, dispute, size);
+}
+
+struct health *health_of(struct cluster *c, int id)
+{
+    return id == c->options->id ? &c->health : &peer_find(c, id)->hello.health;
+}
+
+void health_tell(struct cluster *c)
+{
+    if (memcmp(&c->health, &c->health_told, sizeof c->health) == 0)
+        return;
+    c->health_told = c->health;
+    link_greet_all(c);
+}
+
+/* --- voters --- */
+
+unsigned voters_count(const struct cluster *c)
+{
+    unsigned voters = 0;
+
+    for (unsigned i = 0; i < c->raft.configuration.n; i++)
+        voters += c->raft.configuration.servers[i].role == RAFT_VOTER;
+    return voters;
+}
+
+bool peer_is_voter(struct cluster *c, const struct peer *p)
+{
+    int role;
+
+    return p->id && p->id != c->options->id && node_is_member(c, p->id, &role) && role == RAFT_VOTER;
+}
+
+static int member_id(const struct cluster *c, unsigned i)
+{
+    return (int)c->raft.configuration.servers[i].id;
+}
+
+static bool voter_was_heard(struct cluster *c, int id, uint64_t within_ms)
+{
+    const struct peer *p = peer_find(c, id);
+    int role;
+
+    if (!node_is_member(c, id, &role) || role != RAFT_VOTER)
+        return false;
+    if (id == c->options->id)
+        return true;
+    return p && p->up && p->greeted && p->hello.member && !p->leaving &&
+           clock_mono_ms() - p->heard_ms < within_ms;
+}
+
+bool voter_answers(struct cluster *c, int id)
+{
+    return voter_was_heard(c, id, (uint64_t)ELECTIONS_UNTIL_SILENT * c->options->election_ms) &&
+           !member_takes_no_log(c, id);
+}
+
+unsigned voters_answering_but(struct cluster *c, int id)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < c->raft.configuration.n; i++)
+        count += member_id(c, i) != id && voter_answers(c, member_id(c, i));
+    return count;
+}
+
+int sound_voter_but(struct cluster *c, int id)
+{
+    for (unsigned i = 0; i < c->raft.configuration.n; i++) {
+        int other = member_id(c, i);
+        const struct peer *p = peer_find(c, other);
+        if (other == id || !voter_answers(c, other) || member_stands_aside(c, other) ||
+            health_of(c, other)->inspection == INSPECTION_FLAWED)
+            continue;
+        if (other == c->options->id || (!p->hello.diverged && !p->chain.forked_at))
+            return other;
+    }
+    return 0;
+}
+
+/* --- standing aside --- */
+
+/* This is patient with silent members, because the log can end the process of a full one. Followers do not
+ * talk to each other, so a new leader has not heard them yet. */
+static bool majority_has_room(struct cluster *c)
+{
+    uint64_t patience_ms = (uint64_t)ELECTIONS_UNTIL_GONE * c->options->election_ms;
+    unsigned count = 0;
+
+    if (clock_mono_us() - c->elected_us < patience_ms * 1000)
+        patience_ms = UINT64_MAX;
+    for (unsigned i = 0; i < c->raft.configuration.n; i++)
+        count += voter_was_heard(c, member_id(c, i), patience_ms) &&
+                 health_of(c, member_id(c, i))->disk == DISK_OK;
+    return 2 * count > voters_count(c);
+}
+
+/* Releases before 0.4.0 tell of their disk only while they get the log, so they cannot stand aside. */
+static bool stands_aside_for_disk(struct cluster *c, int id, enum disk_state least)
+{
+    bool can = id == c->options->id || *peer_find(c, id)->hello.version;
+
+    return can && health_of(c, id)->disk >= least && majority_has_room(c);
+}
+
+bool member_stands_aside(struct cluster *c, int id)
+{
+    return health_of(c, id)->outvoted || stands_aside_for_disk(c, id, DISK_LOW);
+}
+
+bool member_takes_no_log(struct cluster *c, int id)
+{
+    return c->leader && id != c->options->id && stands_aside_for_disk(c, id, DISK_FULL);
+}
+
+static void hand_over_if_unfit(struct cluster *c)
+{
+    int self = c->options->id;
+
+    if (!member_stands_aside(c, self) || c->change_busy || clock_mono_us() < c->hand_over_at_us)
+        return;
+    int successor = sound_voter_but(c, self);
+    if (!successor)
+        return;
+    log_warn("cluster", "node %d shall lead, because %s", successor,
+             c->health.outvoted ? "the replica of this node is wrong"
+                                : "the disk of this node is nearly full");
+    c->hand_over_at_us = clock_mono_us() + (uint64_t)HAND_OVER_EVERY_MS * 1000;
+    struct proposal *p = calloc(1, sizeof *p);
+    check(p != NULL);
+    *p = (struct proposal){ .op = "cluster.transfer",
+                            .args = json_pack("{s:i}", "id", successor),
+                            .home = &c->loop,
+                            .on_done = proposal_discard };
+    cluster_propose(c, p);
+}
+
+/* --- for the operator --- */
+
+static void dispute_note(struct cluster *c)
+{
+    char text[DISPUTE_BYTES] = "";
+    int opponent = agreement_opponent(c);
+
+    if (opponent)
+        snprintf(text, sizeof text,
+                 "the replicas of nodes %d and %d have taken different changes; writes wait for a majority "
+                 "that agrees",
+                 c->options->id, opponent);
+    else if (c->leader)
+        snprintf(text, sizeof text, "%s", compare_dispute(c));
+    if (*text && strcmp(text, c->health.dispute) != 0)
+        log_error("cluster", "%s. Nothing is discarded: see docs/operate/recovery.md", text);
+    memcpy(c->health.dispute, text, sizeof text);
+}
+
+const char *health_dispute(struct cluster *c)
+{
+    int leader = node_leader(c);
+
+    if (!peer_find(c, leader) || !*health_of(c, leader)->dispute)
+        return NULL;
+    return health_of(c, leader)->dispute;
+}
+
+void health_describe(struct cluster *c, int id, json_t *member)
+{
+    const struct peer *p = peer_find(c, id);
+    bool self = id == c->options->id;
+    const char *problem = NULL;
+
+    if (!self && (!p || !p->greeted))
+        return;
+    const struct health *h = health_of(c, id);
+    if (!self && !p->hello.member)
+        problem = "needs a copy";
+    else if (h->inspection == INSPECTION_FLAWED)
+        problem = "replica is damaged";
+    else if (h->outvoted || (self ? c->diverged : p->hello.diverged))
+        problem = "replica differs";
+    else if (h->disk != DISK_OK)
+        problem = "disk is full";
+    if (problem)
+        json_object_set_new(member, "problem", json_string(problem));
+}
+
+void health_step(struct cluster *c)
+{
+    c->health.disk = (uint8_t)disk_state(c->disk);
+    damage_step(c);
+    if (c->leader && !c->stopping) {
+        agreement_step(c);
+        compare_step(c);
+        hand_over_if_unfit(c);
+    }
+    dispute_note(c);
+    health_tell(c);
+    atomic_store(&c->f_disputed, health_dispute(c) != NULL);
+    atomic_store(&c->f_damaged,
+                 c->diverged || c->health.outvoted || c->health.inspection == INSPECTION_FLAWED);
+}

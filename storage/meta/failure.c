@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Ends the process after an error of SQLite. Tells a damaged replica, which a copy can replace, from a full disk
+ * or a defect of the program, which a copy would not cure. */
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "pantera/base/log.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/scrub.h"
+#include "storage/meta/internal.h"
+
+static void (*_Atomic damage_handler)(const char *dir);
+static _Thread_local bool expects_fit;
+
+void meta_on_damage(void (*handler)(const char *dir))
+{
+    atomic_store(&damage_handler, handler);
+}
+
+void connection_expect_fit(bool on)
+{
+    expects_fit = on;
+}
+
+bool connection_is_damaged(sqlite3 *db)
+{
+    int code = sqlite3_extended_errcode(db), primary = code & 0xff;
+
+    if (primary == SQLITE_CORRUPT || primary == SQLITE_NOTADB || code == SQLITE_IOERR_READ ||
+        code == SQLITE_IOERR_SHORT_READ)
+        return true;
+    return expects_fit && primary == SQLITE_ERROR;
+}
+
+void connection_die(sqlite3 *db, const char *what)
+{
+    void (*handler)(const char *dir) = atomic_load(&damage_handler);
+    const char *path = db ? sqlite3_db_filename(db, "main") : NULL;
+    char dir[4096];
+
+    if (!connection_is_damaged(db) || !path || !text_has_suffix(path, "/" META_FILE))
+        log_fatal("storage", "%s: %s (%d)", what, sqlite3_errmsg(db), sqlite3_extended_errcode(db));
+    if (!handler)
+        log_fatal("storage", "'%s' is damaged: restore a backup (docs/operate/recovery.md). %s: %s", path,
+                  sqlite3_errmsg(db), what);
+    log_error("storage", "'%s' is damaged. %s: %s", path, sqlite3_errmsg(db), what);
+    snprintf(dir, sizeof dir, "%.*s", (int)(strlen(path) - strlen("/" META_FILE)), path);
+    handler(dir);
+    __builtin_unreachable();
+}
