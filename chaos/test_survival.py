@@ -8,15 +8,14 @@ the end the three replicas hold the same rows.
 For a long run: README.md"""
 import hashlib
 import http.client
-import os
 import random
-import sqlite3
 import threading
 import time
 
 from pantera import Client, figure
 from faults import Counters, Faults, all_ready, seconds_of
 from register import ask
+from replicas import check_replicas
 from people import new_token
 
 
@@ -136,40 +135,6 @@ class Revocations:
             self.refused += status == 401
             if status not in (401, 503):
                 self.violations.append(("revoked, but", client.node.id, token_id, status))
-
-
-def rows(node):
-    """{table: digest of its rows} of a node's replica. What is each node's own is left out."""
-    db = sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)
-    tables = [name for name, in db.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
-              if not name.startswith(("local_", "sqlite_"))]
-    found = {}
-    for table in sorted(tables):
-        digest = hashlib.sha256()
-        columns = len(db.execute(f'SELECT * FROM "{table}" LIMIT 0').description)
-        order = ", ".join(str(n + 1) for n in range(columns))
-        for row in db.execute(f'SELECT * FROM "{table}" ORDER BY {order}'):
-            digest.update(repr(row).encode())
-        found[table] = digest.hexdigest()
-    db.close()
-    return found
-
-
-def check_replicas(cluster):
-    """All nodes come to hold the same rows. They still write now and then (audit, dashboard), so that one
-    look may find them different; a lasting difference is one."""
-    def differences():
-        first, *others = [rows(n) for n in cluster.nodes]
-        return [(node.id, table) for node, other in zip(cluster.nodes[1:], others)
-                for table in first if first[table] != other.get(table)], len(first)
-
-    end = time.monotonic() + 60
-    while True:
-        different, tables = differences()
-        if not different:
-            return tables
-        assert time.monotonic() < end, f"tables that differ from node 1's: {different}"
-        time.sleep(0.2)
 
 
 def test_nothing_acknowledged_is_lost(small_disk, make_cluster, tmp_path):

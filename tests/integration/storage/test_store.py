@@ -6,8 +6,9 @@ import os
 
 import pytest
 
+from disks import fill
 from oci import call, make_repo, sha
-from pantera import figure_of, wait_until
+from pantera import PASSWORD, USER, Patient, figure_of, wait_until
 from s3_driver import drive
 from upstream import Upstream
 
@@ -168,21 +169,32 @@ def test_a_full_volume_refuses_uploads_and_nothing_else(make_node, small_disk):
     wait_until("the reserve is back", lambda: os.path.exists(f"{volume}/data/reserve"))
 
 
-def test_a_full_follower_is_everybodys_concern(make_cluster, small_disk):
-    """The log goes to all nodes: one that has no room for it would end, and fail at every start."""
-    volumes = {}
+def test_a_full_member_stands_aside(make_cluster, small_disk):
+    """It hands over, gets neither lease nor log, and returns by itself. If the majority needs it, writes are
+    refused with its name, because it would end without room for the log."""
+    volume = small_disk(250)
 
     def prepare(node):
-        if node.id == 3:
-            volumes[3] = small_disk(250)
-            node.config["home"] = node.data = f"{volumes[3]}/data"
+        if node.id == 1:
+            node.config["home"] = node.data = f"{volume}/data"
     cluster = make_cluster(prepare=prepare)
-    admin = cluster.nodes[0].admin()
-    admin.put_repo("files")
-    filler = leave(volumes[3], 50)
-    for node in cluster.nodes:
-        wait_until("refused", lambda: admin.at(node).repo("PUT", "/files/x", b"x").status == 507)
-    os.unlink(filler)
-    for node in cluster.nodes:
-        wait_until("room", lambda: admin.at(node).repo("PUT", f"/files/{node.id}", b"x").status == 201)
-    assert all(node.alive() for node in cluster.nodes)
+    full, second, third = cluster.nodes
+    admin = Patient(second).login()
+    for left in (50, 1):
+        filler = leave(volume, left)
+        wait_until("it stands aside", lambda: not full.is_ready() and cluster.leader() is not full)
+        if left == 1:
+            wait_until("the ballast is gone", lambda: not os.path.exists(f"{volume}/data/reserve"))
+            rest = fill(volume, "rest")
+        wait_until("an upload", lambda: admin.repo("PUT", f"/files/{left}", b"x").status in (200, 201))
+        assert admin.must("GET", "/cluster")["members"][0]["problem"] == "disk is full"
+        Patient(third).login()
+        if left == 1:
+            leader = cluster.leader()
+            (third if leader is second else second).stop()
+            wait_until("the refusal", lambda: b"node 1 is full" in Patient(leader).api(
+                "POST", "/auth/token", {"name": USER, "pass": PASSWORD}).body)
+            os.unlink(rest)
+        os.unlink(filler)
+        full.wait_ready()
+        assert admin.at(full).get(f"/files/{left}").body == b"x"

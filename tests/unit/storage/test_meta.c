@@ -645,6 +645,7 @@ static void a_changeset_for_an_unknown_table_ends_the_process(void **state)
     void *changes = commit(p, &size);
     assert_int_equal(exit_status_of(&young, 1, changes, size), 70);
     assert_int_equal(meta_applied(young.meta), 0);
+    assert_true(noted_as_diverged(&young));
     free(changes);
     node_down(&young);
 }
