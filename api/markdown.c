@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 
 /* Each parser occupies a pool thread, which uploads and sign-ins need too. */
@@ -57,7 +58,8 @@ static void on_body(struct http_request *req, json_t *body)
     p->size = json_string_length(text);
     memcpy(p->text, json_string_value(text), p->size);
     tether_tie(p, req, &p->req);
-    work_submit(&p->work, &worker_of(req)->loop, parsing_run, parsing_done);
+    work_submit_index((struct work_input){ .parsed = p->size }, &p->work, &worker_of(req)->loop, parsing_run,
+                      parsing_done);
 }
 
 void markdown_post(struct http_request *req)

@@ -13,6 +13,9 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/disk.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/resources.h"
+#include "pantera/base/stall.h"
+#include "pantera/base/work.h"
 #include "pantera/blob.h"
 #include "pantera/http/tls.h"
 #include "pantera/meta/artifacts/blob.h"
@@ -309,11 +312,16 @@ static void metrics_render(struct http_request *req, bool names)
     webhooks_metrics(&b, worker_of(req)->reader, names);
     disk_metrics(&b, names);
     blob_metrics(&b, names);
+    one(&b, "pantera_upstream_failures_total", "counter", "Times that a remote failed or asked for a pause.",
+        upstream_failures());
     if (names)
         upstream_metrics(&b);
     registry_metrics(&b, names);
     sandbox_metrics(&b, names);
     directory_metrics(&b);
+    resources_metrics(&b);
+    work_metrics(&b);
+    stall_metrics(&b);
     process_metrics(&b);
     one(&b, "pantera_uptime_seconds", "gauge", "Since the process started.", clock_uptime_ms() / 1000);
     head(&b, "pantera_build_info", "gauge", "Version.");

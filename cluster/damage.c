@@ -14,6 +14,7 @@
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 #include "pantera/meta/scrub.h"
 
 #define REPLICA_MARKER "damaged-replica"
@@ -121,7 +122,7 @@ static void inspection_begin(struct cluster *c)
     if (c->stopping || c->health.inspection == INSPECTION_RUNS || c->health.inspection == INSPECTION_FLAWED)
         return;
     c->health.inspection = INSPECTION_RUNS;
-    work_submit(&c->inspection.work, &c->loop, inspection_run, inspection_done);
+    work_submit_to(WORK_UPKEEP, &c->inspection.work, &c->loop, inspection_run, inspection_done);
 }
 
 void damage_step(struct cluster *c)

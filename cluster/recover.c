@@ -20,6 +20,7 @@
 
 #include "cluster/internal.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 
 enum { ANSWER_MS = 2000, CLOSED_MS = 500 };
 
@@ -159,5 +160,5 @@ void recover_running(struct cluster *c, struct proposal *command)
     r->cluster = c;
     r->command = command;
     c->change_busy = true;
-    work_submit(&r->work, &c->loop, ask_others, others_asked);
+    work_submit_to(WORK_UPKEEP, &r->work, &c->loop, ask_others, others_asked);
 }

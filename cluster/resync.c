@@ -15,6 +15,7 @@
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 
 enum {
     PIECE = 256 << 10,
@@ -134,7 +135,7 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
     s->to = from;
     s->next = c->serves;
     c->serves = s;
-    work_submit(&s->work, &c->loop, open_copy, copy_opened);
+    work_submit_to(WORK_UPKEEP, &s->work, &c->loop, open_copy, copy_opened);
     return true;
 }
 

@@ -14,7 +14,11 @@
 #include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/fault.h"
+#include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/resources.h"
+#include "pantera/base/stall.h"
+#include "pantera/base/work.h"
 #include "pantera/cluster/key.h"
 #include "pantera/config.h"
 #include "pantera/format.h"
@@ -55,6 +59,7 @@ struct program {
     struct loop loop; /* of the main thread: signals and shutdown */
     uv_signal_t signals[SIGNALS];
     uv_timer_t ready, refresh;
+    struct stall_watch stalls;
     _Atomic bool bootstrapping; /* worker 0 sets it, the main thread clears it */
     bool announced, stopping, over;
     uint64_t started_us;
@@ -182,8 +187,7 @@ static void worker_stop(struct loop *loop)
 
 static bool start_workers(struct program *p)
 {
-    long cores = sysconf(_SC_NPROCESSORS_ONLN);
-    unsigned count = p->config->workers ? (unsigned)p->config->workers : cores > 0 ? (unsigned)cores : 1;
+    unsigned count = p->config->workers ? (unsigned)p->config->workers : resources_get().cores;
     p->worker_count = count > MOST_WORKERS ? MOST_WORKERS : count;
     p->descriptors = process_descriptors() / p->worker_count;
     for (unsigned i = 0; i < p->worker_count; i++) {
@@ -400,8 +404,10 @@ static void run_until_stopped(struct program *p)
     uv_timer_start(&p->ready, on_ready_poll, 0, READY_POLL_MS);
     uv_timer_init(&p->loop.uv, &p->refresh);
     uv_timer_start(&p->refresh, on_refresh, REFRESH_MS, REFRESH_MS);
+    stall_watch_start(&p->stalls, &p->loop);
     while (!p->over)
         uv_run(&p->loop.uv, UV_RUN_ONCE);
+    stall_watch_stop(&p->stalls);
 }
 
 /* Waits for jobs that will still call back to a worker, such as password hashing. False: SETTLE_MS
@@ -409,8 +415,8 @@ static void run_until_stopped(struct program *p)
 static bool settled(struct program *p)
 {
     uint64_t until = clock_mono_ms() + SETTLE_MS;
-    while (!suite_waits_idle() || !jobs_idle() || !work_pool_idle() || !remote_work_idle() ||
-           !cluster_idle(p->cluster) || p->bootstrapping) {
+    while (!suite_waits_idle() || !jobs_idle() || !work_pool_idle() || !cluster_idle(p->cluster) ||
+           p->bootstrapping) {
         if (clock_mono_ms() > until)
             return false;
         uv_run(&p->loop.uv, UV_RUN_NOWAIT);
@@ -422,7 +428,7 @@ static bool settled(struct program *p)
 /* After cluster_retire all data is on disk, so the rest may be skipped if a job does not end. */
 static void stop(struct program *p)
 {
-    remote_work_stop();
+    work_queue_close(WORK_DIRECTORY);
     suite_waits_stop();
     for (uint64_t now_us = clock_mono_us(); registry_copies_pending(now_us);)
         usleep(1000); /* keeps the files that proxies have just sent */
@@ -488,6 +494,21 @@ static int usage(FILE *to)
     return to == stderr ? 2 : 0;
 }
 
+static bool resources_apply(const struct config *config)
+{
+    struct resources resources = resources_detect("");
+    if (config->memory_bytes && config->memory_bytes < MIB(128)) {
+        fprintf(stderr, "panterad: meta.memory must be 0 or at least 128MiB\n");
+        return false;
+    }
+    if (config->memory_bytes) {
+        resources.memory_bytes = config->memory_bytes;
+        resources.memory_limited = true;
+    }
+    resources_set(resources);
+    return true;
+}
+
 /* Gives the modules the settings that only they can check. False: one is wrong, and the error was printed. */
 static bool config_apply(const struct config *config)
 {
@@ -511,7 +532,7 @@ static bool config_apply(const struct config *config)
         return false;
     }
     client_trust(config->http_ca_file);
-    return true;
+    return resources_apply(config);
 }
 
 /* The layers below the formats reach them through these functions, in the server and in the sandbox. */

@@ -14,6 +14,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/format/view.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/accounts/trust.h"
@@ -442,7 +443,8 @@ static void on_file(enum err e, const struct why *why, int fd, int64_t size, voi
     if (e || !o->req)
         open_done(&o->work);
     else
-        work_submit(&o->work, &worker_of(o->req)->loop, open_run, open_done);
+        work_submit_index((struct work_input){ .streamed = (size_t)size }, &o->work, &worker_of(o->req)->loop,
+                          open_run, open_done);
 }
 
 /* Takes `body`. */

@@ -12,6 +12,7 @@
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/audit/audit.h"
 
@@ -155,5 +156,5 @@ void audit_verify_get(struct http_request *req)
     struct verify *v = tether_new(sizeof *v);
     v->dir = cluster_data_dir(worker_of(req)->cluster);
     tether_tie(v, req, &v->req);
-    work_submit(&v->work, &worker_of(req)->loop, verify_run, verify_done);
+    work_submit_to(WORK_UPKEEP, &v->work, &worker_of(req)->loop, verify_run, verify_done);
 }

@@ -61,7 +61,7 @@ tls:
   existingSecret: ""
 # More of `pantera.yml`: everything that may be below `meta`.
 settings: {}
-# Resources of each pod.
+# Resources of each pod. A node sizes its threads and its work by `limits`; without them it assumes the whole machine.
 resources: {"requests": {"cpu": "250m", "memory": "256Mi"}}
 service:
   type: "ClusterIP"

@@ -35,6 +35,7 @@ struct config {
     const char *host;                 /* default "::": all addresses, IPv4 too */
     int port, api_port, metrics_port; /* 8080, 8086, 8087; 0: any free one */
     int workers;                      /* 0: one for each core */
+    uint64_t memory_bytes;            /* 0: the limit of the container */
     enum log_level log_level;
     bool access_log;
     bool core_dumps;

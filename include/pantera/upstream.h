@@ -146,5 +146,6 @@ enum err upstream_allow(const char *const *networks, struct why *why);
 
 /* Figures about each remote as Prometheus text, with the remotes' URLs. Any thread. */
 void upstream_metrics(struct buf *b);
+uint64_t upstream_failures(void); /* of all remotes together, for scrapers that may not see names */
 
 #endif

@@ -10,6 +10,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/buf.h"
+#include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
 #define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD */
@@ -20,6 +21,8 @@ static void *counted_malloc(size_t size)
 {
     void *memory = malloc(size);
 
+    if (!memory && budget_out_of_memory()) /* the sandbox tells this end from a crash */
+        log_fatal("base", "out of memory: %zu bytes for JSON", size);
     check(memory != NULL);
     budget_take(malloc_usable_size(memory) + sizeof(size_t)); /* with malloc's own header */
     return memory;

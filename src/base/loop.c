@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/log.h"
+#include "pantera/base/stall.h"
 
 static void on_wake(uv_async_t *wake)
 {
@@ -64,10 +65,13 @@ static void thread_main(void *arg)
 {
     struct start *start = arg;
     struct loop *loop = start->loop;
+    struct stall_watch stalls;
     if (start->setup)
         start->setup(loop, start->arg);
+    stall_watch_start(&stalls, loop);
     uv_sem_post(&start->ready); /* loop_start returns now, so `start` is invalid */
     uv_run(&loop->uv, UV_RUN_DEFAULT);
+    stall_watch_stop(&stalls);
     uv_walk(&loop->uv, close_handle, NULL);
     uv_run(&loop->uv, UV_RUN_DEFAULT);
 }

@@ -3,10 +3,36 @@
 #include "pantera/base/spool.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "pantera/base/disk.h"
+
+/* For file systems without O_TMPFILE. */
+static int open_and_unlink(const char *folder)
+{
+    char path[PATH_MAX];
+    int length = snprintf(path, sizeof path, "%s/scratch-XXXXXX", folder);
+    int fd = length > 0 && (size_t)length < sizeof path ? mkostemp(path, O_CLOEXEC) : -1;
+
+    if (fd >= 0)
+        unlink(path);
+    return fd;
+}
+
+int spool_file_open(const char *folder)
+{
+    int fd = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+    if (fd < 0 && errno == ENOENT && (mkdir(folder, 0755) == 0 || errno == EEXIST))
+        fd = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    return fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR) ? open_and_unlink(folder) : fd;
+}
 
 /* The file may share its volume with the metadata and the store. It leaves them more than their reserve. */
 static bool has_room(int fd, size_t size)
@@ -17,16 +43,28 @@ static bool has_room(int fd, size_t size)
            (uint64_t)volume.f_bavail * volume.f_frsize >= size + 2 * (uint64_t)DISK_RESERVE;
 }
 
-static enum err append(const struct spool *s, const struct buf *b)
+enum err spool_write(struct spool *s, const char *data, size_t size)
 {
-    if (b->length > SPOOL_MOST - s->size)
+    if (size > SPOOL_MOST - s->size)
         return ERR_TOO_BIG;
-    if (!has_room(s->fd, b->length))
+    if (!has_room(s->fd, size))
         return ERR_NO_SPACE;
-    for (size_t done = 0; done < b->length;) {
-        ssize_t n = pwrite(s->fd, b->data + done, b->length - done, (off_t)(s->size + done));
+    for (size_t done = 0; done < size;) {
+        ssize_t n = pwrite(s->fd, data + done, size - done, (off_t)(s->size + done));
         if (n == 0 || (n < 0 && errno != EINTR))
             return n && errno != ENOSPC && errno != EDQUOT ? ERR_IO : ERR_NO_SPACE;
+        done += n > 0 ? (size_t)n : 0;
+    }
+    s->size += size;
+    return OK;
+}
+
+enum err spool_read(const struct spool *s, char *ret)
+{
+    for (size_t done = 0; done < s->size;) {
+        ssize_t n = pread(s->fd, ret + done, s->size - done, (off_t)done);
+        if (n == 0 || (n < 0 && errno != EINTR))
+            return ERR_IO;
         done += n > 0 ? (size_t)n : 0;
     }
     return OK;
@@ -36,9 +74,8 @@ static void move(struct spool *s, struct buf *b)
 {
     if (s->fd < 0 || buf_err(b))
         return;
-    enum err e = append(s, b);
+    enum err e = spool_write(s, b->data, b->length);
     if (!e) {
-        s->size += b->length;
         buf_clear(b);
     } else if (!s->size) {
         s->fd = -1;

@@ -1,25 +1,80 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The thread pool for blocking work. libuv's own pool is left to raft, which writes its log
- * there. */
+/* The threads for blocking work, in one queue for each kind. The threads for short work always run. The
+ * others start when work comes, and end when they have been idle for a while. */
+#include "pantera/base/work.h"
+
+#include <errno.h>
+#include <openssl/crypto.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdlib.h>
+#include <time.h>
 
+#include "pantera/base/limits.h"
 #include "pantera/base/log.h"
-#include "pantera/base/loop.h"
+#include "pantera/base/resources.h"
 
-enum { DEFAULT_THREADS = 4, MOST_THREADS = 64 };
+#define LARGE_FROM MIB(4)
+#define STACK_BYTES KIB(512)
+/* What a parser is expected to need. Parsed text gets the factor and the cap of its budget (budget.c). */
+#define PARSER_BASE MIB(8)
+#define PARSED_MOST MIB(768)
+#define STREAMED_MOST MIB(64)
+enum { PARSED_FACTOR = 32, STREAMED_FACTOR = 4, IDLE_SECONDS = 20 };
 
-static struct {
+static const struct queue_rules {
+    const char *name;
+    unsigned threads_least, threads_most; /* between them: one for each core */
+    unsigned waiting_most;                /* for work_try_submit */
+    enum memory_share share;
+} rules[WORK_QUEUES] = {
+    [WORK_SHORT] = { "short", 4, 16, 0, MEMORY_NONE },
+    [WORK_PASSWORDS] = { "passwords", 2, 2, 128, MEMORY_NONE },
+    [WORK_UPLOADS] = { "uploads", 4, 8, 0, MEMORY_UPLOADS },
+    [WORK_LARGE_UPLOADS] = { "large_uploads", 2, 4, 0, MEMORY_LARGE_UPLOADS },
+    [WORK_INDEXES] = { "indexes", 4, 8, 0, MEMORY_INDEXES },
+    [WORK_LARGE_INDEXES] = { "large_indexes", 2, 4, 0, MEMORY_LARGE_INDEXES },
+    [WORK_SEARCHES] = { "searches", 2, 8, 0, MEMORY_NONE },
+    [WORK_UPKEEP] = { "upkeep", 8, 8, 0, MEMORY_NONE },
+    [WORK_DIRECTORY] = { "directory", 8, 8, 64, MEMORY_NONE },
+    [WORK_MAIL] = { "mail", 2, 2, 200, MEMORY_NONE },
+    [WORK_NAMES] = { "names", 32, 32, 1024, MEMORY_NONE },
+};
+
+static struct queue {
+    const struct queue_rules *rules;
     pthread_mutex_t lock;
-    pthread_cond_t more;
+    pthread_cond_t more, ended;
     struct work *head, **tail;
-    pthread_t threads[MOST_THREADS];
-    unsigned thread_count;
-    bool stopping;
-} pool = { .lock = PTHREAD_MUTEX_INITIALIZER, .more = PTHREAD_COND_INITIALIZER };
+    unsigned threads_most;     /* 0: the pool does not run */
+    unsigned threads, ending;  /* threads that take work; those that no longer do */
+    unsigned running, waiting; /* work */
+    bool closed;
+} queues[WORK_QUEUES];
 
 static _Atomic unsigned pending; /* submitted work whose `done` has not returned */
+
+static void queues_init(void)
+{
+    for (unsigned i = 0; i < WORK_QUEUES; i++) {
+        struct queue *q = &queues[i];
+        q->rules = &rules[i];
+        q->tail = &q->head;
+        check(pthread_mutex_init(&q->lock, NULL) == 0 && pthread_cond_init(&q->more, NULL) == 0 &&
+              pthread_cond_init(&q->ended, NULL) == 0);
+    }
+    queues[WORK_NAMES].threads_most = rules[WORK_NAMES].threads_most; /* also without work_pool_start */
+}
+
+static struct queue *queue_lock(enum work_queue queue)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, queues_init);
+    pthread_mutex_lock(&queues[queue].lock);
+    return &queues[queue];
+}
+
+/* --- threads --- */
 
 static void on_ran(struct task *task)
 {
@@ -28,80 +83,226 @@ static void on_ran(struct task *task)
     atomic_fetch_sub(&pending, 1);
 }
 
+static void work_run(struct work *work)
+{
+    struct loop *home = work->home; /* work without a home frees itself */
+
+    work->run(work);
+    if (home)
+        loop_post(home, &work->task);
+}
+
+/* Waits, with the lock, for work that has its memory. NULL: the thread must end. Only running work of this
+ * queue holds the queue's memory, so a thread always remains for work that waits. */
+static struct work *queue_take(struct queue *q)
+{
+    bool idle = false;
+
+    while (!q->head || !memory_reserve(q->rules->share, q->head->memory_bytes)) {
+        struct timespec until;
+        if (!q->threads_most || (idle && !q->head && q != &queues[WORK_SHORT]))
+            return NULL;
+        clock_gettime(CLOCK_MONOTONIC, &until);
+        until.tv_sec += IDLE_SECONDS;
+        idle = pthread_cond_clockwait(&q->more, &q->lock, CLOCK_MONOTONIC, &until) == ETIMEDOUT;
+    }
+    struct work *work = q->head;
+    q->head = work->next;
+    if (!q->head)
+        q->tail = &q->head;
+    q->waiting--;
+    return work;
+}
+
+static void *thread_main(void *arg)
+{
+    struct queue *q = arg;
+
+    pthread_setname_np(pthread_self(), q->rules->name);
+    pthread_mutex_lock(&q->lock);
+    for (struct work *work; (work = queue_take(q));) {
+        size_t memory_bytes = work->memory_bytes;
+        q->running++;
+        pthread_mutex_unlock(&q->lock);
+        work_run(work);
+        pthread_mutex_lock(&q->lock);
+        q->running--;
+        memory_release(q->rules->share, memory_bytes);
+        if (memory_bytes && q->waiting > 1)
+            pthread_cond_broadcast(&q->more);
+    }
+    q->threads--;
+    q->ending++;
+    pthread_mutex_unlock(&q->lock);
+    OPENSSL_thread_stop(); /* now, because the process can exit as soon as the count is 0 */
+    pthread_mutex_lock(&q->lock);
+    q->ending--;
+    pthread_cond_signal(&q->ended);
+    pthread_mutex_unlock(&q->lock);
+    return NULL;
+}
+
+/* The caller holds the lock. */
+static bool thread_start(struct queue *q)
+{
+    pthread_attr_t attributes;
+    pthread_t thread;
+
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, STACK_BYTES);
+    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+    bool started = pthread_create(&thread, &attributes, thread_main, q) == 0;
+    pthread_attr_destroy(&attributes);
+    q->threads += started;
+    return started;
+}
+
+static size_t at_most(size_t value, size_t most)
+{
+    return value < most ? value : most;
+}
+
+void work_pool_start(unsigned threads)
+{
+    for (enum work_queue i = 0; i < WORK_NAMES; i++) {
+        struct queue *q = queue_lock(i);
+        check(q->threads_most == 0);
+        q->threads_most = (unsigned)at_most(resources_get().cores, rules[i].threads_most);
+        if (q->threads_most < rules[i].threads_least)
+            q->threads_most = rules[i].threads_least;
+        if (i == WORK_SHORT && threads)
+            q->threads_most = threads;
+        while (i == WORK_SHORT && q->threads < q->threads_most)
+            if (!thread_start(q))
+                log_fatal("base", "cannot start the work pool");
+        pthread_mutex_unlock(&q->lock);
+    }
+}
+
+void work_pool_stop(void)
+{
+    for (enum work_queue i = 0; i < WORK_NAMES; i++) {
+        struct queue *q = queue_lock(i);
+        q->threads_most = 0;
+        pthread_cond_broadcast(&q->more);
+        while (q->threads || q->ending)
+            pthread_cond_wait(&q->ended, &q->lock);
+        pthread_mutex_unlock(&q->lock);
+    }
+}
+
 bool work_pool_idle(void)
 {
     return atomic_load(&pending) == 0;
 }
 
-static void *pool_main(void *arg)
+/* --- submitting --- */
+
+static bool queue_is_full(const struct queue *q)
 {
-    pthread_mutex_lock(&pool.lock);
-    for (;;) {
-        while (!pool.head && !pool.stopping)
-            pthread_cond_wait(&pool.more, &pool.lock);
-        if (!pool.head)
-            break;
-        struct work *work = pool.head;
-        pool.head = work->next;
-        if (!pool.head)
-            pool.tail = &pool.head;
-        pthread_mutex_unlock(&pool.lock);
-        work->run(work);
-        work->task.run = on_ran;
-        loop_post(work->home, &work->task);
-        pthread_mutex_lock(&pool.lock);
+    return q->closed || q->waiting + q->running >= q->rules->waiting_most + q->threads_most;
+}
+
+static bool queue_add(enum work_queue queue, struct work *work, bool bounded)
+{
+    struct queue *q = queue_lock(queue);
+    bool added = q->threads_most && !(bounded && queue_is_full(q));
+
+    if (added && q->waiting + q->running >= q->threads && q->threads < q->threads_most)
+        added = thread_start(q) || q->threads > 0;
+    if (added) {
+        pending += work->home != NULL;
+        q->waiting++;
+        *q->tail = work;
+        q->tail = &work->next;
+        pthread_cond_signal(&q->more);
     }
-    pthread_mutex_unlock(&pool.lock);
-    return NULL;
+    pthread_mutex_unlock(&q->lock);
+    return added;
 }
 
-void work_pool_start(unsigned threads)
+static void work_prepare(struct work *work, struct loop *home, work_fn *run, work_fn *done)
 {
-    pthread_attr_t attributes;
-    pthread_mutex_lock(&pool.lock);
-    check(pool.thread_count == 0);
-    pool.tail = &pool.head;
-    pool.stopping = false;
-    pool.thread_count = threads == 0 ? DEFAULT_THREADS : threads > MOST_THREADS ? MOST_THREADS : threads;
-    pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, 512 << 10);
-    for (unsigned i = 0; i < pool.thread_count; i++)
-        if (pthread_create(&pool.threads[i], &attributes, pool_main, NULL))
-            log_fatal("base", "cannot start the work pool");
-    pthread_attr_destroy(&attributes);
-    pthread_mutex_unlock(&pool.lock);
+    *work = (struct work){ .home = home, .run = run, .done = done, .task.run = on_ran };
 }
 
-void work_pool_stop(void)
+static void work_place(enum work_queue queue, struct work *work)
 {
-    pthread_mutex_lock(&pool.lock);
-    unsigned count = pool.thread_count;
-    pool.thread_count = 0; /* from now on work_submit calls `run` itself */
-    pool.stopping = true;
-    pthread_cond_broadcast(&pool.more);
-    pthread_mutex_unlock(&pool.lock);
-    for (unsigned i = 0; i < count; i++)
-        pthread_join(pool.threads[i], NULL);
-}
-
-void work_submit(struct work *work, struct loop *home, void (*run)(struct work *),
-                 void (*done)(struct work *))
-{
-    work->home = home;
-    work->run = run;
-    work->done = done;
-    work->next = NULL;
-    atomic_fetch_add(&pending, 1);
-    pthread_mutex_lock(&pool.lock);
-    if (pool.thread_count == 0) { /* the process is ending; only cleaning up is left */
-        pthread_mutex_unlock(&pool.lock);
-        work->run(work);
-        work->task.run = on_ran;
-        loop_post(home, &work->task);
+    if (queue_add(queue, work, false))
         return;
+    work->memory_bytes = 0;
+    if (queue_add(WORK_SHORT, work, false)) /* the system allows no further thread */
+        return;
+    pending++;
+    work_run(work); /* the process is ending; only cleaning up is left */
+}
+
+void work_submit_to(enum work_queue queue, struct work *work, struct loop *home, work_fn *run, work_fn *done)
+{
+    work_prepare(work, home, run, done);
+    work_place(queue, work);
+}
+
+void work_submit(struct work *work, struct loop *home, work_fn *run, work_fn *done)
+{
+    work_submit_to(WORK_SHORT, work, home, run, done);
+}
+
+bool work_try_submit(enum work_queue queue, struct work *work, struct loop *home, work_fn *run, work_fn *done)
+{
+    work_prepare(work, home, run, done);
+    return queue_add(queue, work, true);
+}
+
+static void parser_place(struct work_input input, struct work *work, enum work_queue small,
+                         enum work_queue large)
+{
+    work->memory_bytes = PARSER_BASE + at_most(input.parsed * PARSED_FACTOR, PARSED_MOST) +
+                         at_most(input.streamed * STREAMED_FACTOR, STREAMED_MOST);
+    work_place(input.parsed + input.streamed < LARGE_FROM ? small : large, work);
+}
+
+void work_submit_upload(struct work_input input, struct work *work, struct loop *home, work_fn *run,
+                        work_fn *done)
+{
+    work_prepare(work, home, run, done);
+    parser_place(input, work, WORK_UPLOADS, WORK_LARGE_UPLOADS);
+}
+
+void work_submit_index(struct work_input input, struct work *work, struct loop *home, work_fn *run,
+                       work_fn *done)
+{
+    work_prepare(work, home, run, done);
+    parser_place(input, work, WORK_INDEXES, WORK_LARGE_INDEXES);
+}
+
+bool work_queue_full(enum work_queue queue)
+{
+    struct queue *q = queue_lock(queue);
+    bool full = queue_is_full(q);
+
+    pthread_mutex_unlock(&q->lock);
+    return full;
+}
+
+void work_queue_close(enum work_queue queue)
+{
+    struct queue *q = queue_lock(queue);
+
+    q->closed = true;
+    pthread_mutex_unlock(&q->lock);
+}
+
+void work_metrics(struct buf *b)
+{
+    (void)buf_puts(b, "# HELP pantera_work_jobs Blocking work that runs, or waits for a thread or memory.\n"
+                      "# TYPE pantera_work_jobs gauge\n");
+    for (enum work_queue i = 0; i < WORK_QUEUES; i++) {
+        struct queue *q = queue_lock(i);
+        (void)buf_printf(b,
+                         "pantera_work_jobs{queue=\"%s\",state=\"running\"} %u\n"
+                         "pantera_work_jobs{queue=\"%s\",state=\"waiting\"} %u\n",
+                         rules[i].name, q->running, rules[i].name, q->waiting);
+        pthread_mutex_unlock(&q->lock);
     }
-    *pool.tail = work;
-    pool.tail = &work->next;
-    pthread_cond_signal(&pool.more);
-    pthread_mutex_unlock(&pool.lock);
 }

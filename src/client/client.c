@@ -84,11 +84,24 @@ static void request_finish(struct client_private *p, CURLcode code)
     struct client_request *r = p->request;
     if (p->added)
         curl_multi_remove_handle(p->client->multi, p->easy);
+    resolve_end(p);
     request_unlink(p);
     todo_remove(p);
     r->err = request_result(p, code);
     r->on_done(r); /* may submit `r` again, or free it */
     request_free(p);
+}
+
+static void attempt_end(struct client_private *p, CURLcode code)
+{
+    if (p->name.state != NAME_WANTED) {
+        request_finish(p, code);
+        return;
+    }
+    curl_multi_remove_handle(p->client->multi, p->easy);
+    p->added = false;
+    resolve_start(p, code);
+    todo_add(p);
 }
 
 static void collect(struct client *c)
@@ -100,7 +113,7 @@ static void collect(struct client *c)
         if (message->msg != CURLMSG_DONE)
             continue;
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&p);
-        request_finish(p, message->data.result);
+        attempt_end(p, message->data.result);
     }
 }
 
@@ -175,14 +188,24 @@ static int on_timeout(CURLM *multi, long timeout_ms, void *arg)
 
 /* --- the queued work --- */
 
+static void attempt_start(struct client *c, struct client_private *p)
+{
+    CURLcode code = resolve_continue(p);
+    if (code == CURLE_AGAIN)
+        return;
+    if (code == CURLE_OK && curl_multi_add_handle(c->multi, p->easy) != CURLM_OK)
+        code = CURLE_OUT_OF_MEMORY;
+    p->added = code == CURLE_OK;
+    if (!p->added)
+        request_finish(p, code);
+}
+
 static void serve(struct client *c, struct client_private *p)
 {
     if (p->canceled || p->stalled) {
         request_finish(p, CURLE_OK);
     } else if (!p->added) {
-        p->added = curl_multi_add_handle(c->multi, p->easy) == CURLM_OK;
-        if (!p->added)
-            request_finish(p, CURLE_OUT_OF_MEMORY);
+        attempt_start(c, p);
     } else if (p->resume) {
         p->resume = p->paused_read = p->paused_write = false;
         p->moved_ms = clock_mono_ms();
@@ -205,6 +228,14 @@ static void on_kick(uv_idle_t *idle)
         act(c, CURL_SOCKET_TIMEOUT, 0);
 }
 
+static void on_resolved(uv_async_t *resolved)
+{
+    struct client *c = resolved->data;
+    for (struct client_private *p = c->all; p; p = p->next)
+        if (p->name.state == NAME_WAITING)
+            todo_add(p);
+}
+
 static void on_sweep(uv_timer_t *timer)
 {
     struct client *c = timer->data;
@@ -212,6 +243,8 @@ static void on_sweep(uv_timer_t *timer)
     for (struct client_private *p = c->all; p; p = p->next) {
         unsigned limit = p->request->stall_timeout_ms ? p->request->stall_timeout_ms : 30000;
         unsigned head_limit = p->request->head_timeout_ms;
+        if (p->name.state == NAME_WAITING)
+            todo_add(p); /* its time may be over */
         if (head_limit && !p->head_done && now - p->started_ms >= head_limit) {
             p->stalled = p->head_late = true;
             todo_add(p);
@@ -243,11 +276,13 @@ struct client *client_new(struct loop *loop)
         log_fatal("client", "out of memory");
     c->loop = loop;
     c->todo_tail = &c->todo;
-    c->open_handles = 3;
+    c->open_handles = 4;
     uv_timer_init(&loop->uv, &c->timer);
     uv_timer_init(&loop->uv, &c->sweep);
     uv_idle_init(&loop->uv, &c->kick);
-    c->timer.data = c->sweep.data = c->kick.data = c;
+    check(uv_async_init(&loop->uv, &c->resolved, on_resolved) == 0);
+    uv_unref((uv_handle_t *)&c->resolved);
+    c->resolved.data = c->timer.data = c->sweep.data = c->kick.data = c;
     curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
     curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c);
     curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, on_timeout);
@@ -268,6 +303,7 @@ void client_free(struct client *c)
         request_finish(c->all, CURLE_OK);
     }
     curl_multi_cleanup(c->multi);
+    uv_close((uv_handle_t *)&c->resolved, on_own_closed);
     uv_close((uv_handle_t *)&c->kick, on_own_closed);
     uv_close((uv_handle_t *)&c->timer, on_own_closed);
     uv_close((uv_handle_t *)&c->sweep, on_own_closed);

@@ -150,18 +150,23 @@ const char *guard_proxy(const struct client_url *url, const char *(*env)(const c
     return proxy;
 }
 
-static const char *environment(const char *name)
+const char *guard_environment(const char *name)
 {
     return getenv(name);
 }
 
 /* --- setting up --- */
 
+bool guard_is_localhost(const char *host)
+{
+    return ends_with_label(host, "localhost", 9); /* RFC 6761 §6.3 */
+}
+
 /* Checks a host without DNS. */
 static bool host_good(struct client_private *p, const char *host)
 {
     struct address a;
-    if (ends_with_label(host, "localhost", 9)) /* RFC 6761 §6.3 */
+    if (guard_is_localhost(host))
         host = "127.0.0.1";
     if (!address_parse(host, &a))
         return true;
@@ -176,7 +181,7 @@ enum err guard_prepare(struct client_private *p, struct why *why)
     check(!p->request->follow_redirects); /* a redirect might need another proxy */
     arena_init(&a);
     enum err e = client_url(&a, NULL, p->request->url, &url, why);
-    const char *proxy = e ? NULL : guard_proxy(&url, environment);
+    const char *proxy = e ? NULL : guard_proxy(&url, guard_environment);
     if (!e && proxy && !host_good(p, url.host))
         e = fail(why, ERR_FORBIDDEN, "the server's address is in a network that is not allowed");
     if (!e) {

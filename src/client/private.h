@@ -15,6 +15,8 @@ enum {
     CLIENT_SWEEP_MS = 250, /* how often requests are checked for stalls */
     CLIENT_IDLE_CONNECTIONS = 64,
     CLIENT_URL_BYTES = 8 << 10,
+    CLIENT_HOST_BYTES = 256,
+    CLIENT_CONNECT_MS = 10000,
 };
 
 struct client {
@@ -23,10 +25,22 @@ struct client {
     uv_timer_t timer, sweep;
     struct client_private *all; /* submitted and not finished */
     struct client_private *todo, **todo_tail;
-    uv_idle_t kick; /* runs `todo` when curl has returned */
+    uv_idle_t kick;      /* runs `todo` when curl has returned */
+    uv_async_t resolved; /* a lookup has ended */
     bool in_curl, closing;
     unsigned connect_ms, stall_ms, total_ms; /* for upstreams */
     int open_handles;                        /* the client is freed when the last one closes */
+};
+
+/* The name to which a request connects. */
+struct client_name {
+    enum { NAME_UNASKED, NAME_WANTED, NAME_WAITING, NAME_DONE } state;
+    char host[CLIENT_HOST_BYTES];
+    long port;
+    bool of_proxy;
+    struct lookup *lookup;       /* until it has ended */
+    struct client_private *next; /* waits for the same lookup */
+    struct curl_slist *addresses;
 };
 
 struct client_private {
@@ -42,6 +56,8 @@ struct client_private {
     int64_t moved_bytes;
     bool queued, added, head_done, paused_read, paused_write, resume, canceled, stalled, head_late,
         head_too_big;
+    struct client_name name;
+    bool body_begun;
     bool guarded, refused, reached; /* refused, reached: the guard refused, allowed an address */
 };
 
@@ -49,6 +65,14 @@ struct client_private {
 enum err request_prepare(struct client_private *p, struct why *why);
 void request_free(struct client_private *p);
 enum err request_result(struct client_private *p, CURLcode code);
+/* Gives libcurl the time that remains. False: none remains for connecting. */
+bool request_set_timeouts(struct client_private *p, uint64_t spent_ms);
+
+/* resolve.c */
+void resolve_prepare(struct client_private *p);
+void resolve_start(struct client_private *p, CURLcode code); /* the attempt has ended with NAME_WANTED */
+CURLcode resolve_continue(struct client_private *p); /* OK: start the request. AGAIN: it still waits */
+void resolve_end(struct client_private *p);
 
 /* authorities.c: `only_file` NULL: the system's authorities and those of client_trust. */
 void authorities_set(CURL *easy, const char *only_file);
@@ -57,5 +81,7 @@ void authorities_set(CURL *easy, const char *only_file);
 enum err guard_prepare(struct client_private *p, struct why *why);
 /* The proxy for a URL from the environment, by curl's rules, or NULL. */
 const char *guard_proxy(const struct client_url *url, const char *(*env)(const char *name));
+const char *guard_environment(const char *name);
+bool guard_is_localhost(const char *host);
 
 #endif

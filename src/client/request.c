@@ -130,6 +130,7 @@ static size_t on_read(char *ret, size_t one, size_t size, void *arg)
     bool later = false;
     if (p->canceled)
         return CURL_READFUNC_ABORT;
+    p->body_begun = true;
     size_t n = p->request->read_body(p->request, ret, size, &later);
     if (p->canceled)
         return CURL_READFUNC_ABORT;
@@ -201,6 +202,18 @@ static void set_body(struct client_private *p)
         curl_easy_setopt(e, CURLOPT_CUSTOMREQUEST, r->method);
 }
 
+bool request_set_timeouts(struct client_private *p, uint64_t spent_ms)
+{
+    const struct client_request *r = p->request;
+    uint64_t connect_ms = r->connect_timeout_ms ? r->connect_timeout_ms : CLIENT_CONNECT_MS;
+    if (spent_ms >= connect_ms || (r->total_timeout_ms && spent_ms >= r->total_timeout_ms))
+        return false;
+    curl_easy_setopt(p->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)(connect_ms - spent_ms));
+    if (r->total_timeout_ms)
+        curl_easy_setopt(p->easy, CURLOPT_TIMEOUT_MS, (long)(r->total_timeout_ms - spent_ms));
+    return true;
+}
+
 static void set_transport(struct client_private *p)
 {
     const struct client_request *r = p->request;
@@ -213,9 +226,8 @@ static void set_transport(struct client_private *p)
     curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(e, CURLOPT_BUFFERSIZE, (long)CLIENT_BUFFER_BYTES);
     curl_easy_setopt(e, CURLOPT_UPLOAD_BUFFERSIZE, (long)CLIENT_BUFFER_BYTES);
-    curl_easy_setopt(e, CURLOPT_CONNECTTIMEOUT_MS,
-                     (long)(r->connect_timeout_ms ? r->connect_timeout_ms : 10000));
-    curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)r->total_timeout_ms);
+    request_set_timeouts(p, 0);
+    resolve_prepare(p);
     if (r->follow_redirects) {
         curl_easy_setopt(e, CURLOPT_FOLLOWLOCATION, 1L);
         curl_easy_setopt(e, CURLOPT_MAXREDIRS, 5L);
@@ -263,6 +275,7 @@ void request_free(struct client_private *p)
     if (p->easy)
         curl_easy_cleanup(p->easy);
     curl_slist_free_all(p->headers);
+    curl_slist_free_all(p->name.addresses);
     buf_free(&p->head);
     free(p);
 }

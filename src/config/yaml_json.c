@@ -32,6 +32,8 @@ static enum err next(struct convert *c, yaml_event_t *ret)
 {
     if (yaml_parser_parse(&c->parser, ret))
         return OK;
+    if (c->parser.error == YAML_MEMORY_ERROR)
+        return fail(c->why, ERR_TOO_BIG, "the YAML document needs too much memory to read");
     return bad(c, c->parser.problem ? c->parser.problem : "not readable");
 }
 

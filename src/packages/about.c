@@ -5,6 +5,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/packages/package.h"
 #include "pantera/sandbox.h"
@@ -153,7 +154,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     memcpy(k->data, data, size);
     k->data[size] = 0;
     k->size = size;
-    work_submit(&k->work, &k->worker->loop, about_run, on_read);
+    work_submit_index((struct work_input){ .parsed = size }, &k->work, &k->worker->loop, about_run, on_read);
 }
 
 void package_about(struct http_request *req, const struct repo *repo, const char *package,

@@ -17,6 +17,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "src/packages/rebuilding.h"
 #include "src/packages/suite/suite_build.h"
 
@@ -219,7 +220,7 @@ static void finish(struct work *work)
 
 void rebuilding_replayed(struct rebuilding *b)
 {
-    work_submit(&b->work, &b->worker->loop, finish, on_finished);
+    work_submit_to(WORK_LARGE_UPLOADS, &b->work, &b->worker->loop, finish, on_finished);
 }
 
 /* --- CHOOSE --- */
@@ -281,7 +282,7 @@ static void list_next(void *arg)
     if (folder)
         stored_files_each(b->worker, b->repo.id, folder, on_file, list_next, b);
     else
-        work_submit(&b->work, &b->worker->loop, choose, on_chosen);
+        work_submit_to(WORK_LARGE_UPLOADS, &b->work, &b->worker->loop, choose, on_chosen);
 }
 
 /* --- PLAN --- */

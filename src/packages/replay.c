@@ -9,6 +9,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "src/packages/publish/publication.h"
 #include "src/packages/rebuilding.h"
 
@@ -134,12 +135,12 @@ static void on_open(enum err e, const struct why *why, int fd, int64_t size, voi
 {
     struct replay *y = arg;
 
-    (void)size;
     y->fd = fd;
     if (e)
         upload_end(y, e, why);
     else
-        work_submit(&y->work, &y->rebuilding->worker->loop, upload_read, on_read);
+        work_submit_upload((struct work_input){ .streamed = (size_t)size }, &y->work,
+                           &y->rebuilding->worker->loop, upload_read, on_read);
 }
 
 static void upload_begin(struct replay *y, const struct repo *repo)

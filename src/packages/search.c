@@ -6,6 +6,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/packages/package.h"
 #include "pantera/registry/reach.h"
@@ -115,7 +116,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         memcpy(s->data, data, size);
         s->data[size] = 0;
         s->size = size;
-        work_submit(&s->work, &s->worker->loop, document_describe, on_described);
+        work_submit_to(WORK_SEARCHES, &s->work, &s->worker->loop, document_describe, on_described);
     }
 }
 

@@ -212,8 +212,8 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         .name = name,
         .loop = &w->loop,
         .client = w->client,
-        .cache_dir = cached ? w->config->cache_dir : NULL,
-        .cache_bytes = w->config->cache_bytes,
+        .cache_dir = w->config->cache_dir,
+        .cache_bytes = cached ? w->config->cache_bytes : 0,
         .clustered = !cluster_alone(w->cluster),
     };
     json_t *config = json_loads(sealed, 0, NULL);

@@ -7,6 +7,7 @@
 
 #include "pantera/auth.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
@@ -65,7 +66,7 @@ static void lane_next(struct search_lane *l)
         l->waiting--;
         if (j->req) {
             l->busy = true;
-            work_submit(&j->work, &worker_of(j->req)->loop, job_run, job_done);
+            work_submit_to(WORK_SEARCHES, &j->work, &worker_of(j->req)->loop, job_run, job_done);
         } else {
             search_job_free(j);
         }

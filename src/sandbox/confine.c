@@ -116,10 +116,13 @@ static bool limit(unsigned resource, rlim_t most)
     return setrlimit(resource, &(struct rlimit){ most, most }) == 0;
 }
 
-bool confine(bool large)
+bool confine(bool large, uint64_t memory_bytes)
 {
     const struct sigaction on_trap = { .sa_sigaction = on_forbidden_call, .sa_flags = SA_SIGINFO };
 
+    /* Unlike RLIMIT_AS, this limit leaves out the code of the libraries. */
+    if (memory_bytes && !SANITIZED && !limit(RLIMIT_DATA, memory_bytes))
+        return false;
     /* Sanitizers reserve terabytes of addresses. pool.c gives them a limit of their own. */
     return (SANITIZED || limit(RLIMIT_AS, large ? MEMORY_LARGE : MEMORY_USUAL)) && limit(RLIMIT_CORE, 0) &&
            limit(RLIMIT_FSIZE, SPOOL_MOST) && limit(RLIMIT_NOFILE, DESCRIPTORS_MOST) &&

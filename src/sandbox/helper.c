@@ -91,11 +91,11 @@ static bool job_serve(struct arena *a)
     return parcel_turn(&parcel);
 }
 
-void helper_main(bool large)
+void helper_main(bool large, uint64_t memory_bytes)
 {
     struct arena a;
 
-    if (!ticks_start() || !confine(large))
+    if (!ticks_start() || !confine(large, memory_bytes))
         _exit(EXIT_NOT_CONFINED);
     arena_init(&a);
     while (job_serve(&a))

@@ -56,13 +56,14 @@ enum {
     EXIT_NOT_CONFINED = 72,
     EXIT_SYSTEM_CALL = 73
 };
-_Noreturn void helper_main(bool large);
+_Noreturn void helper_main(bool large, uint64_t memory_bytes);
 
 /* --- confine.c --- */
 
 bool confine_is_possible(void); /* the kernel has seccomp filters */
 bool confine_prepare(void);     /* in the starter, once */
-bool confine(bool large);       /* in a helper */
+/* In a helper. `memory_bytes` is the server's memory_for_helper(). */
+bool confine(bool large, uint64_t memory_bytes);
 
 /* --- pool.c --- */
 

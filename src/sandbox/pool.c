@@ -17,6 +17,7 @@
 #include "pantera/base/fault.h"
 #include "pantera/base/log.h"
 #include "pantera/base/portable.h"
+#include "pantera/base/resources.h"
 #include "src/sandbox/internal.h"
 
 enum { IDLE_MOST = 8, IDLE_MS = 20000, STARTER_PATIENCE_MS = 60000, NOTES_BYTES = 8192 };
@@ -133,8 +134,10 @@ static enum err starter_fork(struct helper *h, int socket, int notes, struct why
     int error = fault("sandbox.fork");
     if (error)
         return fork_failed(error, why);
+    uint64_t memory_bytes = memory_for_helper();
     request_begin(STARTER_FORK);
     parcel_bool(&starter, &h->large);
+    PARCEL_NUMBER(&starter, memory_bytes);
     parcel_descriptor(&starter, &socket);
     parcel_descriptor(&starter, &notes);
     parcel_turn(&starter);

@@ -45,7 +45,7 @@ static void libraries_prepare(void)
     (void)newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0); /* letters outside ASCII */
 }
 
-/* When the machine or the container runs out of memory, the kernel then ends a helper and not the server. */
+/* When memory runs out, the kernel then ends a helper and not the server, unless it ends the whole cgroup. */
 static void oom_prefer(void)
 {
     int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
@@ -78,8 +78,10 @@ static void fork_serve(struct parcel *p)
     const pid_t starter = getpid();
     int socket = -1, notes = -1;
     bool large = false;
+    uint64_t memory_bytes = 0;
 
     parcel_bool(p, &large);
+    PARCEL_NUMBER(p, memory_bytes);
     parcel_descriptor(p, &socket);
     parcel_descriptor(p, &notes);
     pid_t pid = parcel_turn(p) ? fork() : -1;
@@ -87,7 +89,7 @@ static void fork_serve(struct parcel *p)
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != starter || dup2(socket, STDIN_FILENO) < 0 ||
             dup2(notes, STDOUT_FILENO) < 0 || dup2(notes, STDERR_FILENO) < 0 || close(socket) || close(notes))
             _exit(EXIT_NOT_CONFINED);
-        helper_main(large);
+        helper_main(large, memory_bytes);
     }
     pid = pid < 0 ? -errno : pid;
     PARCEL_NUMBER(p, pid);

@@ -33,6 +33,10 @@ static enum err text_check(const char *key, const json_t *value, struct why *why
     const char *text = json_string_value(value);
     if (!text || strlen(text) > TEXT_MOST)
         return fail(why, ERR_BAD_REQUEST, "'remotes[].%s' must be a string", key);
+    if (strcmp(key, "password") == 0 && strpbrk(text, "\r\n"))
+        return fail(why, ERR_BAD_REQUEST,
+                    "'remotes[].password' holds a control character, a line break; put a JSON key file on "
+                    "one line, for example with `jq -cj . key.json`");
     for (const char *c = text; *c; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
             return fail(why, ERR_BAD_REQUEST, "'remotes[].%s' holds a control character", key);

@@ -28,6 +28,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct standing *buckets[BUCKETS];
 static unsigned count;
 static uint64_t uses;
+static _Atomic uint64_t failures;
 
 static void drop_oldest(void)
 {
@@ -104,6 +105,7 @@ void standing_bad(struct standing *s, int64_t wait_ms, bool told, const char *wh
     uint64_t now = clock_mono_ms();
     pthread_mutex_lock(&lock);
     bool was_open = s->breaker.state != BREAKER_CLOSED;
+    failures++;
     breaker_bad(&s->breaker, now, wait_ms, told, random_u64(), why);
     bool opened = !was_open && s->breaker.state == BREAKER_OPEN;
     long long left = opened ? (long long)(s->breaker.until_ms - now) : 0;
@@ -201,6 +203,11 @@ static const struct {
       "From the first byte sent to the last received.", render_latency },
     { "pantera_upstream_breaker_state", "gauge", "0: asked, 1: tried out, 2: left alone.", render_breaker },
 };
+
+uint64_t upstream_failures(void)
+{
+    return failures;
+}
 
 void upstream_metrics(struct buf *b)
 {

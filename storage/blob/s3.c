@@ -254,6 +254,7 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     s->prefix = strdup(text_of(config, "prefix", ""));
     const char *ca = text_of(config, "ca-file", NULL);
     s->ca_file = ca ? strdup(ca) : NULL;
+    s->spool_dir = strdup(o->cache_dir ? o->cache_dir : "");
     s->part_bytes = number_of(json_object_get(config, "multipart"), "part-size", S3_PART_BYTES);
     s->sign_parts = !json_is_false(json_object_get(json_object_get(config, "multipart"), "sign-parts"));
     s->connect_ms = number_of(http, "connect-timeout", S3_CONNECT_MS);
@@ -281,6 +282,7 @@ void s3_ref(struct s3_store *s)
 static void on_timer_closed(uv_handle_t *handle)
 {
     struct s3_store *s = container_of((uv_timer_t *)handle, struct s3_store, timer);
+    free(s->spool_dir);
     free(s->bucket);
     free(s->endpoint);
     for (char **header = s->encryption_headers; *header; header++)

@@ -15,7 +15,7 @@ enum {
     S3_PART_LEAST = 5 << 20,
     S3_PART_MOST = 64 << 20,      /* a part is held in memory while it is sent */
     S3_PARTS_MOST = 10000,        /* the protocol's limit */
-    S3_BUFFERED_BYTES = 64 << 20, /* above it, each upload of the store gets only one buffer */
+    S3_BUFFERED_BYTES = 64 << 20, /* above it, each upload of the node gets only one buffer */
     S3_ANSWER_BYTES = 64 << 10,   /* an XML answer */
     S3_STALL_MS = 10000,
     S3_CONNECT_MS = 3000,
@@ -47,7 +47,8 @@ struct s3_store {
     bool unconditional; /* the server answered 501 to If-None-Match once: not sent again */
     bool wants_md5;     /* the server refused an upload without Content-MD5, as Object Lock makes it do */
     bool unlisted;      /* the server does not list unfinished uploads for us */
-    size_t part_bytes, buffered;
+    size_t part_bytes;
+    char *spool_dir; /* for parts that get no memory */
     unsigned connect_ms, stall_ms, retry_ms;
     uv_timer_t timer;
     struct s3_delay *delays;

@@ -3,6 +3,9 @@
  * pool. An object that fits one part is sent with one PUT, a larger one as a multipart upload with up
  * to three parts in memory: one is filled while two are sent.
  *
+ * A part that outgrows WINDOW_BYTES reserves its memory. If the node has none, the part goes through that
+ * window into a file. It returns into memory when it can be sent, so no upload waits for another's client.
+ *
  * The signature of a request covers the SHA-256 of its body (Signature Version 4, x-amz-content-sha256).
  * The object's digest gives that of the first part. Each later part is hashed again, by another thread.
  *
@@ -14,12 +17,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include "answer.h"
+#include "pantera/base/resources.h"
+#include "pantera/base/spool.h"
 #include "pantera/base/text.h"
 #include "s3.h"
 
 enum { BUFFERS = 3, HASH_BYTES = 256 << 10, XML_BYTES = 4 << 20 };
+enum { WINDOW_BYTES = 128 << 10, MEMORY_POLL_MS = 20 };
 
 enum part_state { PART_FREE, PART_FILLING, PART_CLOSED, PART_READY, PART_SENDING };
 enum put_state {
@@ -43,6 +50,7 @@ struct part {
     unsigned number; /* from 1 */
     char *data;
     size_t capacity, size, hashed;
+    enum memory_share share; /* has `capacity` reserved, unless it is MEMORY_NONE */
     char hash[65], query[400];
 };
 
@@ -62,7 +70,14 @@ struct s3_put {
     struct s3_call control; /* create, single, complete, verify, abort */
     struct buf xml;
     char xml_hash[65], query[400];
-    unsigned calls; /* counts the running S3 calls and the running hashes of parts */
+    unsigned calls;       /* counts the running S3 calls and the running hashes of parts */
+    struct part *spooled; /* the newest part, while its beginning is in the file; or NULL */
+    struct s3_delay memory_poll;
+    bool spooling; /* spool_work or memory_poll runs, and counts as a call */
+    /* used by the pool while `spooling` */
+    struct work spool_work;
+    struct spool spool;
+    enum err spool_err;
     /* used by the pool while `hashing` */
     struct digester *whole;
     struct part *hash_part;
@@ -92,23 +107,34 @@ static void put_fail(struct s3_put *u, enum err e, const struct why *why)
 
 /* --- part buffers --- */
 
-/* mmap, not malloc: only filled pages use memory, and munmap returns them at once. */
-static bool part_reserve(struct s3_put *u, struct part *p, size_t capacity)
+static bool part_reserve(struct part *p, enum memory_share share)
 {
-    struct s3_store *s = u->store;
+    if (p->share == MEMORY_NONE && memory_reserve(share, p->capacity))
+        p->share = share;
+    return p->share != MEMORY_NONE;
+}
+
+static void part_unmap(struct part *p)
+{
+    if (p->data)
+        munmap(p->data, p->capacity);
+    if (p->share != MEMORY_NONE)
+        memory_release(p->share, p->capacity);
+    p->data = NULL;
+    p->share = MEMORY_NONE;
+}
+
+/* mmap, not malloc: only filled pages use memory, and munmap returns them at once. */
+static bool part_map(struct part *p, size_t capacity)
+{
     if (p->data && p->capacity == capacity)
         return true;
-    if (p->data) {
-        munmap(p->data, p->capacity);
-        s->buffered -= p->capacity;
-        p->data = NULL;
-    }
+    part_unmap(p);
     void *data = mmap(NULL, capacity, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (data == MAP_FAILED)
         return false;
     p->data = data;
     p->capacity = capacity;
-    s->buffered += capacity;
     return true;
 }
 
@@ -148,16 +174,19 @@ static struct part *part_to_fill(struct s3_put *u)
     struct part *p = part_in(u, PART_FILLING), *held = NULL;
     if (p)
         return p;
+    if (u->spooled)
+        return NULL;
     for (int i = 0; i < BUFFERS; i++) {
         if (u->parts[i].state != PART_FREE)
             held = &u->parts[i];
-        else if (!p || u->parts[i].data)
+        else if (!p || u->parts[i].share != MEMORY_NONE)
             p = &u->parts[i];
     }
     size_t capacity = part_capacity(u, u->last_number + 1);
     /* Each upload may have one buffer: otherwise uploads could wait for each other. It gets more
-     * only while the store's uploads use less than S3_BUFFERED_BYTES. */
-    if (!p || (held && !p->data && u->store->buffered + capacity > S3_BUFFERED_BYTES))
+     * only while the node's uploads use less than S3_BUFFERED_BYTES, and only in memory. */
+    bool plenty = memory_reserved(MEMORY_PARTS_FILLING) + capacity <= S3_BUFFERED_BYTES;
+    if (!p || (held && p->share == MEMORY_NONE && !plenty))
         return NULL;
     if (u->last_number == S3_PARTS_MOST) {
         put_fail(u, ERR_TOO_BIG,
@@ -165,10 +194,12 @@ static struct part *part_to_fill(struct s3_put *u)
                                 "storage's multipart.part-size" });
         return NULL;
     }
-    if (!part_reserve(u, p, capacity)) {
+    if (!part_map(p, capacity)) {
         put_fail(u, ERR_TOO_BIG, &(struct why){ "S3 upload: out of memory" });
         return NULL;
     }
+    if (held && !part_reserve(p, MEMORY_PARTS_FILLING))
+        return NULL;
     p->put = u;
     p->state = PART_FILLING;
     p->number = ++u->last_number;
@@ -177,13 +208,24 @@ static struct part *part_to_fill(struct s3_put *u)
     return p;
 }
 
+/* The bytes that a part takes now. 0: its window must go to the file first. */
+static size_t part_room(struct s3_put *u, struct part *p)
+{
+    size_t room = p->capacity - p->size, window = u->spool.size + WINDOW_BYTES;
+    if (!u->spooled && p->size == WINDOW_BYTES && !part_reserve(p, MEMORY_PARTS_FILLING))
+        u->spooled = p;
+    if (p->share != MEMORY_NONE || p->capacity <= window)
+        return room;
+    return window - p->size;
+}
+
 static void take_pending(struct s3_put *u)
 {
-    while (u->pending_size && u->err == OK) {
+    while (u->pending_size && u->err == OK && !u->spooling) {
         struct part *p = part_to_fill(u);
-        if (!p)
+        size_t room = p ? part_room(u, p) : 0;
+        if (!room)
             return;
-        size_t room = p->capacity - p->size;
         size_t n = room < u->pending_size ? room : u->pending_size;
         memcpy(p->data + p->size, u->pending, n);
         p->size += n;
@@ -193,6 +235,77 @@ static void take_pending(struct s3_put *u)
         if (p->size == p->capacity)
             p->state = PART_CLOSED;
     }
+}
+
+/* --- a part without memory --- */
+
+static void window_write(struct work *work)
+{
+    struct s3_put *u = container_of(work, struct s3_put, spool_work);
+    struct part *p = u->spooled;
+    if (u->spool.fd < 0) {
+        u->spool.fd = spool_file_open(u->store->spool_dir);
+        madvise(p->data, p->capacity, MADV_NOHUGEPAGE); /* a huge page is larger than the window */
+    }
+    u->spool_err = u->spool.fd < 0 ? ERR_IO : spool_write(&u->spool, p->data + u->spool.size, WINDOW_BYTES);
+    madvise(p->data, p->capacity, MADV_DONTNEED);
+}
+
+static void part_load(struct work *work)
+{
+    struct s3_put *u = container_of(work, struct s3_put, spool_work);
+    u->spool_err = spool_read(&u->spool, u->spooled->data);
+    close(u->spool.fd);
+    u->spool = (struct spool){ .fd = -1 };
+}
+
+static void spooling_end(struct s3_put *u)
+{
+    u->spooling = false;
+    u->calls--;
+    if (u->spool_err != OK)
+        put_fail(u, ERR_UNAVAILABLE,
+                 &(struct why){ "S3 upload: other uploads use this node's memory, and its cache folder is "
+                                "full or fails; try again" });
+    put_step(u);
+}
+
+static void on_window_written(struct work *work)
+{
+    spooling_end(container_of(work, struct s3_put, spool_work));
+}
+
+static void on_part_loaded(struct work *work)
+{
+    struct s3_put *u = container_of(work, struct s3_put, spool_work);
+    u->spooled = NULL;
+    spooling_end(u);
+}
+
+static void on_memory_poll(struct s3_delay *delay)
+{
+    spooling_end(container_of(delay, struct s3_put, memory_poll));
+}
+
+static bool needs_multipart(const struct s3_put *u);
+
+static void spool_step(struct s3_put *u)
+{
+    struct part *p = u->spooled;
+    if (!p || u->spooling)
+        return;
+    bool window_full = p->state == PART_FILLING && p->size == u->spool.size + WINDOW_BYTES;
+    bool sendable = p->state == PART_CLOSED && (u->finishing || needs_multipart(u));
+    if (!window_full && !sendable)
+        return;
+    u->spooling = true;
+    u->calls++;
+    if (window_full)
+        work_submit(&u->spool_work, u->store->base.loop, window_write, on_window_written);
+    else if (part_reserve(p, MEMORY_PARTS_SENDING))
+        work_submit(&u->spool_work, u->store->base.loop, part_load, on_part_loaded);
+    else
+        s3_delay_start(u->store, &u->memory_poll, MEMORY_POLL_MS, on_memory_poll);
 }
 
 /* --- digests, on the pool --- */
@@ -240,7 +353,7 @@ static void on_part_hashed(struct work *work)
 static void part_hash_step(struct s3_put *u)
 {
     for (struct part *p = u->parts; p < u->parts + BUFFERS; p++) {
-        if (p->state != PART_CLOSED || p->number == 1 || p->hash_state != HASH_MISSING)
+        if (p->state != PART_CLOSED || p == u->spooled || p->number == 1 || p->hash_state != HASH_MISSING)
             continue;
         if (u->store->sign_parts) {
             p->hash_state = HASH_RUNNING;
@@ -259,7 +372,7 @@ static void hash_step(struct s3_put *u)
     struct part *p = part_in(u, PART_CLOSED);
     if (!p)
         p = part_in(u, PART_FILLING);
-    if (u->hashing || !p || (p->state == PART_FILLING && p->size - p->hashed < HASH_BYTES))
+    if (u->hashing || !p || p == u->spooled || (p->state == PART_FILLING && p->size - p->hashed < HASH_BYTES))
         return;
     u->hash_part = p;
     u->hash_at = p->data + p->hashed;
@@ -327,6 +440,8 @@ static void on_part_sent(struct s3_call *c, enum err e, const struct why *why)
     struct s3_put *u = p->put;
     u->calls--;
     p->state = PART_FREE;
+    if (p->share == MEMORY_PARTS_SENDING)
+        part_unmap(p);
     u->sent_count++;
     if (e != OK)
         put_fail(u, e, why);
@@ -421,10 +536,9 @@ static void store_complete(struct s3_put *u)
 static void put_free(struct s3_put *u)
 {
     for (int i = 0; i < BUFFERS; i++)
-        if (u->parts[i].data) {
-            munmap(u->parts[i].data, u->parts[i].capacity);
-            u->store->buffered -= u->parts[i].capacity;
-        }
+        part_unmap(&u->parts[i]);
+    if (u->spool.fd >= 0)
+        close(u->spool.fd);
     for (unsigned i = 0; i < u->etag_count; i++)
         free(u->etags[i]);
     free(u->etags);
@@ -546,10 +660,14 @@ static void put_step(struct s3_put *u)
             close_last_part(u);
     }
     if (u->err == OK) {
+        spool_step(u);
         hash_step(u);
         part_hash_step(u);
         send_step(u);
     }
+    if (u->err != OK && !u->calls && !u->hashing) /* a client that pauses learns of the error much later */
+        for (int i = 0; i < BUFFERS; i++)
+            part_unmap(&u->parts[i]);
     if (u->on_written && (u->err != OK || u->pending_size == 0))
         post_later(u);
     else if (u->on_finished && (u->err != OK || u->state == PUT_DONE || digests_are_due(u)))
@@ -571,6 +689,7 @@ enum err s3_put_begin(struct blob_store *store, struct blob_put *p, const char *
     u->put = p;
     snprintf(u->key, sizeof u->key, "%s", key);
     u->expected = expected;
+    u->spool.fd = -1;
     u->whole = digester_new(digest_kinds | DIGEST_SHA256);
     buf_init(&u->xml, XML_BYTES);
     p->impl = u;

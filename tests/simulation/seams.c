@@ -10,6 +10,7 @@
 
 #include "pantera/base/disk.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tls.h"
 #include "tests/simulation/sim.h"
 
@@ -97,6 +98,11 @@ void work_submit(struct work *work, struct loop *home, void (*run)(struct work *
     work->run = run;
     work->done = done;
     at_thread(between(10, 5 * MS), home->uv.data, run_work, work);
+}
+
+void work_submit_to(enum work_queue queue, struct work *work, struct loop *home, work_fn *run, work_fn *done)
+{
+    work_submit(work, home, run, done);
 }
 
 /* --- libuv --- */

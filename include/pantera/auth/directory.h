@@ -28,9 +28,5 @@ void directory_metrics(struct buf *b); /* any thread */
 /* --- passwords that another server checks (src/auth/passwords/remote.h) --- */
 /* True if auth_login would send the password of `name` to another server. */
 bool remote_password_applies(struct auth *a, const char *name);
-/* For the end of the process, on any thread: the first refuses new requests to such servers, and the second
- * is true when no running one will call a worker back. */
-void remote_work_stop(void);
-bool remote_work_idle(void);
 
 #endif

@@ -43,16 +43,17 @@ void loop_release(struct loop *loop);
 /* For tests: runs the loop and its tasks on this thread until `*done`. */
 void loop_run_until(struct loop *loop, const volatile bool *done);
 
-/* The pool for blocking work: password hashing, fsync, archives, long queries. It is not libuv's
- * pool, because raft needs that one for its log files. */
+/* The pool for blocking work. It is not libuv's pool, because raft needs that one for its log files.
+ * work_submit is for short work, such as a write or an fsync. work.h has the queues for all other work. */
 struct work {
     struct work *next;
     struct loop *home;
     void (*run)(struct work *work);  /* on a pool thread; may only use the struct around `work` */
     void (*done)(struct work *work); /* on home's thread */
     struct task task;
+    size_t memory_bytes; /* private: reserved while `run` runs */
 };
-void work_pool_start(unsigned threads); /* once in a process; 0: 4 threads */
+void work_pool_start(unsigned threads); /* for short work; 0: by the node's cores */
 void work_pool_stop(void);              /* waits until running work has ended */
 bool work_pool_idle(void);              /* each submitted work has had its `done`; any thread */
 void work_submit(struct work *work, struct loop *home, void (*run)(struct work *),

@@ -19,7 +19,12 @@ struct spool {
     enum err err;
 };
 
-/* Wherever a function takes a spool, NULL means that the text stays in the buffer. */
+/* An empty file without a name on the volume of `folder`, or -1. */
+int spool_file_open(const char *folder);
+MUST_USE enum err spool_write(struct spool *s, const char *data, size_t size); /* appends to the file */
+MUST_USE enum err spool_read(const struct spool *s, char *ret); /* all `size` bytes of the file */
+
+/* For the functions below, a spool of NULL means that the text stays in the buffer. */
 void spool_drain(struct spool *s, struct buf *b);
 /* Afterwards the whole text is either in the file, if `size` is not 0, or in the buffer. */
 void spool_finish(struct spool *s, struct buf *b);

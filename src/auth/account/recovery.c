@@ -13,11 +13,12 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/meta/accounts/user.h"
 #include "pantera/worker.h"
 #include "src/auth/passwords/login.h"
 
-enum { LIFE_MS = 3600 * 1000, EMAIL_MOST = 254, MAILS_WAITING_MOST = 100 };
+enum { LIFE_MS = 3600 * 1000, EMAIL_MOST = 254 };
 
 bool email_valid(const char *text)
 {
@@ -42,19 +43,13 @@ static const char *token_make(struct http_request *req, const char *name, long l
                         base64url_encode(a, mac, sizeof mac));
 }
 
-/* --- mails: a worker sends one at a time, so that a slow mail server cannot occupy the pool --- */
+/* --- mails --- */
 
 struct letter {
     struct work work;
-    struct letter *next;
-    struct loop *home;
     struct arena arena;
     struct client_mail mail;
 };
-static _Thread_local struct {
-    struct letter *last;
-    unsigned count;
-} outbox;
 
 static void letter_send(struct work *work)
 {
@@ -67,9 +62,6 @@ static void letter_send(struct work *work)
 static void letter_sent(struct work *work)
 {
     struct letter *l = container_of(work, struct letter, work);
-    outbox.count--;
-    if (l->next)
-        work_submit(&l->next->work, l->home, letter_send, letter_sent);
     arena_release(&l->arena);
     free(l);
 }
@@ -89,7 +81,6 @@ static void letter_post(struct worker *w, const char *to, const char *token)
                      "Somebody has asked to reset your password. If it was not you, ignore this mail.\r\n"
                      "This token sets a new password. It works once, within an hour:\r\n\r\n%s\r\n",
                      c->mail_from, to, clock_http_date(clock_wall_ms(), date), id, token);
-    l->home = &w->loop;
     l->mail = (struct client_mail){ .url = c->mail_url,
                                     .plain = !c->mail_tls,
                                     .user = c->mail_user,
@@ -97,11 +88,10 @@ static void letter_post(struct worker *w, const char *to, const char *token)
                                     .from = c->mail_from,
                                     .to = arena_strdup(&l->arena, to),
                                     .message = message };
-    if (outbox.count++)
-        outbox.last->next = l;
-    else
-        work_submit(&l->work, l->home, letter_send, letter_sent);
-    outbox.last = l;
+    if (!work_try_submit(WORK_MAIL, &l->work, &w->loop, letter_send, letter_sent)) {
+        log_warn("auth", "the mail about a forgotten password was not sent: too many mails wait");
+        letter_sent(&l->work);
+    }
 }
 
 enum err account_recovery_begin(struct http_request *req, const char *email, struct why *why)
@@ -112,7 +102,7 @@ enum err account_recovery_begin(struct http_request *req, const char *email, str
     if (!w->config->mail_url)
         return fail(why, ERR_FORBIDDEN,
                     "this server sends no mail (meta.mail.url); ask an administrator for a new password");
-    if (outbox.count >= MAILS_WAITING_MOST)
+    if (work_queue_full(WORK_MAIL))
         return fail(why, ERR_UNAVAILABLE, "too many mails wait for the mail server");
     enum err e = auth_rate(req, &to_one_address, text_lower(&req->arena, email), why);
     if (e)

@@ -9,6 +9,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "src/auth/internal.h"
 #include "src/auth/ldap/directory.h"
 
@@ -124,7 +125,7 @@ static void ask(struct auth *a, struct remote_question *q, const char *name, con
         e = fail(&t->why, ERR_BAD_REQUEST, "the name is not UTF-8");
     if (!e && user_meant(a, &t->arena, name, &user))
         t->id = provider_subject_of(a->o.reader, &t->arena, t->directory.provider.issuer, user.name);
-    if (!e && !remote_work_submit(&t->work, a->o.loop, attempt_run, on_ran))
+    if (!e && !work_try_submit(WORK_DIRECTORY, &t->work, a->o.loop, attempt_run, on_ran))
         e = fail(&t->why, ERR_UNAVAILABLE, "too many sign-ins wait for the directory");
     if (e)
         attempt_end(t, e, &t->why, NULL);

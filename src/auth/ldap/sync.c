@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 #include "src/auth/internal.h"
 #include "src/auth/ldap/directory.h"
 
@@ -222,7 +223,7 @@ static void batch_next(struct work *work)
         pass_end(p, p->err, &p->why);
     else if (p->looked == p->count)
         apply_begin(p);
-    else if (!remote_work_submit(&p->work, p->auth->o.loop, batch_run, batch_next))
+    else if (!work_try_submit(WORK_DIRECTORY, &p->work, p->auth->o.loop, batch_run, batch_next))
         pass_end(p, fail(&p->why, ERR_UNAVAILABLE, "too many sign-ins wait for the directory"), &p->why);
 }
 

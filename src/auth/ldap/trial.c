@@ -4,6 +4,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/worker.h"
 #include "src/auth/ldap/directory.h"
@@ -95,7 +96,7 @@ void directory_test(struct http_request *req, const struct provider *p, const ch
     t->password = arena_strdup_or_null(&t->arena, password);
     t->steps = json_in(&t->arena, json_array());
     t->done = done;
-    if (remote_work_submit(&t->work, &worker_of(req)->loop, trial_run, trial_end))
+    if (work_try_submit(WORK_DIRECTORY, &t->work, &worker_of(req)->loop, trial_run, trial_end))
         return;
     step_note(&(struct connection){ .steps = t->steps }, "connect", ERR_UNAVAILABLE,
               &(struct why){ "too many sign-ins wait for the directory" }, NULL);

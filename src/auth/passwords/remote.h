@@ -62,11 +62,6 @@ struct remote_check {
 bool remote_password_start(struct auth *a, struct remote_check *check, const char *name,
                            const char *password);
 
-/* --- remote_work.c: like work_submit, for calls that wait for another server. False: too many are waiting,
- *     or the process is ending; then nothing is called --- */
-bool remote_work_submit(struct work *work, struct loop *home, void (*run)(struct work *),
-                        void (*done)(struct work *));
-
 /* --- throttle.c: a name as directories compare it: in lower case, without outer and repeated spaces --- */
 void name_fold(const char *name, char ret[LIMIT_NAME + 1]);
 

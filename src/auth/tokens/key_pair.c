@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/ids.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/accounts/signing_key.h"
 #include "pantera/worker.h"
@@ -127,5 +128,5 @@ void auth_key_make(struct http_request *req,
     m->done = done;
     m->arg = arg;
     tether_tie(m, req, &m->req);
-    work_submit(&m->work, &worker_of(req)->loop, making_run, making_done);
+    work_submit_to(WORK_UPKEEP, &m->work, &worker_of(req)->loop, making_run, making_done);
 }

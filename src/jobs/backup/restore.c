@@ -173,9 +173,11 @@ static enum err complete_storage(struct restore *r, uint32_t index, struct why *
     struct worker *w = &r->job->worker;
     struct arena *a = &r->job->arena;
     const char *name = r->stores.names[index];
-    struct blob_store_options options = {
-        .name = name, .loop = &w->loop, .client = w->client, .clustered = !cluster_alone(w->cluster)
-    };
+    struct blob_store_options options = { .name = name,
+                                          .loop = &w->loop,
+                                          .client = w->client,
+                                          .cache_dir = w->config->cache_dir,
+                                          .clustered = !cluster_alone(w->cluster) };
     struct blob_store *store = NULL;
     struct alias_row row;
 

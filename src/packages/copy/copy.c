@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/packages/suite.h"
@@ -260,7 +261,7 @@ static void on_target_loaded(enum err e, const struct why *why, const char *data
     if (e && e != ERR_NOT_FOUND)
         copying_end(c, e, why);
     else
-        work_submit(&c->work, &c->worker->loop, item_read, on_item_read);
+        work_submit_to(WORK_UPLOADS, &c->work, &c->worker->loop, item_read, on_item_read);
 }
 
 static void on_source_loaded(enum err e, const struct why *why, const char *data, size_t size,
@@ -276,7 +277,7 @@ static void on_source_loaded(enum err e, const struct why *why, const char *data
     }
     side_keep(c, &s->source, data, size, digests);
     if (!s->item.document)
-        work_submit(&c->work, &c->worker->loop, item_read, on_item_read);
+        work_submit_to(WORK_UPLOADS, &c->work, &c->worker->loop, item_read, on_item_read);
     else if (repos_get(c, &from, &to))
         registry_load(c->worker, to, s->item.to, s->item.document->document.limit, on_target_loaded, c);
 }

@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/packages/package_restore.h"
 #include "pantera/registry/reach.h"
@@ -306,7 +307,7 @@ static void inspect_enter(struct publication *p)
     if (p->file && !p->kind->file_unread)
         stage_look(p->file, INT64_MAX, publication_inspect, on_inspected, p);
     else
-        work_submit(&p->work, &p->worker->loop, inspect_unread, on_unread_inspected);
+        work_submit_to(WORK_UPLOADS, &p->work, &p->worker->loop, inspect_unread, on_unread_inspected);
 }
 
 /* --- SEAL --- */

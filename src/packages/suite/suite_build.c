@@ -17,6 +17,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/meta/time.h"
 #include "pantera/registry/mend.h"
 #include "src/packages/suite/suite_build.h"
@@ -314,7 +315,7 @@ static void on_make(struct work *work)
 
 static void build_make(struct build *b)
 {
-    work_submit(&b->work, &b->worker->loop, make, on_make);
+    work_submit_to(WORK_UPLOADS, &b->work, &b->worker->loop, make, on_make);
 }
 
 /* --- BEGIN --- */

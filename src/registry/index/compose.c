@@ -12,6 +12,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/registry/reach.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
@@ -393,7 +394,7 @@ static void compose_run(struct work *work)
     for (unsigned i = 0; i < m->count; i++)
         read += source_size(&m->parts[i]);
     if (!m->composed->in_memory && read >= SPOOL_SOURCES)
-        m->fd = result_file_open(m->worker->config->cache_dir);
+        m->fd = spool_file_open(m->worker->config->cache_dir);
     m->err = compose_these(m, m->parts, m->count);
     if (m->err == ERR_UPSTREAM && m->may_omit && m->count > 1)
         m->err = compose_readable(m);
@@ -513,5 +514,5 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
         m->parts[i] = sources[i]->pub;
         m->parts[i].reach = reach_copy(&m->arena, d->reach);
     }
-    work_submit(&m->work, &w->loop, compose_run, on_composed);
+    work_submit_index(sources_input(m->parts, count), &m->work, &w->loop, compose_run, on_composed);
 }

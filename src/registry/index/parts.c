@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/work.h"
 #include "src/registry/index/readers.h"
 
 enum { AT_ONCE = 6 };
@@ -51,7 +52,7 @@ static void on_read(struct source *part, void *arg)
         p->err = part->err == ERR_NOT_FOUND ? ERR_UPSTREAM : part->err;
         p->why = part->why;
     }
-    p->bytes += part->pub.in_file ? 0 : part->pub.size;
+    p->bytes += source_is_streamed(&part->pub) ? 0 : part->pub.size;
     if (!p->err && part->pub.proxied && p->bytes > UPSTREAM_MOST)
         p->err = fail(&p->why, ERR_UPSTREAM, "the parts of upstream's index have more than %zu MiB",
                       UPSTREAM_MOST >> 20);
@@ -106,7 +107,7 @@ void parts_read(struct source *s, void (*done)(struct source *s))
     p->whole = s;
     p->done = done;
     s->parts = p;
-    work_submit(&p->work, &s->worker->loop, list_run, on_listed);
+    work_submit_index(sources_input(&s->pub, 1), &p->work, &s->worker->loop, list_run, on_listed);
 }
 
 void parts_free(struct parts *p)

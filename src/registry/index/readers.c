@@ -66,6 +66,37 @@ static void date_parcel(struct parcel *p, struct document_date *date)
     PARCEL_NUMBER(p, date->released_ms);
 }
 
+bool source_is_streamed(const struct document_source *s)
+{
+    return s->in_file && s->kind->streamed;
+}
+
+struct work_input sources_input(const struct document_source *sources, unsigned count)
+{
+    struct work_input sum = { 0 };
+
+    for (unsigned i = 0; i < count; i++) {
+        struct work_input parts = sources_input(sources[i].parts, sources[i].part_count);
+        sum.parsed += parts.parsed;
+        sum.streamed += parts.streamed;
+        if (source_is_streamed(&sources[i]))
+            sum.streamed += sources[i].size;
+        else
+            sum.parsed += sources[i].size;
+    }
+    return sum;
+}
+
+/* In the helper. */
+static void source_load(struct parcel *p, struct document_source *s)
+{
+    char *text = arena_alloc(parcel_arena(p), s->size + 1);
+
+    parcel_require(p, spool_read(&(struct spool){ .fd = s->fd, .size = s->size }, text) == OK);
+    s->data = text;
+    s->in_file = false;
+}
+
 /* A new member of struct document_source must be added here, or formats see it as zero. */
 static void source_parcel(struct parcel *p, struct inputs *in, struct document_source *s)
 {
@@ -91,6 +122,8 @@ static void source_parcel(struct parcel *p, struct inputs *in, struct document_s
     parcel_text(p, &s->data);
     PARCEL_NUMBER(p, s->size);
     parcel_file(p, &s->fd);
+    if (parcel_arrives(p) && !source_is_streamed(s))
+        source_load(p, s);
 }
 
 static void inputs_parcel(struct parcel *p, struct inputs *in)

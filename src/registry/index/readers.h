@@ -4,6 +4,7 @@
 #ifndef REGISTRY_READERS_H
 #define REGISTRY_READERS_H
 
+#include "pantera/base/work.h"
 #include "src/registry/index/source.h"
 
 /* document_kind.compose. Afterwards the whole result is either in q->spool or in `ret`. `key` identifies the
@@ -19,5 +20,9 @@ enum err reader_undated(struct source *s, struct document_date *ret, unsigned ro
 /* file_want.locate, which adds to `facts`. */
 enum err reader_locate(const struct source *s, const struct file_want *want, struct arena *a,
                        struct file_facts *facts, struct why *why);
+
+/* False: the format gets the whole text in memory, also if the source has waited in a file. */
+bool source_is_streamed(const struct document_source *s);
+struct work_input sources_input(const struct document_source *sources, unsigned count);
 
 #endif

@@ -3,8 +3,6 @@
 #ifndef REGISTRY_RESULT_FILE_H
 #define REGISTRY_RESULT_FILE_H
 
-/* An empty file on the volume of `folder`, or -1. Blocks: pool thread. */
-int result_file_open(const char *folder);
 /* Does not block. -1 is allowed. */
 void result_file_close(int fd);
 

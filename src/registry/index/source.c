@@ -12,6 +12,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
+#include "pantera/base/resources.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/derived.h"
@@ -131,6 +132,17 @@ static void on_given(enum err e, const struct why *why, const char *data, size_t
     source_done(s, e, why);
 }
 
+static void on_root_read(struct source *root, void *arg);
+
+/* Under a limit of memory, a large index of an upstream waits for the sandbox on the disk. A root document
+ * does not, because the server reads it. */
+static bool may_stay_in_file(const struct source *s)
+{
+    if (!s->pub.proxied || s->done == on_root_read)
+        return false;
+    return s->document->kind->streamed || resources_get().memory_limited;
+}
+
 void source_read_stored(struct source *s, source_cb *done, void *arg)
 {
     const struct document *d = s->document;
@@ -147,8 +159,7 @@ void source_read_stored(struct source *s, source_cb *done, void *arg)
     } else if (!s->pub.proxied && d->kind->source) {
         memo_key(&s->arena, repo, d, s->memo_key);
         d->kind->source(s->worker, repo, d->path, d->package, on_given, s);
-    } else if (s->pub.proxied && d->kind->streamed &&
-               !registry_stat(s->worker->registry, &s->arena, repo, s->path, &row) &&
+    } else if (may_stay_in_file(s) && !registry_stat(s->worker->registry, &s->arena, repo, s->path, &row) &&
                row.size >= (int64_t)STREAMED_FROM) {
         memcpy(s->sha256, row.digests.sha256, 32); /* may have changed since source_open */
         registry_fd_verified(s->worker, repo, s->path, (int64_t)d->kind->limit, on_file, s);

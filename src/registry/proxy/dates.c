@@ -14,6 +14,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/readers.h"
 #include "src/registry/proxy/dates.h"
@@ -170,7 +171,8 @@ static void on_wanted(struct work *work)
 static void dates_want(struct dates *d)
 {
     if (d->count < DOCUMENT_DATES)
-        work_submit(&d->work, &d->source->worker->loop, want_run, on_wanted);
+        work_submit_index(sources_input(&d->source->pub, 1), &d->work, &d->source->worker->loop, want_run,
+                          on_wanted);
     else
         dates_end(d);
 }

@@ -18,6 +18,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/base/work.h"
 #include "pantera/meta/backup.h"
 #include "src/registry/proxy/flight.h"
 
@@ -272,7 +273,7 @@ static void pass_scan(struct evictor *e, int64_t bytes, int64_t quota)
     e->excess_bytes = bytes - (quota - quota / 10);
     e->count = e->next = 0;
     e->progressed = false;
-    work_submit(&e->scan, &e->worker->loop, scan_run, on_scanned);
+    work_submit_to(WORK_UPKEEP, &e->scan, &e->worker->loop, scan_run, on_scanned);
 }
 
 /* --- PLAN --- */

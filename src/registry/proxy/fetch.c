@@ -19,6 +19,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/spool.h"
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
@@ -72,26 +73,11 @@ static void scratch_fail(struct scratch_job *j, const char *text)
     j->err = fail(&j->why, e == ERR_NO_SPACE ? e : ERR_IO, "%s", text);
 }
 
-static int scratch_named(const char *folder)
-{
-    char path[1200];
-    int n = snprintf(path, sizeof path, "%s/scratch-XXXXXX", folder), fd;
-
-    if (n < 0 || (size_t)n >= sizeof path || (fd = mkostemp(path, O_CLOEXEC)) < 0)
-        return -1;
-    unlink(path);
-    return fd;
-}
-
 static int scratch_open(struct scratch_job *j)
 {
     struct scratch *s = j->file;
-    int fd = open(s->folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    int fd = spool_file_open(s->folder);
 
-    if (fd < 0 && errno == ENOENT && (mkdir(s->folder, 0755) == 0 || errno == EEXIST))
-        fd = open(s->folder, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-    if (fd < 0 && (errno == EOPNOTSUPP || errno == EISDIR)) /* the file system has no O_TMPFILE */
-        fd = scratch_named(s->folder);
     if (fd < 0)
         scratch_fail(j, "no scratch file can be made in the cache folder");
     s->fd = fd;

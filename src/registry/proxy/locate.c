@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "src/registry/index/readers.h"
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
@@ -181,7 +182,7 @@ static void on_index_read(struct source *s, void *arg)
         locate_none(l, s->err, &s->why);
     } else {
         l->stale = s->stale;
-        work_submit(&l->work, &l->worker->loop, locate_run, on_located);
+        work_submit_index(sources_input(&s->pub, 1), &l->work, &l->worker->loop, locate_run, on_located);
     }
 }
 

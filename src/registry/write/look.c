@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "pantera/base/limits.h"
+#include "pantera/base/work.h"
 #include "src/registry/write/staging.h"
 
 struct look {
@@ -40,14 +41,13 @@ static void on_fd(enum err e, const struct why *why, int fd, int64_t size, void 
 {
     struct look *l = arg;
 
-    (void)size;
     if (e) {
         l->done(e, why, l->arg);
         free(l);
         return;
     }
     l->fd = fd;
-    work_submit(&l->work, l->home, run, on_run);
+    work_submit_upload((struct work_input){ .streamed = (size_t)size }, &l->work, l->home, run, on_run);
 }
 
 void stage_look(struct stage *s, int64_t limit, stage_look_fn *look, stage_looked_cb *done, void *arg)

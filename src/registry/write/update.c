@@ -17,6 +17,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/text.h"
+#include "pantera/base/work.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/write/staging.h"
 
@@ -293,7 +294,8 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     u->why.text[0] = 0;
     buf_init(&u->out, u->order.limit);
     u->out_open = true;
-    work_submit(&u->work, &u->worker->loop, apply, on_applied);
+    work_submit_upload((struct work_input){ .parsed = u->size }, &u->work, &u->worker->loop, apply,
+                       on_applied);
 }
 
 static void update_load(struct update *u)

@@ -78,3 +78,23 @@ def suite(packed, suffix):
         f"Components: main\nSHA256:\n {hashlib.sha256(packed).hexdigest()} {len(packed)} {path}\n"
     )
     return {"dists/stable/Release": release.encode(), f"dists/stable/{path}": packed}
+
+
+def _chart_version(n):
+    name, version = f"chart{n // 100}", f"1.{n % 100}.0"
+    head = "" if n % 100 else f"  {name}:\n"
+    keywords = "".join(f"    - {word}\n" for word in _dependencies(n, 5))
+    return (
+        f"{head}  - apiVersion: v2\n    name: {name}\n    version: {version}\n    appVersion: 2.{n}.0\n"
+        f'    created: "2020-09-13T12:26:40Z"\n    digest: {_digest(n)}\n'
+        f"    description: {'A chart that installs a service. ' * 12}\n    keywords:\n{keywords}"
+        f"    home: https://charts.example/{name}\n    icon: https://charts.example/{name}/icon.png\n"
+        "    maintainers:\n    - name: The chart team\n      email: charts@example.org\n"
+        "    dependencies:\n    - name: common\n      repository: https://charts.example\n"
+        f"      version: 2.x.x\n    urls:\n    - {name}-{version}.tgz\n"
+    )
+
+
+def helm_index(versions):
+    """About 1 KB for each version."""
+    return ("apiVersion: v1\nentries:\n" + "".join(map(_chart_version, range(versions)))).encode()

@@ -10,6 +10,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/stage.h"
 #include "src/formats/docker/image/image.h"
@@ -191,7 +192,7 @@ static void loads_start(struct loading *l)
         registry_load(l->worker, repo, load->path, MANIFEST_LIMIT, on_loaded, load);
     }
     if (!l->running)
-        work_submit(&l->work, &l->worker->loop, describe_run, on_described);
+        work_submit_to(WORK_INDEXES, &l->work, &l->worker->loop, describe_run, on_described);
 }
 
 void oci_images(struct http_request *req, const struct repo *repo, const char *name, const char *reference,

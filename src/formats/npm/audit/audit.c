@@ -13,6 +13,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/work.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "src/formats/npm/audit/audit.h"
@@ -178,7 +179,7 @@ static void audit_judge(struct task *task)
     if (a->judged < a->count)
         loop_post(&a->worker->loop, &a->task);
     else
-        work_submit(&a->work, &a->worker->loop, audit_write, audit_written);
+        work_submit_to(WORK_INDEXES, &a->work, &a->worker->loop, audit_write, audit_written);
 }
 
 static void audit_was_read(struct work *work)
@@ -211,7 +212,7 @@ static void on_list(struct http_request *req, char *data, size_t size, enum err 
     buf_init(&a->list, PACKED_MOST);
     (void)buf_add(&a->list, data, size); /* the request may end while the pool reads it */
     tether_tie(a, req, &a->req);
-    work_submit(&a->work, &a->worker->loop, audit_read, audit_was_read);
+    work_submit_to(WORK_INDEXES, &a->work, &a->worker->loop, audit_read, audit_was_read);
 }
 
 void npm_audit(struct http_request *req, const struct repo *repo)

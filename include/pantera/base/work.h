@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The queues of the pool (docs/adr/0022). Each has threads of its own, so work that piles up or hangs delays
+ * only its own kind. loop.h has `struct work`, and work_submit for WORK_SHORT.
+ * Threads: any. */
+#ifndef PANTERA_WORK_H
+#define PANTERA_WORK_H
+
+#include "pantera/base/buf.h"
+#include "pantera/base/loop.h"
+
+enum work_queue {
+    WORK_SHORT,
+    WORK_PASSWORDS,
+    WORK_UPLOADS, /* checks packages, and enters them into hosted indexes */
+    WORK_LARGE_UPLOADS,
+    WORK_INDEXES, /* reads and composes indexes, and other documents that a client asks for */
+    WORK_LARGE_INDEXES,
+    WORK_SEARCHES,
+    WORK_UPKEEP, /* long work of the node itself, such as inspecting the replica */
+    WORK_DIRECTORY,
+    WORK_MAIL,
+    WORK_NAMES, /* has no `home` and no `done`, and the end of the process does not wait for it */
+    WORK_QUEUES
+};
+
+typedef void work_fn(struct work *work);
+
+void work_submit_to(enum work_queue queue, struct work *work, struct loop *home, work_fn *run, work_fn *done);
+/* False: the queue is full or closed, or has no thread. Then nothing is called. */
+MUST_USE bool work_try_submit(enum work_queue queue, struct work *work, struct loop *home, work_fn *run,
+                              work_fn *done);
+bool work_queue_full(enum work_queue queue);
+void work_queue_close(enum work_queue queue); /* for work_try_submit, when the process ends */
+
+/* The input of a parser, in bytes. It decides the queue, and the memory for which the work waits. */
+struct work_input {
+    size_t parsed;   /* is in memory as a whole */
+    size_t streamed; /* is read piece by piece */
+};
+void work_submit_upload(struct work_input input, struct work *work, struct loop *home, work_fn *run,
+                        work_fn *done);
+void work_submit_index(struct work_input input, struct work *work, struct loop *home, work_fn *run,
+                       work_fn *done);
+
+void work_metrics(struct buf *b);
+
+#endif

@@ -1,0 +1,35 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An upload whose client stops in the middle."""
+
+import http.client
+
+
+class PausedUpload:
+    def __init__(self, client, path, data, pause_at, chunked=False):
+        self.rest, self.chunked = memoryview(data)[pause_at:], chunked
+        self.connection = http.client.HTTPConnection(client.node.host, client.node.port, timeout=300)
+        self.connection.putrequest("PUT", path)
+        self.connection.putheader("Authorization", client.authorization)
+        if chunked:
+            self.connection.putheader("Transfer-Encoding", "chunked")
+        else:
+            self.connection.putheader("Content-Length", str(len(data)))
+        self.connection.endheaders()
+        self.send(memoryview(data)[:pause_at])
+
+    def send(self, data):
+        self.connection.send(b"%x\r\n%b\r\n" % (len(data), data) if self.chunked else data)
+
+    def trickle(self):
+        """Sends one byte, so that the node goes on waiting."""
+        self.send(self.rest[:1])
+        self.rest = self.rest[1:]
+
+    def finish(self):
+        """Sends the rest, and returns the status."""
+        if self.rest:
+            self.send(self.rest)
+        self.send(b"")
+        status = self.connection.getresponse().status
+        self.connection.close()
+        return status
