@@ -1,6 +1,88 @@
 groups:
   - name: pantera
     rules:
+      - alert: PanteraNodeDown
+        expr: up == 0 and on (job) (up{job=~".*pantera.*"} or last_over_time(pantera_build_info[1d]))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+      - alert: PanteraAllNodesDown
+        expr: >-
+          group by (job) (up{job=~".*pantera.*"} or last_over_time(pantera_build_info[1d]))
+          unless on (job) up == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "no node of {{ $labels.job }} answers Prometheus"
+      - alert: PanteraLoopStalls
+        expr: pantera_loop_stall_seconds > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the loop {{ $labels.loop }} stalls for {{ $value | humanizeDuration }}"
+          description: "All requests of that loop wait. Look for a slow disk, swapping, or too little processor time."
+      - alert: PanteraUpstreamFails
+        expr: sum by (job) (rate(pantera_upstream_failures_total[5m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "requests to an upstream keep failing"
+      - alert: PanteraDirectoryFails
+        expr: sum by (job) (rate(pantera_ldap_server_failures_total[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "an LDAP server keeps failing"
+      - alert: PanteraWebhookFails
+        expr: max by (job) (pantera_webhooks_failing) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} webhooks do not take their events"
+      - alert: PanteraSandboxFails
+        expr: sum by (job, reason) (rate(pantera_sandbox_failures_total[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "readers of uploads or indexes keep failing: {{ $labels.reason }}"
+      - alert: PanteraReplicaDamaged
+        expr: pantera_replica_damaged == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has a bad replica or log, and has not replaced it"
+          description: "See 'A bad disk' in docs/operate/recovery.md."
+      - alert: PanteraReplicaReplaced
+        expr: time() - (pantera_replica_replaced_timestamp_seconds > 0) < 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has set a bad replica aside"
+          description: "Its disk may be failing. See 'A bad disk' in docs/operate/recovery.md."
+      - alert: PanteraReplicasDiffer
+        expr: max by (job) (pantera_replica_disputed) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "replicas differ, and no majority agrees"
+          description: "Nothing is discarded. See docs/operate/recovery.md."
+      - alert: PanteraReplicasNotCompared
+        expr: >-
+          sum by (job) (rate(pantera_replica_compared_rows_total[15m])) == 0
+          and max by (job) (pantera_cluster_members) > 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "the members do not compare their replicas"
+          description: "Damage would stay unnoticed. See docs/operate/recovery.md."
+      - alert: PanteraComparisonOld
+        expr: >-
+          time() - max by (job) (pantera_replica_compared_timestamp_seconds > 0) > 7 * 86400
+          and max by (job) (pantera_cluster_members) > 1
+        labels: {severity: warning}
+        annotations:
+          summary: "the last comparison of all rows is {{ $value | humanizeDuration }} old"
+          description: "Run `pantera check`. See docs/operate/recovery.md."
       - alert: PanteraNodeNotCurrent
         expr: pantera_cluster_current == 0
         for: 1m
