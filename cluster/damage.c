@@ -53,6 +53,18 @@ void damage_in_log(struct cluster *c, const char *reason)
     restart_with_marker(c->options->data_dir, LOG_MARKER);
 }
 
+/* libraft crashes on some damaged files, such as an open segment that ends within an entry. */
+int damage_load_log(struct cluster *c)
+{
+    char marker[4096];
+
+    folder_path(c->options, LOG_MARKER, marker);
+    restart_on_crash(has_peers(c) ? marker : NULL);
+    int status = raft_start(&c->raft);
+    restart_on_crash(NULL);
+    return status;
+}
+
 static bool folder_stat(const struct cluster *c, const char *name, struct stat *ret)
 {
     char path[4096];
@@ -75,6 +87,9 @@ void damage_begin(struct cluster *c)
     }
     c->log_is_damaged = has_peers(c) && folder_has(c->options, LOG_MARKER);
     folder_drop(c->options, LOG_MARKER);
+    if (c->log_is_damaged)
+        log_warn("cluster",
+                 "the log of this node is damaged; the node joins again when the others have a leader");
     if (has_peers(c))
         meta_on_damage(replace_replica);
     if (folder_stat(c, ASIDE_FILE, &file))

@@ -89,6 +89,7 @@ struct inspection {
 };
 void damage_begin(struct cluster *c); /* before the replica is opened */
 void damage_step(struct cluster *c);
+int damage_load_log(struct cluster *c); /* raft_start */
 void damage_in_log(struct cluster *c, const char *reason) __attribute__((noreturn));
 void verdict_give(struct cluster *c, int id, enum verdict verdict); /* leader; also to itself */
 bool verdict_received(struct cluster *c, int from, const void *data, size_t size);

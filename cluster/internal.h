@@ -289,8 +289,12 @@ bool node_is_member(struct cluster *c, int id, int *ret_role);
 int node_leader(struct cluster *c);                              /* id, or 0 */
 bool node_follows(struct cluster *c, int leader, uint64_t term); /* and does not stop */
 void node_fatal(void *arg, const char *what);
-void node_restart(const char *reason) __attribute__((noreturn));
 void node_stop_step(struct cluster *c);
+
+/* restart.c */
+void node_restart(const char *reason) __attribute__((noreturn)); /* any thread */
+/* Until the call with NULL, a crash creates this file and starts the program over. Borrows the path. */
+void restart_on_crash(const char *marker_path);
 
 /* peers.c: what this node knows about the others */
 void node_name(int id, char ret[32]); /* the name that the node's certificate must contain */

@@ -13,6 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
+#include "pantera/base/text.h"
 
 enum {
     STEP_MS = 20, /* timers of leases, members, deadlines */
@@ -26,35 +27,21 @@ enum {
 #define MANIFEST_MAGIC 0x5446494e414d4e50ull /* "PNMANIFT" */
 
 struct manifest { /* content of a raft snapshot; the state itself is the replica's file */
-    uint64_t magic, applied, schema;
+    uint64_t magic, applied;
+    uint32_t schema, checksum; /* of `applied`; 0 before release 0.4.0 */
     char cluster_id[40];
 };
+
+/* With a damaged index, the node would wait for a copy that nobody has. */
+static uint32_t manifest_checksum(const struct manifest *m)
+{
+    return (uint32_t)hash_bytes(&m->applied, sizeof m->applied);
+}
 
 void node_fatal(void *arg, const char *what)
 {
     struct cluster *c = arg;
     log_fatal("cluster", "%s; raft says '%s', its disk '%s'", what, raft_errmsg(&c->raft), c->io.errmsg);
-}
-
-/* Executes the program again in the same process: sockets close on exec, the pid stays. */
-void node_restart(const char *reason)
-{
-    char *argv[64], text[8192];
-    size_t size = 0, count = 0;
-    FILE *f = fopen("/proc/self/cmdline", "re");
-    if (f) {
-        size = fread(text, 1, sizeof text - 1, f);
-        fclose(f);
-    }
-    text[size] = 0;
-    for (char *at = text; at < text + size && count < 63; at += strlen(at) + 1)
-        argv[count++] = at;
-    argv[count] = NULL;
-    log_info("cluster", "starting over: %s", reason);
-    log_flush(1000);
-    if (count)
-        execv("/proc/self/exe", argv);
-    log_fatal("cluster", "cannot start over: %s", strerror(errno));
 }
 
 /* --- the state machine --- */
@@ -118,7 +105,8 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsign
     meta_store_applied(c->meta);
     m->magic = MANIFEST_MAGIC;
     m->applied = meta_applied(c->meta);
-    m->schema = (uint64_t)meta_schema(c->meta);
+    m->schema = (uint32_t)meta_schema(c->meta);
+    m->checksum = manifest_checksum(m);
     snprintf(m->cluster_id, sizeof m->cluster_id, "%s", c->cluster_id);
     **bufs = (struct raft_buffer){ m, sizeof *m };
     *count = 1;
@@ -154,7 +142,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     struct manifest m = { 0 };
     if (buf->len == sizeof m)
         memcpy(&m, buf->base, sizeof m);
-    if (m.magic != MANIFEST_MAGIC)
+    if (m.magic != MANIFEST_MAGIC || (m.checksum && m.checksum != manifest_checksum(&m)))
         damage_in_log(c, "the snapshot is not one of ours");
     if (strncmp(m.cluster_id, c->cluster_id, sizeof c->cluster_id) != 0)
         damage_in_log(c, "the snapshot is of another cluster");
@@ -473,7 +461,7 @@ void node_start_raft(struct cluster *c)
     recover_if_asked(c);
     c->running = true;
     lease_started(c);
-    check_loaded(c, raft_start(&c->raft), "raft_start");
+    check_loaded(c, damage_load_log(c), "raft_start");
     c->leader_seen_us = clock_mono_us();
     if (c->alone && raft_last_index(&c->raft) < meta_applied(c->meta))
         history_diverged(c, "the log ends before the replica's last change");

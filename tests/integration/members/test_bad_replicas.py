@@ -95,9 +95,17 @@ def spoil_log(node):
     segment.write_bytes(segment.read_bytes()[:64] + b"x" * 64 + segment.read_bytes()[128:])
 
 
+def shorten_open_segment(node):
+    """libraft 0.15 crashes when it reads this."""
+    segment = max(pathlib.Path(node.data, "raft").glob("0*-0*"))
+    segment.with_name("open-1").write_bytes(segment.read_bytes()[:-11])
+    segment.unlink()
+
+
 @pytest.mark.parametrize("spoil", [
     pytest.param(lambda node: change_root_page(node, "artifact", zeros), id="table"),
     pytest.param(spoil_log, id="log"),
+    pytest.param(shorten_open_segment, id="segment", marks=LONG),
     pytest.param(spoil_index, id="index", marks=LONG),
     pytest.param(lambda node: pathlib.Path(node.data, "replica.db").write_text("x" * 9000), id="header",
                  marks=LONG)])
