@@ -83,11 +83,11 @@ static void count_handle(uv_handle_t *handle, void *arg)
 }
 
 /* What was aborted ends in the background, and the store with it: then the wake handle and the client's
- * three are left. */
+ * four are left. */
 static void driver_settle(struct driver *d)
 {
     uint64_t end = clock_mono_ms() + 10000;
-    for (int handles = 5; handles > 4 && clock_mono_ms() < end;) {
+    for (int handles = 6; handles > 5 && clock_mono_ms() < end;) {
         uv_run(&d->loop.uv, UV_RUN_NOWAIT);
         usleep(1000);
         handles = 0;
