@@ -4,6 +4,7 @@
 #include "src/cli/cli.h"
 
 #include <stdarg.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -247,6 +248,10 @@ int cli_main(int argc, char **argv, const char *commit)
         code = usage(noun, false);
     else
         code = run(&cli, command, count - used, words + used, false);
+    if (code == CLI_OK && (fflush(stdout) != 0 || ferror(stdout)) && errno != EPIPE) {
+        cli_say("cannot write the output");
+        code = CLI_FAILED;
+    }
     arena_release(&cli.arena);
     return code;
 }

@@ -42,4 +42,7 @@ void fs_put_finish(struct blob_put *p,
                    void *arg);
 void fs_put_abort(struct blob_put *p);
 
+/* sync_file_range(2); blocks. Returns an errno, or 0 also if the system lacks the call. */
+int fs_write_back(int fd, int64_t offset, int64_t size, unsigned flags);
+
 #endif

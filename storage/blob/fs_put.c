@@ -119,16 +119,18 @@ static int write_all(struct fs_put *f)
 }
 
 /* A 4 GiB upload must not pile up 4 GiB of dirty pages whose fsync then takes a minute: start the
- * write-back of each window when it is full, and wait for the one before. */
-static void write_back(struct fs_put *f)
+ * write-back of each window when it is full, and wait for the one before. Linux reports a failed
+ * write-back only once, so the final fdatasync would not repeat an error that is seen here. */
+static int write_back(struct fs_put *f)
 {
-    while (f->written - f->hinted >= WRITEBACK_BYTES) {
-        sync_file_range(f->fd, f->hinted, WRITEBACK_BYTES, SYNC_FILE_RANGE_WRITE);
-        if (f->hinted > 0)
-            sync_file_range(f->fd, f->hinted - WRITEBACK_BYTES, WRITEBACK_BYTES,
-                            SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER);
-        f->hinted += WRITEBACK_BYTES;
+    const unsigned wait = SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    int e = 0;
+    for (; !e && f->written - f->hinted >= WRITEBACK_BYTES; f->hinted += WRITEBACK_BYTES) {
+        e = fs_write_back(f->fd, f->hinted, WRITEBACK_BYTES, SYNC_FILE_RANGE_WRITE);
+        if (!e && f->hinted > 0)
+            e = fs_write_back(f->fd, f->hinted - WRITEBACK_BYTES, WRITEBACK_BYTES, wait);
     }
+    return e;
 }
 
 /* Counts a job in the figures of the store. The last job counts together with its sync. */
@@ -157,7 +159,7 @@ static void put_run(struct work *work)
     }
     disk_wrote(f->store->disk, f->busy_size);
     if (!e)
-        write_back(f);
+        e = write_back(f);
     if (!e && f->last)
         digester_final(f->digester, &f->digests);
     else

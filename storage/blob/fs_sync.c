@@ -67,7 +67,7 @@ static int sync_folders(struct fs_store *s, const char *key)
         more = slash && slash != path && !known;
         bool ours = slash && strlen(path) >= root;
         e = sync_folder(!slash ? "." : slash == path ? "/" : path);
-        if (!ours)
+        if (!ours && e != EIO && e != ENOSPC)
             e = 0; /* above the root: a folder that we can't sync was not created by us */
     }
     if (e == 0 && flag)
@@ -102,13 +102,22 @@ static int sync_file(int fd)
     return e || fdatasync(fd) == 0 ? e : errno;
 }
 
+int fs_write_back(int fd, int64_t offset, int64_t size, unsigned flags)
+{
+    int e = fault("blob.write_back");
+    if (!e && sync_file_range(fd, offset, size, flags) != 0)
+        e = errno;
+    return e == ENOSYS || e == EOPNOTSUPP || e == EPERM ? 0 : e;
+}
+
 static void group_run(struct work *work)
 {
     struct sync_group *g = container_of(work, struct sync_group, work);
-    for (unsigned i = 1; i < g->count; i++) /* only a hint: fdatasync reports the errors */
-        sync_file_range(g->files[i]->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
+    for (unsigned i = 1; i < g->count; i++)
+        g->files[i]->errno_value = fs_write_back(g->files[i]->fd, 0, 0, SYNC_FILE_RANGE_WRITE);
     for (unsigned i = 0; i < g->count; i++)
-        g->files[i]->errno_value = sync_file(g->files[i]->fd);
+        if (!g->files[i]->errno_value)
+            g->files[i]->errno_value = sync_file(g->files[i]->fd);
     for (unsigned i = 0; i < g->count; i++)
         if (!g->files[i]->errno_value && !folder_is_done(g, i))
             g->files[i]->errno_value = sync_folders(g->store, g->files[i]->key);

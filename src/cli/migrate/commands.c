@@ -107,10 +107,10 @@ static bool plan_write(const struct migration *m)
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     bool good = fd >= 0 && json_dumpfd(m->plan, fd, JSON_INDENT(2)) == 0 && write(fd, "\n", 1) == 1;
 
+    if (fd >= 0 && close(fd) != 0)
+        good = false;
     if (!good)
         cli_say("%s: %s", path, strerror(errno));
-    if (fd >= 0)
-        close(fd);
     return good;
 }
 
