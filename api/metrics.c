@@ -305,8 +305,8 @@ static void metrics_render(struct http_request *req, bool names)
         (uint64_t)meta_schema_known());
     one(&b, "pantera_store_garbage_objects", "gauge", "Objects that wait to be deleted.",
         garbage_count(worker_of(req)->reader));
-    one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk.",
-        meta_bytes(worker_of(req)->reader));
+    one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, with its write-ahead log.",
+        meta_bytes(worker_of(req)->reader) + meta_wal_bytes());
     render_jobs(&b, worker_of(req)->reader);
     trust_metrics(&b);
     webhooks_metrics(&b, worker_of(req)->reader, names);

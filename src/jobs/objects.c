@@ -73,8 +73,13 @@ static void lose(struct copying *c, const struct object_record *r, const struct 
     struct arena a;
     char key[96];
 
-    arena_init(&a);
     place_key(&(struct place){ NULL, NULL }, r->id, key);
+    if (object_is_only_cached(c->metadata, key)) {
+        log_info("jobs", "%s: object %s is left to the proxy's upstream: %s", c->job->kind, key, why->text);
+        job_add(c->job, "left_to_upstream", 1);
+        return;
+    }
+    arena_init(&a);
     const char *user = object_user(c->metadata, &a, key);
     log_warn("jobs", "%s: object %s: %s", c->job->kind, key, why->text);
     job_lose(c->job, "%s", user ? user : key);

@@ -59,8 +59,10 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
         struct object_row row = { .key = sql_str(q, 0, NULL),
                                   .store = sql_str(q, 1, NULL),
                                   .size = sql_int(q, 2) };
-        check(sql_digest(q, 3, row.sha256, sizeof row.sha256));
-        e = each(&row, arg, why);
+        if (sql_digest(q, 3, row.sha256, sizeof row.sha256))
+            e = each(&row, arg, why);
+        else
+            e = fail(why, ERR_DIGEST_MISMATCH, "the replica is damaged: an object has no digest");
     }
     sql_end(q);
     return e;
@@ -85,6 +87,20 @@ const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
     if (user || !reader_has(r, "deleted_artifact"))
         return user;
     return path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), a, key);
+}
+
+bool object_is_only_cached(struct meta_reader *r, const char *key)
+{
+    struct sql *q =
+        sql_read(r, "SELECT min(r.type LIKE '%-proxy') FROM blob b JOIN artifact a ON a.blob_id = b.id "
+                    "JOIN repository r ON r.id = a.repo_id WHERE b.key = ?");
+
+    sql_bind(q, "s", key);
+    bool cached = sql_row(q) && sql_int(q, 0);
+    sql_end(q);
+    if (!cached || !reader_has(r, "deleted_artifact"))
+        return cached;
+    return !path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", "")), NULL, key);
 }
 
 bool deletions_held(struct meta_reader *r)
@@ -210,7 +226,9 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         e = order->storage ? move_storages(&t, order, why) : OK;
         connection_exec(c.db, e ? "ROLLBACK" : "COMMIT");
     }
+    if (!e && sqlite3_wal_checkpoint_v2(c.db, NULL, SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) != SQLITE_OK)
+        e = fail(why, ERR_IO, "cannot write the restored replica: %s", sqlite3_errmsg(c.db));
     arena_release(&t.arena);
-    connection_close(&c); /* moves the WAL into the file and deletes it */
+    connection_close(&c); /* deletes the WAL; it would not report a failed checkpoint */
     return e;
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "pantera/base/log.h"
+#include "pantera/meta/backup.h"
 #include "pantera/meta/scrub.h"
 #include "storage/meta/internal.h"
 
@@ -22,6 +23,7 @@ enum {
     CHECKPOINT_EVERY_MS = 100,
     CHECKPOINT_SKIPS_MOST = 9,
     WAL_PAGES_TOO_MANY = 8000,
+    WAL_BYTES_KEPT = 32 << 20,
     WRITER_WAITS_MS = 100, /* at most, while a restart of the WAL waits for a reader */
     FULL_TRIES = 40,
     CATCH_UP_ROUNDS = 6,
@@ -42,10 +44,11 @@ struct shared {
      * not change. */
     pthread_mutex_t copying;
     unsigned copies;
-    /* An inspection is one long read, which no checkpoint can pass. It holds this mutex, and ends early if a copy
-     * waits for it. */
+    /* An inspection is one long read, which no checkpoint can pass. It holds this mutex, and ends early if a
+     * copy waits for it. */
     pthread_mutex_t inspecting;
     atomic_uint copies_waiting;
+    atomic_bool wal_was_held; /* by a copy or an inspection, so its file may be larger than writes need */
     char dir[];
 };
 
@@ -117,6 +120,20 @@ static sqlite3 *open_plain(const char *dir, int flags)
     return db;
 }
 
+/* After a failed write the WAL still has the pages, and the next checkpoint writes them again. After a failed
+ * sync, pages of earlier checkpoints may be lost, and only the recovery at a start writes those again. */
+static int checkpoint(sqlite3 *db, int mode, int *ret_pages, int *ret_done)
+{
+    static atomic_bool failing;
+    int status = sqlite3_wal_checkpoint_v2(db, NULL, mode, ret_pages, ret_done);
+    bool failed = status != SQLITE_OK && status != SQLITE_BUSY && status != SQLITE_LOCKED;
+    if (failed && sqlite3_extended_errcode(db) == SQLITE_IOERR_FSYNC)
+        log_fatal("storage", "cannot sync the replica: %s", sqlite3_errmsg(db));
+    if (!atomic_exchange(&failing, failed) && failed)
+        log_error("storage", "cannot move the WAL into the replica: %s", sqlite3_errmsg(db));
+    return status;
+}
+
 /* --- checkpoints that block the writer --- */
 
 /* SQLite's locks have no queue: who waits, polls. A busy writer takes its lock again at once, so a checkpoint
@@ -141,7 +158,7 @@ static bool checkpoint_blocking(sqlite3 *db, int mode)
     int pages = 0, done = -1;
     sqlite3_busy_handler(db, poll_each_ms, NULL);
     pthread_mutex_lock(&turnstile);
-    int status = sqlite3_wal_checkpoint_v2(db, NULL, mode, &pages, &done);
+    int status = checkpoint(db, mode, &pages, &done);
     pthread_mutex_unlock(&turnstile);
     return status == SQLITE_OK && done == pages;
 }
@@ -213,6 +230,7 @@ void meta_copy_close(struct meta_copy *copy)
     copy->fd = -1;
     pthread_mutex_lock(&of->copying);
     of->copies--;
+    of->wal_was_held = true;
     pthread_mutex_unlock(&of->copying);
 }
 
@@ -220,6 +238,20 @@ void meta_copy_close(struct meta_copy *copy)
 
 static atomic_ullong commits;
 static atomic_int wal_pages; /* after the last commit */
+static _Atomic uint64_t wal_bytes;
+
+uint64_t meta_wal_bytes(void)
+{
+    return wal_bytes;
+}
+
+static void wal_measure(const struct shared *s)
+{
+    char path[4096];
+    struct stat st;
+    snprintf(path, sizeof path, "%s/" META_FILE "-wal", s->dir);
+    wal_bytes = stat(path, &st) == 0 ? (uint64_t)st.st_size : 0;
+}
 
 static int on_wal_grown(void *arg, sqlite3 *db, const char *name, int pages)
 {
@@ -259,7 +291,7 @@ static void catch_up(struct checkpointer *c, int pages)
         if (pages - before < WAL_PAGES_FEW || atomic_load(&commits) < seen + 2) /* for the race below */
             return;
         before = pages;
-        sqlite3_wal_checkpoint_v2(c->db, NULL, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
+        checkpoint(c->db, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
     }
 }
 
@@ -271,12 +303,17 @@ void checkpointer_step(struct checkpointer *c)
 {
     int pages = 0, done = 0;
     pthread_mutex_lock(&c->shared->copying);
+    wal_measure(c->shared);
     if (c->shared->copies == 0 && atomic_load(&commits) != c->seen) {
         /* PASSIVE never blocks the writer; RESTART waits for readers so that the WAL starts over. */
-        sqlite3_wal_checkpoint_v2(c->db, NULL, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
-        if (pages > WAL_PAGES_TOO_MANY && pthread_mutex_trylock(&c->shared->inspecting) == 0) {
+        checkpoint(c->db, SQLITE_CHECKPOINT_PASSIVE, &pages, &done);
+        if (wal_bytes <= WAL_BYTES_KEPT)
+            c->shared->wal_was_held = false;
+        bool shrinks = c->shared->wal_was_held; /* not always: a file that must grow again slows writes */
+        if ((shrinks || pages > WAL_PAGES_TOO_MANY) && pthread_mutex_trylock(&c->shared->inspecting) == 0) {
             catch_up(c, pages);
-            checkpoint_blocking(c->db, SQLITE_CHECKPOINT_RESTART);
+            if (checkpoint_blocking(c->db, shrinks ? SQLITE_CHECKPOINT_TRUNCATE : SQLITE_CHECKPOINT_RESTART))
+                c->shared->wal_was_held = false;
             pthread_mutex_unlock(&c->shared->inspecting);
         }
         c->seen = atomic_load(&commits);
@@ -355,6 +392,7 @@ enum err meta_inspect_replica(const char *dir, bool (*goes_on)(void *arg), void 
         return fail(why, ERR_CANCELED, "cannot open the replica in '%s'", dir);
     pthread_mutex_lock(&inspection.of->inspecting);
     enum err e = meta_inspect(&r, live_inspection_goes_on, &inspection, why);
+    inspection.of->wal_was_held = true;
     pthread_mutex_unlock(&inspection.of->inspecting);
     connection_close(&r.connection);
     return e;

@@ -26,6 +26,11 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
 /* "REPOSITORY/PATH" of a file with that object, for messages; with " (deleted)" if only `keep_deleted` holds
  * it. NULL: there is no such file. */
 const char *object_user(struct meta_reader *r, struct arena *a, const char *key);
+/* Do only proxies have files with that object? They fetch a missing one again. */
+bool object_is_only_cached(struct meta_reader *r, const char *key);
+
+/* The size of the WAL's file, which grows while a copy of the replica is open. Does not block. */
+uint64_t meta_wal_bytes(void);
 
 /* True from a restore until an operator allows deletions, by setting HOLD_SETTING to false. Meanwhile the
  * cluster runs no retention, deletes no object, and keeps deleted files and the audit log beyond their

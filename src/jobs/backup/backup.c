@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Backs the cluster up into a storage, while writes continue.
  *
- *   hold the garbage collector → copy the metadata, and list the objects that it names → copy the objects
+ *   hold the garbage collector → copy and inspect the metadata, and list its objects → copy the objects
  *   that the storage does not have yet, and verify a share of the others → write the manifest → delete old
  *   backups, if the new one is complete
  *
@@ -9,12 +9,14 @@
  * copied. An attempt that ended early leaves objects that the next one finds. */
 #include "src/jobs/backup/backup.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/disk.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
@@ -100,6 +102,32 @@ static enum err upload(struct backup *b, int fd, int64_t size, const char *suffi
     return e;
 }
 
+/* The WAL grows while the replica's own file is held, so the slow steps use a second file, without a name.
+ * Returns its descriptor and a reader of it. -1: the data folder has no room. */
+static int duplicate_replica(struct job *j, const struct meta_copy *copy, struct meta_reader **ret)
+{
+    const char *path = arena_printf(&j->arena, "%s/backup.db", cluster_data_dir(j->worker.cluster));
+    struct transfer t = TRANSFER_INIT;
+    uint64_t free_bytes, size_bytes;
+    struct why why;
+
+    unlink(path); /* a killed process may have left it */
+    if (!disk_home(&free_bytes, &size_bytes) || free_bytes < copy->size_bytes + 2 * (uint64_t)DISK_RESERVE)
+        return -1;
+    t.from_fd = copy->fd;
+    t.size = (int64_t)copy->size_bytes;
+    t.to_fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (t.to_fd < 0)
+        return -1;
+    bool whole = transfer_run(j, &t, &why) == OK && fdatasync(t.to_fd) == 0;
+    if (whole)
+        *ret = meta_frozen_open(path);
+    else
+        close(t.to_fd);
+    unlink(path);
+    return whole ? t.to_fd : -1;
+}
+
 /* Also writes the list of objects into the file `list_fd`. */
 static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
 {
@@ -112,11 +140,24 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
     json_object_set_new(b->manifest, "applied", json_integer((json_int_t)copy.applied));
     /* Taken after the copy, so a file cluster.key with this key also has every key that the copy needs. */
     json_object_set_new(b->manifest, "key", json_string(cluster_seal_key(cluster)->id));
-    struct meta_reader *frozen = meta_frozen_open(arena_printf(&b->job->arena, "/proc/self/fd/%d", copy.fd));
-    e = object_list_make(b->job, frozen, b->metadata_only, list_fd, &b->objects, &b->store_names, why);
+    struct meta_reader *frozen = NULL;
+    int duplicate = duplicate_replica(b->job, &copy, &frozen);
+    if (duplicate >= 0) {
+        meta_copy_close(&copy);
+    } else {
+        log_warn("jobs",
+                 "backup: the data folder takes no second copy of the replica, so its WAL grows meanwhile");
+        frozen = meta_frozen_open(arena_printf(&b->job->arena, "/proc/self/fd/%d", copy.fd));
+    }
+    e = backup_inspect(b->job, frozen, why);
+    e = e ? e
+          : object_list_make(b->job, frozen, b->metadata_only, list_fd, &b->objects, &b->store_names, why);
     meta_reader_close(frozen);
-    e = e ? e : upload(b, copy.fd, (int64_t)copy.size_bytes, "db", why);
-    meta_copy_close(&copy);
+    e = e ? e : upload(b, duplicate >= 0 ? duplicate : copy.fd, (int64_t)copy.size_bytes, "db", why);
+    if (duplicate >= 0)
+        close(duplicate);
+    else
+        meta_copy_close(&copy);
     return e;
 }
 

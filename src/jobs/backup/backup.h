@@ -24,7 +24,10 @@ enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, 
 /* The backup with that name; NULL: the newest one. Fails if its manifest is unusable. */
 enum err catalog_choose(const struct catalog *c, const char *name, struct backup_entry **ret,
                         struct why *why);
-/* Fetches the metadata into a file, which exists afterwards also if this fails. NOT_FOUND or
+/* Reads every page and index of a copy of the replica. DIGEST_MISMATCH: it is damaged. Call this before any
+ * query, because a query that meets damage ends the process. */
+enum err backup_inspect(struct job *j, struct meta_reader *frozen, struct why *why);
+/* Fetches the metadata into a file and inspects it. The file exists also if this fails. NOT_FOUND or
  * DIGEST_MISMATCH: the backup is damaged. */
 enum err backup_metadata(struct job *j, struct blob_store *s, const struct backup_entry *b, const char *path,
                          struct why *why);

@@ -7,6 +7,8 @@
 #include <unistd.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/scrub.h"
 #include "src/jobs/backup/backup.h"
 
 struct loading {
@@ -82,6 +84,20 @@ static enum err fetch(struct job *j, struct blob_store *s, const struct backup_e
     return transfer_run(j, &t, why);
 }
 
+static bool job_goes_on(void *job)
+{
+    struct why why;
+
+    return job_step(job, &why) == OK;
+}
+
+enum err backup_inspect(struct job *j, struct meta_reader *frozen, struct why *why)
+{
+    enum err e = meta_inspect(frozen, job_goes_on, j, why);
+
+    return e == ERR_CANCELED && job_goes_on(j) ? ERR_IO : e;
+}
+
 enum err backup_metadata(struct job *j, struct blob_store *s, const struct backup_entry *b, const char *path,
                          struct why *why)
 {
@@ -90,7 +106,14 @@ enum err backup_metadata(struct job *j, struct blob_store *s, const struct backu
     if (fd < 0)
         return fail(why, ERR_IO, "cannot write '%.150s': %s", path, strerror(errno));
     enum err e = fetch(j, s, b, "db", b->db_bytes, fd, why);
+    if (!e && fdatasync(fd) != 0) /* otherwise a bad disk of this node would look like a damaged backup */
+        e = fail(why, ERR_IO, "cannot write '%.150s': %s", path, strerror(errno));
     close(fd);
+    if (e)
+        return e;
+    struct meta_reader *frozen = meta_frozen_open(path);
+    e = backup_inspect(j, frozen, why);
+    meta_reader_close(frozen);
     return e;
 }
 
