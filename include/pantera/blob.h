@@ -34,6 +34,7 @@ struct blob_store_options {
     const char *cache_dir; /* node-local folder for the read-through cache (s3) */
     uint64_t cache_bytes;  /* the cache's limit; all workers of the process share the cache */
     bool clustered;        /* fs is refused unless its config says "shared": true */
+    bool fails_fast;       /* clients wait for it: no retries while blob_is_down */
 };
 
 /* `config` is the alias's JSON: {"type":"fs","path":…,"shared":bool} or {"type":"s3","bucket":…,
@@ -45,6 +46,14 @@ void blob_store_needs(const json_t *config, struct version_need *need);         
 enum err blob_store_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                          struct why *why);
 void blob_store_close(struct blob_store *s); /* when no op runs */
+
+/* True while the store has failed every request of this process for a quarter of its retry-timeout. */
+bool blob_is_down(struct blob_store *s);
+
+/* Keeps the cache of `folder` open until blob_cache_close, so that it gives way on a full disk even if no
+ * store uses it. NULL: there is no such folder. */
+struct blob_cache *blob_cache_hold(const char *folder, uint64_t most_bytes);
+void blob_cache_close(struct blob_cache *c); /* NULL is fine */
 
 /* Call it before an upload, and again while the upload's bytes arrive: does the volume have room
  * for `size` more bytes (-1: unknown)? NO_SPACE: the remaining room is reserved for sign-ins,
@@ -86,6 +95,7 @@ void blob_put_abort(struct blob_put *p);
  * (for sendfile); others come as a stream of pieces. */
 struct blob_get {
     struct blob_store *store;
+    const unsigned char *sha256; /* or NULL */
     void *impl;
 };
 struct blob_sink {
@@ -100,10 +110,18 @@ struct blob_sink {
 MUST_USE enum err blob_get_open(struct blob_store *s, struct blob_get *g, const char *key, int64_t size,
                                 int64_t offset, int64_t length, const struct blob_sink *sink, void *arg,
                                 struct why *why);
+/* The same, but it also uses a cached copy that this process has not written, after comparing the whole copy
+ * with `sha256`. Borrows `sha256` until blob_get_close. */
+MUST_USE enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, const char *key,
+                                     const unsigned char *sha256, int64_t size, int64_t offset,
+                                     int64_t length, const struct blob_sink *sink, void *arg,
+                                     struct why *why);
+/* A descriptor gave wrong bytes. True: it was a cached copy, which the next read compares again. */
+bool blob_doubt_copy(struct blob_store *s, const char *key);
 void blob_get_more(struct blob_get *g);
 void blob_get_close(struct blob_get *g); /* call it always; it also cancels */
 /* A file descriptor of the whole object if that needs no waiting (fs, or s3 if the object is
- * cached), else -1. The caller closes it. */
+ * cached and needs no comparison), else -1. The caller closes it. */
 int blob_open_now(struct blob_store *s, const char *key);
 
 /* --- checking --- */
@@ -112,6 +130,7 @@ struct blob_check {
     struct blob_store *store;
     char key[96];
     int64_t size;
+    bool brief;
     void (*on_done)(struct blob_check *c, enum err e, const struct why *why);
     void *arg;
     enum err err;
@@ -122,6 +141,9 @@ struct blob_check {
  * store did not answer. */
 void blob_check(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
                 void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg);
+/* The same with one short attempt, for a caller that can do without the answer. */
+void blob_check_briefly(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
+                        void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg);
 
 /* --- deleting --- */
 struct blob_delete {

@@ -29,6 +29,8 @@ struct disk {
     _Atomic dev_t device;
     pthread_mutex_t measuring; /* a volume that hangs must block nobody who holds `all.lock` */
     bool has_ballast;
+    void (*relieve)(uint64_t bytes, void *arg);
+    void *relieve_arg;
     _Atomic uint64_t free, size, reserve;
     _Atomic int state;
 };
@@ -141,6 +143,8 @@ static void look(struct disk *d)
 {
     pthread_mutex_lock(&d->measuring);
     judge(d);
+    if (d->relieve && disk_shortage(d, 0))
+        d->relieve(disk_shortage(d, 0), d->relieve_arg);
     pthread_mutex_unlock(&d->measuring);
 }
 
@@ -270,6 +274,21 @@ enum err disk_room(const struct disk *d, int64_t size, struct why *why)
                 "not enough free disk space on the server (volume '%s': %llu MiB free, "
                 "%llu MiB needed); delete something or ask the operator",
                 d->name, (unsigned long long)(unused >> 20), (unsigned long long)(needed >> 20) + 1);
+}
+
+uint64_t disk_shortage(const struct disk *d, uint64_t size)
+{
+    uint64_t unused = d->free, needed = 2 * d->reserve + size;
+
+    return unused < needed ? needed - unused : 0;
+}
+
+void disk_on_shortage(struct disk *d, void (*relieve)(uint64_t bytes, void *arg), void *arg)
+{
+    pthread_mutex_lock(&d->measuring);
+    d->relieve = relieve;
+    d->relieve_arg = arg;
+    pthread_mutex_unlock(&d->measuring);
 }
 
 void disk_wrote(struct disk *d, uint64_t size)

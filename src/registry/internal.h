@@ -70,6 +70,7 @@ struct registry {
     struct task retire_task;
     bool retire_posted;
     struct store *stores;
+    struct blob_cache *disk_cache; /* or NULL */
     struct warm *warm;
     struct downloads *downloads;
     struct gc *gc;
@@ -138,8 +139,10 @@ struct warm_entry {
     /* The row and values derived from it; `arena` owns the strings. */
     struct artifact_row row;
     struct arena arena;
-    int fd;            /* of the stored object, or -1 */
-    const char *bytes; /* all of a small object, from `fd`; or NULL */
+    int fd;                        /* of the stored object, or -1 */
+    struct timespec file_modified; /* when `fd` was opened */
+    bool unstored;                 /* proxy/unstored.h; such an entry is not cached */
+    const char *bytes;             /* all of a small object, from `fd`; or NULL */
     const char *etag, *content_type, *last_modified;
     int64_t released_ms; /* for proxies, from entry_upstream; 0: not known */
     const char *url;     /* the upstream URL, or NULL */
@@ -185,9 +188,11 @@ void reading_begin(struct downloads *d, struct copy_reading *r, const struct war
 void reading_end(struct copy_reading *r); /* a zeroed one is fine */
 
 /* As registry_get_as. But if the object of a proxy's copy is missing from the store, the copy's
- * row is deleted, and then `lost` runs instead of a reply, unless the client has disconnected. */
+ * row is deleted, and then `lost` runs instead of a reply, unless the client has disconnected.
+ * If the store of a proxy's copy fails, `unreachable` runs instead of a reply. */
 struct get_otherwise {
     void (*lost)(struct http_request *req, void *arg);
+    void (*unreachable)(const struct why *why, void *arg);
     void *arg;
 };
 bool get_or_otherwise(struct http_request *req, const struct repo *repo, const char *path,

@@ -23,6 +23,7 @@ struct registry *registry_new(struct worker *w)
     check(r != NULL);
     r->worker = w;
     r->warm = warm_new(&w->loop, w->descriptors / 8);
+    r->disk_cache = blob_cache_hold(w->config->cache_dir, w->config->cache_bytes);
     r->downloads = downloads_new(w);
     keys_ref(w->cluster);
     r->policies = policies_new();
@@ -90,6 +91,7 @@ void registry_free(struct registry *r)
         }
     retired_free(r);
     stores_close(r);
+    blob_cache_close(r->disk_cache);
     warm_free(r->warm);
     downloads_free(r->downloads);
     composed_close();
@@ -214,6 +216,7 @@ static enum err store_open(struct worker *w, struct arena *a, const char *name, 
         .client = w->client,
         .cache_dir = w->config->cache_dir,
         .cache_bytes = cached ? w->config->cache_bytes : 0,
+        .fails_fast = cached,
         .clustered = !cluster_alone(w->cluster),
     };
     json_t *config = json_loads(sealed, 0, NULL);

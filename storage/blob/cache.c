@@ -2,7 +2,10 @@
 /* The disk cache: a hash table and an LRU list in memory, one flat folder on disk. A complete file
  * is renamed to its final name, so a crash leaves only "tmp-" files, which the next scan removes.
  * The mutex protects memory only, not file I/O. So each file name has a random suffix: an eviction
- * can't delete the next file of the same key. */
+ * can't delete the next file of the same key.
+ *
+ * Files are not synced, so a power cut can leave anything in them. A file that the scan has found, or whose
+ * size or time has changed, is compared with the object's digest before it is used. */
 #include "cache.h"
 
 #include <dirent.h>
@@ -19,13 +22,20 @@
 #include "pantera/base/err.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/ids.h"
+#include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
 enum { NAME_BYTES = 104, SUFFIX_BYTES = 10, PATH_BYTES = 1200, FIRST_BUCKETS = 256 };
 
+enum { COMPARE_PIECE_BYTES = 64 << 10, PIECES_OF_A_STEP = 128 };
+
+enum trust { COPY_DOUBTED, COPY_COMPARING, COPY_TRUSTED };
+
 struct entry {
     struct entry *chain;         /* next in the bucket */
     struct entry *newer, *older; /* neighbours in the LRU list */
+    enum trust trust;
+    struct timespec modified; /* of a trusted file */
     uint64_t size;
     char name[NAME_BYTES], suffix[SUFFIX_BYTES]; /* the file's name is both; a suffix is ".0123abcd" */
 };
@@ -46,7 +56,7 @@ struct blob_cache {
     char *folder, own[17]; /* own: marks this process's temporary files */
     uint64_t most, bytes;
     unsigned refs;
-    bool scanned;
+    bool scan_begun, scanned;
     struct entry **buckets, *newest, *oldest;
     size_t bucket_count, entry_count;
     struct cache_fill *fills;
@@ -54,6 +64,7 @@ struct blob_cache {
 
 static pthread_mutex_t all_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct blob_cache *all;
+static _Atomic uint64_t damaged_copies;
 
 /* --- table and list; the lock is held --- */
 
@@ -63,6 +74,18 @@ static struct entry **find(struct blob_cache *c, const char *name)
     while (*at && strcmp((*at)->name, name) != 0)
         at = &(*at)->chain;
     return at;
+}
+
+static struct entry *find_file(struct blob_cache *c, const char *name, const char *suffix)
+{
+    struct entry *e = *find(c, name);
+    return e && strcmp(e->suffix, suffix) == 0 ? e : NULL;
+}
+
+static void entry_trust(struct entry *e, const struct stat *file)
+{
+    e->trust = COPY_TRUSTED;
+    e->modified = file->st_mtim;
 }
 
 static void list_remove(struct blob_cache *c, struct entry *e)
@@ -98,13 +121,13 @@ static void table_grow(struct blob_cache *c)
     free(old);
 }
 
-/* False: the name is there already, or out of memory. */
-static bool entry_add(struct blob_cache *c, const char *name, const char *suffix, uint64_t size)
+/* NULL: the name is there already, or out of memory. */
+static struct entry *entry_add(struct blob_cache *c, const char *name, const char *suffix, uint64_t size)
 {
     struct entry **at = find(c, name);
     struct entry *e = *at ? NULL : calloc(1, sizeof *e);
     if (!e)
-        return false;
+        return NULL;
     snprintf(e->name, sizeof e->name, "%s", name);
     snprintf(e->suffix, sizeof e->suffix, "%s", suffix);
     e->size = size;
@@ -112,7 +135,7 @@ static bool entry_add(struct blob_cache *c, const char *name, const char *suffix
     list_add_newest(c, e);
     if (++c->entry_count > c->bucket_count)
         table_grow(c);
-    return true;
+    return e;
 }
 
 static void entry_unlink(struct blob_cache *c, struct entry *e)
@@ -219,8 +242,8 @@ void blob_cache_scan(struct blob_cache *c)
 {
     struct found *list = NULL;
     pthread_mutex_lock(&c->lock);
-    bool first = !c->scanned;
-    c->scanned = true;
+    bool first = !c->scan_begun;
+    c->scan_begun = true;
     pthread_mutex_unlock(&c->lock);
     if (!first)
         return;
@@ -229,6 +252,7 @@ void blob_cache_scan(struct blob_cache *c)
         qsort(list, count, sizeof *list, by_use);
     for (size_t i = 0; i < count; i++) {
         pthread_mutex_lock(&c->lock);
+        bool just_filled = find_file(c, list[i].name, list[i].suffix) != NULL;
         bool fits = list[i].size <= c->most;
         fits = fits && !*find(c, list[i].name);
         struct entry *victims = fits ? make_room(c, list[i].size, c->most) : NULL;
@@ -236,10 +260,23 @@ void blob_cache_scan(struct blob_cache *c)
         c->bytes += fits ? list[i].size : 0;
         pthread_mutex_unlock(&c->lock);
         remove_victims(c, victims);
-        if (!fits)
+        if (!fits && !just_filled)
             remove_file(c, list[i].name, list[i].suffix);
     }
     free(list);
+    pthread_mutex_lock(&c->lock);
+    c->scanned = true;
+    pthread_mutex_unlock(&c->lock);
+}
+
+static void on_shortage(uint64_t bytes, void *arg)
+{
+    struct blob_cache *c = arg;
+    blob_cache_scan(c);
+    pthread_mutex_lock(&c->lock);
+    struct entry *victims = make_room(c, bytes, c->bytes);
+    pthread_mutex_unlock(&c->lock);
+    remove_victims(c, victims);
 }
 
 /* --- opening and closing --- */
@@ -274,12 +311,18 @@ struct blob_cache *blob_cache_open(const char *folder, uint64_t most_bytes)
         random_hex(c->own, 8);
         make_folders(folder);
         c->disk = disk_watch("cache", folder);
+        disk_on_shortage(c->disk, on_shortage, c);
         c->next = all;
         all = c;
     }
     c->refs++;
     pthread_mutex_unlock(&all_lock);
     return c;
+}
+
+struct blob_cache *blob_cache_hold(const char *folder, uint64_t most_bytes)
+{
+    return access(folder, F_OK) == 0 ? blob_cache_open(folder, most_bytes) : NULL;
 }
 
 void blob_cache_close(struct blob_cache *c)
@@ -290,6 +333,7 @@ void blob_cache_close(struct blob_cache *c)
     bool last = --c->refs == 0;
     for (struct blob_cache **at = &all; last && *at; at = &(*at)->next)
         if (*at == c) {
+            disk_on_shortage(c->disk, NULL, NULL);
             *at = c->next;
             break;
         }
@@ -310,21 +354,36 @@ void blob_cache_close(struct blob_cache *c)
 
 /* --- reading --- */
 
+static bool is_unchanged(const struct entry *e, int fd)
+{
+    struct stat st;
+    return fstat(fd, &st) == 0 && (uint64_t)st.st_size == e->size &&
+           st.st_mtim.tv_sec == e->modified.tv_sec && st.st_mtim.tv_nsec == e->modified.tv_nsec;
+}
+
 int blob_cache_get(struct blob_cache *c, const char *key)
 {
-    char name[NAME_BYTES], path[PATH_BYTES] = "";
+    char name[NAME_BYTES], path[PATH_BYTES];
+    struct entry seen = { .trust = COPY_DOUBTED };
     name_of(key, name);
     pthread_mutex_lock(&c->lock);
     struct entry *e = *find(c, name);
     if (e) {
         list_remove(c, e);
         list_add_newest(c, e);
-        path_of(c, name, e->suffix, path);
+        seen = *e;
     }
     pthread_mutex_unlock(&c->lock);
-    if (!path[0])
+    if (seen.trust != COPY_TRUSTED)
         return -1;
-    return open(path, O_RDONLY | O_CLOEXEC); /* evicted in between: -1, a miss */
+    path_of(c, name, seen.suffix, path);
+    int fd = open(path, O_RDONLY | O_CLOEXEC); /* evicted in between: -1, a miss */
+    if (fd < 0 ? errno != ENOENT : is_unchanged(&seen, fd))
+        return fd;
+    if (fd >= 0)
+        close(fd);
+    blob_cache_doubt(c, key);
+    return -1;
 }
 
 void blob_cache_drop(struct blob_cache *c, const char *key)
@@ -347,6 +406,122 @@ uint64_t blob_cache_bytes(struct blob_cache *c)
     uint64_t bytes = c->bytes;
     pthread_mutex_unlock(&c->lock);
     return bytes;
+}
+
+/* --- comparing --- */
+
+struct cache_comparison {
+    struct blob_cache *cache;
+    struct entry seen; /* a copy, because the entry may be evicted meanwhile */
+    unsigned char sha256[32];
+    struct digester *digester;
+    struct stat file;
+    int fd;
+    bool ended;
+    char piece[COMPARE_PIECE_BYTES];
+};
+
+void blob_cache_doubt(struct blob_cache *c, const char *key)
+{
+    char name[NAME_BYTES];
+    name_of(key, name);
+    pthread_mutex_lock(&c->lock);
+    struct entry *e = *find(c, name);
+    if (e && e->trust == COPY_TRUSTED)
+        e->trust = COPY_DOUBTED;
+    pthread_mutex_unlock(&c->lock);
+}
+
+bool blob_cache_undecided(struct blob_cache *c, const char *key, const unsigned char sha256[32],
+                          struct cache_comparison **ret)
+{
+    char name[NAME_BYTES];
+    name_of(key, name);
+    pthread_mutex_lock(&c->lock);
+    struct entry *e = *find(c, name);
+    struct cache_comparison *x = e && e->trust == COPY_DOUBTED ? calloc(1, sizeof *x) : NULL;
+    if (x) {
+        e->trust = COPY_COMPARING;
+        x->cache = c;
+        x->seen = *e;
+        x->fd = -1;
+        memcpy(x->sha256, sha256, sizeof x->sha256);
+    }
+    bool undecided = e ? e->trust == COPY_COMPARING : !c->scanned;
+    pthread_mutex_unlock(&c->lock);
+    *ret = x;
+    return undecided;
+}
+
+/* `damage`: what is wrong with the file, or NULL. */
+static void comparison_end(struct cache_comparison *x, const char *damage)
+{
+    struct blob_cache *c = x->cache;
+    x->ended = true;
+    if (x->fd >= 0)
+        close(x->fd);
+    x->fd = -1;
+    pthread_mutex_lock(&c->lock);
+    struct entry *e = find_file(c, x->seen.name, x->seen.suffix);
+    if (e && damage) {
+        entry_unlink(c, e);
+        e->chain = NULL;
+        damaged_copies++;
+    } else if (e) {
+        c->bytes += (uint64_t)x->file.st_size - e->size;
+        e->size = (uint64_t)x->file.st_size;
+        entry_trust(e, &x->file);
+    }
+    pthread_mutex_unlock(&c->lock);
+    if (!e || !damage)
+        return;
+    log_warn("store", "the cached copy %s/%s%s is dropped and read from the store again: %s", c->folder,
+             e->name, e->suffix, damage);
+    remove_victims(c, e);
+}
+
+static bool comparison_open(struct cache_comparison *x)
+{
+    char path[PATH_BYTES];
+    path_of(x->cache, x->seen.name, x->seen.suffix, path);
+    x->digester = digester_new(DIGEST_SHA256);
+    x->fd = open(path, O_RDONLY | O_CLOEXEC);
+    return x->fd >= 0 && fstat(x->fd, &x->file) == 0;
+}
+
+bool cache_comparison_step(struct cache_comparison *x)
+{
+    struct digest_values got;
+    ssize_t n = x->fd >= 0 || comparison_open(x) ? 1 : -1;
+    for (unsigned i = 0; n > 0 && i < PIECES_OF_A_STEP; i++)
+        if ((n = read(x->fd, x->piece, sizeof x->piece)) > 0)
+            digester_update(x->digester, x->piece, (size_t)n);
+    if (n < 0) {
+        comparison_end(x, strerror(errno));
+    } else if (n == 0) {
+        digester_final(x->digester, &got);
+        bool same = memcmp(got.sha256, x->sha256, sizeof x->sha256) == 0;
+        comparison_end(x, same ? NULL : "its bytes have another digest");
+    }
+    return !x->ended;
+}
+
+void cache_comparison_free(struct cache_comparison *x)
+{
+    pthread_mutex_lock(&x->cache->lock);
+    struct entry *e = x->ended ? NULL : find_file(x->cache, x->seen.name, x->seen.suffix);
+    if (e)
+        e->trust = COPY_DOUBTED;
+    pthread_mutex_unlock(&x->cache->lock);
+    if (x->fd >= 0)
+        close(x->fd);
+    digester_free(x->digester);
+    free(x);
+}
+
+uint64_t blob_cache_damaged(void)
+{
+    return damaged_copies;
 }
 
 /* --- filling --- */
@@ -381,11 +556,13 @@ static void fill_begin(struct cache_fill *f)
     struct blob_cache *c = f->cache;
     char path[PATH_BYTES];
     f->begun = true;
-    bool room = disk_room(c->disk, (int64_t)f->size, NULL) == OK;
+    uint64_t shortage = disk_shortage(c->disk, f->size), most = c->most;
     pthread_mutex_lock(&c->lock);
-    /* The volume has little space left, and others need it more: shrink the cache to half. */
-    uint64_t most = room ? c->most : c->bytes / 2;
-    struct entry *victims = make_room(c, f->size, most);
+    if (shortage > c->bytes) /* even an empty cache would leave no room */
+        most = 0;
+    else if (shortage && c->bytes - shortage + f->size < most)
+        most = c->bytes - shortage + f->size;
+    struct entry *victims = most ? make_room(c, f->size, most) : NULL;
     f->reserved = c->bytes + f->size <= most;
     if (f->reserved)
         c->bytes += f->size;
@@ -420,13 +597,18 @@ static void fill_end(struct cache_fill *f, bool good)
     char from[PATH_BYTES], to[PATH_BYTES];
     path_of(c, f->temporary, "", from);
     path_of(c, f->name, f->suffix, to);
-    if (f->fd >= 0)
-        close(f->fd);
-    good = good && !f->failed && f->fd >= 0 && f->written == f->size && rename(from, to) == 0;
+    struct stat file;
+    good = good && !f->failed && f->fd >= 0 && f->written == f->size && fstat(f->fd, &file) == 0;
+    if (f->fd >= 0 && close(f->fd) != 0)
+        good = false;
+    good = good && rename(from, to) == 0;
     if (!good && f->fd >= 0)
         unlink(from);
     pthread_mutex_lock(&c->lock);
-    if (f->reserved && !(good && entry_add(c, f->name, f->suffix, f->size)))
+    struct entry *e = good ? entry_add(c, f->name, f->suffix, f->size) : NULL;
+    if (e)
+        entry_trust(e, &file);
+    else if (f->reserved)
         c->bytes -= f->size;
     struct cache_fill **at = &c->fills;
     while (*at != f)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A folder of limited size on this node's disk with copies of whole objects. A cached object is
  * served from a descriptor. Objects never change and keys are never reused, so an entry can't be
- * stale.
+ * stale. But its file can be damaged, so only files that this process has written or compared are served.
  * Not here:  fetching. A reader writes the bytes that it streams into a `cache_fill` too.
  * Threads:   one cache for each folder in a process; all functions from any thread. Those marked
  *            "blocks" do file I/O and belong on the work pool.
@@ -13,19 +13,29 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct blob_cache;
+#include "pantera/blob.h"
+
+struct cache_comparison;
 struct cache_fill;
 
 /* Opens the cache of `folder`, or shares it if it is open: then `most_bytes` is ignored. Entries
  * that are on disk already are found only after blob_cache_scan. */
 struct blob_cache *blob_cache_open(const char *folder, uint64_t most_bytes);
 void blob_cache_scan(struct blob_cache *c); /* blocks; the first call does it */
-void blob_cache_close(struct blob_cache *c);
 
-/* A descriptor that stays valid after eviction, or -1. */
+/* A descriptor that stays valid after eviction. -1: there is no trusted copy. */
 int blob_cache_get(struct blob_cache *c, const char *key);
 void blob_cache_drop(struct blob_cache *c, const char *key); /* blocks */
 uint64_t blob_cache_bytes(struct blob_cache *c);             /* cached and being filled */
+
+/* True: the folder is not scanned yet, or the copy awaits its comparison with `sha256`. If *ret is set, the
+ * caller must run that comparison, which makes the copy trusted or drops it. */
+bool blob_cache_undecided(struct blob_cache *c, const char *key, const unsigned char sha256[32],
+                          struct cache_comparison **ret);
+bool cache_comparison_step(struct cache_comparison *x);       /* blocks; true: call it again */
+void cache_comparison_free(struct cache_comparison *x);       /* also an unfinished one */
+void blob_cache_doubt(struct blob_cache *c, const char *key); /* the copy needs a comparison again */
+uint64_t blob_cache_damaged(void); /* how many copies comparisons have dropped in this process */
 
 /* Begins to cache an object. NULL: do not cache it (too large, cached already, or another reader
  * caches it). Otherwise write all of it and end with commit or discard, on one thread at a time. */

@@ -9,13 +9,14 @@
 #include <string.h>
 #include <uv.h>
 
+#include "cache.h"
 #include "pantera/base/arena.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/histogram.h"
 #include "pantera/base/log.h"
 #include "pantera/blob.h"
 
-enum { REMIND_MS = 60000 };
+enum { REMIND_MS = 60000, OUTAGE_KNOWN_MS = 60000 };
 
 static const char *const ops[BLOB_OPS] = { "read", "write", "delete" };
 /* Values of the label `reason`: each one needs another action of the operator. */
@@ -30,8 +31,9 @@ struct blob_figures {
     char *name;
     struct histogram took[BLOB_OPS];
     _Atomic uint64_t errors[BLOB_OPS][REASONS];
-    _Atomic uint64_t failures; /* since it worked last */
-    _Atomic uint64_t told_ms;  /* when the log last reported them */
+    _Atomic uint64_t failures;                                     /* since it worked last */
+    _Atomic uint64_t told_ms;                                      /* when the log last reported them */
+    _Atomic uint64_t answered_ms, outage_first_ms, outage_last_ms; /* outage_last_ms 0: there is no outage */
 };
 
 static _Atomic(struct blob_figures *) all;
@@ -88,6 +90,32 @@ void blob_worked(struct blob_figures *f)
         log_info("store", "storage '%s' works again after %llu failures", f->name, (unsigned long long)n);
 }
 
+/* --- outages --- */
+
+void blob_outage_note(struct blob_figures *f, uint64_t began_ms)
+{
+    uint64_t answered = f->answered_ms;
+
+    if (!blob_outage_ms(f))
+        f->outage_first_ms = began_ms > answered ? began_ms : answered;
+    f->outage_last_ms = clock_mono_ms();
+}
+
+void blob_outage_end(struct blob_figures *f)
+{
+    f->answered_ms = clock_mono_ms();
+    f->outage_last_ms = 0;
+}
+
+uint64_t blob_outage_ms(struct blob_figures *f)
+{
+    uint64_t last = f->outage_last_ms, first = f->outage_first_ms;
+
+    if (!last || last < first || clock_mono_ms() - last > OUTAGE_KNOWN_MS)
+        return 0;
+    return last - first + 1;
+}
+
 /* --- a scrape --- */
 
 /* Names are label values without escaping: they may contain '/', but never quotes. */
@@ -106,6 +134,12 @@ static bool shown(const struct blob_figures *f, bool names)
 
 void blob_metrics(struct buf *b, bool names)
 {
+    (void)buf_printf(
+        b,
+        "# HELP pantera_store_damaged_copies_total Damaged files that this node dropped from its cache.\n"
+        "# TYPE pantera_store_damaged_copies_total counter\n"
+        "pantera_store_damaged_copies_total %llu\n",
+        (unsigned long long)blob_cache_damaged());
     (void)buf_puts(b, "# HELP pantera_store_request_duration_seconds How long blob stores took to answer.\n"
                       "# TYPE pantera_store_request_duration_seconds histogram\n");
     for (const struct blob_figures *f = all; f; f = f->next)

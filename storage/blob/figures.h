@@ -19,4 +19,11 @@ void blob_took(struct blob_figures *f, enum blob_op op, uint64_t us);
 void blob_failed(struct blob_figures *f, enum blob_op op, enum err e, const char *text);
 void blob_worked(struct blob_figures *f); /* logs that it works again */
 
+/* An outage begins with an attempt that is worth a retry. It ends with any other answer, or when nothing has
+ * been tried for a minute. `began_ms`: of the attempt, by the monotonic clock. */
+void blob_outage_note(struct blob_figures *f, uint64_t began_ms);
+void blob_outage_end(struct blob_figures *f);
+uint64_t
+blob_outage_ms(struct blob_figures *f); /* from its beginning to its last failure; 0: there is none */
+
 #endif

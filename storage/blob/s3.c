@@ -260,6 +260,8 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     s->connect_ms = number_of(http, "connect-timeout", S3_CONNECT_MS);
     s->stall_ms = number_of(http, "stall-timeout", S3_STALL_MS);
     s->retry_ms = number_of(http, "retry-timeout", S3_RETRY_MS);
+    s->base.down_after_ms = s->retry_ms / 4;
+    s->fails_fast = o->fails_fast;
     set_place(s, config);
     set_encryption(s, json_object_get(config, "encryption"));
     s->credentials = credentials_new(o->loop, o->client, json_object_get(config, "credentials"), s->region);
@@ -304,9 +306,13 @@ void s3_unref(struct s3_store *s)
     uv_close((uv_handle_t *)&s->timer, on_timer_closed);
 }
 
-static void s3_close(struct blob_store *s)
+static void s3_close(struct blob_store *store)
 {
-    s3_unref(s3_of(s));
+    struct s3_store *s = s3_of(store);
+    s->closed = true;
+    if (s->probe)
+        s3_call_cancel(s->probe);
+    s3_unref(s);
 }
 
 /* --- delays: one uv timer for each store, and a list in order of time --- */
@@ -365,6 +371,14 @@ static int s3_open_now(struct blob_store *s, const char *key)
     return s3_of(s)->cache ? blob_cache_get(s3_of(s)->cache, key) : -1;
 }
 
+static bool s3_doubt_copy(struct blob_store *s, const char *key)
+{
+    struct blob_cache *cache = s3_of(s)->cache;
+    if (cache)
+        blob_cache_doubt(cache, key);
+    return cache != NULL;
+}
+
 static enum err s3_presign(struct blob_store *store, const char *key, unsigned seconds, struct arena *arena,
                            char **ret_url)
 {
@@ -400,6 +414,7 @@ const struct blob_ops blob_s3_ops = {
     .get_more = s3_get_more,
     .get_close = s3_get_close,
     .open_now = s3_open_now,
+    .doubt_copy = s3_doubt_copy,
     .is_there = s3_check,
     .delete = s3_delete,
     .list = s3_list,

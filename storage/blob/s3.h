@@ -20,6 +20,7 @@ enum {
     S3_STALL_MS = 10000,
     S3_CONNECT_MS = 3000,
     S3_RETRY_MS = 20000, /* no retry begins later than this after the first attempt */
+    S3_BRIEF_MS = 1500,  /* a brief attempt waits so long for a silent server */
     S3_ETAG_BYTES = 160,
     S3_REGION_BYTES = 41,
     S3_SAMPLE_KEY_BYTES = 40,
@@ -44,9 +45,11 @@ struct s3_store {
     char *encryption_headers[4];  /* "name:value" for requests that create an object; ends with NULL */
     char *origin, *host;          /* "https://host[:port]"; "host[:port]" as the Host header has it */
     bool path_style, sign_parts;
-    bool unconditional; /* the server answered 501 to If-None-Match once: not sent again */
-    bool wants_md5;     /* the server refused an upload without Content-MD5, as Object Lock makes it do */
-    bool unlisted;      /* the server does not list unfinished uploads for us */
+    bool fails_fast, closed;
+    struct s3_call *probe; /* asks patiently whether an outage is over; or NULL */
+    bool unconditional;    /* the server answered 501 to If-None-Match once: not sent again */
+    bool wants_md5;        /* the server refused an upload without Content-MD5, as Object Lock makes it do */
+    bool unlisted;         /* the server does not list unfinished uploads for us */
     size_t part_bytes;
     char *spool_dir; /* for parts that get no memory */
     unsigned connect_ms, stall_ms, retry_ms;
@@ -85,6 +88,7 @@ struct s3_call {
     bool creates;           /* send the store's encryption_headers */
     const char *result;     /* a 200 needs a root element whose name begins so; NULL: any body */
     bool optional;          /* a refusal is no failure of the store: log no warning */
+    bool brief;             /* one short attempt; also set for calls that meet an outage */
     size_t answer_limit;    /* of an XML answer, in bytes; 0: S3_ANSWER_BYTES */
     unsigned patience;      /* multiplies the store's time limits; 0: 1 */
     bool ranged;            /* GET of the part at offset, length */
@@ -104,9 +108,9 @@ struct s3_call {
     struct client_request request;
     struct credentials_wait wait;
     struct s3_delay delay;
-    struct arena arena; /* of one attempt */
-    uint64_t started_ms;
-    struct why head_why; /* why a GET's head was refused */
+    struct arena arena;            /* of one attempt */
+    uint64_t started_ms, tried_ms; /* tried_ms: when the last attempt began */
+    struct why head_why;           /* why a GET's head was refused */
     struct work md5_work;
     char md5[25];                 /* of the body, in base64; "": not computed */
     char region[S3_REGION_BYTES]; /* for which this attempt was signed */
@@ -130,6 +134,9 @@ void s3_test(struct blob_store *s, struct blob_test *test);
 void s3_sample_key(char ret[S3_SAMPLE_KEY_BYTES]);
 void s3_sample_prepare(struct s3_call *c, struct s3_store *s, const char *method, const char *key,
                        s3_call_done *on_done);
+
+/* s3_compare.c: runs a comparison on the pool to its end, or until the store is closed. Takes it. */
+void s3_compare(struct s3_store *s, struct cache_comparison *comparison);
 
 /* s3_put.c, s3_get.c */
 enum err s3_put_begin(struct blob_store *s, struct blob_put *p, const char *key, int64_t expected,

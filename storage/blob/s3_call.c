@@ -9,7 +9,10 @@
  * Retried: no answer, 408, 429, 5xx, 409 ConditionalRequestConflict, a 200 without its result, and a
  * passing failure of the source of the keys, until retry_ms have passed since the first attempt. For a GET
  * this time starts again whenever bytes arrive. A refusal that tells us how to do better is repeated at
- * once: see refusal_mended. */
+ * once: see refusal_mended.
+ *
+ * While the store is down, a call that a client waits for gets one brief attempt. So it fails quickly, and
+ * the first call after the outage succeeds. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,15 +87,49 @@ static void call_measure(struct s3_call *c)
     c->sent_us = 0;
 }
 
+/* --- outages --- */
+
+/* A download that has begun and a multipart upload keep their retries, because they have much to lose. */
+static bool may_fail_fast(const struct s3_call *c)
+{
+    return c->store->fails_fast && c != c->store->probe && !c->received && !strstr(c->query, "uploadId=");
+}
+
+static void on_probed(struct s3_call *c, enum err e, const struct why *why)
+{
+    c->store->probe = NULL;
+    free(c);
+}
+
+/* A server that has returned may be too slow for brief attempts. Its answer to the probe ends the outage. */
+static void probe_start(struct s3_store *s, const char *key)
+{
+    if (s->probe || s->closed || !(s->probe = malloc(sizeof *s->probe)))
+        return;
+    s3_call_prepare(s->probe, s, "HEAD", key, on_probed);
+    s->probe->optional = s->probe->last_try = true;
+    s3_call_start(s->probe);
+}
+
+/* How long the call may wait before its next attempt. */
+static uint64_t delay_most(const struct s3_call *c)
+{
+    uint64_t left = time_left(c), outage = blob_outage_ms(c->store->base.figures);
+    uint64_t down_after = c->store->base.down_after_ms;
+    uint64_t until_down = outage < down_after ? down_after - outage : 0;
+    return may_fail_fast(c) && until_down < left ? until_down : left;
+}
+
 /* Full jitter: waits a random time below the exponential limit, but at most the time that is left:
  * the last attempt starts when it is over. */
 static void call_again(struct s3_call *c, enum err e, const char *text)
 {
     uint64_t most = BACKOFF_FIRST_MS << (c->tries < 8 ? c->tries : 8);
     most = most < BACKOFF_MOST_MS ? most : BACKOFF_MOST_MS;
-    uint64_t ms = random_below(most), left = time_left(c);
+    blob_outage_note(c->store->base.figures, c->tried_ms);
+    uint64_t ms = random_below(most), left = delay_most(c);
     blob_failed(c->store->base.figures, op_of(c), e, text);
-    if (c->last_try || left == 0)
+    if (c->last_try || c->brief || time_left(c) == 0)
         call_fail(c, e, text);
     else
         call_delay(c, ms < left ? ms : left);
@@ -210,6 +247,8 @@ static void judge_refusal(struct s3_call *c)
     const char *text = arena_printf(&c->arena, "the server answers %d %.60s%s%.100s", c->status,
                                     code ? code : otherwise, message ? ": " : "", message ? message : "");
     c->denied = c->status == 403 && code_is(code, "AccessDenied");
+    if (!retryable(c, code))
+        blob_outage_end(c->store->base.figures);
     if (refusal_mended(c, code)) {
         c->tries--;
         call_delay(c, 0);
@@ -225,6 +264,8 @@ static void judge_refusal(struct s3_call *c)
 static void judge_unanswered(struct s3_call *c)
 {
     const char *text = arena_strdup(&c->arena, c->request.why.text);
+    if (c->brief)
+        probe_start(c->store, c->key);
     if (c->request.err == ERR_BAD_REQUEST)
         call_fail(c, ERR_IO, text);
     else
@@ -260,6 +301,7 @@ static void on_answered(struct client_request *r)
     else if (c->on_data && c->received != c->length)
         call_again(c, ERR_STORE_DOWN, "the answer ended early");
     else {
+        blob_outage_end(c->store->base.figures);
         blob_worked(c->store->base.figures);
         call_end(c, OK, &(struct why){ "" });
     }
@@ -275,6 +317,7 @@ static void on_head(struct client_request *r)
     call_measure(c);
     if (r->status / 100 != 2 || !c->on_data)
         return;
+    blob_outage_end(c->store->base.figures);
     bool partial = c->ranged || c->received > 0;
     if (r->status != (partial ? 206 : 200) || (r->length >= 0 && r->length != expected)) {
         c->wrong_head = true;
@@ -302,6 +345,7 @@ static bool on_data(struct client_request *r, const void *data, size_t size)
     if (!c->on_data(c, data, size))
         return false;
     c->received += (int64_t)size;
+    c->brief = false;
     c->tries = 1; /* bytes arrive: a later error gets all its retries */
     c->started_ms = clock_mono_ms();
     return true;
@@ -370,6 +414,8 @@ static void call_send(struct s3_call *c, const struct sigv4_keys *keys)
     const char *path = s3_object_path(s, &c->arena, c->key);
     uint64_t left = time_left(c), stall = (uint64_t)s->stall_ms * patience(c);
     stall = left < stall ? left : stall;
+    if (c->brief && stall > S3_BRIEF_MS)
+        stall = S3_BRIEF_MS;
     stall = stall > STALL_LEAST_MS ? stall : STALL_LEAST_MS;
     c->request = (struct client_request){
         .method = c->method,
@@ -430,6 +476,8 @@ static void on_md5(struct work *work)
 static void call_try(struct s3_call *c)
 {
     struct sigv4_keys keys;
+    c->tried_ms = clock_mono_ms();
+    c->brief = c->brief || (may_fail_fast(c) && blob_is_down(&c->store->base));
     if (c->store->wants_md5 && lacks_md5(c)) {
         work_submit(&c->md5_work, c->store->base.loop, md5_run, on_md5);
     } else if (credentials_now(c->store->credentials, &keys)) {

@@ -11,7 +11,11 @@
 
 #include "s3.h"
 
-enum { PIECE_BYTES = 128 << 10 };
+enum {
+    PIECE_BYTES = 128 << 10,
+    CACHE_WAIT_MS = 2000, /* a reader waits so long for the cache's verdict, unless the store is down */
+    CACHE_POLL_MOST_MS = 50,
+};
 
 struct piece {
     char *data;
@@ -21,6 +25,9 @@ struct piece {
 struct s3_get {
     struct s3_call call;
     struct task later;
+    struct s3_delay poll; /* another loop may run the comparison that the reader waits for */
+    unsigned waited_ms;
+    int64_t size; /* of the whole object */
     struct work work;
     struct s3_store *store;
     struct blob_get *get; /* NULL: closed */
@@ -29,7 +36,7 @@ struct s3_get {
     int fd; /* of a cached object, else -1 */
     struct piece fill, out;
     bool sink_has, cache_has; /* the sink or the cache still needs `out` */
-    bool calling, called, paused, in_sink, later_posted, ended;
+    bool calling, called, paused, in_sink, later_posted, ended, polling;
     struct cache_fill *tee;
     enum { TEE_WRITE, TEE_COMMIT, TEE_DISCARD } tee_job;
     enum err err;
@@ -184,16 +191,47 @@ static void on_done(struct s3_call *c, enum err e, const struct why *why)
 
 /* --- the public side --- */
 
-static void start_call(struct s3_get *g, const char *key, int64_t size, int64_t offset, int64_t length)
+static void choose_source(struct s3_get *g);
+
+static void on_poll(struct s3_delay *d)
 {
-    bool whole = offset == 0 && length == size;
-    s3_call_prepare(&g->call, g->store, "GET", key, on_done);
-    g->call.ranged = !whole;
-    g->call.offset = offset;
-    g->call.length = length;
-    g->call.on_data = on_data;
-    if (whole && g->store->cache)
-        g->tee = blob_cache_fill(g->store->cache, key, (uint64_t)size);
+    struct s3_get *g = container_of(d, struct s3_get, poll);
+    g->polling = false;
+    choose_source(g);
+}
+
+/* True: the cache may have a good copy soon, and choose_source runs again. */
+static bool await_cache(struct s3_get *g)
+{
+    struct s3_store *s = g->store;
+    struct cache_comparison *comparison = NULL;
+    if (!g->get->sha256 || !blob_cache_undecided(s->cache, g->call.key, g->get->sha256, &comparison))
+        return false;
+    if (comparison)
+        s3_compare(s, comparison);
+    if (g->waited_ms >= CACHE_WAIT_MS && !blob_is_down(&s->base))
+        return false;
+    unsigned ms = g->waited_ms / 4 < CACHE_POLL_MOST_MS ? g->waited_ms / 4 + 1 : CACHE_POLL_MOST_MS;
+    g->waited_ms += ms;
+    g->polling = true;
+    s3_delay_start(s, &g->poll, ms, on_poll);
+    return true;
+}
+
+static void choose_source(struct s3_get *g)
+{
+    struct blob_cache *cache = g->store->cache;
+    if (cache && (g->fd = blob_cache_get(cache, g->call.key)) < 0) {
+        if (await_cache(g))
+            return;
+        g->fd = blob_cache_get(cache, g->call.key); /* a comparison may have just ended */
+    }
+    if (g->fd >= 0 || (g->call.length == 0 && g->size > 0)) { /* nothing to ask for */
+        post_pump(g);
+        return;
+    }
+    if (cache && !g->call.ranged)
+        g->tee = blob_cache_fill(cache, g->call.key, (uint64_t)g->size);
     g->calling = true;
     s3_call_start(&g->call);
 }
@@ -209,12 +247,15 @@ enum err s3_get_open(struct blob_store *s, struct blob_get *get, const char *key
     g->get = get;
     g->sink = sink;
     g->arg = arg;
-    g->fd = g->store->cache ? blob_cache_get(g->store->cache, key) : -1;
+    g->fd = -1;
+    g->size = size;
     get->impl = g;
-    if (g->fd >= 0 || (length == 0 && size > 0)) /* nothing to ask for */
-        post_pump(g);
-    else
-        start_call(g, key, size, offset, length);
+    s3_call_prepare(&g->call, g->store, "GET", key, on_done);
+    g->call.ranged = offset != 0 || length != size;
+    g->call.offset = offset;
+    g->call.length = length;
+    g->call.on_data = on_data;
+    choose_source(g);
     return OK;
 }
 
@@ -230,6 +271,8 @@ void s3_get_close(struct blob_get *get)
     struct s3_get *g = get->impl;
     g->get = NULL;
     g->sink_has = false;
+    if (g->polling)
+        s3_delay_cancel(g->store, &g->poll);
     if (g->calling)
         s3_call_cancel(&g->call);
     wind_down(g);
@@ -267,6 +310,7 @@ void s3_check(struct blob_store *s, struct blob_check *c)
     }
     x->check = c;
     s3_call_prepare(&x->call, s3_of(s), "GET", c->key, on_check_done);
+    x->call.brief = c->brief;
     x->call.ranged = true;
     x->call.offset = c->size - 1;
     x->call.length = 1;

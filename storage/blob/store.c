@@ -120,6 +120,11 @@ void blob_store_close(struct blob_store *s)
         s->ops->close(s);
 }
 
+bool blob_is_down(struct blob_store *s)
+{
+    return s->down_after_ms && blob_outage_ms(s->figures) >= s->down_after_ms;
+}
+
 enum err blob_room(struct blob_store *s, int64_t size, struct why *why)
 {
     return s->ops->room ? s->ops->room(s, size, why) : OK;
@@ -168,7 +173,15 @@ enum err blob_get_open(struct blob_store *s, struct blob_get *g, const char *key
                        int64_t offset, int64_t length, const struct blob_sink *sink, void *arg,
                        struct why *why)
 {
+    return blob_get_by_digest(s, g, key, NULL, size, offset, length, sink, arg, why);
+}
+
+enum err blob_get_by_digest(struct blob_store *s, struct blob_get *g, const char *key,
+                            const unsigned char *sha256, int64_t size, int64_t offset, int64_t length,
+                            const struct blob_sink *sink, void *arg, struct why *why)
+{
     g->store = s;
+    g->sha256 = sha256;
     g->impl = NULL;
     if (!key_valid(key))
         return key_refused(why);
@@ -195,6 +208,11 @@ int blob_open_now(struct blob_store *s, const char *key)
     return key_valid(key) ? s->ops->open_now(s, key) : -1;
 }
 
+bool blob_doubt_copy(struct blob_store *s, const char *key)
+{
+    return s->ops->doubt_copy && s->ops->doubt_copy(s, key);
+}
+
 static void on_checked(struct task *task)
 {
     struct blob_check *c = container_of(task, struct blob_check, task);
@@ -210,17 +228,29 @@ void blob_check_end(struct blob_check *c, enum err e, const struct why *why)
     loop_post(c->store->loop, &c->task);
 }
 
-void blob_check(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
-                void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg)
+static void check_begin(struct blob_store *s, struct blob_check *c, const char *key)
 {
     struct why why;
-    *c = (struct blob_check){ .store = s, .size = size, .on_done = on_done, .arg = arg };
     if (!key_valid(key)) {
         blob_check_end(c, key_refused(&why), &why);
         return;
     }
     snprintf(c->key, sizeof c->key, "%s", key);
     s->ops->is_there(s, c);
+}
+
+void blob_check(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
+                void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg)
+{
+    *c = (struct blob_check){ .store = s, .size = size, .on_done = on_done, .arg = arg };
+    check_begin(s, c, key);
+}
+
+void blob_check_briefly(struct blob_store *s, struct blob_check *c, const char *key, int64_t size,
+                        void (*on_done)(struct blob_check *c, enum err e, const struct why *why), void *arg)
+{
+    *c = (struct blob_check){ .store = s, .size = size, .brief = true, .on_done = on_done, .arg = arg };
+    check_begin(s, c, key);
 }
 
 enum err blob_delete(struct blob_store *s, struct blob_delete *d, const char *key,

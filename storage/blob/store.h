@@ -32,6 +32,7 @@ struct blob_ops {
     void (*get_more)(struct blob_get *g);
     void (*get_close)(struct blob_get *g);
     int (*open_now)(struct blob_store *s, const char *key);
+    bool (*doubt_copy)(struct blob_store *s, const char *key);    /* or NULL */
     void (*is_there)(struct blob_store *s, struct blob_check *c); /* must call blob_check_end */
     enum err (*delete)(struct blob_store *s, struct blob_delete *d, struct why *why);
     void (*list)(struct blob_store *s, struct blob_list *l); /* calls l->on_done later */
@@ -45,6 +46,7 @@ struct blob_store {
     const struct blob_ops *ops;
     struct loop *loop;
     struct blob_figures *figures;
+    unsigned down_after_ms; /* for blob_is_down; 0: never */
 };
 
 /* Call it once, after put_finish and before a good on_finished. The put may be aborted when it returns. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Watches the free space of the volumes that this node writes to.
- * States:  DISK_LOW: less than the volume's reserve is free. Uploads are refused with 507, and
- *          caches stop growing. Sign-ins, reads and deletions may use the reserve and still work.
+ * States:  DISK_LOW: less than the volume's reserve is free. Uploads are refused with 507.
+ *          Sign-ins, reads and deletions may use the reserve and still work.
  *          DISK_FULL: the reserve is used up too. Only operations that free space may write.
  *          A state ends by itself when there is space again. The log reports each change.
  * Ballast: a file in the data folder that only occupies space. It is deleted when the volume is
@@ -35,6 +35,13 @@ enum disk_state disk_state(const struct disk *d);
 enum err disk_room(const struct disk *d, int64_t size, struct why *why);
 /* Reports `size` written bytes, so that disk_room knows of them before the next measurement. */
 void disk_wrote(struct disk *d, uint64_t size);
+
+/* For caches, which leave twice the reserve free, so that they never cause DISK_LOW: how many bytes must be
+ * freed before `size` more are written. */
+uint64_t disk_shortage(const struct disk *d, uint64_t size);
+/* Calls `relieve`, which may block, on the measuring thread after each measurement that finds a shortage.
+ * NULL ends that, and waits for a running call. */
+void disk_on_shortage(struct disk *d, void (*relieve)(uint64_t bytes, void *arg), void *arg);
 
 /* The volume of the data folder. False: it has not been measured yet. */
 bool disk_home(uint64_t *ret_free_bytes, uint64_t *ret_size_bytes);

@@ -19,6 +19,7 @@
 #include "src/registry/index/memo.h"
 #include "src/registry/index/parts.h"
 #include "src/registry/proxy/dates.h"
+#include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
 
 #define STALE_MS 15000       /* pause after a failed request */
@@ -80,12 +81,15 @@ static void on_parts(struct source *s)
 }
 
 static void source_evicted(struct source *s);
+static void source_unreachable(struct source *s, const struct why *why);
 
 static void on_bytes(struct source *s, enum err e, const struct why *why)
 {
     s->read = !e;
     if (e == ERR_NOT_FOUND && s->pub.proxied)
         source_evicted(s);
+    else if (e == ERR_STORE_DOWN && s->pub.proxied && !s->unreachable)
+        source_unreachable(s, why);
     else if (e)
         source_done(s, e, why);
     else if (s->document->kind->parts)
@@ -348,6 +352,8 @@ static void on_wake(struct follower *f)
         source_done(s, ERR_NOT_FOUND, NULL);
     } else if (!v.err) {
         open_cached(s, repo);
+    } else if (s->unreachable) {
+        source_done(s, ERR_STORE_DOWN, NULL);
     } else if (v.err == ERR_NOT_FOUND && open_vanished(s, repo)) {
         /* the copy is served */
     } else if (v.err == ERR_NOT_FOUND || !is_cached(s)) {
@@ -369,6 +375,7 @@ static void ask_document(struct source *s, const struct repo *repo)
     struct flight_order o = { .path = s->path,
                               .document = true,
                               .background = s->background,
+                              .unreachable = s->unreachable,
                               .url_path = d->url_path,
                               .urls = s->urls,
                               .accept = d->accept,
@@ -469,6 +476,21 @@ static void ask_upstream(struct source *s, const struct repo *repo)
     ask_document(s, repo);
 }
 
+/* The store does not give the copy, so upstream is asked for the whole document. */
+static void source_unreachable(struct source *s, const struct why *why)
+{
+    const struct repo *repo = source_repo(s);
+
+    policy_view_release(s->policy);
+    s->pub.policy = s->policy = NULL;
+    s->unreachable = true;
+    s->why = *why;
+    if (repo)
+        ask_upstream(s, repo);
+    else
+        source_done(s, ERR_NOT_FOUND, NULL);
+}
+
 /* --- opening --- */
 
 /* Is there a copy that upstream has confirmed less than `ttl` milliseconds ago? */
@@ -482,6 +504,8 @@ static bool is_younger(struct source *s, int64_t ttl)
         return false;
     if (s->document->forever || (now - checked < ttl && checked <= now))
         return true;
+    if (unstored_origin(&s->arena, s->repo.id, s->path, &row))
+        return row.checked_ms <= now && now - row.checked_ms < ttl;
     if (upstream_row_get(s->worker->reader, &s->arena, s->repo.id, s->path, &row))
         return false;
     if (row.checked_ms > now || now - row.checked_ms >= ttl)

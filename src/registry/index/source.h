@@ -38,6 +38,7 @@ struct source {
     bool takes_expired;          /* a copy within its grace period will do */
     bool background;             /* it only refreshes the copy */
     bool reading;                /* source_read_stored has been called */
+    bool unreachable;            /* the store of the copy has failed, as `why` says */
     unsigned evictions;          /* how often the copy was gone before it was read */
     struct source *next, **prev; /* in registry->refreshes */
     source_cb *done;

@@ -105,6 +105,8 @@ static void copy_compare(struct learning *l, struct warm_entry *entry, const str
         log_warn("registry", "'%s' of '%s' differs from upstream's index and is fetched again", l->path,
                  l->repo.name);
         copy_forget(l->worker, l->repo.id, l->path, arena_strdup(&l->arena, entry->row.key), on_forgotten, l);
+    } else if (entry->unstored) {
+        learning_end(l, OK, NULL); /* there is no row to correct */
     } else if (rename || (l->facts.released_ms > 0 && l->facts.released_ms != entry->released_ms)) {
         row_correct(l, rename);
     } else {

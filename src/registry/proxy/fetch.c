@@ -6,7 +6,8 @@
  *   - None sent the file, and one failed: its error, because that remote may have the file.
  *
  * Bytes go into a stage, which digests and stores them. Those of files also go into an unlinked
- * scratch file, which followers read. Upstream pauses while the buffer of either is full. */
+ * scratch file, which followers read. Upstream pauses while the buffer of either is full.
+ * If the store fails, the scratch file becomes an unstored copy (unstored.h). */
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -250,6 +251,19 @@ static bool is_error_page(const struct flight *f, const char *data, size_t size)
            (size >= 5 && strncasecmp(data, "<html", 5) == 0);
 }
 
+/* A broken stage enforces no limits any more. */
+static enum err unstored_admit(const struct flight *f, size_t more, struct why *why)
+{
+    int64_t size = f->scratched + (int64_t)(f->fill_size + more + (f->job ? f->job->size : 0));
+
+    if (f->stage->limit >= 0 && size > f->stage->limit)
+        return fail(why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes",
+                    (long long)f->stage->limit);
+    if (cluster_disk(f->worker->cluster) != DISK_OK)
+        return fail(why, ERR_STORE_DOWN, "the storage fails, and this node has no room for the file");
+    return OK;
+}
+
 static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct flight *f = r->arg;
@@ -267,7 +281,14 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
         return false;
     }
     f->room = stage_write(f->stage, data, size, on_room, f);
-    if (stage_err(f->stage)) {
+    if (flight_is_unstored(f)) {
+        struct why why;
+        enum err e = unstored_admit(f, size, &why);
+        if (e) {
+            flight_end(f, e, &why);
+            return true;
+        }
+    } else if (stage_err(f->stage)) {
         ask_cancel(f, ASK_CANCELED);
         return true;
     }
@@ -396,6 +417,26 @@ static void scratch_begin(struct flight *f)
     check(f->scratch->folder != NULL);
 }
 
+/* `text`: what the answer has instead of a body, or NULL. */
+static void bytes_begin(struct flight *f, const char *text)
+{
+    bool resumes = f->request.status == 206;
+
+    if (f->skips_store)
+        stage_break(f->stage, ERR_STORE_DOWN, NULL);
+    if (!f->order.document || f->skips_store || (f->stage->store && blob_is_down(f->stage->store->blobs)))
+        scratch_begin(f);
+    f->room =
+        text ? stage_write(f->stage, text, strlen(text), on_room, f) : !resumes || resume_write(f, on_room);
+    if (f->scratch && text && *text)
+        scratch_add(f, text, strlen(text));
+    else if (f->scratch && resumes)
+        scratch_add(f, f->before, f->before_size - 1);
+    ask_enter(f, ASK_ACCEPTED);
+    flight_changed(f, change_head, NULL);
+    flight_pump(f);
+}
+
 static enum err may_ask(struct upstream_request *r, const char *url, struct why *why)
 {
     struct flight *f = r->arg;
@@ -464,12 +505,7 @@ static void on_head(struct upstream_request *r)
     f->stage =
         stage_new(f->worker, repo, f->next_page ? -1 : length, limit,
                   f->order.kinds | f->order.expected.kinds | f->facts.digests.kinds | f->announced.kinds);
-    f->room = text ? stage_write(f->stage, text, strlen(text), on_room, f)
-                   : r->status != 206 || resume_write(f, on_room);
-    ask_enter(f, ASK_ACCEPTED);
-    if (!f->order.document)
-        scratch_begin(f);
-    flight_changed(f, change_head, NULL);
+    bytes_begin(f, text);
 }
 
 static void on_staged(struct stage *s, enum err e, const struct why *why, void *arg)
@@ -477,11 +513,16 @@ static void on_staged(struct stage *s, enum err e, const struct why *why, void *
     struct flight *f = arg;
 
     (void)s;
-    if (e) {
+    if (e && e != ERR_STORE_DOWN) {
         flight_end(f, e == ERR_TOO_BIG ? ERR_UPSTREAM : e, why); /* not the client's fault */
         return;
     }
     flight_enter(f, FLIGHT_STAGED);
+    if (e && !f->scratch) { /* only the store has got the bytes of this document */
+        f->skips_store = true;
+        flight_restart(f);
+        return;
+    }
     flight_pump(f);
 }
 
@@ -644,7 +685,7 @@ static void flight_none(struct flight *f)
         flight_end(f, f->worst, &f->worst_why);
         return;
     }
-    if (!f->order.peek)
+    if (!f->order.peek && !f->order.unreachable)
         missing_note(f->repo.id, f->order.path, f->ttl_ms, f->missing_stamp);
     flight_end(f, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path), &why);
 }

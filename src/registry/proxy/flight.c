@@ -392,8 +392,12 @@ static void on_begin(struct task *task)
     /* A single node needs no claim. Neither does a cached document: the conditional request is
      * cheaper than a claim. And a peek stores nothing. */
     if (f->state != FLIGHT_OVER) {
-        f->known = f->order.document && is_there(f);
-        if (cluster_alone(f->worker->cluster) || f->known || f->order.peek)
+        struct upstream_row origin;
+        bool ignores_row =
+            f->order.unreachable || unstored_origin(&f->arena, f->repo.id, f->order.path, &origin);
+        f->skips_store = f->order.unreachable;
+        f->known = f->order.document && !ignores_row && is_there(f);
+        if (cluster_alone(f->worker->cluster) || f->known || f->order.peek || ignores_row)
             flight_locate(f);
         else
             claim_ask(f);
@@ -410,7 +414,7 @@ void flight_join(struct worker *w, const struct repo *repo, const struct flight_
     uv_mutex_lock(&lock);
     for (flight = *place; flight; flight = flight->next)
         if (flight->repo.id == repo->id && flight->order.peek == o->peek &&
-            strcmp(flight->order.path, o->path) == 0)
+            flight->order.unreachable == o->unreachable && strcmp(flight->order.path, o->path) == 0)
             break;
     if (!flight) {
         fresh = true;

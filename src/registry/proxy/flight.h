@@ -30,7 +30,8 @@ struct flight_order {
     bool date;       /* fetch only Last-Modified; `path` names the row that keeps it */
     bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
     bool background; /* no client waits for it, so it is not a miss of the cache */
-    bool paged;      /* the document may have several pages */
+    bool unreachable; /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
+    bool paged;       /* the document may have several pages */
     bool may_be_html; /* as in document_kind */
     bool resumed;     /* document_kind.resumed: fetch only what was added to the cached copy */
     const char *url_path, *accept, *content_type;

@@ -4,6 +4,7 @@
 #define REGISTRY_FLYING_H
 
 #include "src/registry/proxy/flight.h"
+#include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
 
 /* A flight is three state machines: its own progress, its current request to upstream, and its claim. Only
@@ -106,7 +107,8 @@ struct flight {
     size_t before_size;
     /* the bytes */
     struct stage *stage;
-    bool room; /* in the stage */
+    bool room;        /* in the stage */
+    bool skips_store; /* the store has failed already, so the bytes only go into the scratch file */
     struct scratch *scratch;
     struct scratch_job *job;
     char *fill;
@@ -121,7 +123,7 @@ void flight_claim_ended(struct flight *f); /* an operation has ended the claim, 
 void flight_ref(struct flight *f);         /* one for each pending callback */
 void flight_unref(struct flight *f);
 void flight_changed(struct flight *f, void (*change)(struct flight *f, void *arg), void *arg);
-/* Ends the flight. Followers see `e`; OK: the result is stored. */
+/* Ends the flight. Followers see `e`; OK: the result is stored, or is an unstored copy. */
 void flight_end(struct flight *f, enum err e, const struct why *why);
 const struct repo *flight_repo(struct flight *f); /* NULL: deleted meanwhile */
 
@@ -173,6 +175,12 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why);
 static inline bool flight_has_claim(const struct flight *f)
 {
     return f->claim_state == CLAIM_HELD || f->claim_state == CLAIM_RENEWING;
+}
+
+/* The store has failed, and the flight goes on with the scratch file alone. */
+static inline bool flight_is_unstored(const struct flight *f)
+{
+    return f->scratch && stage_err(f->stage) == ERR_STORE_DOWN;
 }
 
 /* Asks upstream with HEAD, because nobody needs the bytes. */

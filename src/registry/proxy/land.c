@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The end of a fetch: verifies the digests, then stores the artifact's row
  * and what upstream said about the file, both in one operation. */
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/input.h"
 #include "pantera/base/log.h"
+#include "pantera/base/spool.h"
+#include "pantera/base/work.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "src/registry/index/result_file.h"
 #include "src/registry/proxy/flying.h"
 
 /* How often the last check of an unchanged document is stored. */
@@ -53,6 +59,7 @@ static void on_landed(struct proposal *p)
             stage_named(f->stage);
         f->stage = NULL;
         flight_claim_ended(f);
+        unstored_drop(f->repo.id, f->order.path);
         if (!f->order.date)
             fresh_note(f->repo.id, f->order.path);
         flight_end(f, OK, NULL);
@@ -93,26 +100,121 @@ static void land_wrong(struct flight *f, const struct why *why)
     flight_again(f, ERR_UPSTREAM, &text);
 }
 
-void flight_land(struct flight *f)
+/* False: the bytes are wrong or blocked, and the flight has gone on without them. */
+static bool land_accept(struct flight *f)
 {
-    json_t *args = NULL;
     struct why why = { "" };
     struct digest_values digests = *stage_digests(f->stage);
     enum err e = land_compare(f, &digests, &why);
 
     if (e && resume_not(f))
-        return;
+        return false;
     if (e) {
         land_wrong(f, &why);
-        return;
+        return false;
     }
     e = digests_judge(f->worker->registry, f->repo.id, &digests, &why);
     if (e) {
         flight_end(f, e, &why);
-        return;
+        return false;
     }
     land_release(f, false);
-    args = stage_args(f->stage, f->order.path, f->content_type);
+    return true;
+}
+
+/* --- without the store --- */
+
+/* Makes a file of the scratch, and computes the digests that the store would have given. */
+struct unstored_job {
+    struct scratch_job job;
+    int fd;
+    unsigned kinds;
+    struct digest_values digests;
+};
+
+static void unstored_run(struct work *work)
+{
+    struct unstored_job *u = container_of(work, struct unstored_job, job.work);
+    struct scratch_job *j = &u->job;
+    const struct scratch *s = j->file;
+    struct input in;
+
+    u->fd = s->fd >= 0 ? fcntl(s->fd, F_DUPFD_CLOEXEC, 0) : spool_file_open(s->folder);
+    if (u->fd < 0 || (s->memory && pwrite(u->fd, s->memory, j->size, 0) != (ssize_t)j->size)) {
+        j->err = fail(&j->why, ERR_STORE_DOWN, "the storage fails, and the cache folder takes no file");
+        return;
+    }
+    input_init(&in, NULL, u->fd, j->size);
+    input_digest(&in, j->size, u->kinds, &u->digests);
+    j->err = input_end(&in, OK, &j->why);
+}
+
+static void unstored_keep(struct flight *f, int fd)
+{
+    int64_t now = clock_wall_ms();
+    struct upstream_row origin = {
+        .remote = f->remote_url, .url = f->final_url, .released_ms = f->released_ms, .checked_ms = now
+    };
+    struct artifact_row row = { .size = f->scratched,
+                                .created_ms = now,
+                                .modified_ms = now,
+                                .content_type = f->content_type,
+                                .store = f->stage->store_name,
+                                .digests = *stage_digests(f->stage),
+                                .hidden = f->order.document || f->order.hidden };
+
+    if (!row.hidden && f->order.package && !f->order.in_folder) {
+        row.name = f->order.package;
+        row.version = f->order.version ? f->order.version : "";
+    }
+    unstored_put(f->worker->reader, f->repo.id, f->order.path, &row, &origin, fd);
+    flight_end(f, OK, NULL);
+}
+
+static void on_unstored(struct work *work)
+{
+    struct unstored_job *u = container_of(work, struct unstored_job, job.work);
+    struct flight *f = u->job.flight;
+
+    if (f) { /* otherwise it has ended */
+        f->job = NULL;
+        f->stage->blob.digests = u->digests;
+        if (u->job.err) {
+            flight_end(f, u->job.err, &u->job.why);
+        } else if (land_accept(f)) {
+            unstored_keep(f, u->fd);
+            u->fd = -1;
+        }
+    }
+    scratch_unref(u->job.file);
+    result_file_close(u->fd);
+    free(u);
+}
+
+static void land_unstored(struct flight *f)
+{
+    struct unstored_job *u = calloc(1, sizeof *u);
+
+    check(u != NULL);
+    u->job = (struct scratch_job){ .flight = f, .file = f->scratch, .size = (size_t)f->scratched };
+    u->kinds = f->stage->kinds;
+    f->scratch->refs++;
+    f->job = &u->job;
+    work_submit_upload((struct work_input){ .streamed = u->job.size }, &u->job.work, &f->worker->loop,
+                       unstored_run, on_unstored);
+}
+
+/* --- with new bytes --- */
+
+void flight_land(struct flight *f)
+{
+    if (flight_is_unstored(f)) {
+        land_unstored(f);
+        return;
+    }
+    if (!land_accept(f))
+        return;
+    json_t *args = stage_args(f->stage, f->order.path, f->content_type);
     if (!args) {
         flight_end(f, ERR_UPSTREAM, &(struct why){ "upstream's headers are not valid text" });
         return;

@@ -7,6 +7,7 @@
  * at the pace of its client. The last byte is held back until the digests are verified. */
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
@@ -54,6 +55,8 @@ struct serve { /* the request's memory */
     struct question *question;
     struct index_answer *answers; /* one for each member; NULL: the file has no index */
     bool lost_once;               /* a copy without object is fetched again only once */
+    bool tried_copy;              /* try_copy has run */
+    bool unreachable;             /* the current member has the file, but its store fails */
     unsigned fetches;             /* flights that have stored the file for this request */
     /* the error to reply with: serve_note */
     enum err err;
@@ -282,11 +285,84 @@ static enum cached identify_cached(struct serve *s, const struct repo *repo, str
     return what;
 }
 
+/* --- copies whose store fails --- */
+
+static void serve_join(struct serve *s, const struct repo *repo);
+
+/* Fetches the bytes of the current member's copy from upstream. No other bytes and no other member will do,
+ * because an outage must not change what a path means. */
+static void serve_refetch(struct serve *s)
+{
+    const struct repo *repo = member_repo(s->worker->registry, &s->members.list[s->at]);
+    struct registry_stat row;
+
+    if (repo && s->want.named_by_index && !s->answers[s->at].asked) {
+        serve_ask_index(s, repo, serve_refetch);
+        return;
+    }
+    if (!repo || (s->want.named_by_index && !serve_identify(s)) ||
+        registry_stat(s->worker->registry, &s->req->arena, repo, s->want.path, &row) != OK) {
+        serve_fail(s);
+        return;
+    }
+    s->want.expected = row.digests;
+    serve_join(s, repo);
+}
+
+static void on_unreachable(const struct why *why, void *arg)
+{
+    struct serve *s = arg;
+
+    s->unreachable = true;
+    s->err = ERR_STORE_DOWN;
+    s->why = *why;
+    serve_refetch(s);
+}
+
+static void on_copy_tried(enum err e, const struct why *why, int fd, int64_t size, void *arg)
+{
+    struct serve *s = ((struct question *)arg)->serve;
+
+    free(arg);
+    if (fd >= 0)
+        close(fd);
+    if (!s)
+        return;
+    s->question = NULL;
+    if (e == ERR_STORE_DOWN)
+        on_unreachable(why, s);
+    else
+        serve_cached(s);
+}
+
+/* A format that reads a small file itself (want.here) cannot turn to upstream. So the file is first read into
+ * the node's cache. False: that is not needed. */
+static bool try_copy(struct serve *s, const struct repo *repo)
+{
+    struct warm_entry *entry;
+
+    if (!s->want.here_most || s->tried_copy || repository_kind(repo) != REPO_PROXY ||
+        entry_get(s->worker->registry, repo->id, s->want.path, &entry) != OK)
+        return false;
+    entry_open(s->worker->registry, entry);
+    s->tried_copy = entry->fd < 0 && entry->row.size > 0 && wants_here(&s->want, entry->row.size);
+    warm_release(entry);
+    if (!s->tried_copy)
+        return false;
+    s->question = calloc(1, sizeof *s->question);
+    check(s->question != NULL);
+    s->question->serve = s;
+    registry_fd(s->worker, repo, s->want.path, INT64_MAX, on_copy_tried, s->question);
+    return true;
+}
+
+/* --- members --- */
+
 /* Replies with the file of the first member, from `at` on, that has it. If none has it, asks
  * upstream. */
 static void serve_cached(struct serve *s)
 {
-    const struct get_otherwise lost = { on_lost, s };
+    const struct get_otherwise lost = { on_lost, on_unreachable, s };
     for (; s->at < s->members.count; s->at++) {
         const struct repo *repo = member_repo(s->worker->registry, &s->members.list[s->at]);
         struct why why = { "" };
@@ -298,6 +374,8 @@ static void serve_cached(struct serve *s)
             what = identify_cached(s, repo, &why, &until_ms);
         else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, repo, s->want.path))
             what = CACHED_NONE;
+        if (what == CACHED_ANSWERED && try_copy(s, repo))
+            return;
         if (what == CACHED_ANSWERED)
             what = get_cached(s->req, repo, &s->want, told_date(s), false, s->lost_once ? NULL : &lost,
                               s->failed, &why, &until_ms);
@@ -397,7 +475,7 @@ static void serve_next(struct serve *s, enum err e, const struct why *why, int64
     serve_note(s, e, why, until_ms);
     explain(s->req, e == ERR_FORBIDDEN ? "policy" : "upstream", s->members.list[s->at].name,
             e == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", why_text(why, e));
-    s->at++;
+    s->at = s->unreachable ? s->members.count : s->at + 1;
     serve_upstream(s);
 }
 
@@ -533,6 +611,7 @@ static void serve_join(struct serve *s, const struct repo *repo)
         .facts = s->want.named_by_index ? &s->answers[s->at].facts : NULL,
         .unnamed = s->want.named_by_index && s->answers[s->at].err,
         .peek = s->peeks,
+        .unreachable = s->unreachable,
     };
 
     s->chase = calloc(1, sizeof *s->chase);

@@ -13,6 +13,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/internal.h"
+#include "src/registry/proxy/unstored.h"
 
 /* Prepares the head of a 200 response, without the headers that http_reply_prepared adds. */
 static void entry_prepare(struct warm_entry *e)
@@ -97,8 +98,9 @@ static enum err entry_load(struct registry *r, struct warm_entry *e)
     struct artifact_row *row = &e->row;
     char hex[65], date[32];
 
-    if (artifact_get(r->worker->reader, &e->arena, e->repo_id, e->path, row))
+    if (served_row_get(r->worker->reader, &e->arena, e->repo_id, e->path, row, &e->fd))
         return ERR_NOT_FOUND;
+    e->unstored = e->fd >= 0;
     hex_encode(row->digests.sha256, 32, hex);
     e->etag = arena_printf(&e->arena, "\"%s\"", hex);
     e->last_modified = arena_strdup(&e->arena, clock_http_date(row->modified_ms, date));
@@ -119,7 +121,8 @@ enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct
             warm_release(e);
             return err;
         }
-        warm_add(r->warm, e);
+        if (!e->unstored)
+            warm_add(r->warm, e);
     }
     *ret = e;
     return OK;
@@ -142,7 +145,8 @@ void entry_upstream(struct registry *r, struct warm_entry *e)
     if (e->upstream_stamp == stamp)
         return;
     arena_init(&a);
-    if (upstream_row_get(r->worker->reader, &a, e->repo_id, e->path, &row))
+    if (!unstored_origin(&a, e->repo_id, e->path, &row) &&
+        upstream_row_get(r->worker->reader, &a, e->repo_id, e->path, &row))
         row = (struct upstream_row){ 0 };
     e->released_ms = row.released_ms;
     text_set(&e->arena, &e->url, row.url);
@@ -177,6 +181,7 @@ void entry_open(struct registry *r, struct warm_entry *e)
         close(fd); /* damaged: blob_get_open will report it */
         return;
     }
+    e->file_modified = st.st_mtim;
     warm_set_fd(r->warm, e, fd);
     entry_keep_bytes(e);
 }

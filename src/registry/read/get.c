@@ -4,7 +4,8 @@
  *   row (warm, or read) → lease → conditions → ranges → bytes
  *
  * A HEAD asks the store whether the object exists, so that it does not succeed where a GET would
- * fail. The store gives a file (for sendfile) or pieces of memory. A plain GET of a warm local
+ * fail. If the store does not answer, a good copy in the cache is enough.
+ * The store gives a file (for sendfile) or pieces of memory. A plain GET of a warm local
  * object takes the fast path: a prepared response head and an open descriptor.
  *
  * The store may answer after the caller has returned, so struct get has copies of all arguments. */
@@ -118,6 +119,8 @@ static void get_fail(struct get *g, enum err e, const struct why *reason)
     if (g->begun) {
         log_warn("registry", "download of '%s' broke off: %s", g->path, why_text(why, e));
         http_reply_abort(g->req);
+    } else if (e == ERR_STORE_DOWN && g->copy_of && g->otherwise.unreachable) {
+        g->otherwise.unreachable(why, g->otherwise.arg);
     } else {
         g->failed(g->req, e, why);
     }
@@ -158,7 +161,10 @@ static void on_file(struct blob_get *blob, int fd, void *arg)
 
     (void)blob;
     get_begin(g);
-    http_reply_file(g->req, fd, r->first, r->last - r->first + 1, on_part_sent, g);
+    if (g->req->method == HTTP_M_HEAD)
+        http_reply_end(g->req);
+    else
+        http_reply_file(g->req, fd, r->first, r->last - r->first + 1, on_part_sent, g);
 }
 
 static void on_piece_sent(struct http_request *req, void *arg)
@@ -175,7 +181,10 @@ static void on_data(struct blob_get *blob, const void *data, size_t size, void *
 
     (void)blob;
     get_begin(g);
-    http_reply_write(g->req, data, size, on_piece_sent, g);
+    if (g->req->method == HTTP_M_HEAD)
+        http_reply_end(g->req);
+    else
+        http_reply_write(g->req, data, size, on_piece_sent, g);
 }
 
 static void on_end(struct blob_get *blob, enum err e, const struct why *why, void *arg)
@@ -203,8 +212,8 @@ static void get_bytes(struct get *g)
     if (!g->store)
         e = store_ref(g->registry, g->entry->row.store, &g->store, &why);
     if (!e)
-        e = blob_get_open(g->store->blobs, &g->blob, g->entry->row.key, g->entry->row.size, r->first,
-                          r->last - r->first + 1, &sink, g, &why);
+        e = blob_get_by_digest(g->store->blobs, &g->blob, g->entry->row.key, g->entry->row.digests.sha256,
+                               g->entry->row.size, r->first, r->last - r->first + 1, &sink, g, &why);
     if (e)
         get_fail(g, e, &why);
     else
@@ -331,7 +340,11 @@ static void on_promise(struct blob_check *check, enum err e, const struct why *w
     struct get *g = p->get;
 
     store_unref(p->registry, p->store);
-    if (p->req && e) {
+    if (p->req && e == ERR_STORE_DOWN) {
+        g->ranges[0].first =
+            g->ranges[0].last; /* can the last byte be had, from the cache or with retries? */
+        get_bytes(g);
+    } else if (p->req && e) {
         get_fail(g, e, why);
     } else if (p->req) {
         get_begin(g);
@@ -355,7 +368,7 @@ static void get_head(struct get *g)
     p->registry = g->registry;
     p->get = g;
     tether_tie(p, g->req, &p->req);
-    blob_check(p->store->blobs, &p->check, row->key, row->size, on_promise, p);
+    blob_check_briefly(p->store->blobs, &p->check, row->key, row->size, on_promise, p);
 }
 
 static void get_full(struct get *g)
@@ -383,7 +396,7 @@ static void get_full(struct get *g)
         http_reply_end(req);
         return;
     }
-    if (req->method == HTTP_M_HEAD) {
+    if (req->method == HTTP_M_HEAD && !entry->unstored) {
         get_head(g);
         return;
     }

@@ -11,6 +11,7 @@
 #include "pantera/base/input.h"
 #include "pantera/base/limits.h"
 #include "pantera/registry/mend.h"
+#include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
 
 enum err registry_stat(struct registry *r, struct arena *a, const struct repo *repo, const char *path,
@@ -18,7 +19,7 @@ enum err registry_stat(struct registry *r, struct arena *a, const struct repo *r
 {
     struct artifact_row row;
 
-    if (artifact_get(r->worker->reader, a, repo->id, path, &row))
+    if (served_row_get(r->worker->reader, a, repo->id, path, &row, NULL))
         return ERR_NOT_FOUND;
     *ret = (struct registry_stat){ row.size,         row.created_ms, row.modified_ms,
                                    row.content_type, row.owner,      row.digests };
@@ -44,6 +45,9 @@ struct load {
     bool hidden;              /* an index: its digest is compared, so that damage does not spread */
     bool verify_fd;           /* the same for a descriptor */
     bool tells_lost;          /* a lost object gives DIGEST_MISMATCH */
+    bool verified;
+    bool from_file; /* the store gave a descriptor, which may be a cached copy */
+    bool doubted;   /* a cached copy was wrong, and this is the second reading */
     struct digest_values digests;
     int64_t size;
     struct buf data;
@@ -74,7 +78,7 @@ static void load_end(struct load *l, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
-    if (!e && l->verify_fd && l->hidden) {
+    if (!e && l->verify_fd && !l->verified && l->hidden) {
         verify_file(l);
         return;
     }
@@ -124,7 +128,6 @@ static void digest_compare(struct work *work)
     l->err = input_end(&in, OK, &l->why);
     if (l->err || memcmp(got.sha256, l->digests.sha256, sizeof got.sha256) == 0)
         return;
-    object_note_damaged(l->key);
     l->err = fail(&l->why, ERR_NOT_FOUND, "its bytes have another digest");
 }
 
@@ -151,6 +154,22 @@ static void read_file(struct work *work)
 
 static enum err load_judge(struct load *l, enum err e, const struct why *why, struct why *ret);
 
+static void load_open(struct load *l);
+
+static void load_again(struct load *l)
+{
+    if (l->open)
+        blob_get_close(&l->get);
+    if (l->fd >= 0)
+        close(l->fd);
+    l->fd = -1;
+    l->err = OK;
+    l->open = l->verified = l->from_file = false;
+    l->doubted = true;
+    buf_clear(&l->data);
+    load_open(l);
+}
+
 static void on_read(struct work *work)
 {
     struct load *l = container_of(work, struct load, work);
@@ -160,12 +179,22 @@ static void on_read(struct work *work)
         close(l->fd);
         l->fd = -1;
     }
+    /* Only the store's own bytes can show that an object is damaged. */
+    bool bad_copy = l->err && (!l->store || (l->from_file && blob_doubt_copy(l->store->blobs, l->key)));
+    if (bad_copy && l->store && !l->doubted) {
+        load_again(l);
+        return;
+    }
+    if (bad_copy)
+        l->err = fail(&l->why, ERR_UNAVAILABLE, "this node cannot read its cache; try again");
+    else if (l->err == ERR_NOT_FOUND)
+        object_note_damaged(l->key);
     load_end(l, load_judge(l, l->err, &l->why, &text), &text);
 }
 
 static void verify_file(struct load *l)
 {
-    l->verify_fd = false;
+    l->verified = true;
     work_submit(&l->work, &l->worker->loop, digest_compare, on_read);
 }
 
@@ -206,6 +235,7 @@ static void on_file(struct blob_get *get, int fd, void *arg)
     (void)get;
     if (l->fd >= 0)
         close(l->fd); /* the copy is not needed */
+    l->from_file = true;
     l->fd = dup(fd);
     if (l->fd < 0)
         load_end(l, ERR_UNAVAILABLE, &(struct why){ "too many open files" });
@@ -269,31 +299,22 @@ static int nameless(const struct worker *w)
     return fd;
 }
 
-static void load_begin(struct load *l, const char *store, const char *key, int64_t limit)
+static void load_open(struct load *l)
 {
     static const struct blob_sink sink = { on_file, on_data, on_end };
     struct why why;
     enum err e = OK;
 
-    snprintf(l->key, sizeof l->key, "%s", key);
-    buf_init(&l->data, (size_t)l->size + 1);
-    if (l->size > limit)
-        e = fail(&l->why, ERR_TOO_BIG, "%lld bytes, %lld at most", (long long)l->size, (long long)limit);
-    if (!e && l->size == 0 && !l->want_fd) {
-        (void)buf_puts(&l->data, "");
+    if (l->want_fd && (l->fd = blob_open_now(l->store->blobs, l->key)) >= 0) {
+        l->from_file = true;
         load_end_later(l, OK);
         return;
     }
-    if (!e)
-        e = store_ref(l->worker->registry, store, &l->store, &l->why);
-    if (!e && l->want_fd && (l->fd = blob_open_now(l->store->blobs, l->key)) >= 0) {
-        load_end_later(l, OK);
-        return;
-    }
-    if (!e && l->want_fd && (l->fd = nameless(l->worker)) < 0)
+    if (l->want_fd && (l->fd = nameless(l->worker)) < 0)
         e = fail(&l->why, ERR_NO_SPACE, "no copy to look into can be made");
     if (!e) {
-        e = blob_get_open(l->store->blobs, &l->get, l->key, l->size, 0, l->size, &sink, l, &l->why);
+        e = blob_get_by_digest(l->store->blobs, &l->get, l->key, l->digests.sha256, l->size, 0, l->size,
+                               &sink, l, &l->why);
         e = load_judge(l, e, &l->why, &why);
         l->why = why;
     }
@@ -301,6 +322,30 @@ static void load_begin(struct load *l, const char *store, const char *key, int64
         load_end_later(l, e);
     else
         l->open = true;
+}
+
+/* l->fd is open already for an unstored copy. */
+static void load_begin(struct load *l, const char *store, const char *key, int64_t limit)
+{
+    enum err e;
+
+    snprintf(l->key, sizeof l->key, "%s", key);
+    buf_init(&l->data, (size_t)l->size + 1);
+    if (l->size > limit) {
+        load_end_later(
+            l, fail(&l->why, ERR_TOO_BIG, "%lld bytes, %lld at most", (long long)l->size, (long long)limit));
+    } else if (l->fd >= 0 && l->want_fd) {
+        load_end_later(l, OK);
+    } else if (l->fd >= 0) {
+        work_submit(&l->work, &l->worker->loop, read_file, on_read);
+    } else if (l->size == 0 && !l->want_fd) {
+        (void)buf_puts(&l->data, "");
+        load_end_later(l, OK);
+    } else if ((e = store_ref(l->worker->registry, store, &l->store, &l->why))) {
+        load_end_later(l, e);
+    } else {
+        load_open(l);
+    }
 }
 
 static struct load *load_new(struct worker *w, void *arg)
@@ -320,7 +365,7 @@ static void load_path(struct load *l, const struct repo *repo, const char *path,
     struct arena a;
 
     arena_init(&a);
-    if (artifact_get(l->worker->reader, &a, repo->id, path, &row)) {
+    if (served_row_get(l->worker->reader, &a, repo->id, path, &row, &l->fd)) {
         load_end_later(l, fail(&l->why, ERR_NOT_FOUND, "'%.200s' not found", path));
     } else {
         l->path = strdup(path);

@@ -10,6 +10,7 @@
 #include "pantera/base/log.h"
 #include "pantera/registry/mend.h"
 #include "src/registry/internal.h"
+#include "src/registry/proxy/unstored.h"
 
 static atomic_ullong lost;
 
@@ -91,6 +92,7 @@ void copy_forget(struct worker *w, int64_t repo_id, const char *path, const char
     struct forget *f = calloc(1, sizeof *f);
 
     check(f != NULL);
+    unstored_drop(repo_id, path);
     f->done = done;
     f->arg = arg;
     f->proposal = (struct proposal){

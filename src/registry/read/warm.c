@@ -11,6 +11,7 @@
 #include "pantera/base/cache_size.h"
 #include "pantera/base/gen.h"
 #include "src/registry/internal.h"
+#include "src/registry/proxy/unstored.h"
 
 enum { WARM_BUCKETS = 4096, WARM_ENTRIES = 4096, WARM_DESCRIPTORS = 1024, WARM_SWEEP_MS = 1000 };
 
@@ -79,12 +80,14 @@ static void evict(struct warm *w, struct warm_entry *e)
     warm_release(e);
 }
 
-/* A descriptor of a deleted or shortened file must not hide that the store has lost the object. */
+/* A descriptor of a deleted or changed file must not hide that the object or its cached copy is lost. */
 static bool is_intact(const struct warm_entry *e)
 {
     struct stat st;
 
-    return e->fd < 0 || (fstat(e->fd, &st) == 0 && st.st_nlink > 0 && st.st_size == e->row.size);
+    return e->fd < 0 ||
+           (fstat(e->fd, &st) == 0 && st.st_nlink > 0 && st.st_size == e->row.size &&
+            st.st_mtim.tv_sec == e->file_modified.tv_sec && st.st_mtim.tv_nsec == e->file_modified.tv_nsec);
 }
 
 static bool is_current(const struct warm_entry *e)
@@ -97,6 +100,7 @@ static void on_sweep(uv_timer_t *timer)
 {
     struct warm *w = container_of(timer, struct warm, sweep);
 
+    unstored_sweep();
     for (struct warm_entry *e = w->oldest, *newer; e && w->descriptors; e = newer) {
         newer = e->newer;
         if (e->fd >= 0 && !is_current(e))

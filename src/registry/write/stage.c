@@ -130,7 +130,7 @@ static void stage_tell_later(struct stage *s)
     loop_post(&s->worker->loop, &s->task);
 }
 
-static void stage_break(struct stage *s, enum err e, const struct why *why)
+void stage_break(struct stage *s, enum err e, const struct why *why)
 {
     if (s->state == STAGE_BROKEN)
         return;

@@ -50,6 +50,8 @@ struct stage {
  * Dropping the stage leaves the object alone. `done` runs later. */
 struct stage *stage_adopt(struct worker *w, const char *store, const char *key, int64_t size,
                           const struct digest_values *digests, stage_cb *done, void *arg);
+/* Stores nothing more; stage_finish reports `e`. */
+void stage_break(struct stage *s, enum err e, const struct why *why);
 /* A commit has named the object: frees only the memory. */
 void stage_named(struct stage *s);
 /* The leader does not know the stage's key. Drops all keys that are reserved in its store. */

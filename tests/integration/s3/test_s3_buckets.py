@@ -374,10 +374,11 @@ def test_a_lost_copy_is_fetched_again_without_the_permission_to_list(admin, mock
 @pytest.mark.parametrize("denied", [{"s3:GetObject"}, {"s3:GetObject", "s3:ListBucket"},
                                     set(documented_actions())])
 def test_a_broken_policy_costs_no_copy(admin, mock, cached, denied):
+    cached[1].files.clear()  # otherwise upstream would answer in the place of the bucket
     mock.denied = denied
     assert admin.repo("GET", cached[0]).status == 503
     mock.denied = set()
-    assert admin.repo("GET", cached[0]).body == b"content" and cached[1].count("a") == 1
+    assert admin.repo("GET", cached[0]).body == b"content"
 
 
 # --- listings ---
