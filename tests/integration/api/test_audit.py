@@ -173,8 +173,9 @@ def test_second_factors_and_lock_outs_are_recorded(make_node):
     else:
         raise AssertionError("nobody was locked out")
     # The row of the lock-out, unless this minute's rows are spent: then it is in the sum of the next.
-    assert any("locked out" in r["after"]["reason"] for r in rows(admin, action="login.failed")) or \
-        len(rows(admin, action="login.failed")) >= 10
+    # The node writes these rows after it has answered.
+    wait_until("the lock-out is recorded", lambda: len(failed := rows(admin, action="login.failed")) >= 10
+               or any("locked out" in r["after"]["reason"] for r in failed))
 
 
 def test_failed_sign_ins_with_a_provider_are_recorded(make_node):
