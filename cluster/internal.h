@@ -422,6 +422,7 @@ void members_seek(struct cluster *c); /* no replica yet: found a cluster or join
 json_t *members_status(struct cluster *c);
 
 /* upgrade.c */
+int upgrade_schema_for_old_leaders(struct cluster *c);
 bool upgrade_is_due(struct cluster *c);       /* leader: the next entry must be a migration */
 bool upgrade_pauses_reads(struct cluster *c); /* leader: no node may have a lease */
 bool upgrade_counts_node(struct cluster *c, int id);

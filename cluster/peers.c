@@ -62,7 +62,7 @@ void hello_write(struct cluster *c, struct buf *b)
     buf_u32(b, (uint32_t)c->options->id);
     buf_u8(b, c->running);
     buf_blob(b, c->cluster_id, strlen(c->cluster_id));
-    buf_u32(b, (uint32_t)meta_schema_known());
+    buf_u32(b, (uint32_t)upgrade_schema_for_old_leaders(c));
     buf_blob(b, c->address, strlen(c->address));
     unsigned members = c->running ? c->raft.configuration.n : 0;
     buf_u64(b, admission_index(c));
@@ -79,6 +79,7 @@ void hello_write(struct cluster *c, struct buf *b)
     buf_u32(b, c->recoveries);
     buf_blob(b, PANTERA_VERSION, strlen(PANTERA_VERSION));
     health_write(&c->health, b);
+    buf_u32(b, (uint32_t)meta_schema_known());
 }
 
 /* Reads the fields that older versions do not send. */
@@ -125,6 +126,8 @@ bool hello_read(const void *data, size_t size, struct hello *ret)
     hello_members(&at, ret);
     hello_version(&at, ret);
     health_read(&at, &ret->health);
+    if (cursor_left(&at)) /* the first number may be lower, for the sake of a hold */
+        ret->schema_known = (int)cursor_u32(&at);
     if (at.bad || id_size >= sizeof ret->cluster_id || address_size >= sizeof ret->address)
         return false;
     memcpy(ret->cluster_id, cluster_id, id_size);

@@ -111,8 +111,11 @@ static const char *obstacle_text(struct cluster *c, const struct obstacle *o, ch
                  version ? version : "an older program", o->allows);
         break;
     case OBSTACLE_AWAY:
-        snprintf(ret, REASON_BYTES, "node %d is away: start it, or run `pantera cluster remove %d`", o->node,
-                 o->node);
+        if (node_leader(c))
+            snprintf(ret, REASON_BYTES, "node %d is away: start it, or run `pantera cluster remove %d`",
+                     o->node, o->node);
+        else /* a removal needs a majority */
+            snprintf(ret, REASON_BYTES, "node %d is away: start it", o->node);
         break;
     case OBSTACLE_NODE_HOLD:
         snprintf(ret, REASON_BYTES,
@@ -138,6 +141,18 @@ static int schema_allowed(struct cluster *c)
         if (found.all[i].allows < allowed)
             allowed = found.all[i].allows;
     return allowed;
+}
+
+/* A leader of 0.3.0 or before knows no holds, and migrates as far as all members say that they know. */
+int upgrade_schema_for_old_leaders(struct cluster *c)
+{
+    int schema = meta_schema(c->meta);
+
+    if (schema < V0_1 || schema >= V0_3)
+        return meta_schema_known();
+    struct upgrade_decision decision = meta_upgrade_decision(c->meta);
+    bool held = decision.hold || (c->options->upgrade_hold && decision.in_use);
+    return held ? schema : meta_schema_known();
 }
 
 /* The first migration closes the way back, so the leader goes on to its target even if a node leaves. */

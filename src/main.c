@@ -232,6 +232,8 @@ static void announce(struct program *p)
     log_say("metrics       http://%s:%d/metrics\n", host, p->ports[2]);
     if (isatty(STDOUT_FILENO) && !log_enabled(LOG_DEBUG))
         log_say("log           only warnings here; a file or a pipe gets all lines, as JSON\n");
+    if (p->config->upgrade_hold)
+        log_say("upgrades      wait for `pantera cluster upgrade finalize`\n");
     log_say("panterad is ready\n");
     log_event(LOG_INFO, "main", "ready", "port", "i", p->ports[0], "api_port", "i", p->ports[1],
               "metrics_port", "i", p->ports[2], "start_ms", "l",

@@ -254,11 +254,14 @@ struct listing {
 static json_t *backup_json(const struct backup_entry *b)
 {
     const char *made = json_string_value(json_object_get(b->manifest, "made"));
+    json_t *version = json_object_get(b->manifest, "cluster_version");
 
+    if (!version) /* a backup of 0.3.0 or before names only its program */
+        version = json_object_get(b->manifest, "version");
     if (b->vanished) /* nothing else is known */
         return json_pack("{s:s}", "name", b->name);
-    return json_pack("{s:s, s:b, s:b, s:s*}", "name", b->name, "complete", b->complete, "metadata_only",
-                     b->metadata_only, "made", made);
+    return json_pack("{s:s, s:b, s:b, s:s*, s:s*}", "name", b->name, "complete", b->complete, "metadata_only",
+                     b->metadata_only, "made", made, "version", json_string_value(version));
 }
 
 static json_t *backups_json(const struct catalog *c)

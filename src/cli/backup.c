@@ -56,9 +56,9 @@ int cli_backup_list(struct cli *cli, int argc, char **argv)
         return code;
     json_t *backups = json_incref(json_object_get(answer, "items"));
     json_decref(answer);
-    return cli_show(
-        cli, backups,
-        (const char *const[]){ "NAME:name", "COMPLETE:complete", "METADATA ONLY:metadata_only", NULL });
+    return cli_show(cli, backups,
+                    (const char *const[]){ "NAME:name", "COMPLETE:complete", "METADATA ONLY:metadata_only",
+                                           "VERSION:version", NULL });
 }
 
 /* The content of a cluster.key. NULL: the error was printed. */

@@ -297,7 +297,9 @@ static enum err read_variable(struct build *b, const char *entry, struct why *wh
     k = key_of_secret_file(b, name, &variable);
     if (k)
         return read_secret(b, k, variable, equals + 1, name, why);
-    return key_outside(name) ? OK : unknown_variable(name, why);
+    if (key_outside(name) && !key_resembles_hold(name))
+        return OK;
+    return unknown_variable(name, why);
 }
 
 static enum err finish(struct build *b, struct config **ret, struct why *why)

@@ -152,6 +152,11 @@ static unsigned distance(const char *a, const char *b)
     return row[n];
 }
 
+bool key_resembles_hold(const char *variable)
+{
+    return distance(variable, "PANTERA_NODE_UPGRADE_HOLD") <= 2;
+}
+
 /* The largest distance that still looks like a typing error. */
 static unsigned near_enough(const char *name)
 {

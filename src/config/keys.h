@@ -49,6 +49,8 @@ void key_variable(const struct key *k, char ret[PATH_MAX_BYTES]);
 bool key_section(const char *path);        /* some row is below `path` */
 const char *key_refused(const char *path); /* why a REFUSED row rejects it, or NULL */
 bool key_outside(const char *variable);    /* it matches an OUTSIDE row */
+/* Other PANTERA_NODE_* variables are free, but ignoring a misspelled hold would make an upgrade final. */
+bool key_resembles_hold(const char *variable);
 /* Puts the known name that is most like the misspelt `name` into `ret`; "" if none is close. */
 void key_suggest(const char *section, const char *name, char ret[PATH_MAX_BYTES]);
 void key_suggest_variable(const char *name, char ret[PATH_MAX_BYTES]);

@@ -137,6 +137,22 @@ def test_a_single_node_there_and_back(held_node):
     assert held_node.start().admin().get("/files/new").body == b"new"
 
 
+@pytest.mark.parametrize("name", [HOLD_VARIABLE + "S", "PANTERA_NODE_UPGRADEHOLD"])
+def test_a_misspelled_hold_does_not_finish_the_upgrade(held_node, name):
+    held_node.stop()
+    held_node.env[name] = held_node.env.pop(HOLD_VARIABLE)
+    assert held_node.start(wait=False).process.wait(30) != 0
+    held_node.env[HOLD_VARIABLE] = held_node.env.pop(name)
+    assert settled_schema(held_node.start().admin()) == PREVIOUS.schema
+
+
+def test_a_backup_during_a_hold_has_the_old_version(held_node, tmp_path):
+    admin = held_node.admin()
+    folder_storage(admin, tmp_path)
+    back_up(admin, [held_node])
+    assert [b["version"] for b in admin.must("GET", "/backups?storage=backups")["items"]] == [PREVIOUS.version]
+
+
 def test_the_variable_does_not_hold_a_new_installation_back(make_node, make_cluster):
     hold = {HOLD_VARIABLE: "true"}
     for node in [make_node(env=hold), *make_cluster(prepare=lambda node: node.env.update(hold)).nodes]:
@@ -179,6 +195,18 @@ def test_an_upgrade_that_skips_a_release(make_cluster):
     assert cli_at(second).json("cluster", "upgrade", "finalize")["schema"] == SCHEMA
     admin.must("POST", "/cluster/rotate-key")
     assert [len(keys(node)) for node in nodes] == [5, 5, 5]
+
+
+@pytest.mark.long
+def test_a_hold_binds_a_leader_that_knows_no_holds(make_cluster):
+    (release,) = [release for release in RELEASES if release.version == "0.2.0"]
+    first, *others = make_cluster(prepare=lambda n: setattr(n, "program", release.program)).nodes
+    replace(first, PREVIOUS.program)
+    admin = first.admin()
+    make_leader(admin, first)
+    for node in others:
+        replace(node, TODAY, hold=True)
+    assert settled_schema(admin) == release.schema
 
 
 def migrated(rows):

@@ -150,6 +150,9 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
         frozen = meta_frozen_open(arena_printf(&b->job->arena, "/proc/self/fd/%d", copy.fd));
     }
     e = backup_inspect(b->job, frozen, why);
+    if (e == OK)
+        json_object_set_new(b->manifest, "cluster_version",
+                            json_string(release_for_schema(meta_reader_schema(frozen))));
     e = e ? e
           : object_list_make(b->job, frozen, b->metadata_only, list_fd, &b->objects, &b->store_names, why);
     meta_reader_close(frozen);
