@@ -52,6 +52,7 @@ function node(member, status, reader) {
                           h('small', null, member.reachable && status.current ? lag : t(member.role)),
           status.current && member.reachable && !member.leader &&
               action(t('make leader'), lead, {kind: 'quiet', name: `${t('make leader')}: ${member.id}`})),
+        member.problem && notice('bad', member.problem),
         member.disk && diskMeter(t('disk'), member.disk.free, member.disk.size)));
 }
 
@@ -124,6 +125,7 @@ export async function cluster(_, query, reader) {
         beside: status.current && tag(t('nodes ready', {ready, all}), ready === all ? 'good' : 'warn'),
         actions: action([icon('refresh'), t('refresh')], reader.reload)
       },
-      !status.current && viewNotice(status), picture(status, reader), upgradeCard(status, reader),
+      !status.current && viewNotice(status), status.dispute && notice('bad', status.dispute),
+      picture(status, reader), upgradeCard(status, reader),
       metrics && [thisNode(metrics), grid(disks(metrics), upstreams(metrics))]);
 }
