@@ -18,6 +18,7 @@ from pantera import Client, Patient, figure, scale, wait_until
 from people import new_token
 from register import ask
 from replicas import check_replicas, was_replaced
+from slow_bucket import SlowBucket
 
 PAGE = 4096
 FILES = {"replica": "replica.db", "wal": "replica.db-wal", "log": "raft/*", "cache": "cache/**/*"}
@@ -81,10 +82,16 @@ def is_sound(cluster, admin):
     return job["state"] == "done" and "skipped_replicas" not in job["progress"]
 
 
+@pytest.fixture(name="bucket")
+def fixture_bucket():
+    with contextlib.closing(SlowBucket()) as bucket:
+        yield bucket
+
+
 @pytest.mark.long
-def test_bad_disks(make_cluster, s3, s3_prefix):
+def test_bad_disks(bucket, make_cluster):
     seed, _ = seconds_of(0)
-    rng, cluster = random.Random(seed), make_cluster(s3.storage(s3_prefix), {"log": {"access": False}})
+    rng, cluster = random.Random(seed), make_cluster(bucket.storage(), {"log": {"access": False}})
     token, _ = new_token(cluster.nodes[0].admin())
     admin = Patient(cluster.nodes[0], token=token)
     cached = {f"/files/cached-{size}": rng.randbytes(size) for size in (500, 20_000, 2_000_000)}

@@ -9,20 +9,21 @@ from artifacts import fill, make_repositories, rows
 from load import option, say
 from membership import members
 from pantera import wait_until
-from upgrades import Traffic, next_release, replace, wait_state
+from upgrades import TODAY, Traffic, next_release, replace, wait_state
 from writes import direct_cluster
 
 ARTIFACTS = int(option("artifacts", 10 ** 6))
 PATIENCE_SECONDS = 3600
 
 
-def start_filled(cluster):
+def start_filled(cluster, artifacts=ARTIFACTS):
     """Fills only the first node; the others join and copy its replica. Returns the administrator."""
     first, *others = cluster.nodes
     del first.config["cluster"]["peers"][1:]
     make_repositories(first.start().admin())
     first.stop()
-    fill(os.path.join(first.data, "replica.db"), rows(ARTIFACTS, flat=0))
+    fill(os.path.join(first.data, "replica.db"), rows(artifacts, flat=0))
+    first.program = TODAY
     admin = first.start().admin()
     for node in others:
         admin.must("POST", "/cluster/members", {"id": node.id, "address": f"127.0.0.1:{node.peer_port}"})

@@ -40,6 +40,12 @@ class BucketHandler(http.server.BaseHTTPRequestHandler):
     def body(self):
         return self.rfile.read(int(self.headers.get("Content-Length", 0)))
 
+    def listing(self, prefix):
+        entries = "".join(f"<Contents><Key>{key}</Key><Size>{len(data)}</Size></Contents>"
+                          for key, data in sorted(self.server.objects.copy().items())
+                          if key.rpartition("/")[0] == prefix.rstrip("/"))
+        return f"<ListBucketResult><IsTruncated>false</IsTruncated>{entries}</ListBucketResult>".encode()
+
     def do_GET(self):
         key, query = self.target()
         self.server.reads.append(key)
@@ -48,7 +54,7 @@ class BucketHandler(http.server.BaseHTTPRequestHandler):
         if "uploads" in query:
             self.answer(200, b"<ListMultipartUploadsResult></ListMultipartUploadsResult>")
         elif not key:
-            self.answer(501, b"<Error><Code>NotImplemented</Code></Error>")
+            self.answer(200, self.listing(query.get("prefix", "")))
         elif data is None:
             self.answer(404, b"<Error><Code>NoSuchKey</Code></Error>")
         elif "Range" in self.headers:
