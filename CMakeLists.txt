@@ -105,7 +105,7 @@ folder(packages src/packages registry archive PkgConfig::zlib)
 folder(formats src/formats packages parse config)
 folder(jobs src/jobs formats registry)
 folder(api api formats jobs sign)
-folder(cli src/cli client archive config parse)
+folder(cli src/cli formats client archive config parse)
 
 # migrations/NNNN_*.sql and the like are embedded as byte strings.
 file(GLOB MIGRATIONS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/migrations/*.sql)
@@ -127,15 +127,16 @@ add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/console_files.c
   COMMAND ${CMAKE_SOURCE_DIR}/cmake/embed-console.sh ${CMAKE_BINARY_DIR}/console_files.c ${CMAKE_SOURCE_DIR}/console ${CONSOLE}
   DEPENDS ${CONSOLE_PATHS} ${CMAKE_SOURCE_DIR}/cmake/embed-console.sh VERBATIM)
 target_sources(api PRIVATE ${CMAKE_BINARY_DIR}/console_files.c)
-# embed_text(LIBRARY NAME FILE): the file as the C string NAME.
-function(embed_text library name file)
+# embed_text(LIBRARY NAME PATTERN): the files, joined, as the C string NAME.
+function(embed_text library name pattern)
+  file(GLOB files CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${pattern})
   add_custom_command(OUTPUT ${CMAKE_BINARY_DIR}/${name}.c
-    COMMAND ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh ${CMAKE_BINARY_DIR}/${name}.c ${name} ${CMAKE_SOURCE_DIR}/${file}
-    DEPENDS ${CMAKE_SOURCE_DIR}/${file} ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh VERBATIM)
+    COMMAND ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh ${CMAKE_BINARY_DIR}/${name}.c ${name} ${files}
+    DEPENDS ${files} ${CMAKE_SOURCE_DIR}/cmake/embed-text.sh VERBATIM)
   target_sources(${library} PRIVATE ${CMAKE_BINARY_DIR}/${name}.c)
 endfunction()
 embed_text(auth common_passwords src/auth/passwords/common_passwords.txt)
-embed_text(formats setup_table src/formats/common/setup.toml)
+embed_text(formats setup_table src/formats/*/setup.toml)
 embed_text(cli cli_help src/cli/help.txt)
 
 file(GLOB MAIN_SOURCES CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*.c)

@@ -585,7 +585,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
         e = tls_context_watch(p.tls, "http", NULL, &why);
     meta_set_hidden(roles_hidden);
     formats_connect();
-    registry_set_rebuild(format_rebuild);
+    registry_set_rebuild(package_rebuild);
     if (!e)
         e = start_cluster(&p, &why);
     if (e) {

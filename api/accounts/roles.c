@@ -64,9 +64,9 @@ static bool names_container(struct arena *a, const struct repo *repo, const char
 {
     const struct meta_format *format = type_rules(repo->type);
 
-    if (!format || format->patterns.subject != PATTERNS_NAME_PATHS)
+    if (!format || format->pattern_subject != PATTERNS_NAME_PATHS)
         return *pattern == '@' && !strchr(pattern, '/') && !strstr(pattern, "**");
-    const char *path = format->patterns.pattern ? format->patterns.pattern(a, pattern) : pattern;
+    const char *path = format->pattern_key ? format->pattern_key(a, pattern) : pattern;
     const char *slash = strrchr(path, '/');
     return !strpbrk(slash ? slash : path, "*.");
 }

@@ -22,6 +22,7 @@
 #include "pantera/meta/artifacts/upstream.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/packages/model.h"
 #include "pantera/packages/package.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
@@ -344,39 +345,26 @@ static void tags_add(const struct view *v, json_t *tags)
     }
 }
 
-/* A higher rank has the better claim to be the latest, whatever the order of the versions says. */
-static int latest_rank(const json_t *item)
-{
-    const char *version = json_get_text(item, "version");
-    bool is_chosen = strcmp(version, "latest") == 0;
-    json_t *tag;
-    size_t i;
-
-    json_array_foreach (json_object_get(item, "tags"), i, tag)
-        is_chosen = is_chosen || strcmp(json_string_value(tag), "latest") == 0;
-    if (strncmp(version, "sha256", 6) == 0) /* a digest, or cosign's tag for one */
-        return 0;
-    if (json_object_get(item, "blocked"))
-        return 1;
-    if (strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0)
-        return 2;
-    return is_chosen ? 4 : 3;
-}
-
 /* The version that a client gets if it names no version. `sorted` is not empty. */
-static const char *latest_of(const struct meta_format *rules, const json_t *sorted)
+static const char *latest_of(const struct meta_format *rules, const json_t *sorted, const json_t *tags)
 {
-    json_t *best = json_array_get(sorted, 0), *item;
+    const char *tagged = json_string_value(json_object_get(tags, "latest"));
+    struct latest_claim best = { 0 };
+    json_t *item;
     size_t i;
 
     json_array_foreach (sorted, i, item) {
-        int order = latest_rank(item) - latest_rank(best);
-        if (!order && rules->version_compare)
-            order =
-                version_latest_compare(rules, json_get_text(item, "version"), json_get_text(best, "version"));
-        best = order > 0 ? item : best;
+        const char *version = json_get_text(item, "version");
+        const struct latest_claim claim = {
+            .version = version,
+            .is_blocked = json_object_get(item, "blocked") != NULL,
+            .is_yanked = strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0,
+            .is_tagged = tagged && strcmp(tagged, version) == 0,
+        };
+        if (!best.version || latest_claim_compare(rules, &claim, &best) > 0)
+            best = claim;
     }
-    return json_get_text(best, "version");
+    return best.version;
 }
 
 /* What the caller may do with the versions in `member`. Each route checks its permission again. */
@@ -384,10 +372,9 @@ static json_t *actions_of(struct http_request *req, const struct repo *member, c
 {
     const struct principal *p = principal_of(req);
     const char *path = v->file_count ? v->files->path : NULL;
-    const struct format *format = format_find(member->format);
     json_t *actions = json_array();
 
-    if (format && format->yank && repository_kind(member) == REPO_LOCAL &&
+    if (package_model(member->type)->can_yank && repository_kind(member) == REPO_LOCAL &&
         reach_has(reach_of(&req->arena, p, member->name, member->type, REPO_WRITE), path, v->package))
         json_array_append_new(actions, json_string("yank"));
     if (repository_kind(member) == REPO_LOCAL && may(p, PERM_REPO_REMOVE) &&
@@ -472,7 +459,7 @@ static void reply_with_contents(struct http_request *req, const struct repo *mem
 
 /* The page of one member, with unsorted versions; NULL: it has none. */
 static json_t *page_make(struct http_request *req, const struct repo *asked, const struct repo *member,
-                         struct view *v, const struct package_about *about)
+                         struct view *v, const struct releases *about)
 {
     struct arena *a = &req->arena;
 
@@ -481,7 +468,7 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     files_add(req, asked, v);
     images_add(req, asked, v);
     upstream_dates_add(req, member, v);
-    releases_show(req, asked, v, &about->releases);
+    releases_show(req, asked, v, about);
     tags_add(v, about->tags);
     blocks_add(req, member, v);
     if (!json_object_size(v->versions))
@@ -500,7 +487,7 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
 
 static bool member_next(struct http_request *req, struct view *v);
 
-static void on_about(struct http_request *req, const struct package_about *about, void *arg)
+static void on_about(struct http_request *req, const struct releases *about, void *arg)
 {
     struct view *v = arg;
     struct registry *r = worker_of(req)->registry;
@@ -524,7 +511,7 @@ static void on_about(struct http_request *req, const struct package_about *about
     }
     json_t *sorted = versions_sort(&req->arena, v->rules, json_object_get(v->page, "versions"));
     json_object_set_new(v->page, "versions", sorted);
-    set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted));
+    set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted, about->tags));
     reply_with_contents(req, member, v, json_incref(v->page));
 }
 
@@ -532,13 +519,12 @@ static void on_images(struct http_request *req, json_t *images, void *arg)
 {
     struct view *v = arg;
     const struct repo *member = repo_ref_get(worker_of(req)->registry, &v->member);
-    const struct format *format = member ? format_find(member->format) : NULL;
 
     v->images = json_in(&req->arena, json_incref(images));
     if (!member || (v->brief && repository_kind(member) == REPO_PROXY)) /* upstream's index can be huge */
-        on_about(req, &(struct package_about){ 0 }, v);
+        on_about(req, &(struct releases){ 0 }, v);
     else
-        package_about(req, member, v->package, format ? format->about : NULL, on_about, v);
+        package_about(req, member, v->package, on_about, v);
 }
 
 static void note_any(const struct cooldown_row_of *row, void *arg)

@@ -5,6 +5,7 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
+#include "pantera/packages/model.h"
 
 enum { REASON = 1024 };
 
@@ -18,8 +19,9 @@ static const struct format *format_asked(struct http_request *req, const struct 
     *ret_repo = repo;
     if (!repo)
         return NULL;
-    bool able = format && (req->method == HTTP_M_PUT ? format->set_status != NULL : format->yank != NULL);
-    if (able && strcmp(format->name, req->params[0]) == 0)
+    bool able =
+        format && (req->method == HTTP_M_PUT ? format->set_status != NULL : format->rules.model->can_yank);
+    if (able && repository_kind(repo) == REPO_LOCAL && strcmp(format->name, req->params[0]) == 0)
         return format;
     reply_refuse(req,
                  fail(&why, ERR_BAD_REQUEST, "'%.100s' is of type '%.40s', which can't do this", repo->name,
@@ -40,6 +42,16 @@ static bool reason_of(struct http_request *req, const json_t *body, const char *
     return false;
 }
 
+static void state_set(struct http_request *req, const struct repo *repo, enum release_state state,
+                      const char *reason)
+{
+    const struct package_state s = {
+        .package = req->params[2], .version = req->params[3], .state = state, .reason = reason
+    };
+
+    package_set_state(req, repo, &s, reply_changed);
+}
+
 static void yank_body(struct http_request *req, json_t *body)
 {
     const struct repo *repo;
@@ -47,7 +59,7 @@ static void yank_body(struct http_request *req, json_t *body)
     const char *reason;
 
     if (format && reason_of(req, body, &reason))
-        format->yank(req, repo, req->params[2], req->params[3], true, reason, reply_changed);
+        state_set(req, repo, RELEASE_YANKED, reason);
 }
 
 void packages_yank_post(struct http_request *req)
@@ -68,7 +80,7 @@ void packages_unyank_post(struct http_request *req)
     const struct format *format = format_asked(req, &repo);
 
     if (format)
-        format->yank(req, repo, req->params[2], req->params[3], false, NULL, reply_changed);
+        state_set(req, repo, RELEASE_LISTED, NULL);
 }
 
 static void status_body(struct http_request *req, json_t *body)

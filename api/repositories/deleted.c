@@ -66,16 +66,11 @@ static void restore_body(struct http_request *req, json_t *body)
 
     if (!format || !(path = artifacts_path(req, bad ? NULL : text, PATH_ANY)))
         return;
-    if (format->remove == package_remove ||
-        (format->restore && package_restorable(req, repo, path, format->restore))) {
-        package_restore(req, repo, path, format->restore ? format->restore : &releases_restore, on_restored);
-        return;
-    }
     if (format->rules.is_its_files)
         way->restored = format->restored;
     else
         *way = (struct restore_way){ format->import_digests, format->importable, format->import, NULL };
-    registry_restore(req, repo, path, way, on_restored);
+    package_restore(req, repo, path, way, on_restored);
 }
 
 /* Undoing a deletion needs the right to delete too, or any publisher could bring back a withdrawn file. */

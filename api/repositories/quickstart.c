@@ -9,7 +9,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "pantera/format/upstream.h"
+#include "pantera/format/clients.h"
 #include "pantera/meta/repositories/preset.h"
 
 struct quickstart { /* in the request's arena */
@@ -31,10 +31,9 @@ void quickstart_get(struct http_request *req)
     const struct format *format;
 
     for (size_t i = 0; (format = format_at(i)); i++) {
-        const struct format_upstream *upstream = format_upstream(format->name);
         json_array_append_new(formats, json_pack("{s:s, s:s, s:s?}", "format", format->name, "name",
                                                  default_name(&req->arena, format), "upstream_command",
-                                                 upstream ? upstream->command : NULL));
+                                                 format->clients->upstream_command));
     }
     reply_json(req, 200,
                json_pack("{s:o, s:o}", "formats", formats, "presets", preset_list(worker_of(req)->reader)));

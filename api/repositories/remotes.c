@@ -9,7 +9,7 @@
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/format/upstream.h"
+#include "pantera/format/clients.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/secret.h"
 #include "pantera/upstream/trial.h"
@@ -18,9 +18,8 @@
 static const struct upstream_layout *layout_of(const char *type)
 {
     const struct format *format = type ? format_of_type(type, NULL) : NULL;
-    const struct format_upstream *row = format ? format_upstream(format->name) : NULL;
 
-    return &(row ? row : format_upstream("file"))->layout;
+    return &format_clients(format ? format->name : "file")->upstream;
 }
 
 /* --- fetching an index --- */

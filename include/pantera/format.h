@@ -14,9 +14,6 @@
 struct account_route;
 struct copy_plan;
 struct format_clients;
-struct package_about_kind;
-struct package_restore_kind;
-struct retention_kind;
 struct suite_kind;
 
 enum format_caps { FORMAT_LOCAL = 1, FORMAT_PROXY = 2, FORMAT_GROUP = 4 };
@@ -51,7 +48,7 @@ struct format {
      * format must check its right on the repository (may_repo). `path` has no leading slash and
      * may end in one. */
     void (*handle)(struct http_request *req, const struct repo *repo, const char *path);
-    /* How people, clients and security tools name its packages (src/formats/common/clients.h), or NULL. */
+    /* How people, clients and security tools name its packages (format/clients.h). */
     const struct format_clients *clients;
     /* The keys that only repositories of this format have (repo_field.h). NULL: none. */
     const struct repo_field *fields;
@@ -75,8 +72,8 @@ struct format {
      * They get 404, because 401 would make them ask the user to sign in. NULL: there is no such path. */
     const char *absent_path;
     /* Deletes the file `path` for the management API and for retention, or with `tree` also
-     * everything below it, and updates the format's indexes. NULL: the format has no indexes, so
-     * registry_delete and registry_delete_tree do. Call it through format_remove. */
+     * everything below it, and updates the format's indexes. NULL: package_remove does.
+     * Call it through format_remove. */
     void (*remove)(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                    registry_done_cb *done);
     /* Deletes files of a repository that nobody needs and that have not changed since `before_ms`: in a
@@ -88,27 +85,17 @@ struct format {
      * part `path` with these bytes needs. False: the bytes cannot be understood, so the part might need
      * anything. Pure. */
     bool (*needs)(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
-    /* What retention must not delete (format/retention.h). NULL: the rules alone decide. */
-    const struct retention_kind *retention;
-    /* How deleted files get back into a document of the format's own (package_restore.h), or NULL. */
-    const struct package_restore_kind *restore;
     /* The rows of these deleted files are back (meta_format.is_its_files): restores what they need, and their
      * entries in other files. `paths` lives as long as the request. NULL: the rows are enough. */
     void (*restored)(struct http_request *req, const struct repo *repo, const char *const *paths,
                      unsigned count, registry_done_cb *done);
     /* Adds what a version needs besides its visible files to a copy between repositories. NULL: the document
-     * that `restore` describes, or the list of releases. */
+     * of its model is enough. */
     enum err (*copy)(struct copy_plan *plan, struct why *why);
-    /* For the management API: marks a version of a hosted package so that clients no longer choose it by
-     * themselves, or takes that back; sets the status of a package. The caller has checked the permission.
+    /* For the management API: sets the status of a package. The caller has checked the permission.
      * `reason` may be NULL. NOT_FOUND, BAD_REQUEST. NULL: the format has nothing like that. */
-    void (*yank)(struct http_request *req, const struct repo *repo, const char *package, const char *version,
-                 bool yanked, const char *reason, registry_done_cb *done);
     void (*set_status)(struct http_request *req, const struct repo *repo, const char *package,
                        const char *status, const char *reason, registry_done_cb *done);
-    /* Where this format stores what people want to read about a package (package.h); NULL: in the list of
-     * releases. */
-    const struct package_about_kind *about;
     /* The indexes that describe a whole hosted repository (suite.h), or NULL. */
     const struct suite_kind *suite;
     /* An import (/.import/) into a repository of this format. `importable` checks the path
@@ -159,7 +146,7 @@ void format_each_type(void (*each)(const char *type, void *arg),
 void format_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                    registry_done_cb *done);
 
-/* Shell commands to install or download the artifact at `path`, from clients.def, with all values
+/* Shell commands to install or download the artifact at `path`, from format_clients.pull, with all values
  * filled in and quoted. Returns the number of lines, at least one. `path` NULL: no file of the release is
  * here yet, so only its name and version are known; then there may be no line. */
 enum { PULL_LINES = 8 };

@@ -3,14 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/strbuf.h"
+#include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/packages/package.h"
 #include "pantera/registry/reach.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
 
 #define FORMAT(name) extern const struct format name##_format;
-#include "pantera/base/strbuf.h"
-#include "pantera/base/text.h"
 #include "src/formats/formats.def"
 #undef FORMAT
 
@@ -166,8 +167,6 @@ void format_remove(struct http_request *req, const struct repo *repo, const char
         return;
     if (f && f->remove)
         (f->remove)(req, repo, path, tree, done);
-    else if (tree)
-        registry_delete_tree(req, repo, path, done);
     else
-        registry_delete(req, repo, path, done);
+        package_remove(req, repo, path, tree, done);
 }

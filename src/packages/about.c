@@ -6,64 +6,43 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
-#include "pantera/packages/package.h"
+#include "pantera/packages/model.h"
+#include "pantera/registry/task.h"
 #include "pantera/sandbox.h"
 
 struct asking {
-    struct http_request *req; /* NULL: the client is gone */
-    struct worker *worker;
+    struct request_task task;
     struct work work;
-    struct arena arena;
-    const struct package_about_kind *kind;
-    const char *repo, *path;
+    const struct package_model *model;
+    const char *path;
     char *data;
     size_t size;
-    struct package_about about;
+    struct releases about;
     enum err err;
     struct why why;
     package_about_cb *done;
     void *arg;
 };
 
-/* The default: the engine's own document. The newest release describes the package. */
-static enum err releases_about(struct package_about *ret, const char *data, size_t size, struct why *why)
-{
-    enum err e = releases_read(&ret->releases, data, size, why);
-
-    if (!e && ret->releases.count)
-        ret->summary = ret->releases.list[ret->releases.count - 1].summary;
-    return e;
-}
-
-static const struct package_about_kind by_default = { releases_path, RELEASES_LIMIT, releases_about };
-
-static void about_begin(struct asking *k)
-{
-    k->about = (struct package_about){ 0 };
-    releases_init(&k->about.releases, &k->arena);
-}
-
 static void asking_end(struct asking *k)
 {
     if (k->err && k->err != ERR_NOT_FOUND) {
         log_warn("packages", "%s: %s", k->path, k->why.text);
-        about_begin(k);
+        releases_init(&k->about, &k->task.arena);
     }
-    if (k->req)
-        k->done(k->req, &k->about, k->arg);
+    if (k->task.req)
+        k->done(k->task.req, &k->about, k->arg);
     free(k->data);
-    arena_release(&k->arena);
-    tether_free(k);
+    task_free(&k->task);
 }
 
 /* --- in the sandbox --- */
 
 struct reading {
-    const struct package_about_kind *kind;
+    const struct package_model *model;
     const char *data;
     size_t size;
-    struct package_about about;
+    struct releases about;
 };
 
 static void reading_arguments(struct parcel *p, void *call)
@@ -71,8 +50,10 @@ static void reading_arguments(struct parcel *p, void *call)
     struct reading *r = call;
 
     if (parcel_arrives(p))
-        releases_init(&r->about.releases, parcel_arena(p));
-    parcel_address(p, &r->kind);
+        releases_init(&r->about, parcel_arena(p));
+    parcel_address(p, &r->model);
+    parcel_text(p, &r->about.package);
+    parcel_bool(p, &r->about.proxied);
     parcel_bytes(p, &r->data, &r->size);
 }
 
@@ -81,19 +62,18 @@ static enum err reading_run(void *call, struct why *why)
     struct reading *r = call;
 
     budget_begin(r->size);
-    return budget_end(r->kind->read(&r->about, r->data, r->size, why), "the stored index", why);
+    return budget_end(r->model->read(&r->about, r->data, r->size, why), "the stored index", why);
 }
 
 static void reading_results(struct parcel *p, void *call, enum err e)
 {
-    struct package_about *about = &((struct reading *)call)->about;
-    struct releases *all = &about->releases;
+    struct releases *all = &((struct reading *)call)->about;
 
     if (e)
         return;
-    parcel_text_or_null(p, &about->summary);
-    parcel_text_or_null(p, &about->readme);
-    parcel_json(p, &about->tags);
+    parcel_text_or_null(p, &all->summary);
+    parcel_text_or_null(p, &all->readme);
+    parcel_json(p, &all->tags);
     parcel_list(p, &all->list, &all->count, sizeof *all->list);
     for (unsigned i = 0; i < all->count; i++) {
         parcel_text(p, &all->list[i].version);
@@ -116,10 +96,10 @@ static const struct sandbox_job about_job = {
 static void about_run(struct work *work)
 {
     struct asking *k = container_of(work, struct asking, work);
-    struct reading r = { k->kind, k->data, k->size, k->about };
-    const struct sandbox_order order = { .repo = k->repo,
+    struct reading r = { k->model, k->data, k->size, k->about };
+    const struct sandbox_order order = { .repo = k->task.repo.name,
                                          .file = k->path,
-                                         .arena = &k->arena,
+                                         .arena = &k->task.arena,
                                          .input_bytes = k->size,
                                          .content = k->data,
                                          .content_size = k->size,
@@ -154,22 +134,25 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     memcpy(k->data, data, size);
     k->data[size] = 0;
     k->size = size;
-    work_submit_index((struct work_input){ .parsed = size }, &k->work, &k->worker->loop, about_run, on_read);
+    work_submit_index((struct work_input){ .parsed = size }, &k->work, &k->task.worker->loop, about_run,
+                      on_read);
 }
 
 void package_about(struct http_request *req, const struct repo *repo, const char *package,
-                   const struct package_about_kind *kind, package_about_cb *done, void *arg)
+                   package_about_cb *done, void *arg)
 {
-    struct asking *k = tether_new(sizeof *k);
+    struct asking *k = task_new(sizeof *k, req, repo);
 
-    arena_init(&k->arena);
-    about_begin(k);
-    k->worker = worker_of(req);
-    k->kind = kind ? kind : &by_default;
-    k->path = k->kind->path(&k->arena, package);
-    k->repo = arena_strdup(&k->arena, repo->name);
+    releases_init(&k->about, &k->task.arena);
+    k->about.package = arena_strdup(&k->task.arena, package);
+    k->about.proxied = repository_kind(repo) == REPO_PROXY;
+    k->model = package_model(repo->type);
     k->done = done;
     k->arg = arg;
-    tether_tie(k, req, &k->req);
-    registry_load(k->worker, repo, k->path, k->kind->limit, on_loaded, k);
+    if (!model_has_package_documents(k->model)) {
+        asking_end(k);
+        return;
+    }
+    k->path = k->model->path(&k->task.arena, package);
+    registry_load(k->task.worker, repo, k->path, k->model->limit, on_loaded, k);
 }

@@ -3,66 +3,59 @@
  * files, so that no index ever names a missing file. */
 #include <string.h>
 
-#include "pantera/packages/package_restore.h"
+#include "pantera/packages/model.h"
 #include "pantera/registry/reach.h"
 
 enum { DELETED_AT_ONCE = COMMIT_ITEMS / 2 };
 
 /* --- states --- */
 
-/* Pool thread. */
-static enum err state_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                             struct why *why)
-{
-    const struct package_state *s = u->format;
-    struct releases all;
-    struct arena a;
-    unsigned changed = 0;
+struct state_edit {
+    struct releases_edit edit;
+    struct package_state wanted; /* its version is a key */
+};
 
-    arena_init(&a);
-    releases_init(&all, &a);
-    enum err e = releases_read(&all, data, size, why);
-    for (unsigned i = 0; !e && i < all.count; i++) {
-        struct release *r = &all.list[i];
-        if (strcmp(release_key(r), s->key) != 0 ||
+static enum err state_apply(const struct releases_edit *edit, struct releases *all, struct upload *u,
+                            struct why *why)
+{
+    const struct package_state *s = &((const struct state_edit *)edit)->wanted;
+    bool found = false;
+    enum err e = OK;
+
+    for (unsigned i = 0; e == OK && i < all->count; i++) {
+        struct release *r = &all->list[i];
+        if (strcmp(release_key(r), s->version) != 0 ||
             (s->variant && strcmp(r->variant ? r->variant : "", s->variant) != 0))
             continue;
         r->state = s->state;
         r->reason = s->reason;
-        e = s->amend ? s->amend(r, &a, why) : OK;
-        changed++;
+        e = edit->model->amend ? edit->model->amend(r, all->arena, why) : OK;
+        found = true;
     }
-    if (!e && !changed)
-        e = fail(why, ERR_NOT_FOUND, "'%.150s' has no release %.60s", s->package, s->key);
-    if (!e)
-        e = releases_write(&all, ret);
-    arena_release(&a);
-    return e;
+    return found ? e : fail(why, ERR_NOT_FOUND, "'%.150s' has no release %.60s", edit->package, s->version);
 }
-
-static const struct package_document state_document = { "application/x-ndjson", RELEASES_LIMIT,
-                                                        state_change };
 
 void package_set_state(struct http_request *req, const struct repo *repo, const struct package_state *s,
                        registry_done_cb *done)
 {
+    const struct package_model *model = package_model(repo->type);
     struct upload *u = package_change(req, repo, done);
     struct arena *a = &u->arena;
-    struct package_state *kept = arena_memdup(a, s, sizeof *s);
+    struct state_edit *change = arena_alloc(a, sizeof *change);
+    const char *key = model->version_key ? model->version_key(a, s->version) : NULL;
 
-    kept->package = arena_strdup(a, s->package);
-    kept->key = arena_strdup(a, s->key);
-    kept->variant = s->variant ? arena_strdup(a, s->variant) : NULL;
-    kept->reason = s->reason ? arena_strdup(a, s->reason) : NULL;
-    u->format = kept;
-    u->package = kept->package;
-    u->document = releases_path(a, s->package);
-    package_change_run(u, &state_document);
+    u->package = arena_strdup(a, package_key(a, repo->type, s->package));
+    change->edit = (struct releases_edit){ model, u->package, state_apply };
+    change->wanted = (struct package_state){ .version = arena_strdup(a, key ? key : s->version),
+                                             .variant = s->variant ? arena_strdup(a, s->variant) : NULL,
+                                             .state = s->state,
+                                             .reason = s->reason ? arena_strdup(a, s->reason) : NULL };
+    package_model_change(u, &change->edit);
 }
 
 /* --- deletions --- */
 
-bool package_removes(const struct package_removal *r, const char *path)
+static bool removal_covers(const struct package_removal *r, const char *path)
 {
     size_t n = strlen(r->path);
 
@@ -71,49 +64,42 @@ bool package_removes(const struct package_removal *r, const char *path)
 
 /* Does the deletion include the release's first file? Then the release goes, with all its files. A release
  * without files goes with the folder that it would have. */
-static bool is_deleted(struct upload *u, const struct release *release)
+static bool is_deleted(struct arena *a, const struct package_removal *r, const struct release *release)
 {
-    const struct package_removal *r = u->format;
-    struct arena *a = &u->arena;
-
     if (release->file_count)
-        return package_removes(r, release->files[0].path);
-    return r->tree &&
-           package_removes(r, arena_printf(a, "%s/%s", releases_package(a, u->document), release->version));
+        return removal_covers(r, release->files[0].path);
+    return r->tree && removal_covers(r, arena_printf(a, "%s/%s", r->edit.package, release->version));
 }
 
-/* Pool thread. */
-static enum err remove_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                              struct why *why)
+enum err releases_remove(const struct releases_edit *edit, struct releases *all, struct upload *u,
+                         struct why *why)
 {
-    const struct package_removal *r = u->format;
-    struct releases all, left;
-    struct arena a;
+    const struct package_removal *r = (const struct package_removal *)edit;
+    const struct releases before = *all;
     unsigned deleted = 0;
 
-    arena_init(&a);
-    releases_init(&all, &a);
-    releases_init(&left, &a);
-    enum err e = releases_read(&all, data, size, why);
-    for (unsigned i = 0; !e && i < all.count; i++) {
-        const struct release *release = &all.list[i];
-        if (!is_deleted(u, release)) {
-            releases_add(&left, release);
-            continue;
+    all->list = NULL;
+    all->count = 0;
+    json_object_clear(all->index);
+    for (unsigned i = 0; i < before.count; i++) {
+        const struct release *release = &before.list[i];
+        if (!is_deleted(all->arena, r, release)) {
+            releases_add(all, release);
+        } else if (deleted && deleted + release->file_count > DELETED_AT_ONCE) {
+            releases_add(all, release);
+            u->again = true;
+        } else {
+            for (unsigned f = 0; f < release->file_count && deleted < DELETED_AT_ONCE; f++, deleted++)
+                upload_delete(u, arena_strdup(&u->arena, release->files[f].path), true);
         }
-        deleted += release->file_count;
-        for (unsigned f = 0; deleted <= DELETED_AT_ONCE && f < release->file_count; f++)
-            upload_delete(u, arena_strdup(&u->arena, release->files[f].path), true);
     }
-    if (!r->tree && !deleted) /* a file that does not decide about its release */
-        upload_delete(u, r->path, false);
-    if (!e)
-        e = releases_write(&left, ret);
-    arena_release(&a);
-    return e;
+    if (all->count < before.count)
+        return OK;
+    if (r->tree)
+        return fail(why, ERR_NOT_FOUND, "'%.200s' not found", r->path);
+    upload_delete(u, r->path, false); /* a file that does not decide about its release */
+    return ERR_AGAIN;
 }
-
-const struct package_document releases_removal = { "application/x-ndjson", RELEASES_LIMIT, remove_change };
 
 /* The package whose files include `path`; NULL: there is none. */
 static const char *package_at(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
@@ -123,7 +109,7 @@ static const char *package_at(struct registry *r, struct arena *a, const struct 
 
     for (char *slash = package + strlen(package); slash; slash = strrchr(package, '/')) {
         *slash = 0;
-        if (registry_stat(r, a, repo, releases_path(a, package), &stat) == OK)
+        if (registry_stat(r, a, repo, package_model(repo->type)->path(a, package), &stat) == OK)
             return package;
     }
     return NULL;
@@ -169,7 +155,18 @@ static void on_documents(struct http_request *req, enum err e, const struct why 
         registry_delete_tree(req, repo, f->path, f->done);
 }
 
-/* The document that names the folder's files has changed. Packages below the folder have more documents. */
+/* Packages below the folder have documents too. They go first, so that no index names a missing file. */
+static void documents_delete(struct http_request *req, const struct repo *repo, const char *path)
+{
+    const char *folder = package_model(repo->type)->folder;
+
+    if (folder)
+        registry_delete_tree(req, repo, arena_printf(&req->arena, "%s/%s", folder, path), on_documents);
+    else
+        on_documents(req, OK, &(struct why){ "" });
+}
+
+/* The document that names the folder's files has changed. */
 static void on_document(struct http_request *req, enum err e, const struct why *why)
 {
     struct folder *f = req->context;
@@ -180,7 +177,7 @@ static void on_document(struct http_request *req, enum err e, const struct why *
         return;
     }
     f->existed = f->existed || document_size(req, repo, f->document) < f->document_size;
-    registry_delete_tree(req, repo, arena_printf(&req->arena, ".packages/%s", f->path), on_documents);
+    documents_delete(req, repo, f->path);
 }
 
 /* Prepares on_document and on_documents. */
@@ -203,57 +200,39 @@ static void folder_later(struct http_request *req, const struct repo *repo, cons
 static bool plain_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                          registry_done_cb *done)
 {
-    bool hosted = repository_kind(repo) == REPO_LOCAL;
+    bool listed = repository_kind(repo) == REPO_LOCAL && model_has_document(package_model(repo->type));
     struct why why;
 
     if (!reach_admits_deletion(req, repo, path, tree, done))
         return true;
-    if (hosted && *path == '.')
+    if (listed && *path == '.')
         done(req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", path), &why);
-    else if (!hosted || !*path)
+    else if (!listed || !*path)
         (tree ? registry_delete_tree : registry_delete)(req, repo, path, done);
     else
         return false;
     return true;
 }
 
-void package_remove_from(struct http_request *req, const struct repo *repo, const struct package_removal *r,
-                         const char *document, const struct package_document *kind, registry_done_cb *done)
-{
-    if (plain_remove(req, repo, r->path, r->tree, done))
-        return;
-    if (r->tree)
-        folder_later(req, repo, r->path, document, done);
-    struct upload *u = package_change(req, repo, r->tree ? on_document : done);
-    struct package_removal kept = { arena_strdup(&u->arena, r->path), r->tree };
-    u->format = arena_memdup(&u->arena, &kept, sizeof kept);
-    u->document = arena_strdup(&u->arena, document);
-    package_change_run(u, kind);
-}
-
-void package_remove_folder(struct http_request *req, const struct repo *repo, const char *path,
-                           const char *documents, registry_done_cb *done)
-{
-    if (plain_remove(req, repo, path, true, done))
-        return;
-    /* First the documents, so that no index names a missing file. */
-    folder_later(req, repo, path, NULL, done);
-    registry_delete_tree(req, repo, documents, on_documents);
-}
-
 void package_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                     registry_done_cb *done)
 {
-    struct arena *a = &req->arena;
+    const struct package_model *model = package_model(repo->type);
 
     if (plain_remove(req, repo, path, tree, done))
         return;
-    const char *package = package_at(worker_of(req)->registry, a, repo, path);
+    const char *package = package_at(worker_of(req)->registry, &req->arena, repo, path);
+    if (tree)
+        folder_later(req, repo, path, package ? model->path(&req->arena, package) : NULL, done);
     if (package) {
-        package_remove_from(req, repo, &(struct package_removal){ path, tree }, releases_path(a, package),
-                            &releases_removal, done);
+        struct upload *u = package_change(req, repo, tree ? on_document : done);
+        struct package_removal *r = arena_alloc(&u->arena, sizeof *r);
+        r->edit = (struct releases_edit){ model, arena_strdup(&u->arena, package), releases_remove };
+        r->path = arena_strdup(&u->arena, path);
+        r->tree = tree;
+        package_model_change(u, &r->edit);
     } else if (tree) {
-        package_remove_folder(req, repo, path, arena_printf(a, ".packages/%s", path), done);
+        documents_delete(req, repo, path);
     } else {
         registry_delete(req, repo, path, done);
     }

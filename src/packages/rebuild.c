@@ -68,7 +68,7 @@ bool rebuild_plan_releases(struct rebuild *r)
     const char *package = releases_package(&r->arena, path);
 
     if (package)
-        r->plan = (struct rebuild_plan){ package, { package }, b->order.kind->loses };
+        r->plan = (struct rebuild_plan){ package, { package }, b->model->loses };
     else if (r->lost.hidden && *path != '.' && slash)
         r->plan =
             (struct rebuild_plan){ .package = r->lost.name,
@@ -88,7 +88,7 @@ void rebuilding_end(struct rebuilding *b, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
-    b->order.done(e == ERR_PRECONDITION ? OK : e, &text, b->order.arg);
+    b->done(e == ERR_PRECONDITION ? OK : e, &text, b->arg);
     stage_drop(b->note_stage);
     buf_free(&b->result);
     arena_release(&b->rebuild.arena);
@@ -206,7 +206,7 @@ static void finish(struct work *work)
     struct rebuild *r = &b->rebuild;
     unsigned char digest[32];
 
-    b->err = b->order.kind->finish ? b->order.kind->finish(r, &b->result, &b->why) : OK;
+    b->err = b->model->finish ? b->model->finish(r, &b->result, &b->why) : OK;
     sha256(b->result.data ? b->result.data : "", b->result.length, digest);
     if (b->err || memcmp(digest, b->lost_sha256, sizeof digest) == 0)
         return;
@@ -243,11 +243,11 @@ static void choose(struct work *work)
         qsort(r->files, r->file_count, sizeof *r->files, by_age);
     for (unsigned i = 0; i < r->file_count; i++) {
         const struct stored_file *file = &r->files[i];
-        struct rebuild_upload upload = { file, file->path, "", file->created_ms, b->order.kind->publish };
+        struct rebuild_upload upload = { file, file->path, "", file->created_ms, b->model->publish };
         if (file->hidden || strcmp(file->path, r->lost.path) == 0)
             continue;
-        if (b->order.kind->uploads)
-            b->order.kind->uploads(r, &upload);
+        if (b->model->uploads)
+            b->model->uploads(r, &upload);
         else
             rebuild_add(r, &upload);
     }
@@ -291,13 +291,13 @@ static void on_start(struct task *task)
 {
     struct rebuilding *b = container_of(task, struct rebuilding, task);
     struct rebuild *r = &b->rebuild;
-    const struct rebuild_kind *kind = b->order.kind;
+    const struct package_model *kind = b->model;
     const struct repo *repo = rebuilding_repo(b);
 
     if (!repo)
         return;
     r->config = json_in(&r->arena, json_deep_copy(json_object_get(repo->config, "repo")));
-    if (stored_file_get(b->worker, &r->arena, repo->id, b->order.path, &r->lost) ||
+    if (stored_file_get(b->worker, &r->arena, repo->id, b->path, &r->lost) ||
         memcmp(r->lost.digests.sha256, b->lost_sha256, sizeof b->lost_sha256) != 0)
         rebuilding_end(b, OK, NULL);
     else if (r->lost.hidden && !r->lost.size) /* a note or a mark: the row is all that matters */
@@ -310,16 +310,19 @@ static void on_start(struct task *task)
         refuse(b);
 }
 
-void package_rebuild(struct worker *w, const struct repo *repo, const struct rebuild_order *order)
+void package_rebuild(struct worker *w, const struct repo *repo, const char *path,
+                     const unsigned char lost_sha256[32], commit_cb *done, void *arg)
 {
     struct rebuilding *b = calloc(1, sizeof *b);
 
     check(b != NULL);
     arena_init(&b->rebuild.arena);
     buf_init(&b->result, RELEASES_LIMIT);
-    b->order = *order;
-    b->order.path = arena_strdup(&b->rebuild.arena, order->path);
-    b->order.lost_sha256 = memcpy(b->lost_sha256, order->lost_sha256, sizeof b->lost_sha256);
+    b->model = package_model(repo->type);
+    b->done = done;
+    b->arg = arg;
+    b->path = arena_strdup(&b->rebuild.arena, path);
+    memcpy(b->lost_sha256, lost_sha256, sizeof b->lost_sha256);
     b->worker = w;
     b->repo = repo_ref_of(repo);
     b->note = strbuf_in(&b->rebuild.arena);

@@ -9,7 +9,10 @@
 
 struct rebuilding {
     struct rebuild rebuild; /* what the format sees */
-    struct rebuild_order order;
+    const struct package_model *model;
+    const char *path; /* of the lost file */
+    commit_cb *done;
+    void *arg;
     struct worker *worker;
     struct repo_ref repo;
     unsigned char lost_sha256[32];
@@ -38,7 +41,7 @@ void rebuilding_replayed(struct rebuilding *b);
 void replay_all(struct rebuilding *b);
 
 /* suite_reset.c */
-bool suite_owns(const struct rebuild_kind *kind, const struct stored_file *file);
+bool suite_owns(const struct package_model *kind, const struct stored_file *file);
 void suite_reset(struct rebuilding *b); /* ends with rebuilding_end */
 
 #endif

@@ -150,6 +150,7 @@ static bool release_read(struct releases *all, const json_t *object)
     if (!r.version || !r.entry)
         return false;
     releases_add(all, &r);
+    all->summary = r.summary; /* the newest release describes the package */
     return true;
 }
 

@@ -8,19 +8,18 @@
 
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/policy/notation.h"
+#include "pantera/registry/task.h"
 #include "src/packages/publish/publication.h"
 
 enum { FILES = 200 }; /* of one request */
 
 struct restore {
-    struct http_request *req; /* NULL: the client is gone */
-    struct arena arena;
-    struct worker *worker;
-    struct repo_ref repo;
-    const struct package_restore_kind *kind;
+    struct request_task task;
+    const struct package_model *model;
     const char *path, *package; /* package NULL: no document lists the files */
     struct deleted_row document;
     const char **files;
@@ -33,8 +32,7 @@ struct restore {
 static void restore_free(struct restore *r)
 {
     buf_free(&r->before);
-    arena_release(&r->arena);
-    tether_free(r);
+    task_free(&r->task);
 }
 
 /* --- the commit --- */
@@ -57,53 +55,63 @@ static void on_committed(struct http_request *req, enum err e, const struct why 
     a->done(req, e, why, &a->result);
 }
 
-bool package_restores(const struct package_restoring *r, const char *path)
-{
-    for (unsigned i = 0; i < r->file_count; i++)
-        if (strcmp(path, r->files[i]) == 0)
-            return true;
-    return false;
-}
-
 static bool is_among(const struct release *release, const struct package_restoring *r)
 {
     for (unsigned f = 0; f < release->file_count; f++)
-        if (package_restores(r, release->files[f].path))
-            return true;
+        for (unsigned i = 0; i < r->file_count; i++)
+            if (strcmp(release->files[f].path, r->files[i]) == 0)
+                return true;
     return false;
 }
 
-/* Pool thread. Adds the releases of the restored files to the document of today. */
-static enum err restore_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                               struct why *why)
+/* A restored version gets a tag back only if no other version has it now. A copy also moves tags forwards,
+ * as a publication would. */
+static void tag_offer(const struct package_restoring *r, json_t *tags, const char *tag, const char *version)
 {
-    const struct package_restoring *r = u->format;
-    struct releases all, before;
-    struct arena a;
+    const char *now = json_get_text(tags, tag);
 
-    arena_init(&a);
-    releases_init(&all, &a);
-    releases_init(&before, &a);
-    enum err e = releases_read(&all, data, size, why);
-    if (!e)
-        e = releases_read(&before, r->before, r->before_size, why);
-    for (unsigned i = 0; !e && i < before.count; i++) {
-        const struct release *release = &before.list[i];
-        if (!is_among(release, r) || releases_find(&all, release_key(release), release->variant))
-            continue;
-        releases_add(&all, release);
-        for (unsigned f = 0; f < release->file_count; f++)
-            upload_restore(u, arena_strdup(&u->arena, release->files[f].path));
-    }
-    if (!e)
-        e = releases_write(&all, ret);
-    arena_release(&a);
-    return e;
+    if (!*now || (r->copied_version && r->rules->version_compare(version, now) > 0))
+        json_object_set_new(tags, tag, json_string(version));
 }
 
-const struct package_restore_kind releases_restore = {
-    releases_path, { "application/x-ndjson", RELEASES_LIMIT, restore_change }, &releases_removal
-};
+static void tags_restore(const struct package_restoring *r, json_t *tags, json_t *before, const char *version)
+{
+    const char *tag;
+    json_t *tagged;
+
+    json_object_foreach (before, tag, tagged)
+        if (json_is_string(tagged) && strcmp(json_string_value(tagged), version) == 0)
+            tag_offer(r, tags, tag, version);
+    if (r->copied_version && !version_is_prerelease(r->rules, version))
+        tag_offer(r, tags, "latest", version);
+}
+
+enum err releases_restore(const struct releases_edit *edit, struct releases *all, struct upload *u,
+                          struct why *why)
+{
+    const struct package_restoring *r = (const struct package_restoring *)edit;
+    struct releases before;
+    enum err e = package_read_releases(edit->model, all->arena, edit->package, r->before, r->before_size,
+                                       &before, why);
+
+    for (unsigned i = 0; e == OK && i < before.count; i++) {
+        const struct release *release = &before.list[i];
+        if (!is_among(release, r))
+            continue;
+        struct release *known = releases_find(all, release_key(release), release->variant);
+        if (known && edit->model->kind == MODEL_CATALOG) /* its files can be replaced, with their digests */
+            *known = *release;
+        if (known)
+            continue;
+        releases_add(all, release);
+        if (all->tags)
+            tags_restore(r, all->tags, before.tags, release->version);
+        for (unsigned f = 0; f < release->file_count; f++)
+            if (!release->files[f].may_miss)
+                upload_restore(u, arena_strdup(&u->arena, release->files[f].path));
+    }
+    return e;
+}
 
 static void release_restore(void *arg)
 {
@@ -112,8 +120,8 @@ static void release_restore(void *arg)
 
 static void restore_commit(struct restore *r)
 {
-    const struct repo *repo = repo_ref_get(r->worker->registry, &r->repo);
-    struct http_request *req = r->req;
+    const struct repo *repo = task_repo(&r->task);
+    struct http_request *req = r->task.req;
 
     if (!repo) {
         r->done(req, ERR_NOT_FOUND, NULL, NULL);
@@ -121,18 +129,23 @@ static void restore_commit(struct restore *r)
         return;
     }
     struct answer *a = arena_alloc(&req->arena, sizeof *a);
-    *a = (struct answer){ arena_strdup(&req->arena, r->path), r->repo, { r->file_count, false }, r->done };
+    *a = (struct answer){
+        arena_strdup(&req->arena, r->path), r->task.repo, { r->file_count, false }, r->done
+    };
     req->context = a;
     struct upload *u = package_change(req, repo, on_committed);
-    r->restoring = (struct package_restoring){ r->package, r->before.data, r->before.length,
-                                               r->files,   r->file_count,  NULL };
-    u->format = &r->restoring;
+    r->restoring = (struct package_restoring){ .edit = { r->model, r->package, releases_restore },
+                                               .before = r->before.data,
+                                               .before_size = r->before.length,
+                                               .files = r->files,
+                                               .file_count = r->file_count };
     arena_on_release(&u->arena, release_restore, r); /* the change may outlive the request */
     for (unsigned i = 0; i < r->file_count; i++)
         upload_restore(u, arena_strdup(&u->arena, r->files[i]));
     if (r->package)
-        u->document = r->kind->path(&u->arena, r->package);
-    package_change_run(u, r->package ? &r->kind->document : NULL);
+        package_model_change(u, &r->restoring.edit);
+    else
+        package_change_run(u, NULL);
 }
 
 /* --- the document before the deletion --- */
@@ -148,10 +161,10 @@ static void on_document(enum err e, const struct why *why, void *arg)
 {
     struct restore *r = arg;
 
-    if (!r->req) {
+    if (!r->task.req) {
         restore_free(r);
     } else if (e) {
-        r->done(r->req, e, why, NULL);
+        r->done(r->task.req, e, why, NULL);
         restore_free(r);
     } else {
         restore_commit(r);
@@ -163,12 +176,12 @@ static void on_document(enum err e, const struct why *why, void *arg)
 /* The package whose document listed the file before its deletion; NULL: there is none. */
 static const char *package_of(struct restore *r, const struct deleted_row *row, struct deleted_row *ret)
 {
-    char *package = arena_strdup(&r->arena, row->path);
+    char *package = arena_strdup(&r->task.arena, row->path);
 
     for (char *slash = strrchr(package, '/'); slash; slash = strrchr(package, '/')) {
         *slash = 0;
-        if (deleted_before(r->worker->reader, &r->arena, r->repo.id, r->kind->path(&r->arena, package),
-                           row->id, ret) == OK)
+        if (deleted_before(r->task.worker->reader, &r->task.arena, r->task.repo.id,
+                           r->model->path(&r->task.arena, package), row->id, ret) == OK)
             return package;
     }
     return NULL;
@@ -182,10 +195,11 @@ static bool is_same(const char *a, const char *b)
 /* Takes the files of one package, and the newest document that lists them all. */
 static void files_find(struct restore *r)
 {
-    struct deleted_row *rows = arena_alloc(&r->arena, FILES * sizeof *rows), document;
-    unsigned n = deleted_list(r->worker->reader, &r->arena, r->repo.id, r->path, "", FILES, rows);
+    struct deleted_row *rows = arena_alloc(&r->task.arena, FILES * sizeof *rows), document;
+    unsigned n =
+        deleted_list(r->task.worker->reader, &r->task.arena, r->task.repo.id, r->path, "", FILES, rows);
 
-    r->files = arena_alloc(&r->arena, FILES * sizeof *r->files);
+    r->files = arena_alloc(&r->task.arena, FILES * sizeof *r->files);
     for (unsigned i = 0; i < n; i++) {
         const char *package = rows[i].hidden ? NULL : package_of(r, &rows[i], &document);
         if (rows[i].hidden ||
@@ -198,40 +212,26 @@ static void files_find(struct restore *r)
     }
 }
 
-static struct restore *restore_new(struct worker *w, const struct repo *repo, const char *path,
-                                   const struct package_restore_kind *kind)
-{
-    struct restore *r = tether_new(sizeof *r);
-
-    arena_init(&r->arena);
-    buf_init(&r->before, kind->document.limit);
-    r->worker = w;
-    r->repo = repo_ref_of(repo);
-    r->kind = kind;
-    r->path = arena_strdup(&r->arena, path);
-    files_find(r);
-    return r;
-}
-
-bool package_restorable(struct http_request *req, const struct repo *repo, const char *path,
-                        const struct package_restore_kind *kind)
-{
-    struct restore *r = restore_new(worker_of(req), repo, path, kind);
-    bool has_document = r->package != NULL;
-
-    restore_free(r);
-    return has_document;
-}
-
 void package_restore(struct http_request *req, const struct repo *repo, const char *path,
-                     const struct package_restore_kind *kind, registry_restored_cb *done)
+                     const struct restore_way *way, registry_restored_cb *done)
 {
     struct worker *w = worker_of(req);
-    struct restore *r = restore_new(w, repo, path, kind);
+    struct restore *r = task_new(sizeof *r, req, repo);
     struct why why = { "" };
     enum err e = OK;
 
+    r->model = package_model(repo->type);
+    r->path = arena_strdup(&r->task.arena, path);
     r->done = done;
+    buf_init(&r->before, r->model->limit);
+    if (model_has_package_documents(r->model))
+        files_find(r);
+    /* A list of releases need not name every file, and such a file only needs its row back. */
+    if (!r->package && r->model->kind != MODEL_RELEASE_LIST) {
+        restore_free(r);
+        registry_restore(req, repo, path, way, done);
+        return;
+    }
     if (!cluster_current(w->cluster))
         e = ERR_NOT_CURRENT;
     else if (!r->file_count)
@@ -241,7 +241,6 @@ void package_restore(struct http_request *req, const struct repo *repo, const ch
         done(req, e, &why, NULL);
         return;
     }
-    tether_tie(r, req, &r->req);
     if (r->package)
         registry_look_deleted(w, &r->document, document_look, on_document, r);
     else

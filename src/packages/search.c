@@ -7,21 +7,20 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
-#include "pantera/packages/package.h"
+#include "pantera/packages/model.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
+#include "pantera/registry/task.h"
 #include "pantera/reply.h"
 
 enum { WORDS_MOST = 8 };
 enum { COUNTED_LEAST = 100 }; /* `match` sees so many packages even if the page is full, for an exact total */
 
 struct search {
+    struct request_task task;
     struct package_search what;
-    struct http_request *req; /* NULL: the client is gone */
-    struct worker *worker;
+    const struct package_model *model;
     struct work work;
-    struct arena arena;
     struct repo_ref *repos;
     const char **names; /* of the packages */
     unsigned repo_count, repo_at, name_count, name_at;
@@ -38,14 +37,13 @@ static void search_load(struct search *s);
 
 static void search_end(struct search *s)
 {
-    if (s->req && s->err)
-        reply_fail(s->req, s->err, &s->why);
-    else if (s->req)
-        s->what.answer(s->req, s->found, s->total);
+    if (s->task.req && s->err)
+        reply_fail(s->task.req, s->err, &s->why);
+    else if (s->task.req)
+        s->what.answer(s->task.req, s->found, s->total);
     free(s->data);
     json_decref(s->found);
-    arena_release(&s->arena);
-    tether_free(s);
+    task_free(&s->task);
 }
 
 static void search_next_name(struct search *s)
@@ -74,13 +72,16 @@ static void match_take(struct search *s, json_t *object)
 static void document_describe(struct work *work)
 {
     struct search *s = container_of(work, struct search, work);
+    json_t *object = NULL;
+    struct releases all;
+    struct why ignored;
     struct arena a;
 
     arena_init(&a);
     budget_begin(s->size);
-    json_t *object = s->what.match ? s->what.match(&a, s->what.query, s->data, s->size)
-                                   : s->what.describe(&a, s->names[s->name_at], s->data, s->size);
-    if (budget_end(OK, "the stored index", &(struct why){ "" })) {
+    if (package_read_releases(s->model, &a, s->names[s->name_at], s->data, s->size, &all, &ignored) == OK)
+        object = s->what.match ? s->what.match(&all, s->what.query) : s->what.describe(&all);
+    if (budget_end(OK, "the stored index", &ignored)) {
         json_decref(object);
         object = NULL;
     }
@@ -116,7 +117,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         memcpy(s->data, data, size);
         s->data[size] = 0;
         s->size = size;
-        work_submit_to(WORK_SEARCHES, &s->work, &s->worker->loop, document_describe, on_described);
+        work_submit_to(WORK_SEARCHES, &s->work, &s->task.worker->loop, document_describe, on_described);
     }
 }
 
@@ -124,13 +125,14 @@ static void search_load(struct search *s)
 {
     bool enough = s->what.match && s->name_at >= COUNTED_LEAST && is_page_full(s);
 
-    for (; s->req && !enough && s->name_at < s->name_count; s->name_at++, s->repo_at = 0)
+    for (; s->task.req && !enough && s->name_at < s->name_count; s->name_at++, s->repo_at = 0)
         for (; s->repo_at < s->repo_count; s->repo_at++) {
-            const struct repo *repo = repo_ref_get(s->worker->registry, &s->repos[s->repo_at]);
+            const struct repo *repo = repo_ref_get(s->task.worker->registry, &s->repos[s->repo_at]);
             if (!repo)
                 continue;
-            registry_load(s->worker, repo, s->what.path(&s->arena, s->names[s->name_at]), RELEASES_LIMIT,
-                          on_loaded, s);
+            s->model = package_model(repo->type);
+            registry_load(s->task.worker, repo, s->model->path(&s->task.arena, s->names[s->name_at]),
+                          s->model->limit, on_loaded, s);
             return;
         }
     search_end(s);
@@ -229,19 +231,16 @@ static void names_done(struct search_job *j)
         reply_fail(j->req, ERR_NOT_CURRENT, NULL);
         return;
     }
-    s = tether_new(sizeof *s);
-    arena_init(&s->arena);
+    s = task_new(sizeof *s, j->req, NULL);
     s->what = o->what;
-    s->what.query = o->what.query ? arena_strdup(&s->arena, o->what.query) : NULL;
-    s->worker = worker_of(j->req);
-    s->repos = arena_memdup(&s->arena, o->repos, o->repo_count * sizeof *o->repos);
+    s->what.query = o->what.query ? arena_strdup(&s->task.arena, o->what.query) : NULL;
+    s->repos = arena_memdup(&s->task.arena, o->repos, o->repo_count * sizeof *o->repos);
     s->repo_count = o->repo_count;
-    s->names = arena_alloc(&s->arena, (o->name_count + 1) * sizeof *s->names);
+    s->names = arena_alloc(&s->task.arena, (o->name_count + 1) * sizeof *s->names);
     for (; s->name_count < o->name_count; s->name_count++)
-        s->names[s->name_count] = arena_strdup(&s->arena, o->names[s->name_count]);
+        s->names[s->name_count] = arena_strdup(&s->task.arena, o->names[s->name_count]);
     s->total = o->total;
     s->found = json_array();
-    tether_tie(s, j->req, &s->req);
     search_load(s);
 }
 

@@ -8,7 +8,8 @@
 
 #include "api/artifacts/artifacts.h"
 #include "pantera/base/text.h"
-#include "pantera/format/foreign.h"
+#include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "pantera/registry/document.h"
 
 /* --- status and repositories --- */
@@ -29,7 +30,7 @@ void artifactory_version(struct http_request *req)
 
 static const char *package_type(const struct repo *repo)
 {
-    const char *name = format_foreign(repo->format)->artifactory;
+    const char *name = format_clients(repo->format)->artifactory;
 
     return name ? name : "Generic";
 }
@@ -99,9 +100,9 @@ static const char *artifactory_address(const char *path)
 
     if (!api)
         return own;
-    for (size_t i = 0; format_foreign_at(i); i++)
-        for (size_t n = 0; n < 2 && !rest && format_foreign_at(i)->apis[n]; n++)
-            rest = after_start(api, format_foreign_at(i)->apis[n]);
+    for (size_t i = 0; format_at(i); i++)
+        for (size_t n = 0; n < 2 && !rest && format_at(i)->clients->apis[n]; n++)
+            rest = after_start(api, format_at(i)->clients->apis[n]);
     if (rest && (strcmp(rest + strcspn(rest, "/"), "/v2/promote") == 0 || strcmp(rest, "auth") == 0))
         return NULL;
     return rest;

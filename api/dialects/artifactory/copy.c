@@ -66,8 +66,8 @@ static void copy_begin(struct http_request *req, bool move)
     if (!repo || !parameters_known(req) ||
         !(o.path = artifacts_path(req, req->rest ? req->rest : "", PATH_ROOT_TOO)))
         return;
-    bool is_in_index =
-        format_find(repo->format)->remove && !artifacts_row(req, repo, o.path, &row) && !row.hidden;
+    bool is_in_index = !model_has_loose_files(package_model(repo->type)) &&
+                       !artifacts_row(req, repo, o.path, &row) && !row.hidden;
     if (!target_read(req, &o))
         return;
     /* Such a file goes with its whole version, and its format decides where. */

@@ -12,8 +12,9 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/format/foreign.h"
+#include "pantera/format/clients.h"
 #include "pantera/http/tether.h"
+#include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/stage.h"
@@ -104,7 +105,7 @@ static void on_format_answered(struct http_request *req, int status, const void 
 static void format_upload(struct deploy *d, const struct repo *repo)
 {
     struct http_request *req = d->req;
-    const struct foreign_format *foreign = format_foreign(repo->format);
+    const struct format_clients *foreign = format_clients(repo->format);
     struct strbuf query = strbuf_in(&req->arena);
 
     for (unsigned i = 0; i < 2 && foreign->upload_parameters[i][0]; i++) {
@@ -130,7 +131,7 @@ static void format_upload(struct deploy *d, const struct repo *repo)
 
 static bool is_plain_upload(const struct repo *repo, const char *path)
 {
-    const struct foreign_format *foreign = format_foreign(repo->format);
+    const struct format_clients *foreign = format_clients(repo->format);
 
     for (size_t i = 0; i < sizeof foreign->plain_uploads / sizeof *foreign->plain_uploads; i++)
         if (foreign->plain_uploads[i] && text_has_suffix(path, foreign->plain_uploads[i]))
@@ -294,9 +295,9 @@ static bool is_set(const struct http_request *req, const char *header)
 /* Formats that look at uploads need the bytes, so they answer a checksum alone with 404. */
 static bool takes_any_bytes(const struct repo *repo)
 {
-    const struct format *format = format_find(repo->format);
+    enum model_kind kind = package_model(repo->type)->kind;
 
-    return format->rules.is_its_files && !format->import;
+    return kind == MODEL_PLAIN_FILES || kind == MODEL_GRAPH;
 }
 
 /* A folder exists as soon as it has a file. jf makes one before it copies files there. */

@@ -4,25 +4,47 @@
 
 #include "api/dialects/nexus/nexus.h"
 #include "pantera/base/text.h"
+#include "pantera/packages/model.h"
 
 enum {
     ID_BYTES = LIMIT_PATH_SEGMENT / 4 * 3, /* before base64 */
     ID_DIGEST_BYTES = 12,
 };
 
+static struct foreign_names asset_names(const struct catalog_item *item)
+{
+    const struct file_identity id = file_identify(item->scratch, item->shelf->type, item->path);
+    const struct package_model *model = package_model(item->shelf->type);
+    struct foreign_names names = { "", "", "", "", "", "", id.is_prerelease };
+    const struct artifact_row *row = item->row;
+
+    if (model->kind == MODEL_PLAIN_FILES) { /* each file is a component, and its folder is the group */
+        size_t folder_length = (size_t)(path_file_name(item->path) - item->path);
+        names.name = arena_printf(item->scratch, "/%s", item->path);
+        names.group = arena_strndup(item->scratch, names.name, folder_length ? folder_length : 1);
+    } else if (id.group) {
+        names.group = id.group;
+        names.name = id.name;
+        names.version = id.build ? id.build : id.version;
+    } else if (!model_has_loose_files(model) && row->name && row->version && *row->version) {
+        names.name = row->name;
+        names.version = row->version;
+    }
+    if (id.extension) {
+        names.base_version = id.version;
+        names.extension = id.extension;
+        names.classifier = id.classifier ? id.classifier : "";
+    }
+    return names;
+}
+
 struct asset asset_of(const struct catalog_item *item)
 {
-    const struct foreign_format *foreign = format_foreign(item->shelf->format);
-    const struct artifact_row *row = item->row;
-    bool is_of_version = row->name && row->version && *row->version;
-    struct asset asset = { .item = item, .format = nexus_format(item->shelf->format) };
-    struct foreign_names *names = &asset.names;
+    struct asset asset = { .item = item,
+                           .format = nexus_format(item->shelf->format),
+                           .names = asset_names(item) };
+    const struct foreign_names *names = &asset.names;
 
-    *names = (struct foreign_names){
-        "", is_of_version ? row->name : "", is_of_version ? row->version : "", "", "", "", false
-    };
-    if (foreign->names)
-        foreign->names(item->scratch, item->path, names);
     if (*names->name)
         asset.component =
             arena_printf(item->scratch, "%s\n%s\n%s", names->group, names->name, names->version);

@@ -6,24 +6,24 @@
 
 #include "api/dialects/nexus/nexus.h"
 #include "pantera/base/text.h"
+#include "pantera/format.h"
 
 enum comparison { BY_NAME, BY_FORMAT, BY_DIGEST, BY_WORD, BY_PRERELEASE };
-#define NAME(member) offsetof(struct foreign_names, member)
 
 struct nexus_condition {
     const char *parameter;
     enum comparison comparison;
     size_t member;                       /* BY_NAME: of struct foreign_names; BY_DIGEST: the digest_kind */
-    const struct foreign_format *format; /* only its assets match; NULL: any */
+    const struct format_clients *format; /* only its assets match; NULL: any */
     const char *value;
 };
 
-/* Formats add parameters of their own (foreign_format.parameters). */
+/* Formats add parameters of their own (format_clients.parameters). */
 static const struct nexus_condition common[] = {
     { .parameter = "format", .comparison = BY_FORMAT },
-    { .parameter = "group", .comparison = BY_NAME, .member = NAME(group) },
-    { .parameter = "name", .comparison = BY_NAME, .member = NAME(name) },
-    { .parameter = "version", .comparison = BY_NAME, .member = NAME(version) },
+    { .parameter = "group", .comparison = BY_NAME, .member = FOREIGN_NAME(group) },
+    { .parameter = "name", .comparison = BY_NAME, .member = FOREIGN_NAME(name) },
+    { .parameter = "version", .comparison = BY_NAME, .member = FOREIGN_NAME(version) },
     { .parameter = "md5", .comparison = BY_DIGEST, .member = DIGEST_MD5 },
     { .parameter = "sha1", .comparison = BY_DIGEST, .member = DIGEST_SHA1 },
     { .parameter = "sha256", .comparison = BY_DIGEST, .member = DIGEST_SHA256 },
@@ -87,14 +87,14 @@ static enum err order_read(struct arena *a, const char *query, struct nexus_filt
 /* False: there is no such parameter. */
 static bool condition_find(const char *name, struct nexus_condition *ret)
 {
-    const struct foreign_format *format;
+    const struct format_clients *format;
 
     for (size_t i = 0; i < sizeof common / sizeof *common; i++)
         if (strcmp(name, common[i].parameter) == 0) {
             *ret = common[i];
             return true;
         }
-    for (size_t i = 0; (format = format_foreign_at(i)); i++)
+    for (size_t i = 0; format_at(i) && (format = format_at(i)->clients); i++)
         for (size_t n = 0; n < sizeof format->parameters / sizeof *format->parameters; n++)
             if (format->parameters[n].name && strcmp(name, format->parameters[n].name) == 0) {
                 *ret = (struct nexus_condition){ name, BY_NAME, format->parameters[n].member, format, NULL };
@@ -118,7 +118,8 @@ static enum err condition_add(struct arena *a, struct nexus_filter *f, const cha
             "searches do not have the parameter '%.60s': use repository, format, group, name, version, q, "
             "or a checksum such as sha1",
             name);
-    if (!*value && !(c.comparison == BY_NAME && c.member == NAME(classifier))) /* there it means "without" */
+    if (!*value &&
+        !(c.comparison == BY_NAME && c.member == FOREIGN_NAME(classifier))) /* there it means "without" */
         return OK;
     if (c.comparison == BY_PRERELEASE && strcmp(value, "true") != 0 && strcmp(value, "false") != 0)
         return fail(why, ERR_BAD_REQUEST, "'prerelease' must be true or false");
@@ -137,9 +138,9 @@ static const char *start_of(struct arena *a, const struct nexus_filter *f)
     const char *name = "";
 
     for (const struct nexus_condition *c = f->conditions; c < f->conditions + f->count; c++) {
-        if (c->format && c->format->folder && c->member == NAME(group))
+        if (c->format && c->format->folder && c->member == FOREIGN_NAME(group))
             group = c;
-        if (c->comparison == BY_NAME && c->member == NAME(name))
+        if (c->comparison == BY_NAME && c->member == FOREIGN_NAME(name))
             name = c->value;
     }
     const char *start = group ? group->format->folder(a, group->value, name) : "";
@@ -202,8 +203,8 @@ static bool condition_holds(const struct nexus_condition *c, const struct asset 
 bool nexus_filter_may_match(const struct nexus_filter *f, const struct asset *a)
 {
     for (const struct nexus_condition *c = f->conditions; c < f->conditions + f->count; c++)
-        if (c->comparison == BY_NAME && c->member != NAME(extension) && c->member != NAME(classifier) &&
-            !condition_holds(c, a))
+        if (c->comparison == BY_NAME && c->member != FOREIGN_NAME(extension) &&
+            c->member != FOREIGN_NAME(classifier) && !condition_holds(c, a))
             return false;
     return true;
 }

@@ -37,7 +37,7 @@ void nexus_writable(struct http_request *req)
 
 const char *nexus_format(const char *format)
 {
-    return format_foreign(format)->nexus ? format_foreign(format)->nexus : format;
+    return format_clients(format)->nexus ? format_clients(format)->nexus : format;
 }
 
 const char *nexus_repository_name(struct http_request *req)

@@ -5,7 +5,7 @@
 
 #include "api/dialects/stand_in/catalog.h"
 #include "api/dialects/stand_in/stand_in.h"
-#include "pantera/format/foreign.h"
+#include "pantera/format/clients.h"
 
 #define ROUTE(method, pattern, permission, handler, ...) void handler(struct http_request *req);
 #include "api/dialects/nexus/routes.def"

@@ -192,8 +192,8 @@ static void on_form(struct form *f)
     else if (*json_get_text(f->texts, "tag"))
         reply_fail_text(f->req, ERR_NOT_IMPLEMENTED, "components have no tags here: upload without %s.tag",
                         format);
-    else if (format_foreign(repo->format)->form)
-        coordinates_begin(f, format_foreign(repo->format)->form);
+    else if (format_clients(repo->format)->form)
+        coordinates_begin(f, format_clients(repo->format)->form);
     else
         named_store(f);
 }

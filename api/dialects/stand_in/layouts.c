@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Serves the paths inside a repository as Nexus and Artifactory have them. Lock files and scripts hold such
- * paths. The format knows their translation (pantera/format/foreign.h), and checks it like any other path. */
+ * paths. The format knows their translation (pantera/format/clients.h), and checks it like any other path. */
 #include "api/artifacts/artifacts.h"
 #include "api/dialects/stand_in/stand_in.h"
 #include "pantera/format.h"
-#include "pantera/format/foreign.h"
+#include "pantera/format/clients.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
@@ -18,9 +18,9 @@ bool layout_has(struct http_request *req, const struct repo *repo, const char *p
 
 const char *layout_translate(struct http_request *req, const struct repo *repo, const char *path)
 {
-    const struct foreign_format *foreign = format_foreign(repo->format);
+    const struct format_clients *foreign = format_clients(repo->format);
 
-    return foreign->path ? foreign->path(req, repo, path) : path;
+    return foreign->foreign_path ? foreign->foreign_path(req, repo, path) : path;
 }
 
 bool layout_has_folder(struct http_request *req, const struct repo *repo, const char *path)
@@ -50,7 +50,7 @@ static void stored_send(struct http_request *req, const struct repo *repo, const
 void layout_serve(struct http_request *req, const struct repo *repo, const char *path)
 {
     bool by_stored_path =
-        req->method & (HTTP_M_GET | HTTP_M_HEAD) && format_foreign(repo->format)->has_other_urls;
+        req->method & (HTTP_M_GET | HTTP_M_HEAD) && format_clients(repo->format)->has_other_urls;
     const struct repo *holder = by_stored_path ? artifacts_holder(req, repo, path) : NULL;
 
     if (holder && layout_has(req, holder, path))

@@ -39,14 +39,16 @@ struct copy_item {
     bool shared;                /* other versions may need it, so a move leaves it in the source */
     /* Adds what a small file refers to; or NULL. `data` is NUL-terminated. Pure. */
     void (*follow)(struct copy_plan *plan, const struct copy_item *item, const char *data, size_t size);
-    /* If set, the file is a document, whose entries are added to the target's document as for a restore. A
-     * move that may change it applies `removal`, or deletes it if there is no `removal`. */
-    const struct package_restore_kind *document;
+    /* If set, the file is a document. Its `change` finds a package_restoring in u->format, and adds the
+     * source's entries to the target. */
+    const struct package_document *document;
+    bool lists_versions; /* a move removes only the version from this document, instead of deleting it */
 };
 
 struct copy_plan {
     struct arena *arena;     /* for everything in the plan */
     struct copy_order order; /* with names as the source spells them; no to_* is NULL if its origin is set */
+    const struct meta_format *rules;
     struct copy_item **items;
     unsigned count;
     /* Only during format.copy: */

@@ -42,6 +42,8 @@ struct release_file {
     const char *url;  /* at upstream, absolute or relative to the index; NULL: hosted */
     int64_t size;     /* -1: unknown */
     struct digest_values digests;
+    bool
+        may_miss; /* the document does not say that it exists: it is deleted with the release, not restored */
 };
 
 struct release {
@@ -56,6 +58,7 @@ struct release {
     /* For the format's `render`: values that many releases of an upstream share, so that `entry` needs no
      * copy of them; or NULL. The arena owns them. They are never stored. */
     json_t *shared;
+    json_t *record; /* instead of `entry`: the release in a format's own document, which is then `shared` */
     struct release_file *files;
     unsigned file_count;
     bool hosted; /* from a hosted member; false: from upstream */
@@ -66,7 +69,13 @@ struct releases {
     struct arena *arena;
     struct release *list; /* in the order of publication */
     unsigned count;
-    json_t *index; /* private: finds a release by key and variant */
+    /* Only from package_read_releases (model.h). Each can be NULL. */
+    const char *package;
+    const char *summary, *readme; /* the readme is Markdown */
+    json_t *tags;                 /* {"latest": "1.2.0"} */
+    json_t *document;             /* the format's own, so that `write` keeps what `read` has no place for */
+    bool proxied;                 /* the document is upstream's: it is read leniently, and never written */
+    json_t *index;                /* private: finds a release by key and variant */
 };
 
 void releases_init(struct releases *all, struct arena *a);
@@ -233,35 +242,17 @@ void package_import(struct imported *m, const struct publish *p);
 
 /* --- changes --- */
 
-/* Writes the entry again after `state` or `reason` changed. Pure. NULL where it is optional: the entry does
- * not contain them. */
-typedef enum err release_amend(struct release *r, struct arena *a, struct why *why);
-
 /* Yanks, deprecates or lists a release again. `variant` NULL: all of the version. NOT_FOUND. */
 struct package_state {
-    const char *package, *key, *variant;
+    const char *package, *version, *variant; /* in any spelling */
     enum release_state state;
     const char *reason;
-    release_amend *amend;
 };
 void package_set_state(struct http_request *req, const struct repo *repo, const struct package_state *s,
                        registry_done_cb *done);
-/* Deletes a file, or with `tree` everything below a path, with its entries in the package's document. For
- * format.remove: works for every format that publishes with this engine. */
+/* Deletes a file, or with `tree` everything below a path, with its entries in the package's document. */
 void package_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
                     registry_done_cb *done);
-/* The same for a format with a document of its own. `kind->change` finds the package_removal in u->format,
- * removes the entries of what is deleted, and calls upload_delete for each file. */
-struct package_removal {
-    const char *path;
-    bool tree;
-};
-bool package_removes(const struct package_removal *r, const char *path);
-void package_remove_from(struct http_request *req, const struct repo *repo, const struct package_removal *r,
-                         const char *document, const struct package_document *kind, registry_done_cb *done);
-/* Deletes a folder of several packages, whose documents are below the folder `documents`. */
-void package_remove_folder(struct http_request *req, const struct repo *repo, const char *path,
-                           const char *documents, registry_done_cb *done);
 /* Any other change, as one commit. package_change returns an upload without a body. Describe the change in
  * it as `inspect` does, with strings of its arena, and call package_change_run. `document` NULL: only files
  * change. */
@@ -274,14 +265,12 @@ void package_change_run(struct upload *u, const struct package_document *documen
 struct package_search {
     const char *const *words; /* NULL-terminated; all must be in the package's name. None: every package */
     unsigned offset, limit;
-    /* Where a package's document is; its content as the answer describes it, on a pool thread. NULL: leave
-     * the package out. A format that publishes with this engine uses releases_path and releases_read. */
-    const char *(*path)(struct arena *a, const char *package);
-    json_t *(*describe)(struct arena *a, const char *package, const char *data, size_t size);
+    /* A package as the answer describes it, on a pool thread. NULL: leave the package out. */
+    json_t *(*describe)(const struct releases *all);
     /* Instead of `describe`, if a package's document decides whether it matches `query`. NULL: the package
      * does not match, and does not count for offset and total. Up to SEARCH_SCANNED packages are all offered;
      * in larger repositories only those with `words` in their name. */
-    json_t *(*match)(struct arena *a, const char *query, const char *data, size_t size);
+    json_t *(*match)(const struct releases *all, const char *query);
     const char *query;
     /* `found`: an array of the descriptions, borrowed; `total`: how many packages match. On the loop. */
     void (*answer)(struct http_request *req, json_t *found, int64_t total);
@@ -298,24 +287,12 @@ void package_search_upstream(struct http_request *req, const struct repo *repo,
 
 /* --- for people --- */
 
-/* What the publisher says about a package. Everything belongs to the arena of `releases`. */
-struct package_about {
-    struct releases releases;     /* only a list of versions, dates, states and reasons */
-    const char *summary, *readme; /* or NULL; the readme is Markdown */
-    json_t *tags;                 /* {"latest": "1.2.0"}, or NULL */
-};
-/* Where a format stores that, static const. The member `about` of struct format; NULL there: in the list of
- * releases. */
-struct package_about_kind {
-    const char *(*path)(struct arena *a, const char *package);
-    size_t limit; /* bytes of the document */
-    enum err (*read)(struct package_about *ret, const char *data, size_t size, struct why *why);
-};
-/* Reads it from `repo`, which is no group. Calls `done` once, later, but not if the request ends first. If
- * there is no document, or it cannot be read, `about` is empty: a page about a package is useful without. */
-typedef void package_about_cb(struct http_request *req, const struct package_about *about, void *arg);
+/* Reads the versions of a package with their dates, states and tags, its summary and its readme from `repo`,
+ * which is no group. Calls `done` once, but not if the request ends first. If there is no document, or it
+ * cannot be read, `about` is empty: a page about a package is useful without. */
+typedef void package_about_cb(struct http_request *req, const struct releases *about, void *arg);
 void package_about(struct http_request *req, const struct repo *repo, const char *package,
-                   const struct package_about_kind *kind, package_about_cb *done, void *arg);
+                   package_about_cb *done, void *arg);
 
 /* --- indexes --- */
 

@@ -5,16 +5,16 @@
  *            only the lost file. Indexes of a whole repository (suite.h) are written again from the lists of
  *            releases.
  * Not here:  noticing the loss and storing the result (mend.h); checking all objects (src/jobs).
- * Formats:   each one defines `const struct rebuild_kind NAME_rebuild` in its rebuild.c. A format that has
- *            lists of releases, and accepts a file under its stored path, only sets `publish` and `loses`.
- * Threads:   the functions of a rebuild_kind only use their arguments. `plan` runs on the loop, the others
+ * Formats:   a format that has lists of releases, and accepts a file under its stored path, only sets
+ *            `publish` and `loses` of its model (model.h).
+ * Threads:   the functions of a package_model only use their arguments. `plan` runs on the loop, the others
  *            on a pool thread.
  *
  *     lost path → plan → rows → uploads → inspect, change (for each upload) → finish → one commit */
 #ifndef PANTERA_REBUILD_H
 #define PANTERA_REBUILD_H
 
-#include "pantera/packages/package.h"
+#include "pantera/packages/model.h"
 #include "pantera/registry/mend.h"
 
 /* Where the facts of a lost file are. */
@@ -43,26 +43,12 @@ struct rebuild { /* one rebuild, as a format sees it */
     struct stored_file *files; /* in the plan's folders, hidden ones too; oldest first */
     unsigned file_count;
 };
-/* For rebuild_kind.uploads: replays `upload`. Its strings must be constants or the arena's. */
+/* For package_model.uploads: replays `upload`. Its strings must be constants or the arena's. */
 void rebuild_add(struct rebuild *r, const struct rebuild_upload *upload);
 /* The row among r->files, or NULL. */
 const struct stored_file *rebuild_file(const struct rebuild *r, const char *path);
 /* Adds a sentence to the report. */
 void rebuild_note(struct rebuild *r, const char *format, ...) PRINTF_LIKE(2, 3);
-
-struct rebuild_kind {              /* static const */
-    const struct publish *publish; /* the first value of rebuild_upload.kind */
-    const char *loses;             /* the first value of plan.loses for a list of releases */
-    /* Fills r->plan for r->lost. False: the server did not derive that file. NULL: rebuild_plan_releases. */
-    bool (*plan)(struct rebuild *r);
-    /* Says how a file was uploaded: calls rebuild_add as often as needed. `upload` has `publish` and the
-     * file's stored path and date. NULL: each file is replayed once like that. */
-    void (*uploads)(struct rebuild *r, struct rebuild_upload *upload);
-    /* Adds to the result what other rows know. `document` is empty if no upload wrote to it. Optional. */
-    enum err (*finish)(struct rebuild *r, struct buf *document, struct why *why);
-    /* Folders, at any depth, whose hidden files belong to the indexes of the whole repository (suite.h). */
-    const char *suite_folders[2];
-};
 
 /* The plan for a list of releases, and for a hidden file in the folder of a release (upload_add). */
 bool rebuild_plan_releases(struct rebuild *r);
@@ -70,17 +56,6 @@ bool rebuild_plan_nothing(struct rebuild *r); /* for a format that derives no fi
 /* The text of the lost path between `before` and `after`; NULL: the path has another form. */
 const char *rebuild_between(struct rebuild *r, const char *before, const char *after);
 
-struct rebuild_order {
-    const struct rebuild_kind *kind;
-    const char *path;
-    const unsigned char *lost_sha256;
-    commit_cb *done;
-    void *arg;
-};
-/* As registry_rebuild. Copies the order. */
-void package_rebuild(struct worker *w, const struct repo *repo, const struct rebuild_order *order);
-/* For registry_set_rebuild: calls package_rebuild for the repository's format
- * (src/formats/common/rebuild.c). */
-registry_rebuild_fn format_rebuild;
+registry_rebuild_fn package_rebuild; /* for registry_set_rebuild */
 
 #endif

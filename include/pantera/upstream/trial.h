@@ -2,7 +2,7 @@
 /* pantera/upstream/trial.h: tests a remote by fetching one of its indexes.
  * What:      sends the requests that a proxy would send, tries the usual corrections of the URL, and says in
  *            one sentence what is wrong.
- * Not here:  the indexes of each format (format/upstream.h), and stored secrets (the caller unseals them).
+ * Not here:  the indexes of each format (format/clients.h), and stored secrets (the caller unseals them).
  * Threads:   the loop of the `struct upstream`.
  * Limits:    reads the first 64 KiB of an answer, and begins no request after 15 seconds. */
 #ifndef PANTERA_UPSTREAM_TRIAL_H

@@ -5,7 +5,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/format/upstream.h"
+#include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "src/cli/create/remotes.h"
 
 /* --- the upstream --- */
@@ -31,9 +32,10 @@ static void presets_suggest(struct cli *cli, const char *format)
 }
 
 /* Adds the upstream that the local client uses. False: there is none; the error was printed. */
-static bool upstream_find(struct cli *cli, const struct format_upstream *upstream, json_t *body)
+static bool upstream_find(struct cli *cli, const struct format *known, json_t *body)
 {
-    json_t *remotes = upstream->command ? remotes_from_command(cli, upstream->command) : NULL;
+    json_t *remotes =
+        known->clients->upstream_command ? remotes_from_command(cli, known->clients->upstream_command) : NULL;
 
     if (remotes) {
         cli_say("the upstream is %s, as in this machine's configuration",
@@ -41,17 +43,17 @@ static bool upstream_find(struct cli *cli, const struct format_upstream *upstrea
         json_object_set(body, "remotes", remotes);
         return true;
     }
-    if (upstream->command)
-        cli_say("this command prints no address here: %s", upstream->command);
+    if (known->clients->upstream_command)
+        cli_say("this command prints no address here: %s", known->clients->upstream_command);
     cli_say("name the upstream with --remote URL");
-    presets_suggest(cli, upstream->format);
+    presets_suggest(cli, known->name);
     return false;
 }
 
 /* The body of POST /quickstart. NULL: the error was printed. */
 static json_t *request_of(struct cli *cli, const char *format)
 {
-    const struct format_upstream *upstream = format_upstream(format);
+    const struct format *known = format_find(format);
     const char *name = cli_option(cli, "name"), *preset = cli_option(cli, "preset");
     json_t *remotes, *body;
 
@@ -66,9 +68,9 @@ static json_t *request_of(struct cli *cli, const char *format)
     }
     /* The server names the formats if it does not know this one. After a first run, the local client uses the
      * group, so a second run must not ask it again. */
-    if (remotes || preset || !upstream || proxy_exists(cli, name ? name : format))
+    if (remotes || preset || !known || proxy_exists(cli, name ? name : format))
         return body;
-    return upstream_find(cli, upstream, body) ? body : NULL;
+    return upstream_find(cli, known, body) ? body : NULL;
 }
 
 /* --- afterwards --- */

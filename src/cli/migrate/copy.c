@@ -10,7 +10,7 @@ struct copy {
     struct import *im;
     struct arena *arena;
     const json_t *entry, *files;
-    const struct file_rules *rules;
+    const struct format *format;
     const char *files_url;
     struct import_list list;
 };
@@ -53,7 +53,7 @@ static void missing_add(struct copy *c, const struct inventory *here, const json
     size_t i;
 
     /* That a package is here does not tell whether it is in each of several suites. */
-    if (inventory_find(here, c->rules, file) && json_array_size(places) <= 1)
+    if (inventory_find(here, c->format, file) && json_array_size(places) <= 1)
         c->im->present++;
     else if (!places)
         file_add(c, file, path);
@@ -92,7 +92,7 @@ static void maven_prefixes_add(struct copy *c)
     size_t i;
 
     json_array_foreach (c->files, i, file) {
-        if (file_is_generated(c->rules, json_get_text(file, "path")))
+        if (file_is_generated(c->format, json_get_text(file, "path")))
             continue;
         char *folder = arena_strdup(c->arena, json_get_text(file, "path")), *slash;
         for (unsigned up = 0; up < 2 && (slash = strrchr(folder, '/')); up++) {
@@ -145,7 +145,7 @@ static void properties_copy(struct copy *c)
             c->m->failed++;
             return;
         }
-        const char *path = inventory_find(&here, c->rules, file);
+        const char *path = inventory_find(&here, c->format, file);
         if (path)
             file_properties_copy(c, path, properties);
     }
@@ -153,7 +153,7 @@ static void properties_copy(struct copy *c)
 
 static void files_copy(struct migration *m, struct import *im, struct arena *a, const json_t *entry)
 {
-    struct copy c = { .m = m, .im = im, .arena = a, .entry = entry, .rules = file_rules_of(im->type) };
+    struct copy c = { .m = m, .im = im, .arena = a, .entry = entry, .format = migrated_format(im->type) };
     struct inventory here;
     json_t *file;
     size_t i;
@@ -167,7 +167,7 @@ static void files_copy(struct migration *m, struct import *im, struct arena *a, 
     c.list.source.remote = true;
     im->source_authorization = m->authorization;
     json_array_foreach (c.files, i, file)
-        if (!file_is_generated(c.rules, json_get_text(file, "path")))
+        if (!file_is_generated(c.format, json_get_text(file, "path")))
             missing_add(&c, &here, file);
     import_list_run(im, &c.list);
     /* A second list, because documents describe the files of the first. */

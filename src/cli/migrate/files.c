@@ -6,37 +6,12 @@
 #include "pantera/base/text.h"
 #include "src/cli/migrate/migrate.h"
 
-#define MAVEN_GENERATED                                                                                      \
-    ".* *.md5 *.sha1 *.sha256 *.sha512 maven-metadata.xml */maven-metadata.xml archetype-catalog.xml"
-
-static const struct file_rules formats[] = {
-    { "file", "raw generic ivy sbt", ".jfrog/*", false, NULL },
-    { "maven", "maven2", MAVEN_GENERATED, false, NULL },
-    { "gradle", "", MAVEN_GENERATED, false, NULL },
-    { "docker", "oci helmoci", "", false, NULL },
-    { "npm", "", ".* *.json", true, NULL },
-    { "pypi", "", ".* simple simple/* *.metadata", true, NULL },
-    { "helm", "", ".* index.yaml", true, NULL },
-    { "go", "", ".* */@v/list */@latest", false, NULL },
-    { "deb", "apt debian", ".* dists/* metadata/*", true, NULL },
-    { "rpm", "yum", ".* repodata/* */repodata/*", true, NULL },
-    { "nuget", "", ".* *.nuspec", true, NULL },
-    { "gem", "rubygems gems", ".* *specs.4.8* quick/* info/* api/* versions names", true, NULL },
-    { "cargo", "", ".* index/* *.json", true, NULL },
-    { "conda", "", ".* *repodata*.json* channeldata.json", true, NULL },
-    { "php", "composer", ".* packages.json p/* p2/*", true, NULL },
-    { "terraform", "", ".*", false,
-      "its files have other paths here; publish the modules and providers again" },
-    { "conan", "", ".*", false,
-      "conan has no import; copy the packages with conan download and conan upload" },
-};
-
 /* True if one of the shell patterns, which spaces separate, matches the text. */
 static bool patterns_match(const char *patterns, const char *text, int flags)
 {
     char pattern[64];
 
-    while (*patterns) {
+    while (patterns && *patterns) {
         size_t n = strcspn(patterns, " ");
         (void)snprintf(pattern, sizeof pattern, "%.*s", (int)n, patterns);
         if (fnmatch(pattern, text, flags) == 0)
@@ -46,21 +21,23 @@ static bool patterns_match(const char *patterns, const char *text, int flags)
     return false;
 }
 
-const struct file_rules *file_rules_of(const char *name)
+const struct format *migrated_format(const char *name)
 {
-    for (size_t i = 0; i < sizeof formats / sizeof *formats; i++)
-        if (patterns_match(formats[i].format, name, FNM_CASEFOLD) ||
-            patterns_match(formats[i].foreign_names, name, FNM_CASEFOLD))
-            return &formats[i];
+    const struct format *f;
+
+    for (size_t i = 0; (f = format_at(i)); i++)
+        if (f->clients->generated && (patterns_match(f->name, name, FNM_CASEFOLD) ||
+                                      patterns_match(f->clients->migrates_from, name, FNM_CASEFOLD)))
+            return f;
     return NULL;
 }
 
-bool file_is_generated(const struct file_rules *rules, const char *path)
+bool file_is_generated(const struct format *format, const char *path)
 {
     /* Nexus lists the document of an npm package under the package's name. */
-    if (strcmp(rules->format, "npm") == 0 && !text_has_suffix(path, ".tgz"))
+    if (strcmp(format->name, "npm") == 0 && !text_has_suffix(path, ".tgz"))
         return true;
-    return patterns_match(rules->generated, path, 0);
+    return patterns_match(format->clients->generated, path, 0);
 }
 
 bool property_is_generated(const char *key)
@@ -149,12 +126,12 @@ bool inventory_read(struct cli *cli, struct arena *a, const char *repo, struct i
     return true;
 }
 
-const char *inventory_find(const struct inventory *here, const struct file_rules *rules, const json_t *file)
+const char *inventory_find(const struct inventory *here, const struct format *format, const json_t *file)
 {
     const char *kind = *json_get_text(file, "sha256") ? "sha256" : "sha1"; /* old files have only SHA-1 */
     const char *hex = json_get_text(file, kind), *path = json_get_text(file, "path");
 
-    if (rules->placed)
+    if (format->import_places)
         return json_string_value(json_object_get(here->by_digest, hex));
     const json_t *checksums = json_object_get(json_object_get(here->by_path, path), "checksums");
     return *hex && strcmp(json_get_text(checksums, kind), hex) == 0 ? path : NULL;

@@ -77,7 +77,7 @@ static void pypi_paths(struct arena *a, const json_t *file, json_t *paths)
 {
     const char *path = json_get_text(file, "path");
 
-    if (file_is_generated(file_rules_of("pypi"), path))
+    if (file_is_generated(migrated_format("pypi"), path))
         return;
     path += strncmp(path, "packages/", 9) == 0 ? 9 : 0;
     const char *project = text_lower(a, arena_strndup(a, path, strcspn(path, "/")));

@@ -14,6 +14,8 @@
 #define SRC_CLI_MIGRATE_H
 
 #include "pantera/base/json.h"
+#include "pantera/format.h"
+#include "pantera/format/clients.h"
 #include "src/cli/import/import.h"
 
 struct old_server;
@@ -124,14 +126,8 @@ const char *account_difference(struct arena *a, const char *collection, const js
 void difference_say(const char *text); /* as a notice, which is not counted; NULL: nothing */
 
 /* --- files.c --- */
-struct file_rules {
-    const char *format, *foreign_names;
-    const char *generated; /* patterns of paths that a server makes itself */
-    bool placed;           /* the content decides a file's path here, so files are compared by digest */
-    const char *no_copy;   /* why the content cannot be imported, or NULL */
-};
-const struct file_rules *file_rules_of(const char *name); /* by our name or a foreign one; NULL: unknown */
-bool file_is_generated(const struct file_rules *rules, const char *path);
+const struct format *migrated_format(const char *name); /* by our name or a foreign one; NULL: unknown */
+bool file_is_generated(const struct format *format, const char *path);
 const char *npm_package_of(struct arena *a, const char *path); /* of a tarball; NULL: it is another file */
 /* The files of a repository here. */
 struct inventory {
@@ -141,7 +137,7 @@ struct inventory {
 };
 bool inventory_read(struct cli *cli, struct arena *a, const char *repo, struct inventory *ret);
 /* The path here of an old server's file, if the bytes are equal. Otherwise NULL. */
-const char *inventory_find(const struct inventory *here, const struct file_rules *rules, const json_t *file);
+const char *inventory_find(const struct inventory *here, const struct format *format, const json_t *file);
 /* The suites and components of a Debian package as folders "dists/SUITE/COMPONENT". */
 json_t *deb_places(struct arena *a, const json_t *entry, const json_t *file);
 bool property_is_generated(const char *key);

@@ -97,9 +97,9 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
                         enum entry_kind kind)
 {
     static const char *const suffixes[] = { "", "-proxy", "-group" };
-    const struct file_rules *rules = file_rules_of(foreign_format);
+    const struct format *format = migrated_format(foreign_format);
     struct arena *a = &m->cli->arena;
-    const char *type = rules ? arena_printf(a, "%s%s", rules->format, suffixes[kind]) : NULL;
+    const char *type = format ? arena_printf(a, "%s%s", format->name, suffixes[kind]) : NULL;
     const char *name = *from ? from : cli_option(m->cli, "into") ? cli_option(m->cli, "into") : "images";
 
     if (!entry_chosen(m, from))
@@ -116,8 +116,8 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
         plan_leave(m, SETTINGS_NOTE, from,
                    "%s exists here and keeps its settings; the planned roles also apply to its present files",
                    name);
-    if (kind == ENTRY_HOSTED && rules->no_copy)
-        plan_leave(m, "content of repository", from, "%s", rules->no_copy);
+    if (kind == ENTRY_HOSTED && format->clients->no_copy)
+        plan_leave(m, "content of repository", from, "%s", format->clients->no_copy);
     if (kind == ENTRY_HOSTED && (strcmp(type, "deb") == 0 || strcmp(type, "rpm") == 0))
         plan_leave(m, "signing key of repository", from,
                    "private keys cannot be read; give clients the new key, or import the old one");
@@ -125,7 +125,7 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
         json_pack("{s:s, s:s*}", "type", type, "storage", kind == ENTRY_GROUP ? NULL : "default");
     json_array_append_new(json_object_get(m->plan, "repositories"),
                           json_pack("{s:s, s:s, s:b, s:o}", "from", from, "name", name, "copy",
-                                    kind == ENTRY_HOSTED && !rules->no_copy, "repo", config));
+                                    kind == ENTRY_HOSTED && !format->clients->no_copy, "repo", config));
     return config;
 }
 
@@ -192,7 +192,7 @@ static bool entry_count(struct migration *m, struct arena *a, json_t *entry)
     json_int_t count = 0, bytes = 0;
     size_t i;
     json_array_foreach (files, i, file)
-        if (!file_is_generated(file_rules_of(entry_type(entry)), json_get_text(file, "path"))) {
+        if (!file_is_generated(migrated_format(entry_type(entry)), json_get_text(file, "path"))) {
             count++;
             bytes += json_integer_value(json_object_get(file, "size"));
         }

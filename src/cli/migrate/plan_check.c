@@ -153,8 +153,9 @@ static const char *copies_mistake(const struct migration *m, struct arena *a)
     size_t i;
 
     json_array_foreach (json_object_get(m->plan, "repositories"), i, entry) {
-        const struct file_rules *rules = file_rules_of(entry_type(entry));
-        bool possible = rules && !rules->no_copy && (m->server->files || entry_is(entry, "docker"));
+        const struct format *format = migrated_format(entry_type(entry));
+        bool possible =
+            format && !format->clients->no_copy && (m->server->files || entry_is(entry, "docker"));
         if (json_is_true(json_object_get(entry, "copy")) && !possible)
             return arena_printf(a, "%s: nothing can be copied into the type '%s'; set \"copy\": false",
                                 json_get_text(entry, "name"), entry_type(entry));

@@ -7,17 +7,17 @@
 
 /* --- files --- */
 
-static bool is_extra(const struct file_rules *rules, const char *path, const json_t *item)
+static bool is_extra(const struct format *format, const char *path, const json_t *item)
 {
     /* Of a Go module's three files, we generate two if the old server lacks them. */
-    bool derived = strcmp(rules->format, "go") == 0 && !text_has_suffix(path, ".zip");
+    bool derived = strcmp(format->name, "go") == 0 && !text_has_suffix(path, ".zip");
 
-    return !derived && !file_is_generated(rules, path) && !json_is_true(json_object_get(item, "internal"));
+    return !derived && !file_is_generated(format, path) && !json_is_true(json_object_get(item, "internal"));
 }
 
 static int64_t files_verify(struct migration *m, struct arena *a, const json_t *entry)
 {
-    const struct file_rules *rules = file_rules_of(entry_type(entry));
+    const struct format *format = migrated_format(entry_type(entry));
     const char *repo = json_get_text(entry, "name"), *path;
     json_t *files = m->server->files(m, a, entry), *matched = json_in(a, json_object()), *file;
     struct inventory here;
@@ -32,9 +32,9 @@ static int64_t files_verify(struct migration *m, struct arena *a, const json_t *
     }
     json_array_foreach (files, i, file) {
         path = json_get_text(file, "path");
-        if (file_is_generated(rules, path))
+        if (file_is_generated(format, path))
             continue;
-        const char *found = inventory_find(&here, rules, file);
+        const char *found = inventory_find(&here, format, file);
         if (!found)
             migration_fail(m, "%s/%s: %s", repo, path,
                            json_object_get(here.by_path, path) ? "other content here" : "missing here");
@@ -44,10 +44,10 @@ static int64_t files_verify(struct migration *m, struct arena *a, const json_t *
     json_object_foreach (here.by_path, path, file) {
         /* Where the content decides the path, equal bytes may have several paths. */
         const json_t *twin =
-            rules->placed
+            format->import_places
                 ? json_object_get(here.by_digest, json_get_text(json_object_get(file, "checksums"), "sha256"))
                 : NULL;
-        if (!json_object_get(matched, twin ? json_string_value(twin) : path) && is_extra(rules, path, file))
+        if (!json_object_get(matched, twin ? json_string_value(twin) : path) && is_extra(format, path, file))
             migration_fail(m, "%s/%s: only here", repo, path);
     }
     return compared + indexes_verify(m, entry, files);

@@ -206,21 +206,14 @@ static void publish(struct http_request *req, const struct repo *repo, const cha
     package_publish(req, repo, "", &crate_publish);
 }
 
-static void cargo_yank(struct http_request *req, const struct repo *repo, const char *crate,
-                       const char *version, bool yanked, const char *reason, registry_done_cb *done)
-{
-    struct package_state s = { .package = crate_key(&req->arena, crate),
-                               .key = semver_key(&req->arena, version),
-                               .state = yanked ? RELEASE_YANKED : RELEASE_LISTED,
-                               .reason = reason,
-                               .amend = crate_amend };
-
-    package_set_state(req, repo, &s, done);
-}
-
 static void yank(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    cargo_yank(req, repo, values[0], values[1], req->method == HTTP_M_DELETE, NULL, on_changed);
+    const struct package_state s = { .package = values[0],
+                                     .version = values[1],
+                                     .state =
+                                         req->method == HTTP_M_DELETE ? RELEASE_YANKED : RELEASE_LISTED };
+
+    package_set_state(req, repo, &s, on_changed);
 }
 
 static void owners(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -268,7 +261,6 @@ static void search(struct http_request *req, const struct repo *repo, const char
                    &(struct package_search){
                        .words = package_search_words(a, query ? query : ""),
                        .limit = query_number(a, req->query, "per_page", 10, 100),
-                       .path = releases_path,
                        .describe = crate_describe,
                        .answer = found,
                    });
@@ -404,19 +396,51 @@ const struct notation cargo_notation = {
     .signs = { { "^", SIGN_CARET }, { "~", SIGN_TILDE } },
 };
 
+/* Nexus has the index at the root of the repository: "1/a", "3/a/abc", "se/rd/serde". */
+static const char *cargo_foreign_path(struct http_request *req, const struct repo *repo, const char *path)
+{
+    const char *values[FORMAT_PATH_VALUES];
+    size_t first = strcspn(path, "/");
+
+    if (format_path_fits(&req->arena, "crates/...", path, values))
+        return arena_printf(&req->arena, "api/v1/%s", path);
+    if (format_path_fits(&req->arena, "v1/crates/...", path, values))
+        return arena_printf(&req->arena, "api/%s", path);
+    if (req->method != HTTP_M_DELETE && (strcmp(path, "config.json") == 0 || (path[first] && first <= 2)))
+        return arena_printf(&req->arena, "index/%s", path);
+    return path;
+}
+
 const struct format_clients cargo_clients = {
-    .names = { .always = "^[^/.]+$", .suffixes = { ".crate" } },
+    .name_always = "^[^/.]+$",
+    .suffixes = { ".crate" },
     .index_path = "index/{name}",
     .index_name = crate_index_path,
-    .coordinates = coordinates_of_release,
     .contents = { { "*.crate", NULL, "Cargo.toml", contents_from_toml, .key = "dependencies" } },
-    .ecosystem = { "cargo", "crates", "/", "" },
+    .purl = "cargo",
+    .osv = "crates",
+    .purl_separator = "/",
+    .pull =
+        "cargo add {name}@{version} --registry {word}{if_hosted}\ncargo add {name}@{version}{if_upstream}",
+    .upstream_command = "grep -o '^[^#]*sparse+http[^\"]*' \"${CARGO_HOME:-$HOME/.cargo}/config.toml\"",
+    .upstream = { .indexes = { { "config.json", { "\"dl\"" } } },
+                  .usual_end = "/index",
+                  .surplus = { "/config.json" } },
+    .nexus = "cargo",
+    .artifactory = "Cargo",
+    .apis = { "cargo/" },
+    .foreign_path = cargo_foreign_path,
+    .has_other_urls = true,
+    .plain_uploads = { ".crate" },
+    .generated = ".* index/* *.json",
 };
 
 const struct format cargo_format = {
     .name = "cargo",
     .since = V0_2,
     .clients = &cargo_clients,
+    .rules.identify = identify_cargo,
+    .rules.model = &cargo_model,
     .rules.notation = &cargo_notation,
     .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,
@@ -429,8 +453,6 @@ const struct format cargo_format = {
     .account_routes = account_routes,
     .fields = cargo_fields,
     .check = cargo_check,
-    .remove = package_remove,
-    .yank = cargo_yank,
     .refused = cargo_refused,
     .import = cargo_import,
     .import_places = true,

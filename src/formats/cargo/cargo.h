@@ -18,7 +18,7 @@ enum err crate_lines_parse(const struct document_source *s, const struct documen
 enum err crate_lines_render(const struct document_request *q, const struct releases *all, struct buf *ret,
                             struct document_answer *answer, struct why *why);
 /* The answer of a search about a package, from its list of releases. */
-json_t *crate_describe(struct arena *a, const char *package, const char *data, size_t size);
+json_t *crate_describe(const struct releases *all);
 
 /* --- manifest.c: the line of the index for an upload. `sent`: what the request says about the crate, or
  * NULL. A new reference --- */

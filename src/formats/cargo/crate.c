@@ -202,21 +202,15 @@ enum err crate_lines_render(const struct document_request *q, const struct relea
 
 /* --- search --- */
 
-json_t *crate_describe(struct arena *a, const char *package, const char *data, size_t size)
+json_t *crate_describe(const struct releases *all)
 {
     const struct release *best = NULL;
-    struct releases all;
-    struct why why;
 
-    (void)package;
-    releases_init(&all, a);
-    if (releases_read(&all, data, size, &why))
-        return NULL;
-    for (unsigned i = 0; i < all.count; i++)
-        if (all.list[i].state == RELEASE_LISTED &&
-            (!best || semver_compare(all.list[i].version, best->version) > 0))
-            best = &all.list[i];
-    const json_t *line = best ? json_in(a, json_loads(best->entry, 0, NULL)) : NULL;
+    for (unsigned i = 0; i < all->count; i++)
+        if (all->list[i].state == RELEASE_LISTED &&
+            (!best || semver_compare(all->list[i].version, best->version) > 0))
+            best = &all->list[i];
+    const json_t *line = best ? json_in(all->arena, json_loads(best->entry, 0, NULL)) : NULL;
     return line ? json_pack("{s:O, s:s, s:s?}", "name", json_object_get(line, "name"), "max_version",
                             best->version, "description", best->summary)
                 : NULL;

@@ -36,12 +36,12 @@ static enum err order_check(const struct copy_order *o, const struct format *for
 
     if (o->path ? o->package || o->version : !o->package || !o->version || !*o->version)
         return fail(why, ERR_BAD_REQUEST, "name either a package and its version, or a path");
-    if (o->path && format->remove)
+    if (o->path && !model_has_loose_files(format->rules.model))
         return fail(why, ERR_BAD_REQUEST,
                     "name a package and its version: %s has indexes that list its files", format->name);
     if (new_name && (o->path || !format->rules.versions))
         return fail(why, ERR_BAD_REQUEST, "only an image can get another name or tag");
-    if (new_path && (!o->path || format->copy))
+    if (new_path && (!o->path || format->rules.model->kind != MODEL_PLAIN_FILES))
         return fail(why, ERR_BAD_REQUEST, "only a path of a file repository can change in a copy");
     if (in_place && !new_name &&
         (!new_path || is_within(o->path, o->to_path) || is_within(o->to_path, o->path)))
@@ -52,14 +52,15 @@ static enum err order_check(const struct copy_order *o, const struct format *for
 static enum err complete(struct copy_plan *plan, struct why *why)
 {
     const struct format *format = format_find(plan->from->format);
-    const struct package_restore_kind *kind =
-        format->remove == package_remove ? &releases_restore : format->restore;
+    const struct package_model *model = format->rules.model;
 
-    if (kind)
-        copy_add(plan, &(struct copy_item){ .path = kind->path(plan->arena, plan->order.package),
-                                            .document = kind });
+    plan->rules = &format->rules;
+    if (model_has_document(model))
+        copy_add(plan, &(struct copy_item){ .path = model->path(plan->arena, plan->order.package),
+                                            .document = model_document(plan->arena, model),
+                                            .lists_versions = true });
     /* Without documents and rules of a format, a copy replaces files as an upload does. */
-    for (unsigned i = 0; !format->remove && i < plan->count; i++)
+    for (unsigned i = 0; model_has_loose_files(model) && i < plan->count; i++)
         plan->items[i]->rule = FILE_REPLACE;
     return format->copy ? format->copy(plan, why) : OK;
 }

@@ -17,7 +17,7 @@ enum { RANGE_BYTES = 1000 }; /* a longer list of versions continues in another s
 static const char *format_of_ecosystem(const char *purl, const char *osv)
 {
     for (size_t i = 0; format_at(i); i++) {
-        const struct ecosystem *e = &format_clients(format_at(i)->name)->ecosystem;
+        const struct format_clients *e = format_at(i)->clients;
         bool is_first_of_family =
             !format_at(i)->rules.family || strcmp(format_at(i)->rules.family, format_at(i)->name) == 0;
         if (e->purl && is_first_of_family &&
@@ -58,7 +58,7 @@ enum err format_purl_subject(struct arena *a, const char *purl, json_t **ret, st
     purl += 4 + strspn(purl + 4, "/");
     char *path = arena_strndup(a, purl, strcspn(purl, "?#"));
     const char *type = text_lower(a, strsep(&path, "/")), *format = format_of_ecosystem(type, NULL);
-    const char *separator = format ? format_clients(format)->ecosystem.separator : "/";
+    const char *separator = format ? format_clients(format)->purl_separator : "/";
     format = format ? format : type; /* formats without a registered type go by their own name */
     if (!path || !format_find(format))
         return not_a_purl(why);
@@ -151,7 +151,7 @@ static void alternative_add(struct affected *f, const char *conditions)
 
 static const char *osv_version(const struct affected *f, const char *version)
 {
-    const char *prefix = format_clients(f->format)->ecosystem.version_prefix;
+    const char *prefix = format_clients(f->format)->osv_omits;
 
     if (!is_one_version(version))
         return NULL;

@@ -7,7 +7,7 @@
 #include "src/formats/common/clients.h"
 
 /* A file's name has a version in it. There are packages with names such as "tar.gz". */
-static bool is_file_name(const struct name_form *form, const char *name)
+static bool is_file_name(const struct format_clients *form, const char *name)
 {
     static const char *const archives[] = { ".tgz", ".tar", ".tar.gz", ".tar.bz2", ".tar.xz", ".zip" };
     bool has_suffix = false;
@@ -33,7 +33,7 @@ enum err format_name_check(const char *format, const char *name, bool is_literal
 {
     const struct meta_format *rules = format_rules(format);
     const struct notation *n = rules ? rules->notation : NULL;
-    const struct name_form *form = &format_clients(format)->names;
+    const struct format_clients *form = format_clients(format);
 
     if (!n) /* the name is a path */
         return OK;
@@ -41,10 +41,10 @@ enum err format_name_check(const char *format, const char *name, bool is_literal
         return fail(why, ERR_BAD_REQUEST,
                     "'%.80s' is the name of a file, not of a package; write it as in %s", name,
                     n->name_example);
-    if (form->always && !fits(name, form->always))
+    if (form->name_always && !fits(name, form->name_always))
         return fail(why, ERR_BAD_REQUEST, "no %s package has a name like '%.80s'; write it as in %s", format,
                     name, n->name_example);
-    if (!is_literal && form->seldom && fits(name, form->seldom))
+    if (!is_literal && form->name_seldom && fits(name, form->name_seldom))
         return fail(
             why, ERR_BAD_REQUEST,
             "'%.60s' looks like more than a name; write it as in %s. If a package has this very name, "

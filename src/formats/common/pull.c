@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fills in the download commands of clients.def. Users paste them into shells, and
+/* Fills in the download commands of a format. Users paste them into shells, and
  * uploaders choose the paths, so every word with special characters is quoted. */
 #include <ctype.h>
 #include <string.h>
@@ -9,101 +9,6 @@
 #include "pantera/format.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/values.h"
-
-/* --- coordinates from paths --- */
-
-unsigned path_segments(struct arena *a, const char *path, const char *ret[PATH_SEGMENTS],
-                       const char **ret_rest)
-{
-    const char *end = path + strlen(path), *at = end;
-    unsigned n = 0;
-
-    while (n < PATH_SEGMENTS && end > path) {
-        for (at = end; at > path && at[-1] != '/';)
-            at--;
-        ret[n++] = arena_strndup(a, at, (size_t)(end - at));
-        end = at > path ? at - 1 : path;
-    }
-    *ret_rest = at > path ? arena_strndup(a, path, (size_t)(at - 1 - path)) : "";
-    return n;
-}
-
-/* name/version/file... */
-void coordinates_of_folders(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *first = strchr(path, '/'), *second = first ? strchr(first + 1, '/') : NULL;
-
-    if (!second)
-        return;
-    ret->name = arena_strndup(a, path, (size_t)(first - path));
-    ret->version = arena_strndup(a, first + 1, (size_t)(second - first - 1));
-}
-
-/* folder/1.2.3/name-1.2.3.suffix: how src/packages names files */
-void coordinates_of_release(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *s[PATH_SEGMENTS], *rest;
-
-    if (path_segments(a, path, s, &rest) < 3)
-        return;
-    const char *end = strstr(s[0], arena_printf(a, "-%s", s[1]));
-    if (end && end != s[0])
-        *ret = (struct coordinates){ NULL, arena_strndup(a, s[0], (size_t)(end - s[0])), s[1] };
-}
-
-void coordinates_of_stem(struct arena *a, const char *stem, char mark, struct coordinates *ret)
-{
-    const char *dash = stem ? strchr(stem, '-') : NULL;
-
-    while (dash && (dash == stem || !isdigit((unsigned char)dash[1 + (dash[1] == 'v')])))
-        dash = strchr(dash + 1, '-');
-    if (!dash)
-        return;
-    const char *end = strrchr(dash + 1, mark);
-    ret->name = arena_strndup(a, stem, (size_t)(dash - stem));
-    ret->version = end ? arena_strndup(a, dash + 1, (size_t)(end - dash - 1)) : dash + 1;
-}
-
-/* any/folder/name-1.2.3.tgz, or another name of a tar file */
-void coordinates_of_archive(struct arena *a, const char *path, struct coordinates *ret)
-{
-    static const char *const suffixes[] = { ".tgz", ".tar.gz", ".tar.bz2", ".tar", NULL };
-
-    for (unsigned i = 0; !ret->name && suffixes[i]; i++)
-        coordinates_of_stem(a, text_without_suffix(a, path_file_name(path), suffixes[i]), 0, ret);
-}
-
-/* [artifacts/]vendor/package/.../package-1.2.3.zip, or .tgz */
-void coordinates_of_vendor(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *first, *second, *file, *stem;
-    struct coordinates found = { 0 };
-
-    path += strncmp(path, "artifacts/", 10) == 0 ? 10 : 0;
-    first = strchr(path, '/');
-    second = first ? strchr(first + 1, '/') : NULL;
-    if (!second)
-        return;
-    file = strrchr(path, '/') + 1;
-    stem = text_without_suffix(a, file, ".zip");
-    coordinates_of_archive(a, stem ? arena_printf(a, "%s.tgz", stem) : file, &found);
-    if (!found.version)
-        return;
-    ret->name = arena_strndup(a, path, (size_t)(second - path));
-    ret->version = found.version;
-}
-
-/* --- lines --- */
-
-static const struct {
-    const char *format;
-    const char *lines;
-} rows[] = {
-#define PULL(format, lines) { #format, lines },
-#include "src/formats/common/clients.def"
-#undef PULL
-};
-enum { ROWS = sizeof rows / sizeof *rows };
 
 /* Adds a word, in single quotes if it has characters that a shell might interpret. */
 static void quote(struct strbuf *line, const char *word)
@@ -147,22 +52,25 @@ static json_t *values_of_package(struct arena *a, const char *format, const stru
                                  const char *repo, const char *path)
 {
     json_t *values = values_of_place(a, place, repo);
-    struct coordinates at = { 0 };
+    struct file_identity at = { 0 };
 
     if (!path)
-        at = (struct coordinates){ .name = place->name, .version = place->version };
-    else if (format_clients(format)->coordinates)
-        format_clients(format)->coordinates(a, path, &at);
+        at = (struct file_identity){ .package = place->name, .version = place->version };
+    else if (format_rules(format))
+        format_rules(format)->identify(a, path, &at);
+    const char *name = unless_empty(at.name ? at.name : at.package);
+    const char *version = unless_empty(at.reference ? at.reference : at.version);
     values_set(values, "file_url",
                unless_empty(path) ? arena_printf(a, "%s/%s/%s", place->url, percent_encode(a, repo, false),
                                                  percent_encode(a, path, true))
                                   : NULL);
     values_set(values, "repo", repo);
     values_set(values, "known_as", place->known_as ? place->known_as : repo);
+    values_set(values, "package", unless_empty(at.package));
     values_set(values, "group", unless_empty(at.group));
-    values_set(values, "name", unless_empty(at.name));
-    values_set(values, "version", unless_empty(at.version));
-    values_set_condition(a, values, "named", unless_empty(at.name) && unless_empty(at.version));
+    values_set(values, "name", name);
+    values_set(values, "version", version);
+    values_set_condition(a, values, "named", name && version);
     return values;
 }
 
@@ -170,15 +78,13 @@ unsigned format_pull(struct arena *a, const char *format, const struct pull_plac
                      const char *path, const char *ret[PULL_LINES])
 {
     const json_t *values = values_of_package(a, format, place, repo, path);
-    unsigned n = 0, row = 0;
+    const char *pull = format_clients(format)->pull;
+    unsigned n = 0;
 
-    while (row < ROWS && strcmp(rows[row].format, format) != 0)
-        row++;
-    row = row == ROWS ? 0 : row;
-    for (char *lines = arena_strdup(a, rows[row].lines); lines && n < PULL_LINES;) {
+    for (char *lines = pull ? arena_strdup(a, pull) : NULL; lines && n < PULL_LINES;) {
         const char *text = line_fill(a, values, strsep(&lines, "\n"));
         if (text)
             ret[n++] = text;
     }
-    return n || row == 0 ? n : format_pull(a, rows[0].format, place, repo, path, ret);
+    return n || strcmp(format, "file") == 0 ? n : format_pull(a, "file", place, repo, path, ret);
 }

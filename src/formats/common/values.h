@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The values of the placeholders in setup.toml and clients.def. */
+/* The values of the placeholders in setup.toml and format_clients.pull. */
 #ifndef FORMATS_VALUES_H
 #define FORMATS_VALUES_H
 

@@ -137,9 +137,21 @@ static void from_recipe(struct package_contents *c, char *text, const char *key)
 }
 
 const struct format_clients conan_clients = {
-    .names = { .always = "^[^/]+((/[^/]+){3}){0,2}$", .seldom = NAME_WITH_VERSION },
+    .name_always = "^[^/]+((/[^/]+){3}){0,2}$",
+    .name_seldom = NAME_WITH_VERSION,
     .index_path = "v2/conans/{name}/revisions",
-    .coordinates = coordinates_of_folders,
     .contents = { { "*/conanfile.py", NULL, NULL, from_recipe, .key = "requires" } },
-    .ecosystem = { "conan", "ConanCenter", "/", "" },
+    .purl = "conan",
+    .osv = "ConanCenter",
+    .purl_separator = "/",
+    .pull = "conan install --requires={name}/{version} -r {id}",
+    .upstream_command = "conan remote list",
+    .upstream = { .indexes = { { "v2/conans/search?q=zlib", { "\"results\"" } } },
+                  .surplus = { "/v2/conans", "/v1/ping" } },
+    .nexus = "conan",
+    .artifactory = "Conan",
+    .apis = { "conan/" },
+    .has_other_urls = true,
+    .generated = ".*",
+    .no_copy = "conan has no import; copy the packages with conan download and conan upload",
 };

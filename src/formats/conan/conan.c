@@ -11,7 +11,6 @@
 #include "pantera/reply.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
@@ -175,13 +174,15 @@ const struct format conan_format = {
     .name = "conan",
     .since = V0_2,
     .clients = &conan_clients,
+    .rules.identify = identify_conan,
+    .rules.model = &conan_model,
     .rules.notation = &conan_notation,
-    .rules.patterns = { .subject = PATTERNS_NAME_FOLDERS, .pattern = recipe_pattern, .name = recipe_of },
+    .rules.pattern_subject = PATTERNS_NAME_FOLDERS,
+    .rules.pattern_key = recipe_pattern,
+    .rules.pattern_name = recipe_of,
     .error = reply_error_text,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = conan_handle,
-    .retention = &conan_retention,
     .account_routes = account_routes,
-    .remove = package_remove,
     .copy = conan_copy,
 };

@@ -17,19 +17,9 @@ static enum err infos_merge(struct upload *u, const char *data, size_t size, str
     return json_write(ret, all, 0);
 }
 
-static enum err revisions_merge(struct upload *u, const char *data, size_t size, struct buf *ret,
-                                struct why *why)
-{
-    return releases_restore.document.change(u, data, size, ret, why);
-}
-
 enum err conan_copy(struct copy_plan *plan, struct why *why)
 {
-    static const struct package_restore_kind infos = { .document = { "application/json", CONAN_PACKAGES_LIMIT,
-                                                                     infos_merge } };
-    /* Without a `removal`, because a move takes all revisions of a binary package. */
-    static const struct package_restore_kind revisions = { .document = { "application/x-ndjson",
-                                                                         RELEASES_LIMIT, revisions_merge } };
+    static const struct package_document infos = { "application/json", CONAN_PACKAGES_LIMIT, infos_merge };
     const struct copy_order *o = &plan->order;
     const char *folder = arena_printf(plan->arena, "%s/%s", o->package, o->version);
 
@@ -39,7 +29,8 @@ enum err conan_copy(struct copy_plan *plan, struct why *why)
     copy_add(plan, &(struct copy_item){ .path = conan_packages_path(plan->arena, o->package, o->version),
                                         .optional = true,
                                         .document = &infos });
+    /* Without `lists_versions`, because a move takes all revisions of a binary package. */
     copy_add_folder(plan, arena_printf(plan->arena, ".packages/%s", folder),
-                    &(struct copy_item){ .document = &revisions });
+                    &(struct copy_item){ .document = model_document(plan->arena, plan->rules->model) });
     return OK;
 }

@@ -10,21 +10,25 @@ const struct notation conda_notation = {
     .lowest = "dev",
 };
 
-/* name-version-build.conda, or .tar.bz2 */
-static void read_conda(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *file = path_file_name(path), *stem = text_without_suffix(a, file, ".conda");
-
-    coordinates_of_stem(a, stem ? stem : text_without_suffix(a, file, ".tar.bz2"), '-', ret);
-}
-
 const struct format_clients conda_clients = {
-    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION, .suffixes = { ".conda" } },
+    .name_always = NAME_ONE_SEGMENT,
+    .name_seldom = NAME_WITH_VERSION,
+    .suffixes = { ".conda" },
     .index_path = "noarch/repodata.json",
-    .coordinates = read_conda,
     .contents = { { "*.conda", "info-*", "index.json", contents_from_json, .key = "depends" },
                   { "*.conda", "info-*", "about.json", contents_from_json, .key = "depends" },
                   { "*.tar.bz2", NULL, "index.json", contents_from_json, .key = "depends" },
                   { "*.tar.bz2", NULL, "about.json", contents_from_json, .key = "depends" } },
-    .ecosystem = { "conda", "", "/", "" },
+    .purl = "conda",
+    .purl_separator = "/",
+    .pull = "conda install -c {repo_url} {name}={version}",
+    .upstream_command = "(conda info || micromamba info) | grep -i 'channel.*://'",
+    .upstream = { .indexes = { { "noarch/repodata.json", { "\"packages", "\"info\"" } } },
+                  .surplus = { "/noarch", "/linux-64", "/linux-aarch64", "/osx-arm64" },
+                  .may_lack_indexes = true },
+    .nexus = "conda",
+    .artifactory = "Conda",
+    .apis = { "conda/" },
+    .has_other_urls = true,
+    .generated = ".* *repodata*.json* channeldata.json",
 };

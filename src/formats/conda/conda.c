@@ -9,7 +9,6 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 static void missing(struct http_request *req, const char *path)
@@ -131,27 +130,20 @@ static void conda_import(struct imported *m)
     package_import(m, &conda_publish);
 }
 
-/* Files are stored at NAME/VERSION/FOLDER/FILE. */
-static const char *package_at(struct arena *a, const char *path)
-{
-    return *path == '.' ? NULL : arena_strndup(a, path, strcspn(path, "/"));
-}
-
 const struct format conda_format = {
     .name = "conda",
     .since = V0_2,
     .clients = &conda_clients,
+    .rules.identify = identify_conda,
+    .rules.model = &conda_model,
     .rules.notation = &conda_notation,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,
-    .rules.patterns.package_at = package_at,
     .rules.version_compare = conda_version_compare,
     .error = reply_error_reason,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys = KEY_IN_PATH | KEY_IN_HEADER,
     .handle = conda_handle,
-    .retention = &conda_retention,
-    .remove = package_remove,
     .suite = &conda_suite,
     .import = conda_import,
     .import_digests = DIGEST_MD5,

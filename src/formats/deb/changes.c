@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
-#include "pantera/http/tether.h"
+#include "pantera/registry/task.h"
 #include "pantera/reply.h"
 #include "src/formats/deb/deb.h"
 
@@ -130,8 +130,7 @@ const struct publish deb_changes = {
 };
 
 struct loading {
-    struct http_request *req; /* NULL: the client is gone */
-    struct repo_ref repo;
+    struct request_task task;
     const char *path; /* the request's memory */
 };
 
@@ -139,8 +138,8 @@ static void on_dsc(enum err e, const struct why *why, const char *data, size_t s
                    const struct digest_values *digests, void *arg)
 {
     struct loading *l = arg;
-    struct http_request *req = l->req;
-    const struct repo *repo = req ? repo_ref_get(worker_of(req)->registry, &l->repo) : NULL;
+    struct http_request *req = l->task.req;
+    const struct repo *repo = req ? task_repo(&l->task) : NULL;
 
     (void)digests;
     if (repo && (!e || e == ERR_NOT_FOUND)) {
@@ -149,7 +148,7 @@ static void on_dsc(enum err e, const struct why *why, const char *data, size_t s
     } else if (req) {
         reply_fail(req, e ? e : ERR_NOT_FOUND, why);
     }
-    tether_free(l);
+    task_free(&l->task);
 }
 
 /* PACKAGE_VERSION_ARCHITECTURE.changes belongs to PACKAGE_VERSION.dsc. */
@@ -164,10 +163,8 @@ void deb_changes_put(struct http_request *req, const struct repo *repo, const ch
         package_publish(req, repo, path, &deb_changes);
         return;
     }
-    struct loading *l = tether_new(sizeof *l);
-    l->repo = repo_ref_of(repo);
+    struct loading *l = task_new(sizeof *l, req, repo);
     l->path = path;
-    tether_tie(l, req, &l->req);
     registry_load(worker_of(req), repo, dsc, DEB_CONTROL_MOST, on_dsc, l);
 }
 

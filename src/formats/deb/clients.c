@@ -2,6 +2,7 @@
 /* How people, clients and security tools name the packages of deb, and what their files tell. */
 #include <string.h>
 
+#include "pantera/http.h"
 #include "src/formats/common/clients.h"
 
 const struct notation deb_notation = {
@@ -16,18 +17,6 @@ const struct notation deb_notation = {
     .enclosures = "()",
 };
 
-/* any/folder/name_version_arch.deb */
-static void read_deb(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *file = path_file_name(path);
-    const char *first = strchr(file, '_'), *second = first ? strchr(first + 1, '_') : NULL;
-
-    if (!second)
-        return;
-    ret->name = arena_strndup(a, file, (size_t)(first - file));
-    ret->version = arena_strndup(a, first + 1, (size_t)(second - first - 1));
-}
-
 /* Debian Policy, section 7.1: one field with commas. The first line of Description is the summary. */
 static void from_control(struct package_contents *c, char *text, const char *key)
 {
@@ -40,10 +29,40 @@ static void from_control(struct package_contents *c, char *text, const char *key
     }
 }
 
+/* NAME_VERSION_ARCHITECTURE.deb in any folder. Nexus writes the epoch into the name. */
+static const char *deb_foreign_path(struct http_request *req, const struct repo *repo, const char *path)
+{
+    char *rest = arena_strdup(&req->arena, path_file_name(path));
+    const char *package = strsep(&rest, "_"), *version = strsep(&rest, "_");
+
+    if (!rest || !text_has_suffix(rest, "deb"))
+        return path;
+    if (strchr(version, ':'))
+        version = strchr(version, ':') + 1;
+    return foreign_find(req, repo, path, package, version,
+                        arena_printf(&req->arena, "%s_%s_%s", package, version, rest));
+}
+
 const struct format_clients deb_clients = {
-    .names = { .always = NAME_ONE_SEGMENT, .seldom = "_[0-9]", .suffixes = { ".deb", ".udeb", ".dsc" } },
+    .name_always = NAME_ONE_SEGMENT,
+    .name_seldom = "_[0-9]",
+    .suffixes = { ".deb", ".udeb", ".dsc" },
     .index_path = "dists/{suite}/InRelease",
-    .coordinates = read_deb,
     .contents = { { "*.deb", "control.tar*", "control", from_control, .key = "Depends:" } },
-    .ecosystem = { "deb", "", NULL, "" },
+    .purl = "deb",
+    .pull = "apt-get update{if_named}\napt-get install {name}={version}",
+    .upstream_command = "apt-get indextargets --no-release-info --format '$(REPO_URI)'",
+    .upstream = { .indexes = { { "dists/stable/Release", { "Components:" } },
+                               { "dists/devel/Release", { "Components:" } },
+                               { "dists/", { "Index of", "/\">" } },
+                               { "Packages", { "Package:" } },
+                               { "Release", { "SHA256:" } } },
+                  .surplus = { "/dists", "/pool" },
+                  .may_lack_indexes = true },
+    .nexus = "apt",
+    .artifactory = "Debian",
+    .foreign_path = deb_foreign_path,
+    .upload_parameters = { { "deb.distribution", "suite" }, { "deb.component", "component" } },
+    .migrates_from = "apt debian",
+    .generated = ".* dists/* metadata/*",
 };

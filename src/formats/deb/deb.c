@@ -12,7 +12,6 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 #define KEY_FILE "key.asc"
@@ -186,20 +185,20 @@ const struct format deb_format = {
     .name = "deb",
     .since = V0_2,
     .clients = &deb_clients,
+    .rules.identify = identify_deb,
+    .rules.model = &deb_model,
     .rules.notation = &deb_notation,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,
-    .rules.patterns.whole_indexes = true,
+    .rules.whole_indexes = true,
     .component = "deb",
     .rules.version_compare = deb_version_compare,
     .error = reply_error_reason, /* apt shows only the reason phrase */
     .aliases = aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = deb_handle,
-    .retention = &deb_retention,
     .fields = deb_fields,
     .check = deb_check,
-    .remove = package_remove,
     .suite = &deb_suite,
     .import = deb_import,
     .import_digests = DIGEST_MD5,

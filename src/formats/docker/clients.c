@@ -23,25 +23,6 @@ const struct notation docker_notation = {
     .characters = ".-_:+",
 };
 
-/* image/manifests/tag, image/manifests/sha256:..., their stored forms (_tags/tag,
- * _manifests/sha256/...), or only the image */
-static void read_docker(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *tag = strstr(path, "/_tags/"), *digest = strstr(path, "/_manifests/");
-    const char *hex = digest ? strchr(digest + strlen("/_manifests/"), '/') : NULL;
-
-    if (tag || hex) {
-        ret->name = arena_strndup(a, path, (size_t)((tag ? tag : digest) - path));
-        ret->version = tag ? arena_printf(a, ":%s", tag + strlen("/_tags/"))
-                           : arena_printf(a, "@%.*s:%s", (int)(hex - digest - 12), digest + 12, hex + 1);
-        return;
-    }
-    const char *at = strstr(path, "/manifests/"), *reference = at ? at + strlen("/manifests/") : NULL;
-
-    ret->name = at ? arena_strndup(a, path, (size_t)(at - path)) : path;
-    ret->version = !at ? ":latest" : arena_printf(a, "%s%s", strchr(reference, ':') ? "@" : ":", reference);
-}
-
 /* Layers, and the folders with all layers or manifests, as long as the image has a manifest. A single
  * manifest is a part only if an index lists it (oci_index_of), because deleting it also deletes its tags. */
 static bool is_part(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
@@ -59,11 +40,23 @@ static bool is_part(struct registry *r, struct arena *a, const struct repo *repo
 }
 
 const struct format_clients docker_clients = {
-    .names = { .seldom = "^[^/]+\\.[a-z]+/" },
+    .name_seldom = "^[^/]+\\.[a-z]+/",
     .images = oci_images,
     .is_part = is_part,
     .whole_of = oci_index_of,
     .index_path = "/v2/{repo}/{name}/tags/list",
-    .coordinates = read_docker,
-    .ecosystem = { "docker", "", "/", "" },
+    .purl = "docker",
+    .purl_separator = "/",
+    .pull = "docker pull {host}/{repo}/{name}{version}",
+    .upstream_command = "docker info --format '{{.RegistryConfig.Mirrors}} {{.IndexServerAddress}}'",
+    .upstream = { .indexes = { { .path = "v2/" } },
+                  .surplus = { "/v2", "/v1" },
+                  .may_refuse_anonymous = true },
+    .nexus = "docker",
+    .artifactory = "Docker",
+    .apis = { "docker/" },
+    .parameters = { { "docker.imageName", FOREIGN_NAME(name) },
+                    { "docker.imageTag", FOREIGN_NAME(version) } },
+    .migrates_from = "oci helmoci",
+    .generated = "",
 };

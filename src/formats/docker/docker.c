@@ -13,7 +13,6 @@
 #include "pantera/worker.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 /* --- answers --- */
@@ -310,16 +309,18 @@ const struct format docker_format = {
     .name = "docker",
     .since = V0_1,
     .clients = &docker_clients,
+    .rules.identify = identify_docker,
+    .rules.model = &docker_model,
     .rules.notation = &docker_notation,
     .rules.package_key = lower_case_key,
     .rules.package_key_since = V0_3,
-    .rules.patterns = { .subject = PATTERNS_NAME_FOLDERS, .name = image_at },
+    .rules.pattern_subject = PATTERNS_NAME_FOLDERS,
+    .rules.pattern_name = image_at,
     .rules.repo_name_valid = oci_name_valid,
     .aliases = docker_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = oci_error,
     .handle = docker_handle,
-    .retention = &docker_retention,
     .account_routes = account_routes,
     .fields = docker_fields,
     .remove = oci_remove,

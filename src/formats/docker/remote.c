@@ -10,8 +10,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/task.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 
@@ -50,10 +50,8 @@ static void blob_failed(struct http_request *req, enum err e, const struct why *
  * to bypass the policy, which judges only manifests. So if there is a policy, small blobs are
  * inspected first. */
 struct inspection {
-    struct http_request *req; /* NULL: the client is gone */
-    struct worker *worker;
+    struct request_task task;
     struct work work;
-    struct repo_ref repo;
     const char *path; /* the request's memory */
     int fd;
     bool manifest;
@@ -85,15 +83,15 @@ static void blob_again(struct oci_call *c, const struct repo *repo);
 static void on_inspected(struct work *work)
 {
     struct inspection *i = container_of(work, struct inspection, work);
-    struct http_request *req = i->req;
-    const struct repo *repo = req ? repo_ref_get(i->worker->registry, &i->repo) : NULL;
+    struct http_request *req = i->task.req;
+    const struct repo *repo = req ? task_repo(&i->task) : NULL;
     const char *path = i->path;
     bool manifest = i->manifest;
     enum err e = i->err;
 
     if (i->fd >= 0)
         close(i->fd);
-    tether_free(i);
+    task_free(&i->task);
     if (!req)
         return;
     if (!e && repo && manifest)
@@ -114,22 +112,19 @@ static void on_blob_fd(enum err e, const struct why *why, int fd, int64_t size, 
     if (e)
         on_inspected(&i->work);
     else
-        work_submit(&i->work, &i->worker->loop, inspect, on_inspected);
+        work_submit(&i->work, &i->task.worker->loop, inspect, on_inspected);
 }
 
 static bool on_blob_here(struct http_request *req, const struct repo *repo)
 {
     const struct oci_call *c = req->context;
-    struct inspection *i = tether_new(sizeof *i);
+    struct inspection *i = task_new(sizeof *i, req, repo);
     struct oci_digest digest;
 
     (void)oci_digest_parse(c->reference, &digest); /* blobs.c has validated it */
-    i->worker = worker_of(req);
-    i->repo = repo_ref_of(repo);
     i->path = blob_path(&req->arena, c->image, &digest);
     i->fd = -1;
-    tether_tie(i, req, &i->req);
-    registry_fd(i->worker, repo, i->path, (int64_t)MANIFEST_LIMIT, on_blob_fd, i);
+    registry_fd(i->task.worker, repo, i->path, (int64_t)MANIFEST_LIMIT, on_blob_fd, i);
     return true;
 }
 

@@ -8,18 +8,15 @@
 
 #include "pantera/base/json.h"
 #include "pantera/format.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/restore.h"
+#include "pantera/registry/task.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 
 struct completion {
+    struct request_task task; /* the work continues if the client is gone */
     struct work work;
-    struct http_request *req; /* NULL: the client is gone; the work continues */
-    struct worker *worker;
-    struct repo_ref repo;
     registry_done_cb *done;
-    struct arena arena;
     json_t *queue; /* paths that are back */
     size_t at;
     /* the current path */
@@ -38,13 +35,12 @@ static void next(struct completion *c);
 
 static void completion_end(struct completion *c, enum err e, const struct why *why)
 {
-    struct http_request *req = c->req;
+    struct http_request *req = c->task.req;
     registry_done_cb *done = c->done;
     struct why text = why ? *why : (struct why){ "" };
 
     arena_release(&c->step);
-    arena_release(&c->arena);
-    tether_free(c);
+    task_free(&c->task);
     if (req)
         done(req, e, &text);
 }
@@ -55,10 +51,10 @@ static void completion_end(struct completion *c, enum err e, const struct why *w
 static void want(struct completion *c, const struct repo *repo, const char *path, int64_t since_ms)
 {
     struct registry_stat stat;
-    int64_t deleted_ms = registry_deleted_ms(c->worker, &c->step, repo, path);
+    int64_t deleted_ms = registry_deleted_ms(c->task.worker, &c->step, repo, path);
 
     if (deleted_ms && deleted_ms >= since_ms &&
-        registry_stat(c->worker->registry, &c->step, repo, path, &stat) == ERR_NOT_FOUND)
+        registry_stat(c->task.worker->registry, &c->step, repo, path, &stat) == ERR_NOT_FOUND)
         json_array_append_new(c->queue, json_string(path));
 }
 
@@ -66,7 +62,7 @@ static void want(struct completion *c, const struct repo *repo, const char *path
 static void companions_want(struct completion *c, const struct repo *repo)
 {
     static const char *const suffixes[] = { "", ".sig", ".att", ".sbom" };
-    int64_t since_ms = registry_deleted_ms(c->worker, &c->step, repo, c->path);
+    int64_t since_ms = registry_deleted_ms(c->task.worker, &c->step, repo, c->path);
 
     want(c, repo, c->needs.list, since_ms);
     for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
@@ -99,7 +95,7 @@ static void on_committed(enum err e, const struct why *why, void *arg)
 static void on_parsed(struct work *work)
 {
     struct completion *c = container_of(work, struct completion, work);
-    const struct repo *repo = repo_ref_get(c->worker->registry, &c->repo);
+    const struct repo *repo = task_repo(&c->task);
 
     if (!repo) {
         completion_end(c, ERR_NOT_FOUND, NULL);
@@ -112,17 +108,17 @@ static void on_parsed(struct work *work)
     if (c->is_manifest)
         companions_want(c, repo);
     if (c->subject_list) {
-        registry_update(c->worker, repo,
+        registry_update(c->task.worker, repo,
                         &(struct registry_update){ .path = c->subject_list,
                                                    .content_type = TYPE_OCI_INDEX,
                                                    .limit = REFERRERS_LIMIT,
-                                                   .req = c->req,
+                                                   .req = c->task.req,
                                                    .apply = referrer_add,
                                                    .add = missing_add,
                                                    .done = on_committed,
                                                    .arg = c });
     } else if (json_array_size(c->queue) > c->first_missing) {
-        struct commit *commit = commit_new(c->worker, repo, c->req);
+        struct commit *commit = commit_new(c->task.worker, repo, c->task.req);
         missing_add(c, commit);
         commit_run(commit, on_committed, c);
     } else {
@@ -172,7 +168,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
         c->digest = oci_digest_of(digests, DIGEST_SHA256);
     c->data = arena_strndup(&c->step, data, size);
     c->size = strlen(c->data);
-    work_submit(&c->work, &c->worker->loop, parse, on_parsed);
+    work_submit(&c->work, &c->task.worker->loop, parse, on_parsed);
 }
 
 /* Makes `path` the current one. False: it names no other files. */
@@ -194,11 +190,11 @@ static bool take(struct completion *c, const char *path)
 
 static void next(struct completion *c)
 {
-    const struct repo *repo = repo_ref_get(c->worker->registry, &c->repo);
+    const struct repo *repo = task_repo(&c->task);
 
     while (repo && c->at < json_array_size(c->queue))
         if (take(c, json_string_value(json_array_get(c->queue, c->at++)))) {
-            registry_load(c->worker, repo, c->path, REFERRERS_LIMIT, on_loaded, c);
+            registry_load(c->task.worker, repo, c->path, REFERRERS_LIMIT, on_loaded, c);
             return;
         }
     completion_end(c, repo ? OK : ERR_NOT_FOUND, NULL);
@@ -207,16 +203,12 @@ static void next(struct completion *c)
 void oci_restored(struct http_request *req, const struct repo *repo, const char *const *paths, unsigned count,
                   registry_done_cb *done)
 {
-    struct completion *c = tether_new(sizeof *c);
+    struct completion *c = task_new(sizeof *c, req, repo);
 
-    arena_init(&c->arena);
     arena_init(&c->step);
-    c->worker = worker_of(req);
-    c->repo = repo_ref_of(repo);
     c->done = done;
-    c->queue = json_in(&c->arena, json_array());
+    c->queue = json_in(&c->task.arena, json_array());
     for (unsigned i = 0; i < count; i++)
         json_array_append_new(c->queue, json_string(paths[i]));
-    tether_tie(c, req, &c->req);
     next(c);
 }

@@ -13,24 +13,21 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/format.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/task.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 
 enum { PAGE = 500, DELETED_AT_ONCE = 1000 };
 
 struct sweep {
-    struct task task;
-    struct http_request *req; /* NULL: the client is gone, and the sweep ends */
-    struct worker *worker;
-    struct repo_ref repo;
+    struct request_task task;
+    struct task turn;
     int64_t before_ms;
     struct swept *sum;
     registry_done_cb *done;
     char after[LIMIT_PATH + 1];
     /* one image */
-    struct arena arena;
     const char *image; /* NULL: none yet */
     struct registry_file *blobs, *manifests;
     size_t blob_count, manifest_count, at;
@@ -42,7 +39,7 @@ struct sweep {
 
 static void image_reset(struct sweep *s)
 {
-    arena_reset(&s->arena);
+    arena_reset(&s->task.arena);
     s->image = NULL;
     s->blobs = s->manifests = NULL;
     s->blob_count = s->manifest_count = s->at = 0;
@@ -52,13 +49,12 @@ static void image_reset(struct sweep *s)
 
 static void sweep_end(struct sweep *s, enum err e, const struct why *why)
 {
-    struct http_request *req = s->req;
+    struct http_request *req = s->task.req;
     registry_done_cb *done = s->done;
     struct why text = why ? *why : (struct why){ "" };
 
-    arena_release(&s->arena);
     json_decref(s->wanted);
-    tether_free(s);
+    task_free(&s->task);
     if (req)
         done(req, e, &text);
 }
@@ -70,7 +66,7 @@ static void image_delete(struct sweep *s, const struct repo *repo);
 static void on_deleted(enum err e, const struct why *why, void *arg)
 {
     struct sweep *s = arg;
-    const struct repo *repo = s->req ? repo_ref_get(s->worker->registry, &s->repo) : NULL;
+    const struct repo *repo = s->task.req ? task_repo(&s->task) : NULL;
 
     if (!repo || (e && e != ERR_PRECONDITION)) {
         sweep_end(s, e, why);
@@ -85,12 +81,12 @@ static void on_deleted(enum err e, const struct why *why, void *arg)
         return;
     }
     image_reset(s);
-    loop_post(&s->worker->loop, &s->task);
+    loop_post(&s->task.worker->loop, &s->turn);
 }
 
 static void image_delete(struct sweep *s, const struct repo *repo)
 {
-    struct commit *c = commit_new(s->worker, repo, s->req);
+    struct commit *c = commit_new(s->task.worker, repo, s->task.req);
 
     s->deleting = 0;
     s->bytes = 0;
@@ -110,7 +106,7 @@ static void image_delete(struct sweep *s, const struct repo *repo)
     }
     commit_drop(c);
     image_reset(s);
-    loop_post(&s->worker->loop, &s->task);
+    loop_post(&s->task.worker->loop, &s->turn);
 }
 
 /* --- LOAD --- */
@@ -119,7 +115,7 @@ static bool mark(struct sweep *s, const char *data, size_t size)
 {
     struct format_needs needs = { 0 };
 
-    if (!oci_needs(&s->arena, s->manifests[s->at].path, data, size, &needs))
+    if (!oci_needs(&s->task.arena, s->manifests[s->at].path, data, size, &needs))
         return false;
     for (unsigned i = 0; i < needs.count; i++)
         json_object_set_new(s->wanted, needs.paths[i], json_true());
@@ -134,13 +130,13 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     struct sweep *s = arg;
 
     (void)digests;
-    if (!s->req) {
+    if (!s->task.req) {
         sweep_end(s, OK, NULL);
     } else if (e || !mark(s, data, size)) {
-        log_warn("docker", "the blobs of '%s/%s' stay, because a manifest can't be read: %s", s->repo.name,
-                 s->image, e ? why_text(why, e) : "it is not JSON");
+        log_warn("docker", "the blobs of '%s/%s' stay, because a manifest can't be read: %s",
+                 s->task.repo.name, s->image, e ? why_text(why, e) : "it is not JSON");
         image_reset(s);
-        loop_post(&s->worker->loop, &s->task);
+        loop_post(&s->task.worker->loop, &s->turn);
     } else {
         s->at++;
         manifests_load(s);
@@ -149,12 +145,12 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
 
 static void manifests_load(struct sweep *s)
 {
-    const struct repo *repo = repo_ref_get(s->worker->registry, &s->repo);
+    const struct repo *repo = task_repo(&s->task);
 
     if (!repo) {
         sweep_end(s, ERR_NOT_FOUND, NULL);
     } else if (s->at < s->manifest_count) {
-        registry_load(s->worker, repo, s->manifests[s->at].path, MANIFEST_LIMIT, on_loaded, s);
+        registry_load(s->task.worker, repo, s->manifests[s->at].path, MANIFEST_LIMIT, on_loaded, s);
     } else {
         s->at = 0;
         image_delete(s, repo);
@@ -165,8 +161,9 @@ static void manifests_load(struct sweep *s)
 
 static void keep(struct sweep *s, struct registry_file **list, size_t *count, const struct registry_file *f)
 {
-    *list = arena_grow(&s->arena, *list, *count, sizeof **list);
-    (*list)[(*count)++] = (struct registry_file){ arena_strdup(&s->arena, f->path), f->size, f->modified_ms };
+    *list = arena_grow(&s->task.arena, *list, *count, sizeof **list);
+    (*list)[(*count)++] =
+        (struct registry_file){ arena_strdup(&s->task.arena, f->path), f->size, f->modified_ms };
 }
 
 /* Takes a file of the current image. False: it belongs to the next one. */
@@ -180,7 +177,7 @@ static bool take(struct sweep *s, const struct registry_file *f)
     if (s->image && (strlen(s->image) != length || strncmp(s->image, f->path, length) != 0))
         return false;
     if (!s->image)
-        s->image = arena_strndup(&s->arena, f->path, length);
+        s->image = arena_strndup(&s->task.arena, f->path, length);
     if (strncmp(part, "/_blobs/", 8) == 0) {
         if (f->modified_ms < s->before_ms)
             keep(s, &s->blobs, &s->blob_count, f);
@@ -202,19 +199,19 @@ static bool take_cached(struct sweep *s, const struct registry_file *f)
 
 static void page(struct task *task)
 {
-    struct sweep *s = container_of(task, struct sweep, task);
-    const struct repo *repo = s->req ? repo_ref_get(s->worker->registry, &s->repo) : NULL;
+    struct sweep *s = container_of(task, struct sweep, turn);
+    const struct repo *repo = s->task.req ? task_repo(&s->task) : NULL;
     struct registry_file files[PAGE];
     struct arena a;
     unsigned count, taken = 0;
 
     if (!repo) {
-        sweep_end(s, s->req ? ERR_NOT_FOUND : OK, NULL);
+        sweep_end(s, s->task.req ? ERR_NOT_FOUND : OK, NULL);
         return;
     }
     arena_init(&a);
     bool local = repository_kind(repo) == REPO_LOCAL;
-    count = registry_files(s->worker->registry, &a, repo, s->after, PAGE, files);
+    count = registry_files(s->task.worker->registry, &a, repo, s->after, PAGE, files);
     while (taken < count) {
         if ((local ? take : take_cached)(s, &files[taken]))
             snprintf(s->after, sizeof s->after, "%s", files[taken++].path);
@@ -230,22 +227,18 @@ static void page(struct task *task)
     else if (count < PAGE)
         sweep_end(s, OK, NULL);
     else
-        loop_post(&s->worker->loop, &s->task);
+        loop_post(&s->task.worker->loop, &s->turn);
 }
 
 void oci_sweep(struct http_request *req, const struct repo *repo, int64_t before_ms, struct swept *sum,
                registry_done_cb *done)
 {
-    struct sweep *s = tether_new(sizeof *s);
+    struct sweep *s = task_new(sizeof *s, req, repo);
 
-    s->task.run = page;
-    s->worker = worker_of(req);
-    s->repo = repo_ref_of(repo);
+    s->turn.run = page;
     s->before_ms = before_ms;
     s->sum = sum;
     s->done = done;
     s->wanted = json_object();
-    arena_init(&s->arena);
-    tether_tie(s, req, &s->req);
-    loop_post(&s->worker->loop, &s->task);
+    loop_post(&s->task.worker->loop, &s->turn);
 }

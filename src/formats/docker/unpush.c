@@ -10,21 +10,19 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/task.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 
 enum { SLICE = 200, TAGS_MOST = 4000, ATTEMPTS = 20 };
 
 struct unpush {
+    struct request_task task; /* the deletion continues if the client is gone */
     struct work work;
-    struct task task;
-    struct http_request *req; /* NULL: the client is gone; the deletion continues */
-    struct worker *worker;
+    struct task turn;
     registry_done_cb *done;
-    struct arena arena, tags_arena;
-    struct repo_ref repo;
+    struct arena tags_arena;
     const char *image, *path;
     struct oci_digest digest;
     unsigned char sha256[32];
@@ -40,18 +38,17 @@ struct unpush {
 
 static const struct repo *repo_again(struct unpush *u)
 {
-    return repo_ref_get(u->worker->registry, &u->repo);
+    return task_repo(&u->task);
 }
 
 static void unpush_end(struct unpush *u, enum err e, const struct why *why)
 {
-    struct http_request *req = u->req;
+    struct http_request *req = u->task.req;
     registry_done_cb *done = u->done;
     struct why text = why ? *why : (struct why){ "" };
 
     arena_release(&u->tags_arena);
-    arena_release(&u->arena);
-    tether_free(u);
+    task_free(&u->task);
     if (req)
         done(req, e, &text);
 }
@@ -91,7 +88,7 @@ static enum err apply(void *arg, const char *data, size_t size, struct buf *ret,
 {
     struct unpush *u = arg;
 
-    return referrers_remove(data, size, oci_digest_text(&u->arena, &u->digest), ret, why);
+    return referrers_remove(data, size, oci_digest_text(&u->task.arena, &u->digest), ret, why);
 }
 
 static void unpush_commit(struct unpush *u)
@@ -108,17 +105,17 @@ static void unpush_commit(struct unpush *u)
         return;
     }
     if (u->gone || u->more || u->parsed || !u->m.has_subject) {
-        c = commit_new(u->worker, repo, u->req);
+        c = commit_new(u->task.worker, repo, u->task.req);
         add_names(u, c);
         commit_run(c, on_committed, u);
         return;
     }
-    registry_update(u->worker, repo,
+    registry_update(u->task.worker, repo,
                     &(struct registry_update){
-                        .path = referrers_path(&u->arena, u->image, &u->m.subject),
+                        .path = referrers_path(&u->task.arena, u->image, &u->m.subject),
                         .content_type = TYPE_OCI_INDEX,
                         .limit = REFERRERS_LIMIT,
-                        .req = u->req,
+                        .req = u->task.req,
                         .apply = apply,
                         .add = add_names,
                         .done = on_committed,
@@ -132,15 +129,15 @@ static void tag_look(struct unpush *u, const struct repo *repo, const char *tag)
 {
     struct registry_stat stat;
 
-    if (!registry_stat(u->worker->registry, &u->tags_arena, repo, tag_path(&u->tags_arena, u->image, tag),
-                       &stat) &&
+    if (!registry_stat(u->task.worker->registry, &u->tags_arena, repo,
+                       tag_path(&u->tags_arena, u->image, tag), &stat) &&
         memcmp(stat.digests.sha256, u->sha256, 32) == 0)
         u->tags[u->tag_count++] = tag;
 }
 
 static void tags_slice(struct task *task)
 {
-    struct unpush *u = container_of(task, struct unpush, task);
+    struct unpush *u = container_of(task, struct unpush, turn);
     const struct repo *repo = repo_again(u);
     struct registry_entry *entries;
     unsigned count = 0;
@@ -150,7 +147,7 @@ static void tags_slice(struct task *task)
         unpush_end(u, ERR_NOT_FOUND, NULL);
         return;
     }
-    if (registry_list(u->worker->registry, &u->tags_arena, repo,
+    if (registry_list(u->task.worker->registry, &u->tags_arena, repo,
                       arena_printf(&u->tags_arena, "%s/_tags", u->image), u->after, SLICE, &entries, &count,
                       &more))
         count = 0;
@@ -160,7 +157,7 @@ static void tags_slice(struct task *task)
         u->after = entries[count - 1].name;
     u->more = more && u->tag_count + SLICE > TAGS_MOST;
     if (more && count && !u->more)
-        loop_post(&u->worker->loop, &u->task);
+        loop_post(&u->task.worker->loop, &u->turn);
     else
         unpush_commit(u);
 }
@@ -172,8 +169,8 @@ static void tags_begin(struct unpush *u)
     u->tag_count = 0;
     u->after = NULL;
     u->more = false;
-    u->task.run = tags_slice;
-    loop_post(&u->worker->loop, &u->task);
+    u->turn.run = tags_slice;
+    loop_post(&u->task.worker->loop, &u->turn);
 }
 
 /* --- LOAD, PARSE --- */
@@ -188,7 +185,7 @@ static void parse(struct work *work)
 {
     struct unpush *u = container_of(work, struct unpush, work);
 
-    u->parsed = oci_manifest_parse(&u->arena, u->data, u->size, NULL, &u->m, NULL);
+    u->parsed = oci_manifest_parse(&u->task.arena, u->data, u->size, NULL, &u->m, NULL);
 }
 
 static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
@@ -202,26 +199,22 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     }
     memcpy(u->sha256, digests->sha256, 32);
     hex_encode(u->sha256, 32, u->hex);
-    u->data = arena_memdup(&u->arena, data, size);
+    u->data = arena_memdup(&u->task.arena, data, size);
     u->size = size;
-    work_submit(&u->work, &u->worker->loop, parse, on_parsed);
+    work_submit(&u->work, &u->task.worker->loop, parse, on_parsed);
 }
 
 static void unpush(struct http_request *req, const struct repo *repo, const char *image,
                    const struct oci_digest *digest, registry_done_cb *done)
 {
-    struct unpush *u = tether_new(sizeof *u);
+    struct unpush *u = task_new(sizeof *u, req, repo);
 
-    arena_init(&u->arena);
     arena_init(&u->tags_arena);
-    u->worker = worker_of(req);
     u->done = done;
-    u->repo = repo_ref_of(repo);
-    u->image = arena_strdup(&u->arena, image);
+    u->image = arena_strdup(&u->task.arena, image);
     u->digest = *digest;
-    u->path = manifest_path(&u->arena, image, digest);
-    tether_tie(u, req, &u->req);
-    registry_load(u->worker, repo, u->path, MANIFEST_LIMIT, on_loaded, u);
+    u->path = manifest_path(&u->task.arena, image, digest);
+    registry_load(u->task.worker, repo, u->path, MANIFEST_LIMIT, on_loaded, u);
 }
 
 /* --- entry points --- */

@@ -12,7 +12,6 @@
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 enum { SIGNED_URL_SECONDS = 86400 };
@@ -159,15 +158,24 @@ static const struct repo_field file_fields[] = {
 static const char *const file_aliases[] = { "storage", NULL };
 
 const struct format_clients file_clients = {
-    .ecosystem = { "generic", "", "/", "" },
+    .purl = "generic",
+    .purl_separator = "/",
+    .pull = "curl --netrc-optional -fOL {file_url}\nwget {file_url}",
+    .upstream = { .indexes = { { "", { "" } } }, .may_lack_indexes = true },
+    .nexus = "raw",
+    .artifactory = "Generic",
+    .migrates_from = "raw generic ivy sbt",
+    .generated = ".jfrog/*",
 };
 
 const struct format file_format = {
     .name = "file",
     .since = V0_1,
     .clients = &file_clients,
+    .rules.identify = identify_file,
+    .rules.model = &file_model,
     .rules.is_its_files = true,
-    .rules.patterns.subject = PATTERNS_NAME_PATHS,
+    .rules.pattern_subject = PATTERNS_NAME_PATHS,
     .aliases = file_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     /* A folder of files can be the static registry of any package client, so it takes tokens as they
@@ -176,5 +184,4 @@ const struct format file_format = {
     .error = reply_error_text,
     .handle = file_handle,
     .fields = file_fields,
-    .retention = &file_retention,
 };

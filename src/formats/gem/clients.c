@@ -19,11 +19,6 @@ const struct notation gem_notation = {
     .enclosures = "()",
 };
 
-static void read_gem(struct arena *a, const char *path, struct coordinates *ret)
-{
-    coordinates_of_stem(a, text_without_suffix(a, path_file_name(path), ".gem"), 0, ret);
-}
-
 /* {"requirements": [[">=", {"version": "1.0"}], ...]} as ">= 1.0, < 3". */
 static const char *requirement_of(struct arena *a, const json_t *dependency)
 {
@@ -60,10 +55,24 @@ static void from_specification(struct package_contents *c, char *text, const cha
 }
 
 const struct format_clients gem_clients = {
-    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION, .suffixes = { ".gem" } },
+    .name_always = NAME_ONE_SEGMENT,
+    .name_seldom = NAME_WITH_VERSION,
+    .suffixes = { ".gem" },
     .index_path = "info/{name}",
-    .coordinates = read_gem,
     .contents = { { "*.gem", NULL, "metadata.gz", from_specification, .key = "dependencies" },
                   { "*.gem", "data.tar.gz", "", NULL, .key = NULL } },
-    .ecosystem = { "gem", "RubyGems", "/", "" },
+    .purl = "gem",
+    .osv = "RubyGems",
+    .purl_separator = "/",
+    .pull = "gem install {name} --version {version}",
+    .upstream_command = "gem sources",
+    .upstream = { .indexes = { { "versions", { "created_at:" } }, { .path = "specs.4.8.gz" } },
+                  .surplus = { "/versions", "/specs.4.8.gz" } },
+    .nexus = "rubygems",
+    .artifactory = "Gems",
+    .apis = { "gems/" },
+    .has_other_urls = true,
+    .plain_uploads = { ".gem" },
+    .migrates_from = "rubygems gems",
+    .generated = ".* *specs.4.8* quick/* info/* api/* versions names",
 };

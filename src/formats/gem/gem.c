@@ -15,7 +15,6 @@
 #include "pantera/packages/gzip.h"
 #include "src/formats/common/account_routes.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 enum { FORM_MOST = 1 << 16, NAMES = 8 };
@@ -214,18 +213,6 @@ static void on_yanked(struct http_request *req, enum err e, const struct why *wh
             req->method == HTTP_M_DELETE ? "Successfully yanked the gem" : "Successfully listed the gem");
 }
 
-/* For the management API: all platforms of the version. */
-static void gem_yank(struct http_request *req, const struct repo *repo, const char *name, const char *version,
-                     bool yanked, const char *reason, registry_done_cb *done)
-{
-    struct package_state s = { .package = name,
-                               .key = gem_version_key(&req->arena, version),
-                               .state = yanked ? RELEASE_YANKED : RELEASE_LISTED,
-                               .reason = reason };
-
-    package_set_state(req, repo, &s, done);
-}
-
 static void on_yank(struct http_request *req, char *data, size_t size, enum err e, void *arg)
 {
     struct arena *a = &req->arena;
@@ -241,7 +228,7 @@ static void on_yank(struct http_request *req, char *data, size_t size, enum err 
     else
         package_set_state(req, repo,
                           &(struct package_state){ .package = name,
-                                                   .key = gem_version_key(a, version),
+                                                   .version = version,
                                                    .variant = platform && *platform ? platform : GEM_PLATFORM,
                                                    .state = req->method == HTTP_M_DELETE ? RELEASE_YANKED
                                                                                          : RELEASE_LISTED },
@@ -315,20 +302,15 @@ static void key_ask(struct http_request *req, const struct repo *repo, const cha
 
 /* --- search --- */
 
-static json_t *describe(struct arena *a, const char *package, const char *data, size_t size)
+static json_t *describe(const struct releases *all)
 {
     const struct release *best = NULL;
-    struct releases all;
-    struct why why;
 
-    releases_init(&all, a);
-    if (releases_read(&all, data, size, &why))
-        return NULL;
-    for (unsigned i = 0; i < all.count; i++)
-        if (all.list[i].state != RELEASE_YANKED &&
-            (!best || gem_version_compare(all.list[i].version, best->version) > 0))
-            best = &all.list[i];
-    return best ? json_pack("{s:s, s:s, s:s?}", "name", package, "version", best->version, "info",
+    for (unsigned i = 0; i < all->count; i++)
+        if (all->list[i].state != RELEASE_YANKED &&
+            (!best || gem_version_compare(all->list[i].version, best->version) > 0))
+            best = &all->list[i];
+    return best ? json_pack("{s:s, s:s, s:s?}", "name", all->package, "version", best->version, "info",
                             best->summary)
                 : NULL;
 }
@@ -352,7 +334,6 @@ static void search(struct http_request *req, const struct repo *repo, const char
             req, repo,
             &(struct package_search){ .words = package_search_words(&req->arena, query ? query : ""),
                                       .limit = 30,
-                                      .path = releases_path,
                                       .describe = describe,
                                       .answer = found });
 }
@@ -427,6 +408,8 @@ const struct format gem_format = {
     .name = "gem",
     .since = V0_2,
     .clients = &gem_clients,
+    .rules.identify = identify_gem,
+    .rules.model = &gem_model,
     .rules.notation = &gem_notation,
     .rules.version_valid = gem_version_valid,
     .rules.version_compare = gem_version_compare,
@@ -435,10 +418,7 @@ const struct format gem_format = {
     .keys = KEY_ALONE,
     .error = reply_error_reason, /* gem shows only the reason phrase of a download's error */
     .handle = gem_handle,
-    .retention = &gem_retention,
     .account_routes = account_routes,
-    .remove = package_remove,
-    .yank = gem_yank,
     .suite = &gem_suite,
     .import = gem_import,
     .import_places = true,

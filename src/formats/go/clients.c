@@ -30,17 +30,6 @@ const struct notation go_notation = {
     .short_is_prefix = true,
 };
 
-/* module/path/@v/v1.2.3.zip */
-static void read_go(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *at = strstr(path, "/@v/"), *dot = at ? strrchr(at, '.') : NULL;
-
-    if (!at || at == path || !dot || dot <= at + 4)
-        return;
-    ret->name = go_unescape(a, arena_strndup(a, path, (size_t)(at - path)));
-    ret->version = go_unescape(a, arena_strndup(a, at + 4, (size_t)(dot - at - 4)));
-}
-
 /* go.mod: "require MODULE VERSION", or a block of such lines in parentheses. */
 static void from_directives(struct package_contents *c, char *text, const char *key)
 {
@@ -57,11 +46,21 @@ static void from_directives(struct package_contents *c, char *text, const char *
 }
 
 const struct format_clients go_clients = {
-    .names = { .always = "^[^:]+$", .seldom = "[-/]v[0-9]+\\.[0-9]+\\.[0-9]+[^/]*$" },
+    .name_always = "^[^:]+$",
+    .name_seldom = "[-/]v[0-9]+\\.[0-9]+\\.[0-9]+[^/]*$",
     .index_path = "{name}/@v/list",
     .index_name = go_escape,
-    .coordinates = read_go,
     .contents = { { "*.zip", NULL, "go.mod", from_directives, .key = "require" },
                   { "*.mod", NULL, NULL, from_directives, .key = "require" } },
-    .ecosystem = { "golang", "Go", "/", "v" },
+    .purl = "golang",
+    .osv = "Go",
+    .purl_separator = "/",
+    .osv_omits = "v",
+    .pull = "env GONOSUMDB={name} go get {name}@{version}{if_own}\ngo get {name}@{version}{if_foreign}",
+    .upstream_command = "go env GOPROXY",
+    .upstream = { .indexes = { { .path = "rsc.io/quote/@v/list" } }, .may_lack_indexes = true },
+    .nexus = "go",
+    .artifactory = "Go",
+    .apis = { "go/" },
+    .generated = ".* */@v/list */@latest",
 };

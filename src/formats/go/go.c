@@ -137,19 +137,13 @@ static void go_handle(struct http_request *req, const struct repo *repo, const c
 
 static const char *const go_aliases[] = { "go", NULL };
 
-static const char *module_at(struct arena *a, const char *path)
-{
-    struct go_path p;
-
-    return go_path_parse(a, path, &p, NULL) ? NULL : p.module;
-}
-
 const struct format go_format = {
     .name = "go",
     .since = V0_1,
     .clients = &go_clients,
+    .rules.identify = identify_go,
+    .rules.model = &go_model,
     .rules.notation = &go_notation,
-    .rules.patterns.package_at = module_at,
     .rules.version_compare = semver_compare,
     .aliases = go_aliases,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,

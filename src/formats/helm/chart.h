@@ -38,8 +38,6 @@ MUST_USE enum err helm_index_read(const char *data, size_t size, json_t **ret, s
 json_t *helm_index_find(const json_t *index, const char *name, const char *version); /* borrowed; or NULL */
 /* Adds an entry and replaces one with the same name and version. Takes `entry`. */
 void helm_index_put(json_t *index, json_t *entry);
-/* Removes the entries for `path`, or with `tree` for everything below it. Returns their number. */
-unsigned helm_index_remove(json_t *index, const char *path, bool tree);
 /* Sorts the versions of each chart, highest first. */
 void helm_index_sort(json_t *index);
 enum err helm_index_write(json_t *index, struct buf *ret);

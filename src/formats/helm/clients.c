@@ -17,8 +17,17 @@ static struct written helm_split(struct arena *a, const char *text)
 const struct notation helm_notation = { NODE_SEMVER, .name_example = "nginx@1.3.0", .split = helm_split };
 
 const struct format_clients helm_clients = {
-    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION },
+    .name_always = NAME_ONE_SEGMENT,
+    .name_seldom = NAME_WITH_VERSION,
     .index_path = "index.yaml",
-    .coordinates = coordinates_of_archive,
     .contents = { { "*.tgz", NULL, "Chart.yaml", contents_from_yaml, .key = "dependencies" } },
+    .pull = "helm repo update {id}{if_named}\nhelm install {name} {id}/{name} --version {version}",
+    .upstream_command = "helm repo list",
+    .upstream = { .indexes = { { "index.yaml", { "entries:", "\"entries\"" } } },
+                  .surplus = { "/index.yaml" } },
+    .nexus = "helm",
+    .artifactory = "Helm",
+    .apis = { "helm/" },
+    .plain_uploads = { ".tgz" },
+    .generated = ".* index.yaml",
 };

@@ -105,7 +105,7 @@ static void helm_delete(struct http_request *req, const struct repo *repo, const
     else if (*path == '.' || n == 0 || path[n - 1] == '/')
         reply_fail_text(req, ERR_BAD_REQUEST, "what is deleted is charts/NAME/VERSION or charts/NAME");
     else
-        helm_remove(req, repo, path, false, reply_changed);
+        package_remove(req, repo, path, false, reply_changed);
 }
 
 /* --- the format --- */
@@ -137,19 +137,13 @@ static void helm_error(struct http_request *req, struct reply_error *e)
 
 static const char *const helm_aliases[] = { "helm", NULL };
 
-static const char *chart_at(struct arena *a, const char *path)
-{
-    const char *name, *version;
-
-    return helm_file_read(a, path_file_name(path), &name, &version) ? name : NULL;
-}
-
 const struct format helm_format = {
     .name = "helm",
     .since = V0_1,
     .clients = &helm_clients,
+    .rules.identify = identify_helm,
+    .rules.model = &helm_model,
     .rules.notation = &helm_notation,
-    .rules.patterns.package_at = chart_at,
     .rules.version_valid = helm_version_good,
     .rules.version_compare = semver_compare,
     .aliases = helm_aliases,
@@ -157,7 +151,6 @@ const struct format helm_format = {
     .error = helm_error,
     .handle = helm_handle,
     .fields = helm_fields,
-    .remove = helm_remove,
     .copy = helm_copy,
     .importable = helm_importable,
     .import = helm_import,

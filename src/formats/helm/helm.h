@@ -13,8 +13,6 @@
 /* --- hosted.c: uploads, deletions, and ChartMuseum's API for the index --- */
 extern const struct publish helm_chart;      /* a chart, or a form with a chart, its provenance or both */
 extern const struct publish helm_provenance; /* the text of a provenance */
-void helm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
-                 registry_done_cb *done);
 /* `path`: "lib/1.0.0", or "lib" for all its versions; to read it, also "" for all charts. */
 void helm_charts_get(struct http_request *req, const struct repo *repo, const char *path);
 void helm_charts_delete(struct http_request *req, const struct repo *repo, const char *path);

@@ -184,32 +184,10 @@ const struct publish helm_provenance = {
 
 /* --- deletions: with the index entries, and each chart with its provenance --- */
 
-static void chart_delete(struct upload *u, const char *path, bool may_miss)
+static void chart_delete(struct upload *u, const char *path)
 {
-    upload_delete(u, arena_strdup(&u->arena, path), may_miss);
+    upload_delete(u, arena_strdup(&u->arena, path), true);
     upload_delete(u, arena_printf(&u->arena, "%s.prov", path), true);
-}
-
-static enum err path_remove(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
-{
-    const struct package_removal *r = u->format;
-    json_t *index = NULL;
-    enum err e = helm_index_read(data, size, &index, why);
-
-    if (!e)
-        e = helm_index_remove(index, r->path, r->tree) ? helm_index_write(index, ret) : ERR_AGAIN;
-    if (!r->tree)
-        chart_delete(u, r->path, false);
-    json_decref(index);
-    return e;
-}
-
-static const struct package_document path_removal = { "application/json", HELM_INDEX_LIMIT, path_remove };
-
-void helm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
-                 registry_done_cb *done)
-{
-    package_remove_from(req, repo, &(struct package_removal){ path, tree }, HELM_INDEX, &path_removal, done);
 }
 
 static enum err name_remove(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
@@ -221,7 +199,7 @@ static enum err name_remove(struct upload *u, const char *data, size_t size, str
     size_t i;
 
     json_array_foreach (list, i, entry)
-        chart_delete(u, json_string_value(json_array_get(json_object_get(entry, "urls"), 0)), true);
+        chart_delete(u, json_string_value(json_array_get(json_object_get(entry, "urls"), 0)));
     if (!e)
         e = json_object_del(entries, name) ? ERR_NOT_FOUND : helm_index_write(index, ret);
     json_decref(index);
@@ -247,7 +225,7 @@ void helm_charts_delete(struct http_request *req, const struct repo *repo, const
     const char *name = arena_strndup(&req->arena, path, strcspn(path, "/"));
 
     if (slash && slash[1]) {
-        helm_remove(req, repo, helm_chart_path(&req->arena, name, slash + 1), false, on_deleted);
+        package_remove(req, repo, helm_chart_path(&req->arena, name, slash + 1), false, on_deleted);
         return;
     }
     struct upload *u = package_change(req, repo, on_deleted);
@@ -259,31 +237,8 @@ void helm_charts_delete(struct http_request *req, const struct repo *repo, const
 
 /* --- copies from another repository --- */
 
-static enum err entry_copy(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
-{
-    const struct package_restoring *r = u->format;
-    json_t *index = NULL, *source = NULL, *entry = NULL;
-    enum err e = helm_index_read(data, size, &index, why);
-
-    if (!e)
-        e = helm_index_read(r->before, r->before_size, &source, why);
-    if (!e && !(entry = helm_index_find(source, r->package, r->copied_version)))
-        e = fail(why, ERR_NOT_FOUND, "the index has no chart %.100s %.60s", r->package, r->copied_version);
-    if (!e) {
-        helm_index_put(index, json_incref(entry));
-        helm_index_sort(index);
-        e = helm_index_write(index, ret);
-    }
-    json_decref(source);
-    json_decref(index);
-    return e;
-}
-
 enum err helm_copy(struct copy_plan *plan, struct why *why)
 {
-    static const struct package_restore_kind index = {
-        .document = { "application/json", HELM_INDEX_LIMIT, entry_copy }, .removal = &path_removal
-    };
     const char *chart = helm_chart_path(plan->arena, plan->order.package, plan->order.version);
 
     copy_add(plan,
@@ -291,7 +246,6 @@ enum err helm_copy(struct copy_plan *plan, struct why *why)
     for (unsigned i = 0; i < plan->count; i++)
         plan->items[i]->rule =
             write_policy_redeploys(json_object_get(plan->to->config, "repo")) ? FILE_REPLACE : FILE_FINAL;
-    copy_add(plan, &(struct copy_item){ .path = HELM_INDEX, .document = &index });
     return OK;
 }
 

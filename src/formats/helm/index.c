@@ -72,35 +72,6 @@ void helm_index_put(json_t *index, json_t *entry)
         json_array_append_new(list, entry);
 }
 
-static bool is_at(const json_t *entry, const char *path, bool tree)
-{
-    const char *url = json_string_value(json_array_get(json_object_get(entry, "urls"), 0));
-    size_t n = strlen(path);
-
-    if (!url)
-        return false;
-    return strcmp(url, path) == 0 || (tree && (!n || (strncmp(url, path, n) == 0 && url[n] == '/')));
-}
-
-unsigned helm_index_remove(json_t *index, const char *path, bool tree)
-{
-    json_t *entries = json_object_get(index, "entries"), *list;
-    const char *name;
-    unsigned gone = 0;
-    void *next;
-
-    json_object_foreach_safe (entries, next, name, list) {
-        for (size_t i = json_array_size(list); i-- > 0;)
-            if (is_at(json_array_get(list, i), path, tree)) {
-                json_array_remove(list, i);
-                gone++;
-            }
-        if (!json_array_size(list))
-            json_object_del(entries, name);
-    }
-    return gone;
-}
-
 static int by_version(const void *x, const void *y)
 {
     return helm_version_compare(json_get_text(*(json_t *const *)y, "version"),

@@ -303,12 +303,11 @@ static void state_set(struct http_request *req, const struct retiring *r, enum r
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &r->repo);
 
     if (repo)
-        package_set_state(req, repo,
-                          &(struct package_state){ .package = r->package,
-                                                   .key = semver_key(&req->arena, r->version),
-                                                   .state = state,
-                                                   .reason = reason },
-                          reply_changed);
+        package_set_state(
+            req, repo,
+            &(struct package_state){
+                .package = r->package, .version = r->version, .state = state, .reason = reason },
+            reply_changed);
     else
         reply_fail(req, ERR_NOT_FOUND, NULL);
 }
@@ -349,13 +348,9 @@ static void info_get(struct http_request *req, const struct repo *repo, const ch
         registry_document(req, repo, &d, reply_fail);
 }
 
-static json_t *describe(struct arena *a, const char *package, const char *data, size_t size)
+static json_t *describe(const struct releases *all)
 {
-    struct releases all;
-    struct why why;
-
-    releases_init(&all, a);
-    return releases_read(&all, data, size, &why) ? NULL : hexpm_describe(package, &all);
+    return hexpm_describe(all->package, all);
 }
 
 static void found(struct http_request *req, json_t *packages, int64_t total)
@@ -372,7 +367,6 @@ static void search(struct http_request *req, const struct repo *repo, const char
     package_search(req, repo,
                    &(struct package_search){ .words = package_search_words(&req->arena, query ? query : ""),
                                              .limit = 100,
-                                             .path = releases_path,
                                              .describe = describe,
                                              .answer = found });
 }
@@ -466,18 +460,30 @@ static void from_terms(struct package_contents *c, char *text, const char *key)
 }
 
 const struct format_clients hexpm_clients = {
-    .names = { .always = "^[^/.]+$" },
+    .name_always = "^[^/.]+$",
     .index_path = "packages/{name}",
-    .coordinates = coordinates_of_archive,
     .contents = { { "*.tar", NULL, "metadata.config", from_terms, .key = "requirements" },
                   { "*.tar", "contents.tar.gz", "", NULL, .key = NULL } },
-    .ecosystem = { "hex", "Hex", NULL, "" },
+    .purl = "hex",
+    .osv = "Hex",
+    .pull = "mix hex.package fetch {name} {version} --repo={known_as}",
+    .upstream_command = "mix hex.repo list",
+    .upstream = { .indexes = { { "public_key", { "PUBLIC KEY" } }, { .path = "names" } },
+                  .surplus = { "/public_key", "/names" } },
+    .nexus = "hex",
+    .artifactory = "Hex",
+    .apis = { "hex/" },
+    .has_other_urls = true,
+    .migrates_from = "hex",
+    .generated = ".* names versions public_key packages/* installs/*",
 };
 
 const struct format hexpm_format = {
     .name = "hexpm",
     .since = V0_2,
     .clients = &hexpm_clients,
+    .rules.identify = identify_release,
+    .rules.model = &hexpm_model,
     .rules.notation = &hexpm_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,
@@ -493,7 +499,6 @@ const struct format hexpm_format = {
     .account_routes = account_routes,
     .fields = hexpm_fields,
     .check = hexpm_check,
-    .remove = package_remove,
     .import = hexpm_import,
     .import_places = true,
 };

@@ -7,6 +7,7 @@
 #include "pantera/base/json.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/maven/maven.h"
 
 /* Gradle writes GROUP:ARTIFACT:VERSION[:CLASSIFIER], and Maven GROUP:ARTIFACT[:TYPE[:CLASSIFIER]]:VERSION,
  * perhaps with a scope behind it. So the version is the first part that begins like one, or else the last. */
@@ -33,23 +34,6 @@ const struct notation maven_notation = {
     .lowest = "-alpha",
     .intervals = true,
 };
-
-/* group/as/folders/name/version/name-version.ext */
-static void read_maven(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *s[PATH_SEGMENTS], *rest;
-    char *group;
-
-    if (path_segments(a, path, s, &rest) < 3 || !*rest)
-        return;
-    if (strncmp(s[0], s[2], strlen(s[2])) != 0 || s[0][strlen(s[2])] != '-')
-        return;
-    group = arena_strdup(a, rest);
-    for (char *c = group; *c; c++)
-        if (*c == '/')
-            *c = '.';
-    *ret = (struct coordinates){ group, s[2], s[1] };
-}
 
 /* Replaces a value "${name}" by the property, if the file defines it before. */
 static const char *resolved(struct package_contents *c, const char *value)
@@ -119,13 +103,36 @@ static const char *folders(struct arena *a, const char *name)
     return path;
 }
 
+#define MAVEN_VALUE(expression) "mvn -q help:evaluate -DforceStdout -Dexpression='" expression "'"
+#define MAVEN_COMMAND                                                                                        \
+    MAVEN_VALUE("settings.mirrors[0].url") " && echo && " MAVEN_VALUE("project.repositories[0].url")
+#define MAVEN_CLIENTS                                                                                        \
+    .name_always = "^[^/]+[.:][^/]+$", .name_seldom = ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION,                  \
+    .suffixes = { ".jar", ".war", ".aar", ".pom" }, .index_path = "{name}/maven-metadata.xml",               \
+    .index_name = folders, .contents = { { "*.pom", NULL, NULL, from_xml, .key = NULL } }, .purl = "maven",  \
+    .osv = "Maven", .purl_separator = ":",                                                                   \
+    .pull = "mvn dependency:get -Dartifact={group}:{name}:{version} "                                        \
+            "-DremoteRepositories={id}::default::{repo_url}",                                                \
+    .upstream_command = MAVEN_COMMAND,                                                                       \
+    .upstream = { .indexes = { { "junit/junit/maven-metadata.xml", { "<metadata" } },                        \
+                               { "archetype-catalog.xml", { "<archetype-catalog" } } },                      \
+                  .usual_end = "/maven2",                                                                    \
+                  .may_lack_indexes = true },                                                                \
+    .generated =                                                                                             \
+        ".* *.md5 *.sha1 *.sha256 *.sha512 maven-metadata.xml */maven-metadata.xml archetype-catalog.xml"
+
 const struct format_clients maven_clients = {
-    .names = { .always = "^[^/]+[.:][^/]+$",
-               .seldom = ":[0-9]+\\.[0-9]|" NAME_WITH_VERSION,
-               .suffixes = { ".jar", ".war", ".aar", ".pom" } },
-    .index_path = "{name}/maven-metadata.xml",
-    .index_name = folders,
-    .coordinates = read_maven,
-    .contents = { { "*.pom", NULL, NULL, from_xml, .key = NULL } },
-    .ecosystem = { "maven", "Maven", ":", "" },
+    MAVEN_CLIENTS,
+    .nexus = "maven2",
+    .artifactory = "Maven",
+    .form = &maven_foreign_form,
+    .folder = maven_foreign_folder,
+    .parameters = { { "maven.groupId", FOREIGN_NAME(group) },
+                    { "maven.artifactId", FOREIGN_NAME(name) },
+                    { "maven.baseVersion", FOREIGN_NAME(base_version) },
+                    { "maven.extension", FOREIGN_NAME(extension) },
+                    { "maven.classifier", FOREIGN_NAME(classifier) } },
+    .migrates_from = "maven2",
 };
+const struct format_clients gradle_clients = { MAVEN_CLIENTS, .nexus = "maven2", .artifactory = "Gradle",
+                                               .form = &maven_foreign_form };

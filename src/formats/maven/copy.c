@@ -42,8 +42,7 @@ static enum err plugins_merge(struct upload *u, const char *data, size_t size, s
 
 enum err maven_copy(struct copy_plan *plan, struct why *why)
 {
-    static const struct package_restore_kind plugins = { .document = { "text/xml", MAVEN_METADATA_LIMIT,
-                                                                       plugins_merge } };
+    static const struct package_document plugins = { "text/xml", MAVEN_METADATA_LIMIT, plugins_merge };
     const json_t *config = json_object_get(plan->to->config, "repo");
     struct arena *a = plan->arena;
     enum err e = OK;

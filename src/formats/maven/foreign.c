@@ -1,31 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The coordinates of Maven files in Nexus, and uploads that name them (pantera/format/foreign.h). */
-#include "src/formats/common/foreign/foreign.h"
+/* Nexus' uploads, which name coordinates instead of paths (pantera/format/clients.h). */
+#include "src/formats/common/clients.h"
 
 #include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/maven/maven.h"
-
-/* Each build of a snapshot is a version of its own. */
-void maven_foreign_names(struct arena *a, const char *path, struct foreign_names *names)
-{
-    struct maven_path p;
-
-    maven_path_parse(a, path, &p);
-    if (p.kind != MAVEN_ARTIFACT) {
-        names->name = names->version = "";
-        return;
-    }
-    *names = (struct foreign_names){ .group = p.group,
-                                     .name = p.artifact,
-                                     .version = p.file_version,
-                                     .base_version = p.version,
-                                     .extension = p.extension ? p.extension : "",
-                                     .classifier = p.classifier ? p.classifier : "",
-                                     .is_prerelease = p.snapshot };
-}
 
 const char *maven_foreign_folder(struct arena *a, const char *group, const char *name)
 {

@@ -12,20 +12,10 @@
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/listing.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/maven/version.h"
 
 /* --- configuration --- */
-
-/* Builds deploy snapshots, and catalogs that belong to no version, again and again. */
-static bool changes_by_design(struct arena *a, const char *path)
-{
-    struct maven_path p;
-
-    maven_path_parse(a, path, &p);
-    return p.release ? maven_version_is_snapshot(p.release) : strcmp(path, "archetype-catalog.xml") == 0;
-}
 
 static const struct repo_field maven_fields[] = {
     { "redeploy", FIELD_WORD, IN_LOCAL, .since = V0_1, .standard = "deny", .words = "allow deny",
@@ -154,14 +144,6 @@ static const char *maven_package_key(struct arena *a, const char *package)
     return key;
 }
 
-static const char *maven_package_title(struct arena *a, const char *path)
-{
-    struct maven_path p;
-
-    maven_path_parse(a, path, &p);
-    return maven_coordinates(a, &p);
-}
-
 /* A pattern without a slash has coordinates: "com.acme:lib" and "com.acme.*" stand for all that is below
  * their folders. */
 static const char *maven_pattern(struct arena *a, const char *pattern)
@@ -191,11 +173,14 @@ static int any_version_compare(const char *left, const char *right)
     .fields = maven_fields, .check = maven_check, .importable = maven_importable, .import = maven_import,    \
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
-    .rules.patterns = { .subject = PATTERNS_NAME_PATHS, .pattern = maven_pattern },                          \
-    .rules.notation = &maven_notation, .clients = &maven_clients, .retention = &maven_retention,             \
-    .rules.changes_by_design = changes_by_design, .rules.package_title = maven_package_title,                \
-    .copy = maven_copy
+    .rules.pattern_subject = PATTERNS_NAME_PATHS, .rules.pattern_key = maven_pattern,                        \
+    .rules.notation = &maven_notation, .rules.identify = identify_maven, .rules.model = &maven_model,        \
+    .rules.has_namesakes = true, .copy = maven_copy
 
-const struct format maven_format = { .name = "maven", .since = V0_1, MAVEN_LAYOUT };
+const struct format maven_format = {
+    .name = "maven", .since = V0_1, .clients = &maven_clients, MAVEN_LAYOUT
+};
 /* The name that Gradle's users expect. */
-const struct format gradle_format = { .name = "gradle", .since = V0_1, MAVEN_LAYOUT };
+const struct format gradle_format = {
+    .name = "gradle", .since = V0_1, .clients = &gradle_clients, MAVEN_LAYOUT
+};

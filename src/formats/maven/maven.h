@@ -48,4 +48,12 @@ const char *maven_plugins_path(struct arena *a, const char *folder);
 struct copy_plan;
 enum err maven_copy(struct copy_plan *plan, struct why *why); /* copy.c */
 
+/* --- retention.c: package_model.links --- */
+enum err maven_links(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
+                     json_t *offers, struct why *why);
+
+/* --- foreign.c --- */
+const char *maven_foreign_folder(struct arena *a, const char *group, const char *name);
+extern const struct foreign_form maven_foreign_form;
+
 #endif

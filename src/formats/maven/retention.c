@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/formats/maven/retention.c: the builds of a snapshot, and the POMs without which Maven cannot read
+/* src/formats/maven/retention.c: the POMs without which Maven cannot read
  * another POM: its parent and the BOMs that it imports.
  *
  * A key is "GROUP:ARTIFACT:VERSION". A part that the POM alone does not determine (a range, or a
@@ -11,24 +11,9 @@
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/parse/xml.h"
-#include "src/formats/common/retention.h"
-#include "src/formats/maven/path.h"
+#include "src/formats/maven/maven.h"
 
 enum { EXPANSIONS_MOST = 16, VALUE_MOST = 512 }; /* properties can refer to each other in a circle */
-
-/* maven-metadata.xml points to the newest build of each classifier and extension. */
-static void role_of(struct arena *a, const char *path, struct retention_role *ret)
-{
-    struct maven_path p;
-
-    maven_path_parse(a, path, &p);
-    if (p.kind != MAVEN_ARTIFACT || !p.timestamp)
-        return;
-    ret->build = p.file_version;
-    if (!p.checksum)
-        ret->name = arena_printf(a, "the newest build of the %s%s%s", p.classifier ? p.classifier : "",
-                                 p.classifier ? " " : "", p.extension);
-}
 
 /* --- reading a POM --- */
 
@@ -138,8 +123,8 @@ static void offers_add(const struct maven_path *p, json_t *offers)
     key_add(offers, "*", "*", "*");
 }
 
-static enum err links_read(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
-                           json_t *offers, struct why *why)
+enum err maven_links(struct arena *a, const char *path, const char *data, size_t size, json_t *needs,
+                     json_t *offers, struct why *why)
 {
     struct pom pom = { json_in(a, json_object()), json_in(a, json_array()), json_object(), false };
     const struct xml_reader reader = { NULL, on_close, &pom, 3 * size, XML_LENIENT };
@@ -162,5 +147,3 @@ static enum err links_read(struct arena *a, const char *path, const char *data, 
         offers_add(&p, offers);
     return e;
 }
-
-const struct retention_kind maven_retention = { .role = role_of, .linking = ".pom", .links = links_read };

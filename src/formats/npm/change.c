@@ -6,34 +6,27 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
+#include "pantera/packages/model.h"
 #include "pantera/reply.h"
 #include "src/formats/npm/npm.h"
 
 enum { REMOVE_AT_ONCE = COMMIT_ITEMS / 2 - 8 }; /* a version has a tarball and maybe attestations */
 
-static enum err change(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why,
-                       npm_edit_fn *apply)
-{
-    json_t *doc;
-    enum err e = npm_doc_load(u->package, data, size, &doc, why);
-
-    if (e)
-        return e;
-    e = apply(doc, u, why);
-    if (!e)
-        e = npm_doc_store(doc, clock_wall_ms(), ret, why);
-    json_decref(doc);
-    return e;
-}
-
 static enum err packument_change(struct upload *u, const char *data, size_t size, struct buf *ret,
                                  struct why *why)
 {
     const struct npm_edit *edit = u->format;
+    json_t *doc = NULL;
 
     if (!data && !edit->create)
         return fail(why, ERR_NOT_FOUND, "package '%.200s' not found", u->package);
-    return change(u, data, size, ret, why, edit->apply);
+    enum err e = npm_doc_load(u->package, data, size, &doc, why);
+    if (e == OK)
+        e = edit->apply(doc, u, why);
+    if (e == OK)
+        e = npm_doc_store(doc, clock_wall_ms(), ret, why);
+    json_decref(doc);
+    return e;
 }
 
 const struct package_document npm_packument = { "application/json", NPM_DOCUMENT_LIMIT, packument_change };
@@ -178,41 +171,25 @@ void npm_replace(struct upload *u, const char *revision, json_t *body)
 
 /* --- deletions --- */
 
-/* Removes the versions whose tarballs are among the files to delete. */
-static enum err versions_remove(json_t *doc, struct upload *u, const struct package_removal *r,
+struct unpublish {
+    struct package_removal removal;
+    const char *version, *revision; /* or NULL */
+};
+
+static enum err unpublish_apply(const struct releases_edit *edit, struct releases *all, struct upload *u,
                                 struct why *why)
 {
-    json_t *versions = json_object_get(doc, "versions"), *ignored;
-    const char *key;
-    unsigned removed = 0;
-    enum err e = OK;
-    void *next;
+    struct unpublish *unpublish = u->format;
 
-    json_object_foreach_safe (versions, next, key, ignored) {
-        const char *version = arena_strdup(&u->arena, key); /* the key is freed with its version */
-        if (e || removed == REMOVE_AT_ONCE ||
-            !package_removes(r, npm_tarball_path(&u->arena, u->package, version)))
-            continue;
-        files_delete(u, version);
-        e = npm_doc_remove(doc, version, why);
-        removed++;
-    }
-    u->again = removed == REMOVE_AT_ONCE;
-    return e || removed ? e : ERR_NOT_FOUND;
-}
-
-static enum err edit_unpublish(json_t *doc, struct upload *u, struct why *why)
-{
-    struct npm_edit *edit = u->format;
-    struct package_removal r = { u->package, true };
-    enum err e = npm_doc_revision(doc, edit->revision, why);
-
-    if (edit->release.version)
-        r = (struct package_removal){ npm_tarball_path(&u->arena, u->package, edit->release.version), false };
-    if (!e && versions_remove(doc, u, &r, why) && edit->release.version)
-        e = fail(why, ERR_NOT_FOUND, "version not found: %.100s", edit->release.version);
+    if (!json_object_get(all->document, "_rev")) /* every stored document has one */
+        return fail(why, ERR_NOT_FOUND, "package '%.200s' not found", all->package);
+    enum err e = npm_doc_revision(all->document, unpublish->revision, why);
+    if (e == OK && unpublish->version && !releases_find(all, unpublish->version, NULL))
+        e = fail(why, ERR_NOT_FOUND, "version not found: %.100s", unpublish->version);
+    if (e == OK && all->count)
+        e = releases_remove(edit, all, u, why);
     if (u->again)
-        edit->revision = NULL; /* the commit changes the revision */
+        unpublish->revision = NULL; /* the commit changes the revision */
     return e;
 }
 
@@ -226,54 +203,16 @@ static void on_tarball_deleted(struct http_request *req, enum err e, const struc
 /* DELETE /<package>/-rev/<revision> and /<package>/-/<file>[/-rev/<revision>] */
 void npm_unpublish(struct http_request *req, const struct repo *repo, const struct npm_path *path)
 {
-    struct upload *u = change_new(req, repo, path->package, edit_unpublish,
-                                  path->version && path->revision ? on_tarball_deleted : on_changed);
-    struct npm_edit *edit = u->format;
+    struct upload *u =
+        package_change(req, repo, path->version && path->revision ? on_tarball_deleted : on_changed);
+    struct unpublish *unpublish = arena_alloc(&u->arena, sizeof *unpublish);
+    struct package_removal *r = &unpublish->removal;
 
-    edit->release.version = kept(u, path->version);
-    edit->revision = kept(u, path->revision);
-    package_change_run(u, &npm_packument);
-}
-
-static enum err edit_remove(json_t *doc, struct upload *u, struct why *why)
-{
-    const struct package_removal *r = u->format;
-    enum err e = versions_remove(doc, u, r, why);
-
-    if (e != ERR_NOT_FOUND || r->tree)
-        return e;
-    upload_delete(u, r->path, false); /* a file that is no version's */
-    return ERR_AGAIN;
-}
-
-/* "<package>[/-[/<file>]]" */
-static const char *package_of(struct arena *a, const char *path)
-{
-    const char *end = strstr(path, "/-/");
-    size_t n = strlen(path);
-
-    if (!end && n > 2 && strcmp(path + n - 2, "/-") == 0)
-        end = path + n - 2;
-    return end ? arena_strndup(a, path, (size_t)(end - path)) : path;
-}
-
-static enum err remove_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                              struct why *why)
-{
-    u->package = package_of(&u->arena, ((const struct package_removal *)u->format)->path);
-    return change(u, data, size, ret, why, edit_remove);
-}
-
-const struct package_document npm_removal = { "application/json", NPM_DOCUMENT_LIMIT, remove_change };
-
-void npm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
-                registry_done_cb *done)
-{
-    struct arena *a = &req->arena;
-
-    if (tree && *path == '@' && !strchr(path, '/')) /* a scope */
-        package_remove_folder(req, repo, path, arena_printf(a, ".npm/%s", path), done);
-    else
-        package_remove_from(req, repo, &(struct package_removal){ path, tree },
-                            npm_document_path(a, package_of(a, path)), &npm_removal, done);
+    u->package = kept(u, path->package);
+    unpublish->version = kept(u, path->version);
+    unpublish->revision = kept(u, path->revision);
+    r->edit = (struct releases_edit){ package_model(repo->type), u->package, unpublish_apply };
+    r->tree = !path->version;
+    r->path = r->tree ? u->package : npm_tarball_path(&u->arena, u->package, path->version);
+    package_model_change(u, &r->edit);
 }

@@ -17,26 +17,21 @@ static struct written npm_split(struct arena *a, const char *text)
 
 const struct notation npm_notation = { NODE_SEMVER, .name_example = "left-pad@1.3.0", .split = npm_split };
 
-/* name/-/file-1.0.tgz, @scope/name/-/name-1.0.tgz */
-static void read_npm(struct arena *a, const char *path, struct coordinates *ret)
-{
-    const char *dash = strstr(path, "/-/"), *name, *slash, *file, *stem;
-    size_t n;
-
-    if (!dash || dash == path)
-        return;
-    name = arena_strndup(a, path, (size_t)(dash - path));
-    file = strrchr(dash, '/') + 1;
-    slash = strrchr(name, '/');
-    n = strlen(slash ? slash + 1 : name);
-    stem = text_without_suffix(a, file, ".tgz");
-    if (stem && strncmp(stem, slash ? slash + 1 : name, n) == 0 && stem[n] == '-' && stem[n + 1])
-        *ret = (struct coordinates){ NULL, name, stem + n + 1 };
-}
-
 const struct format_clients npm_clients = {
-    .names = { .always = "^(@[^/]+/)?[^/]+$", .seldom = NAME_WITH_VERSION },
-    .coordinates = read_npm,
+    .name_always = "^(@[^/]+/)?[^/]+$",
+    .name_seldom = NAME_WITH_VERSION,
     .contents = { { "*.tgz", NULL, "package.json", contents_from_json, .key = "dependencies" } },
-    .ecosystem = { "npm", "npm", "/", "" },
+    .purl = "npm",
+    .osv = "npm",
+    .purl_separator = "/",
+    .pull = "npm install {package}@{version} --registry={repo_url}/",
+    .upstream_command = "npm config get registry",
+    .upstream = { .indexes = { { "ms", { "\"dist-tags\"", "\"versions\"" } }, { .path = "-/ping" } },
+                  .surplus = { "/-" },
+                  .may_lack_indexes = true },
+    .nexus = "npm",
+    .artifactory = "Npm",
+    .apis = { "npm/" },
+    .parameters = { { "npm.scope", FOREIGN_NAME(group) } },
+    .generated = ".* *.json",
 };

@@ -14,7 +14,6 @@
 #include "pantera/format.h"
 #include "pantera/registry/document.h"
 #include "pantera/reply.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 void npm_missing(struct http_request *req, enum err e, const struct why *why)
@@ -158,22 +157,13 @@ static const struct account_route account_routes[] = {
     { 0 },
 };
 
-/* A package's documents are in .npm/PACKAGE/. */
-static const char *package_at(struct arena *a, const char *path)
-{
-    const char *name = strncmp(path, ".npm/", strlen(".npm/")) == 0 ? path + strlen(".npm/") : path;
-    size_t scope = *name == '@' ? strcspn(name, "/") : 0;
-
-    scope += scope && name[scope];
-    return arena_strndup(a, name, scope + strcspn(name + scope, "/"));
-}
-
 const struct format npm_format = {
     .name = "npm",
     .since = V0_1,
     .clients = &npm_clients,
+    .rules.identify = identify_npm,
+    .rules.model = &npm_model,
     .rules.notation = &npm_notation,
-    .rules.patterns.package_at = package_at,
     .rules.version_valid = semver_valid,
     .rules.version_compare = semver_compare,
     .aliases = npm_aliases,
@@ -181,12 +171,8 @@ const struct format npm_format = {
     .error = reply_error_json,
     .encoded_slashes = true,
     .handle = npm_handle,
-    .retention = &npm_retention,
     .account_routes = account_routes,
     .fields = npm_fields,
-    .remove = npm_remove,
-    .restore = &npm_restore,
-    .about = &npm_about,
     .importable = npm_importable,
     .import = npm_import,
     .import_digests = DIGEST_SHA1 | DIGEST_SHA512,

@@ -35,16 +35,10 @@ void npm_tags(struct http_request *req, const struct repo *repo, const struct np
 void npm_unpublish(struct http_request *req, const struct repo *repo, const struct npm_path *path);
 /* Makes `u` the change that a document without a tarball describes (deprecate, unpublish, owner). */
 void npm_replace(struct upload *u, const char *revision, json_t *body);
-void npm_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
-                registry_done_cb *done);
-
-extern const struct package_document npm_removal;
-extern const struct package_restore_kind npm_restore; /* restore.c */
 
 /* --- publish.c --- */
 void npm_publish(struct http_request *req, const struct repo *repo, const struct npm_path *path);
 extern const struct publish npm_tarball;
-extern const struct package_about_kind npm_about; /* about.c */
 
 /* --- import.c: tarballs and package documents of another registry --- */
 enum err npm_importable(const struct repo *repo, const char *path, struct why *why);

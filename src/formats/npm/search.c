@@ -32,10 +32,12 @@ static json_t *people(const json_t *list)
 
 /* A result in the format of npm's registry. The scores are constant, because popularity is unknown
  * here. */
-static json_t *found(const char *name, const json_t *doc)
+static json_t *describe(const struct releases *all)
 {
+    const char *name = all->package;
+    const json_t *doc = all->document;
     static const char *const keys[] = { "description", "keywords", "author", "license" };
-    const char *latest = json_string_value(json_object_get(json_object_get(doc, "dist-tags"), "latest"));
+    const char *latest = json_string_value(json_object_get(all->tags, "latest"));
     const json_t *version = json_object_get(json_object_get(doc, "versions"), latest ? latest : "");
     const char *date = json_string_value(json_object_get(json_object_get(doc, "time"), latest ? latest : ""));
     const char *user = json_string_value(json_object_get(json_object_get(version, "_npmUser"), "name"));
@@ -53,15 +55,6 @@ static json_t *found(const char *name, const json_t *doc)
         json_object_set_new(p, "scope", json_stringn(name + 1, strcspn(name + 1, "/")));
     return json_pack("{s:o, s:{s:f, s:{s:f, s:f, s:f}}, s:f}", "package", p, "score", "final", 1.0, "detail",
                      "quality", 1.0, "popularity", 1.0, "maintenance", 1.0, "searchScore", 1.0);
-}
-
-static json_t *describe(struct arena *a, const char *name, const char *data, size_t size)
-{
-    json_t *doc = json_read(data, size, JSON_ALLOW_NUL, NULL), *object = found(name, doc);
-
-    (void)a;
-    json_decref(doc);
-    return object;
 }
 
 static void answer(struct http_request *req, json_t *objects, int64_t total)
@@ -105,7 +98,6 @@ void npm_search(struct http_request *req, const struct repo *repo)
         &(struct package_search){ .words = words_of(req),
                                   .offset = query_number(&req->arena, req->query, "from", 0, 10000),
                                   .limit = query_number(&req->arena, req->query, "size", PAGE, PAGE_MOST),
-                                  .path = npm_document_path,
                                   .describe = describe,
                                   .answer = answer });
 }

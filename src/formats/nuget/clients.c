@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How people, clients and security tools name the packages of nuget, and what their files tell. */
+#include <ctype.h>
 #include <fnmatch.h>
 #include <string.h>
 
+#include "pantera/http.h"
 #include "pantera/parse/xml.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/verbs.h"
 
 const struct notation nuget_notation = {
     .name_example = "Newtonsoft.Json@13.0.1",
@@ -37,13 +40,47 @@ static void from_xml(struct package_contents *c, char *text, const char *key)
     (void)xml_read(text, c->manifest.text.length, &reader, NULL);
 }
 
+static const char *nuget_foreign_path(struct http_request *req, const struct repo *repo, const char *path)
+{
+    static const char *const contents[] = { "v3/content/0/...", "v3/content/...", "flatcontainer/..." };
+    struct arena *a = &req->arena;
+    bool reads = req->method & (HTTP_M_GET | HTTP_M_HEAD);
+    const char *values[FORMAT_PATH_VALUES];
+
+    for (size_t i = 0; i < sizeof contents / sizeof *contents; i++)
+        if (format_path_fits(a, contents[i], path, values))
+            return arena_printf(a, "content/%s", values[0]);
+    if (!*path && reads && strstr(req->base, "/api/nuget/v3/"))
+        return "index.json";
+    bool is_package = format_path_fits(a, "Download/:id/:version", path, values) ||
+                      format_path_fits(a, ":id/:version", path, values);
+    if (!is_package || !isdigit((unsigned char)*values[1]))
+        return path;
+    const char *id = values[0], *version = values[1];
+    return reads ? arena_printf(a, "content/%s/%s/%s.%s.nupkg", id, version, id, version)
+                 : arena_printf(a, "package/%s/%s", id, version);
+}
+
 const struct format_clients nuget_clients = {
-    .names = { .always = NAME_ONE_SEGMENT,
-               .seldom = "[-.][0-9]+\\.[0-9]+\\.[0-9]+",
-               .suffixes = { ".nupkg" } },
+    .name_always = NAME_ONE_SEGMENT,
+    .name_seldom = "[-.][0-9]+\\.[0-9]+\\.[0-9]+",
+    .suffixes = { ".nupkg" },
     .index_path = "registrations/{name}/index.json",
     .index_name = lower_case_key,
-    .coordinates = coordinates_of_folders,
     .contents = { { "*.nupkg", NULL, "*.nuspec", from_xml, .key = NULL } },
-    .ecosystem = { "nuget", "NuGet", "/", "" },
+    .purl = "nuget",
+    .osv = "NuGet",
+    .purl_separator = "/",
+    .pull = "dotnet add package {name} --version {version} --source {repo_url}/index.json",
+    .upstream_command = "dotnet nuget list source",
+    .upstream = { .indexes = { { "index.json", { "\"resources\"" } } },
+                  .usual_end = "/v3",
+                  .surplus = { "/index.json" } },
+    .nexus = "nuget",
+    .artifactory = "NuGet",
+    .apis = { "nuget/v3/", "nuget/" },
+    .foreign_path = nuget_foreign_path,
+    .has_other_urls = true,
+    .plain_uploads = { ".nupkg" },
+    .generated = ".* *.nuspec",
 };

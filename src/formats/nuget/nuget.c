@@ -99,28 +99,17 @@ static void on_unlisted(struct http_request *req, enum err e, const struct why *
 
 /* "package/ID/VERSION": a deleted version only leaves lists and searches, so that builds that use it go on.
  * */
-/* NuGet calls it unlisting. */
-static void nuget_yank(struct http_request *req, const struct repo *repo, const char *id, const char *version,
-                       bool yanked, const char *reason, registry_done_cb *done)
-{
-    const char *key = nuget_version_key(&req->arena, version);
-    struct package_state s = { .package = text_lower(&req->arena, id),
-                               .key = key ? key : version,
-                               .state = yanked ? RELEASE_YANKED : RELEASE_LISTED,
-                               .reason = reason,
-                               .amend = nuget_amend };
-
-    package_set_state(req, repo, &s, done);
-}
-
 static void listed_set(struct http_request *req, const struct repo *repo, const char *path, bool listed)
 {
     struct arena *a = &req->arena;
     const char *id = path + strlen("package/"), *slash = strchr(id, '/');
 
     if (slash && nuget_version_key(a, slash + 1))
-        nuget_yank(req, repo, arena_strndup(a, id, (size_t)(slash - id)), slash + 1, !listed, NULL,
-                   on_unlisted);
+        package_set_state(req, repo,
+                          &(struct package_state){ .package = arena_strndup(a, id, (size_t)(slash - id)),
+                                                   .version = slash + 1,
+                                                   .state = listed ? RELEASE_LISTED : RELEASE_YANKED },
+                          on_unlisted);
     else
         missing(req, path);
 }
@@ -259,6 +248,8 @@ const struct format nuget_format = {
     .name = "nuget",
     .since = V0_2,
     .clients = &nuget_clients,
+    .rules.identify = identify_nuget,
+    .rules.model = &nuget_model,
     .account_routes = account_routes,
     .rules.notation = &nuget_notation,
     .rules.version_valid = any_version_valid,
@@ -268,8 +259,6 @@ const struct format nuget_format = {
     .keys = KEY_IN_HEADER, /* X-NuGet-ApiKey */
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = nuget_handle,
-    .remove = package_remove,
-    .yank = nuget_yank,
     .importable = nuget_importable,
     .import = nuget_import,
     .import_places = true,

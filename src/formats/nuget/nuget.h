@@ -47,7 +47,7 @@ struct nuget_query {
 /* `query`: the query string of a request. */
 struct nuget_query nuget_query_read(struct arena *a, const char *query);
 bool nuget_query_allows(const struct nuget_query *q, const char *version);
-json_t *nuget_match(struct arena *a, const char *query, const char *data, size_t size); /* package_search */
+json_t *nuget_match(const struct releases *all, const char *query); /* package_search */
 
 /* --- search.c --- */
 void nuget_search(struct http_request *req, const struct repo *repo);

@@ -104,25 +104,21 @@ static bool entry_fits(const struct nuget_query *q, const json_t *entry)
 }
 
 /* The newest listed version that the query allows describes the package. */
-json_t *nuget_match(struct arena *a, const char *query, const char *data, size_t size)
+json_t *nuget_match(const struct releases *all, const char *query)
 {
-    struct nuget_query q = nuget_query_read(a, query);
-    json_t *versions = json_in(a, json_array());
+    struct nuget_query q = nuget_query_read(all->arena, query);
+    json_t *versions = json_in(all->arena, json_array());
     const struct release *newest = NULL;
-    struct releases all;
-    struct why why;
 
-    releases_init(&all, a);
-    if (releases_read(&all, data, size, &why))
-        return NULL;
-    for (const struct release *r = all.list; r && r < all.list + all.count && !budget_spent(); r++) {
+    for (const struct release *r = all->list; r && r < all->list + all->count && !budget_spent(); r++) {
         if (r->state != RELEASE_LISTED || !nuget_query_allows(&q, r->version))
             continue;
         json_array_append_new(versions, json_pack("{s:s, s:i}", "version", r->version, "downloads", 0));
         if (!newest || nuget_version_compare(r->version, newest->version) > 0)
             newest = r;
     }
-    json_t *found = newest ? json_in(a, json_read(newest->entry, strlen(newest->entry), 0, NULL)) : NULL;
+    json_t *found =
+        newest ? json_in(all->arena, json_read(newest->entry, strlen(newest->entry), 0, NULL)) : NULL;
     if (!found)
         return NULL;
     if (!json_object_get(found, "packageTypes"))

@@ -288,7 +288,6 @@ void nuget_search(struct http_request *req, const struct repo *repo)
                    &(struct package_search){ .words = words,
                                              .offset = q.skip,
                                              .limit = q.take,
-                                             .path = releases_path,
                                              .match = nuget_match,
                                              .query = req->query,
                                              .answer = on_hosted });

@@ -149,12 +149,10 @@ void pakx_export(struct http_request *req, const struct repo *repo, const char *
     const char **words = arena_alloc(&req->arena, 2 * sizeof *words);
     words[0] = arena_printf(&req->arena, "%s/", req->user);
     words[1] = NULL;
-    package_search(req, repo,
-                   &(struct package_search){ .words = words,
-                                             .limit = 1000,
-                                             .path = releases_path,
-                                             .describe = pakx_describe_versions,
-                                             .answer = exported });
+    package_search(
+        req, repo,
+        &(struct package_search){
+            .words = words, .limit = 1000, .describe = pakx_describe_versions, .answer = exported });
 }
 
 /* --- erasure --- */

@@ -188,26 +188,16 @@ enum err pakx_render(const struct document_request *q, const struct releases *al
 
 /* --- searches --- */
 
-json_t *pakx_describe_versions(struct arena *a, const char *package, const char *data, size_t size)
+json_t *pakx_describe_versions(const struct releases *all)
 {
-    struct releases all;
-    struct why why;
-
-    releases_init(&all, a);
-    return releases_read(&all, data, size, &why) ? NULL : package_json(a, package, &all, true);
+    return package_json(all->arena, all->package, all, true);
 }
 
-json_t *pakx_describe(struct arena *a, const char *package, const char *data, size_t size)
+json_t *pakx_describe(const struct releases *all)
 {
-    struct releases all;
-    struct why why;
-
-    releases_init(&all, a);
-    if (releases_read(&all, data, size, &why))
-        return NULL;
-    const json_t *whole = json_in(a, package_json(a, package, &all, false));
+    const json_t *whole = json_in(all->arena, package_json(all->arena, all->package, all, false));
     const json_t *latest = json_array_get(json_object_get(whole, "versions"), 0);
-    return json_pack("{s:s, s:O, s:O, s:O?, s:s}", "id", package, "kind", json_object_get(whole, "kind"),
+    return json_pack("{s:s, s:O, s:O, s:O?, s:s}", "id", all->package, "kind", json_object_get(whole, "kind"),
                      "description", json_object_get(whole, "description"), "latestVersion",
                      json_object_get(latest, "version"), "visibility", "public");
 }

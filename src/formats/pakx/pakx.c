@@ -365,7 +365,7 @@ static void deprecation_save(struct http_request *req, const struct repo *repo, 
 
     package_set_state(req, repo,
                       &(struct package_state){ .package = r->package,
-                                               .key = r->version,
+                                               .version = r->version,
                                                .state = RELEASE_DEPRECATED,
                                                .reason = clock_rfc3339(clock_wall_ms(), now) },
                       deprecated);
@@ -545,7 +545,6 @@ static void search(struct http_request *req, const struct repo *repo, const char
                    &(struct package_search){
                        .words = package_search_words(&req->arena, query ? query : ""),
                        .limit = query_number(&req->arena, req->query, "limit", 20, 100),
-                       .path = releases_path,
                        .describe = pakx_describe,
                        .answer = found,
                    });
@@ -643,16 +642,24 @@ static void from_front_matter(struct package_contents *c, char *text, const char
 }
 
 const struct format_clients pakx_clients = {
-    .names = { .always = NAME_TWO_SEGMENTS, .seldom = NAME_WITH_VERSION },
+    .name_always = NAME_TWO_SEGMENTS,
+    .name_seldom = NAME_WITH_VERSION,
     .index_path = "api/v1/packages/{name}",
-    .coordinates = coordinates_of_vendor,
     .contents = { { "*gz", NULL, "SKILL.md", from_front_matter, .key = "dependencies" } },
+    .pull = "pakx add skills {name}@{version}\n"
+            "pakx install --pakx-base-url \"$(cat ~/.pakx/pantera-{id}.url)\"{if_named}",
+    .upstream = { .indexes = { { "api/v1/packages", { "\"packages\"" } } }, .surplus = { "/api/v1" } },
+    .nexus = "pakx",
+    .artifactory = "Generic",
+    .has_other_urls = true,
 };
 
 const struct format pakx_format = {
     .name = "pakx",
     .since = V0_2,
     .clients = &pakx_clients,
+    .rules.identify = identify_release,
+    .rules.model = &pakx_model,
     .rules.notation = &pakx_notation,
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .keys =
@@ -662,7 +669,6 @@ const struct format pakx_format = {
     .handle = pakx_handle,
     .account_routes = account_routes,
     .admit = count,
-    .remove = package_remove,
     .refused = pakx_refused,
     .import = pakx_import,
 };

@@ -31,8 +31,8 @@ enum err pakx_parse(const struct document_source *s, const struct document_reque
 enum err pakx_render(const struct document_request *q, const struct releases *all, struct buf *ret,
                      struct document_answer *answer, struct why *why);
 /* For searches: {"id", "kind", "description", "latestVersion"}, and for a data export with versions. */
-json_t *pakx_describe(struct arena *a, const char *package, const char *data, size_t size);
-json_t *pakx_describe_versions(struct arena *a, const char *package, const char *data, size_t size);
+json_t *pakx_describe(const struct releases *all);
+json_t *pakx_describe_versions(const struct releases *all);
 
 /* --- account.c, device.c --- */
 #define HANDLER(name) void name(struct http_request *req, const struct repo *repo, const char *const *values)

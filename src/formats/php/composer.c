@@ -85,15 +85,11 @@ enum err php_render(const struct document_request *q, const struct releases *all
         json_pack("{s:s, s:{s:o}}", "minified", "composer/2.0", "packages", q->package, list), ret, answer);
 }
 
-json_t *php_describe(struct arena *a, const char *package, const char *data, size_t size)
+json_t *php_describe(const struct releases *all)
 {
-    struct releases all;
-    struct why why;
-
-    releases_init(&all, a);
-    if (releases_read(&all, data, size, &why) || !all.count)
+    if (!all->count)
         return NULL;
-    const char *summary = all.list[all.count - 1].summary;
-    return json_pack("{s:s, s:s, s:s, s:s}", "name", package, "description", summary ? summary : "", "url",
-                     "", "repository", "");
+    const char *summary = all->list[all->count - 1].summary;
+    return json_pack("{s:s, s:s, s:s, s:s}", "name", all->package, "description", summary ? summary : "",
+                     "url", "", "repository", "");
 }

@@ -170,7 +170,6 @@ static void hosted_search(struct http_request *req, const struct repo *repo, con
     package_search(req, repo,
                    &(struct package_search){ .words = package_search_words(&req->arena, query ? query : ""),
                                              .limit = limit,
-                                             .path = releases_path,
                                              .describe = php_describe,
                                              .answer = answer });
 }
@@ -245,17 +244,31 @@ const struct notation php_notation = {
 };
 
 const struct format_clients php_clients = {
-    .names = { .always = NAME_TWO_SEGMENTS, .seldom = NAME_WITH_VERSION },
+    .name_always = NAME_TWO_SEGMENTS,
+    .name_seldom = NAME_WITH_VERSION,
     .index_path = "p2/{name}.json",
-    .coordinates = coordinates_of_vendor,
     .contents = { { "*.zip", NULL, "composer.json", contents_from_json, .key = "require" } },
-    .ecosystem = { "composer", "Packagist", "/", "" },
+    .purl = "composer",
+    .osv = "Packagist",
+    .purl_separator = "/",
+    .pull = "composer require {name}:{version}",
+    .upstream_command = "composer config --global --list | grep '^.repositories.*url'",
+    .upstream = { .indexes = { { "packages.json",
+                                 { "\"packages\"", "\"metadata-url\"", "\"providers", "\"includes\"" } } },
+                  .surplus = { "/packages.json" } },
+    .nexus = "composer",
+    .artifactory = "Composer",
+    .apis = { "composer/" },
+    .migrates_from = "composer",
+    .generated = ".* packages.json p/* p2/*",
 };
 
 const struct format php_format = {
     .name = "php",
     .since = V0_2,
     .clients = &php_clients,
+    .rules.identify = identify_php,
+    .rules.model = &php_model,
     .rules.notation = &php_notation,
     .rules.version_valid = any_version_valid,
     .rules.package_key = lower_case_key,
@@ -265,7 +278,6 @@ const struct format php_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = php_error,
     .handle = php_handle,
-    .remove = package_remove,
     .import = php_import,
     .import_digests = DIGEST_SHA1,
     .import_places = true,

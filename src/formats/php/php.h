@@ -46,7 +46,7 @@ enum err php_parse(const struct document_source *s, const struct document_reques
 enum err php_render(const struct document_request *q, const struct releases *all, struct buf *ret,
                     struct document_answer *answer, struct why *why);
 /* A result of a search, from the list of releases. */
-json_t *php_describe(struct arena *a, const char *package, const char *data, size_t size);
+json_t *php_describe(const struct releases *all);
 
 /* --- warnings.c: upstream's security advisories and filter lists. Pure --- */
 #define PHP_AUDIT_PATH "security-advisories.json"

@@ -4,6 +4,7 @@
 
 #include "pantera/parse/charset.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/verbs.h"
 #include "src/formats/pypi/names.h"
 
 /* PEP 440, and Poetry's two signs. */
@@ -74,12 +75,52 @@ static const char *normal_name(struct arena *a, const char *name)
     return pypi_name_normal(a, name);
 }
 
+/* "packages/PROJECT/VERSION/FILE" of Nexus, or "packages/[packages/]ab/cd/HASH/FILE" of a remote repository
+ * in Artifactory. There the file's name must tell: NAME-VERSION-TAGS.whl, or NAME-VERSION.tar.gz. */
+static const char *pypi_foreign_path(struct http_request *req, const struct repo *repo, const char *path)
+{
+    struct arena *a = &req->arena;
+    const char *values[FORMAT_PATH_VALUES], *file = path_file_name(path);
+
+    if (format_path_fits(a, "packages/:project/:version/:file", path, values))
+        return arena_printf(a, "%s/%s/%s", pypi_name_normal(a, values[0]), values[1], file);
+    char *name = arena_strdup(a, file), *end = strstr(name, ".tar.");
+    char *version = strstr(name, ".whl") ? strchr(name, '-') : strrchr(name, '-');
+    if (!version || !format_path_fits(a, "packages/...", path, values) || slashes(path) < 4)
+        return path;
+    *version++ = '\0';
+    if (strchr(version, '-'))
+        end = strchr(version, '-');
+    else if (!end)
+        end = strrchr(version, '.');
+    if (end)
+        *end = '\0';
+    return arena_printf(a, "%s/%s/%s", pypi_name_normal(a, name), version, file);
+}
+
 const struct format_clients pypi_clients = {
-    .names = { .always = NAME_ONE_SEGMENT, .seldom = NAME_WITH_VERSION, .suffixes = { ".whl", ".egg" } },
+    .name_always = NAME_ONE_SEGMENT,
+    .name_seldom = NAME_WITH_VERSION,
+    .suffixes = { ".whl", ".egg" },
     .index_path = "simple/{name}/",
     .index_name = normal_name,
-    .coordinates = coordinates_of_folders,
     .contents = { { "*.tar.gz", NULL, "PKG-INFO", from_metadata, .key = "Requires-Dist:" },
                   { "*.whl", NULL, "METADATA", from_metadata, .key = "Requires-Dist:" } },
-    .ecosystem = { "pypi", "PyPI", "/", "" },
+    .purl = "pypi",
+    .osv = "PyPI",
+    .purl_separator = "/",
+    .pull = "pip install {name}=={version} --index-url {repo_url}/simple/{if_upstream}\n"
+            "pip install {name}=={version} --extra-index-url {repo_url}/simple/{if_hosted}",
+    .upstream_command = "COLUMNS=999 pip download --help | grep -e '--index-url <'",
+    .upstream = { .indexes = { { "pip/", { ".whl", ".tar.gz" } },
+                               { "", { "pypi:repository-version", "\"projects\"", "/\">" } } },
+                  .usual_end = "/simple",
+                  .expects_end = true,
+                  .may_lack_indexes = true },
+    .nexus = "pypi",
+    .artifactory = "Pypi",
+    .apis = { "pypi/" },
+    .foreign_path = pypi_foreign_path,
+    .plain_uploads = { ".whl", ".tar.gz", ".zip" },
+    .generated = ".* simple simple/* *.metadata",
 };

@@ -5,14 +5,16 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/format.h"
+#include "pantera/meta/policy/notation.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
 
-/* The newest version that is neither a pre-release nor yanked; otherwise the newest. */
 static const char *newest(const json_t *page, struct arena *a)
 {
-    struct pypi_version best = { 0 }, v;
-    bool best_good = false;
+    const struct meta_format *rules = format_rules("pypi");
+    struct latest_claim best = { 0 };
+    struct pypi_version v;
     const char *reason;
     json_t *file;
     size_t i;
@@ -21,13 +23,11 @@ static const char *newest(const json_t *page, struct arena *a)
         const char *text = json_string_value(json_object_get(file, "version"));
         if (!text || !pypi_version_parse(a, text, &v))
             continue;
-        bool good = !v.pre && !v.dev && !page_yanked(file, &reason);
-        if (!best.text || good > best_good || (good == best_good && pypi_version_compare(&v, &best) > 0)) {
-            best = v;
-            best_good = good;
-        }
+        const struct latest_claim claim = { .version = v.text, .is_yanked = page_yanked(file, &reason) };
+        if (!best.version || latest_claim_compare(rules, &claim, &best) > 0)
+            best = claim;
     }
-    return best.text;
+    return best.version;
 }
 
 static void copy(json_t *to, const char *key, json_t *value)

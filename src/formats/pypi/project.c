@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "src/formats/pypi/page.h"
 #include "src/formats/pypi/pypi.h"
 
 const char *project_status(const json_t *project, const char **ret_reason)
@@ -17,6 +18,11 @@ const char *project_status(const json_t *project, const char **ret_reason)
     if (ret_reason)
         *ret_reason = json_string_value(json_object_get(object, "reason"));
     return status && strcmp(status, "active") != 0 ? status : NULL;
+}
+
+static json_t *project_parse(const char *data, size_t size)
+{
+    return data ? json_read(data, size, 0, NULL) : json_pack("{s:s, s:[]}", "name", "", "files");
 }
 
 /* Writes nothing if the project has neither files nor a status: the document is then deleted. */
@@ -36,7 +42,7 @@ typedef enum err edit_fn(json_t *project, struct upload *u, struct why *why);
 static enum err change(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why,
                        edit_fn *edit)
 {
-    json_t *project = data ? json_read(data, size, 0, NULL) : json_pack("{s:s, s:[]}", "name", "", "files");
+    json_t *project = project_parse(data, size);
     enum err e;
 
     if (!json_is_array(json_object_get(project, "files")))
@@ -136,87 +142,81 @@ static enum err upload_change(struct upload *u, const char *data, size_t size, s
 
 const struct package_document project_upload = { "application/json", PROJECT_BYTES, upload_change };
 
-/* --- deleting files --- */
+/* --- as releases: each file is one, with its name as the variant --- */
 
-enum { FILES_AT_ONCE = COMMIT_ITEMS / 4 };
-
-static void file_delete(struct upload *u, const char *path, const char *project, const char *name)
+static void files_name(struct releases *all, struct release *r)
 {
-    upload_delete(u, path, true);
-    upload_delete(u, pypi_metadata_path(&u->arena, project, name), true);
-    upload_delete(u, pypi_provenance_path(&u->arena, project, name), true);
+    struct arena *a = all->arena;
+    const struct release_file files[] = {
+        { .path = arena_printf(a, "%s/%s/%s", all->package, r->version, r->variant) },
+        { .path = pypi_metadata_path(a, all->package, r->variant),
+          .may_miss = !json_object_get(r->record, "core-metadata") },
+        { .path = pypi_provenance_path(a, all->package, r->variant),
+          .may_miss = !json_object_get(r->record, "provenance") },
+    };
+
+    r->files = arena_memdup(a, files, sizeof files);
+    r->file_count = sizeof files / sizeof *files;
 }
 
-static enum err remove_files(json_t *project, struct upload *u, struct why *why)
+enum err project_releases_read(struct releases *all, const char *data, size_t size, struct why *why)
 {
-    const struct package_removal *r = u->format;
-    const char *name = arena_strndup(&u->arena, r->path, strcspn(r->path, "/"));
-    json_t *files = json_object_get(project, "files"), *left = json_array(), *releases = json_object(),
-           *entry;
-    unsigned removed = 0;
+    json_t *project = json_in(all->arena, project_parse(data, size)), *file;
+    json_t *firsts = json_in(all->arena, json_object());
     size_t i;
 
-    (void)why;
-    json_array_foreach (files, i, entry) {
-        const char *version = json_get_text(entry, "version"), *file = json_get_text(entry, "filename");
-        const char *path = arena_printf(&u->arena, "%s/%s/%s", name, version, file);
-        if (package_removes(r, path) && removed < FILES_AT_ONCE) {
-            file_delete(u, path, name, file);
-            removed++;
+    if (!all->proxied && !json_is_array(json_object_get(project, "files"))) /* upstream's page can be HTML */
+        return fail(why, ERR_INTERNAL, "the project's document is damaged");
+    all->document = project;
+    json_array_foreach (json_object_get(project, "files"), i, file) {
+        struct release r = { .version = json_get_text(file, "version"),
+                             .variant = json_get_text(file, "filename"),
+                             .record = file,
+                             .shared = project };
+        if (!*r.version) /* upstream's pages name no versions */
             continue;
+        if (!json_object_get(firsts, r.version)) { /* a version is as old as its first file */
+            const json_t *facts = json_object_get(json_object_get(project, "releases"), r.version);
+            all->summary = json_string_value(json_object_get(facts, "summary"));
+            json_object_set(firsts, r.version, file);
         }
-        json_array_append(left, entry);
-        json_object_set(releases, version, json_object_get(json_object_get(project, "releases"), version));
+        r.released_ms = rfc3339_ms(json_get_text(json_object_get(firsts, r.version), "upload-time"));
+        r.state = page_yanked(file, &r.reason) ? RELEASE_YANKED : RELEASE_LISTED;
+        files_name(all, &r);
+        releases_add(all, &r);
     }
-    u->again = removed == FILES_AT_ONCE;
-    json_object_set_new(project, "files", left);
-    json_object_set_new(project, "releases", releases);
-    if (removed)
-        return OK;
-    if (r->tree)
-        return ERR_NOT_FOUND;
-    upload_delete(u, r->path, false); /* a file that the document does not name */
-    return ERR_AGAIN;
+    return OK;
 }
 
-static enum err remove_change(struct upload *u, const char *data, size_t size, struct buf *ret,
-                              struct why *why)
+enum err project_releases_write(const struct releases *all, struct buf *ret)
 {
-    return change(u, data, size, ret, why, remove_files);
-}
+    json_t *project = all->document, *files = json_array(), *facts = json_object();
+    json_t *yanks = json_in(all->arena, json_object());
 
-const struct package_document project_remove = { "application/json", PROJECT_BYTES, remove_change };
-
-/* --- yanking, status --- */
-
-static enum err yank(json_t *project, struct upload *u, struct why *why)
-{
-    const struct project_yank *y = u->format;
-    json_t *entry;
-    bool found = false;
-    size_t i;
-
-    json_array_foreach (json_object_get(project, "files"), i, entry) {
-        if (strcmp(json_get_text(entry, "version"), y->version) != 0)
-            continue;
-        found = true;
-        if (y->yanked)
-            json_object_set_new(entry, "yanked",
-                                y->reason && *y->reason ? json_string(y->reason) : json_true());
+    for (unsigned i = 0; i < all->count; i++) {
+        const struct release *r = &all->list[i];
+        if (!json_object_get(yanks,
+                             r->version)) { /* a version is yanked as a whole: its first file decides */
+            bool is_yanked = r->state == RELEASE_YANKED, has_reason = is_yanked && r->reason && *r->reason;
+            json_object_set_new(yanks, r->version,
+                                has_reason ? json_string(r->reason) : json_boolean(is_yanked));
+            json_object_set(facts, r->version,
+                            json_object_get(json_object_get(r->shared, "releases"), r->version));
+        }
+        if (json_is_false(json_object_get(yanks, r->version)))
+            json_object_del(r->record, "yanked");
         else
-            json_object_del(entry, "yanked");
+            json_object_set(r->record, "yanked", json_object_get(yanks, r->version));
+        json_array_append(files, r->record);
     }
-    return found
-               ? OK
-               : fail(why, ERR_NOT_FOUND, "project '%.100s' has no version '%.60s'", u->package, y->version);
+    if (all->count && !*json_get_text(project, "name"))
+        json_object_set(project, "name", json_object_get(all->list->shared, "name"));
+    json_object_set_new(project, "files", files);
+    json_object_set_new(project, "releases", facts);
+    return project_write(project, ret, NULL);
 }
 
-static enum err yank_change(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
-{
-    return change(u, data, size, ret, why, yank);
-}
-
-const struct package_document project_yank = { "application/json", PROJECT_BYTES, yank_change };
+/* --- the status --- */
 
 static enum err set_status(json_t *project, struct upload *u, struct why *why)
 {

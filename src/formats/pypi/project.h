@@ -9,6 +9,7 @@
 #ifndef PYPI_PROJECT_H
 #define PYPI_PROJECT_H
 
+#include "pantera/packages/package.h"
 #include "src/formats/pypi/form.h"
 
 #define PROJECT_BYTES MIB(32)
@@ -23,13 +24,13 @@ struct project_file { /* adds the uploaded file */
     unsigned char blake2[32], metadata_sha256[32];
     bool has_metadata, provenance;
 };
-struct project_yank { /* PEP 592. `reason` can be NULL or "" */
-    const char *version, *reason;
-    bool yanked;
-};
 struct project_status { /* PEP 792 */
     const char *status, *reason;
 };
-extern const struct package_document project_upload, project_yank, project_set_status, project_remove;
+extern const struct package_document project_upload, project_set_status;
+
+/* package_model.read and .write */
+enum err project_releases_read(struct releases *all, const char *data, size_t size, struct why *why);
+enum err project_releases_write(const struct releases *all, struct buf *ret);
 
 #endif

@@ -14,8 +14,6 @@
 #include "pantera/format.h"
 #include "pantera/registry/document.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/foreign/foreign.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/pypi/names.h"
 #include "src/formats/pypi/page.h"
@@ -58,29 +56,6 @@ char *pypi_provenance_path(struct arena *a, const char *project, const char *fil
 char *pypi_quarantine_path(struct arena *a, const char *project)
 {
     return arena_printf(a, ".pypi/quarantine/%s", project);
-}
-
-/* "packages/PROJECT/VERSION/FILE" of Nexus, or "packages/[packages/]ab/cd/HASH/FILE" of a remote repository
- * in Artifactory. There the file's name must tell: NAME-VERSION-TAGS.whl, or NAME-VERSION.tar.gz. */
-const char *pypi_foreign_path(struct http_request *req, const struct repo *repo, const char *path)
-{
-    struct arena *a = &req->arena;
-    const char *values[FORMAT_PATH_VALUES], *file = path_file_name(path);
-
-    if (format_path_fits(a, "packages/:project/:version/:file", path, values))
-        return arena_printf(a, "%s/%s/%s", pypi_name_normal(a, values[0]), values[1], file);
-    char *name = arena_strdup(a, file), *end = strstr(name, ".tar.");
-    char *version = strstr(name, ".whl") ? strchr(name, '-') : strrchr(name, '-');
-    if (!version || !format_path_fits(a, "packages/...", path, values) || slashes(path) < 4)
-        return path;
-    *version++ = '\0';
-    if (strchr(version, '-'))
-        end = strchr(version, '-');
-    else if (!end)
-        end = strrchr(version, '.');
-    if (end)
-        *end = '\0';
-    return arena_printf(a, "%s/%s/%s", pypi_name_normal(a, name), version, file);
 }
 
 enum { SEGMENTS = 4 };
@@ -183,7 +158,8 @@ static void pypi_delete(struct http_request *req, const struct repo *repo, const
     if (!n || path[0] == '.')
         not_found(req, path);
     else
-        pypi_remove(req, repo, arena_strndup(&req->arena, path, strlen(path) - slash), n < 3, reply_changed);
+        package_remove(req, repo, arena_strndup(&req->arena, path, strlen(path) - slash), n < 3,
+                       reply_changed);
 }
 
 /* --- the format --- */
@@ -236,6 +212,8 @@ const struct format pypi_format = {
     .name = "pypi",
     .since = V0_1,
     .clients = &pypi_clients,
+    .rules.identify = identify_pypi,
+    .rules.model = &pypi_model,
     .account_routes = pypi_account_routes,
     .rules.notation = &pypi_notation,
     .rules.version_valid = any_version_valid,
@@ -245,11 +223,6 @@ const struct format pypi_format = {
     .rules.package_key = pypi_package_key,
     .error = pypi_error,
     .handle = pypi_handle,
-    .retention = &pypi_retention,
-    .remove = pypi_remove,
-    .restore = &pypi_restore,
-    .about = &pypi_about,
-    .yank = pypi_yank,
     .set_status = pypi_set_status,
     .importable = pypi_importable,
     .import = pypi_import,

@@ -22,7 +22,6 @@ char *pypi_quarantine_path(struct arena *a, const char *project); /* exists if t
  * "html-v1". NULL: the client accepts none of them. */
 const char *pypi_variant(const char *accept, const char *format);
 
-extern const struct package_about_kind pypi_about;                                      /* about.c */
 extern const struct publish pypi_upload;                                                /* upload.c */
 enum err pypi_importable(const struct repo *repo, const char *path, struct why *why);   /* upload.c */
 void pypi_import(struct imported *m);                                                   /* upload.c */
@@ -32,15 +31,9 @@ void pypi_file(struct http_request *req, const struct repo *repo, const char *pr
 void pypi_legacy(struct http_request *req, const struct repo *repo, const char *project,
                  const char *version);                             /* index.c */
 void pypi_root(struct http_request *req, const struct repo *repo); /* root.c */
-extern const struct package_restore_kind pypi_restore;             /* restore.c */
-void pypi_remove(struct http_request *req, const struct repo *repo, const char *path, bool tree,
-                 registry_done_cb *done); /* change.c */
 
-/* change.c: any spelling of names and versions is accepted. Yanking concerns all files of a version
- * (PEP 592). PEP 792: "active", "deprecated", "archived" (no uploads), "quarantined" (no uploads and no
- * downloads). */
-void pypi_yank(struct http_request *req, const struct repo *repo, const char *project, const char *version,
-               bool yanked, const char *reason, registry_done_cb *done);
+/* change.c, PEP 792: "active", "deprecated", "archived" (no uploads), "quarantined" (no uploads and no
+ * downloads). Takes any spelling of the name. */
 void pypi_set_status(struct http_request *req, const struct repo *repo, const char *project,
                      const char *status, const char *reason, registry_done_cb *done);
 

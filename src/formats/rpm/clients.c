@@ -2,6 +2,7 @@
 /* How people, clients and security tools name the packages of rpm, and what their files tell. */
 #include <string.h>
 
+#include "pantera/http.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/rpm/header.h"
 
@@ -13,12 +14,6 @@ const struct notation rpm_notation = {
     .lowest = "~",
     .enclosures = "()",
 };
-
-/* name-version-release.architecture.rpm */
-static void read_rpm(struct arena *a, const char *path, struct coordinates *ret)
-{
-    coordinates_of_stem(a, text_without_suffix(a, path_file_name(path), ".rpm"), '.', ret);
-}
 
 static const char *tag_text(const struct rpm_header *h, unsigned tag)
 {
@@ -61,13 +56,39 @@ static void from_header(struct package_contents *c, char *text, const char *key)
     contents_fact(c, "url", tag_text(h, URL));
 }
 
+/* NAME-VERSION-RELEASE.ARCHITECTURE.rpm in any folder. */
+static const char *rpm_foreign_path(struct http_request *req, const struct repo *repo, const char *path)
+{
+    char *name = text_without_suffix(&req->arena, path_file_name(path), ".rpm");
+    char *architecture = name ? strrchr(name, '.') : NULL;
+
+    if (!architecture)
+        return path;
+    *architecture = '\0';
+    char *release = strrchr(name, '-');
+    char *version = release ? memrchr(name, '-', (size_t)(release - name)) : NULL;
+    if (!version)
+        return path;
+    *version++ = '\0';
+    return foreign_find(req, repo, path, name, version, path_file_name(path));
+}
+
 const struct format_clients rpm_clients = {
-    .names = { .seldom = "/[0-9][^/]*\\.[^/]*$|"    /* NAME/VERSION */
-                         "-[0-9][^-]*-[0-9][^-]*$|" /* NAME-VERSION-RELEASE */
-                         "\\.(noarch|src|x86_64|i686|aarch64|ppc64le|s390x)$",
-               .suffixes = { ".rpm" } },
+    .name_seldom = "/[0-9][^/]*\\.[^/]*$|"    /* NAME/VERSION */
+                   "-[0-9][^-]*-[0-9][^-]*$|" /* NAME-VERSION-RELEASE */
+                   "\\.(noarch|src|x86_64|i686|aarch64|ppc64le|s390x)$",
+    .suffixes = { ".rpm" },
     .index_path = "repodata/repomd.xml",
-    .coordinates = read_rpm,
     .contents = { { "*.rpm", NULL, NULL, from_header, .key = NULL } },
-    .ecosystem = { "rpm", "", NULL, "" },
+    .purl = "rpm",
+    .pull = "dnf install --enablerepo={id} {name}-{version}",
+    .upstream_command = "dnf repoinfo | grep -i 'base.\\?url'",
+    .upstream = { .indexes = { { "repodata/repomd.xml", { "<repomd" } } },
+                  .surplus = { "/repodata" },
+                  .may_lack_indexes = true },
+    .nexus = "yum",
+    .artifactory = "RPM",
+    .foreign_path = rpm_foreign_path,
+    .migrates_from = "yum",
+    .generated = ".* repodata/* */repodata/*",
 };

@@ -10,7 +10,6 @@
 #include "pantera/format.h"
 #include "pantera/reply.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/verbs.h"
 
 enum { DEPTH_MOST = 8 };
@@ -128,18 +127,19 @@ const struct format rpm_format = {
     .name = "rpm",
     .since = V0_2,
     .clients = &rpm_clients,
+    .rules.identify = identify_rpm,
+    .rules.model = &rpm_model,
     .rules.notation = &rpm_notation,
     .component = "rpm",
     .rules.package_key = rpm_package_key,
     .rules.package_key_since = V0_3,
-    .rules.patterns = { .pattern = rpm_pattern, .whole_indexes = true },
+    .rules.pattern_key = rpm_pattern,
+    .rules.whole_indexes = true,
     .rules.version_compare = rpm_version_compare,
     .error = reply_error_reason, /* dnf shows only the status line */
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .handle = rpm_handle,
-    .retention = &rpm_retention,
     .fields = rpm_fields,
-    .remove = package_remove,
     .suite = &rpm_suite,
     .import = rpm_import,
     .import_places = true,

@@ -69,7 +69,14 @@ static void from_configuration(struct package_contents *c, char *text, const cha
 }
 
 const struct format_clients terraform_clients = {
-    .names = { .always = "^(providers|modules/[^/]+)/[^/.]+/[^/.]+$" },
+    .name_always = "^(providers|modules/[^/]+)/[^/.]+/[^/.]+$",
     .index_path = "v1/{name}/versions",
     .contents = { { "modules/*", NULL, "*.tf", from_configuration, NULL, .joined = true } },
+    .upstream = { .indexes = { { ".well-known/terraform.json", { ".v1\"" } } },
+                  .surplus = { "/.well-known", "/v1" } },
+    .nexus = "terraform",
+    .artifactory = "Terraform",
+    .apis = { "terraform/" },
+    .generated = ".*",
+    .no_copy = "its files have other paths here; publish the modules and providers again",
 };

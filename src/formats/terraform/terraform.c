@@ -12,7 +12,6 @@
 #include "pantera/base/text.h"
 #include "pantera/sign.h"
 #include "src/formats/common/clients.h"
-#include "src/formats/common/retention.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/common/verbs.h"
 
@@ -419,6 +418,8 @@ const struct format terraform_format = {
     .name = "terraform",
     .since = V0_2,
     .clients = &terraform_clients,
+    .rules.identify = identify_release,
+    .rules.model = &terraform_model,
     .rules.notation = &terraform_notation,
     .rules.version_valid = semver_valid,
     .rules.package_key = lower_case_key,
@@ -427,9 +428,7 @@ const struct format terraform_format = {
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP,
     .error = reply_error_text,
     .handle = terraform_handle,
-    .retention = &terraform_retention,
     .fields = terraform_fields,
-    .remove = package_remove,
     .import = terraform_import,
     .root = ".well-known",
     .handle_root = root_handle,

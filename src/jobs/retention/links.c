@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out whether a version that stays needs one that the rules would delete
- * (retention_kind.links).
+ * (package_model.links).
  *
  * The answer comes from the files themselves, so it also covers what older releases have stored. They are
  * only read if a version that offers something is about to go. Then the linking files of all hosted
@@ -58,8 +58,8 @@ static enum err links_parse(struct judge *j, struct arena *a, const char *path, 
     struct why cause = { "" };
 
     budget_begin(text->length);
-    enum err e = j->kind->links(a, path, text->length ? text->data : "", text->length, needs,
-                                json_object_get(links, "offers"), &cause);
+    enum err e = j->model->links(a, path, text->length ? text->data : "", text->length, needs,
+                                 json_object_get(links, "offers"), &cause);
     if (e) {
         const char *problem = too_large ? "it is larger than 16 MiB" : why_text(&cause, e);
         json_object_set_new(links, "problem", json_text_foreign(problem, strlen(problem)));
@@ -154,7 +154,7 @@ static enum err index_update(struct judge *j, struct why *why)
     for (unsigned i = 0; i < j->links->count && !e; i++) {
         struct source *s = &j->links->sources[i];
         struct retention_cursor next = s->read;
-        while (!e && retention_next(reader, &j->arena, s->id, j->kind->linking, &next))
+        while (!e && retention_next(reader, &j->arena, s->id, j->model->linking, &next))
             if (!(e = user_add(j, s, next.path, why)))
                 s->read = next;
     }
@@ -218,7 +218,7 @@ enum err links_need(struct judge *j, struct arena *a, const struct verdict *v, c
 
     for (unsigned i = 0; i < v->file_count && !e; i++) {
         const char *path = v->files[i]->path;
-        if (text_has_suffix(path, j->kind->linking) &&
+        if (text_has_suffix(path, j->model->linking) &&
             artifact_get(j->job->worker.reader, a, j->rules->repo_id, path, &row) == OK)
             e = offers_add(&s, path, &row, v->build != NULL, why);
     }

@@ -15,7 +15,6 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
-#include "pantera/format/retention.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/registry.h"
@@ -79,18 +78,16 @@ static void need_add(struct sweep *s, struct format_needs *n, const char *path)
 }
 
 /* A version is a name of the part with the same bytes. */
-static void versions_link(struct sweep *s, const struct retention_kind *kind)
+static void versions_link(struct sweep *s, const char *type)
 {
     for (unsigned v = 0; v < s->count; v++) {
         struct retention_part *version = &s->parts[v];
-        struct retention_role role = { 0 };
         if (!version->version)
             continue;
         for (unsigned i = 0; i < s->count; i++)
             if (!s->parts[i].version && s->parts[i].blob == version->blob)
                 need_add(s, &s->needs[v], s->parts[i].path);
-        if (kind && kind->role)
-            kind->role(&s->arena, version->path, &role);
+        struct file_identity role = file_identify(&s->arena, type, version->path);
         if (!part_at(s, role.belongs_to))
             continue;
         s->needs[v].belongs_to = role.belongs_to;
@@ -250,7 +247,7 @@ enum err parts_sweep(struct job *j, const struct retention *t, const char *packa
                                    arena_printf(&s.arena, RETENTION_MARKS "%s", package), now_ms, &s.marks);
     enum err unread = ripe || s.mark_count ? needs_read(&s, f, why) : OK;
     if (s.needs && !unread) {
-        versions_link(&s, f->retention);
+        versions_link(&s, f->name);
         needed_find(&s);
         e = delete_rest(&s, t->repo_id, package, why);
     }

@@ -15,11 +15,11 @@
 
 void judge_init(struct judge *j, struct job *job, const struct retention *rules, int64_t now_ms)
 {
-    static const struct retention_kind plain = { 0 };
+    static const struct package_model plain = { 0 };
     const struct format *format = format_find(rules->type); /* NULL for a proxy, which can fetch again */
 
     *j = (struct judge){ .job = job, .rules = rules, .now_ms = now_ms, .format = format };
-    j->kind = format && format->retention ? format->retention : &plain;
+    j->model = format ? format->rules.model : &plain;
     arena_init(&j->arena);
     j->doomed = json_in(&j->arena, json_object());
 }
@@ -54,60 +54,79 @@ static bool file_get(const struct judge *j, struct arena *a, const char *path, s
     return artifact_get(j->job->worker.reader, a, j->rules->repo_id, path, ret) == OK;
 }
 
-static struct retention_role role_of(const struct judge *j, struct arena *a, const char *path)
+/* The files of a proxy have no roles, because it can fetch each of them again. */
+static struct file_identity role_of(const struct judge *j, struct arena *a, const char *path)
 {
-    struct retention_role role = { 0 };
+    struct file_identity identity = { 0 };
 
-    if (j->kind->role)
-        j->kind->role(a, path, &role);
-    return role;
+    if (j->format)
+        j->format->rules.identify(a, path, &identity);
+    return identity;
 }
 
 /* --- names in the package's document --- */
 
-static enum err names_read(struct judge *j, struct arena *a, const char *package, json_t *names,
-                           struct why *why)
+/* *ret is empty if the package has no document of its own. */
+static enum err releases_load(struct judge *j, struct arena *a, const char *package, struct releases *ret,
+                              struct why *why)
 {
-    const char *path = j->kind->document ? j->kind->document(a, package) : NULL;
+    const char *path = model_has_package_documents(j->model) ? j->model->path(a, package) : NULL;
     struct artifact_row row;
     struct buf text;
 
+    releases_init(ret, a);
     if (!path || !file_get(j, a, path, &row))
         return OK;
     enum err e = judge_read(j, path, &row, &text, why);
-    if (!e) {
+    if (e == OK) {
         struct why cause = { "" };
         budget_begin(text.length);
-        e = budget_end(j->kind->names(a, text.data, text.length, names, &cause), "it", &cause);
-        if (e)
+        e = budget_end(package_read_releases(j->model, a, package, text.data, text.length, ret, &cause), "it",
+                       &cause);
+        if (e != OK)
             fail(why, e, "'%.200s' can't be read: %.200s", path, why_text(&cause, e));
     }
     buf_free(&text);
     return e;
 }
 
-/* Sets *ret to {version: name} for the newest version of each name. */
-static enum err named_find(struct judge *j, struct arena *a, const char *package, json_t **ret,
-                           struct why *why)
+/* {place: its newest version}, without yanked releases, because clients do not choose them. */
+static json_t *newest_by_place(const struct judge *j, const struct releases *all)
 {
-    json_t *names = json_in(a, json_array()), *newest = json_in(a, json_object()), *item;
-    enum err e = names_read(j, a, package, names, why);
-    const char *name;
-    size_t i;
+    json_t *newest = json_in(all->arena, json_object());
+    bool has_places = false;
 
-    json_array_foreach (names, i, item) {
-        int (*compare)(const char *, const char *) = j->format->rules.version_compare;
-        json_t *version = json_array_get(item, 1);
-        name = json_string_value(json_array_get(item, 0));
-        const char *known = json_string_value(json_object_get(newest, name));
-        if (!known || !compare || compare(json_string_value(version), known) >= 0)
-            json_object_set(newest, name, version);
+    for (unsigned i = 0; j->model->place && i < all->count; i++) {
+        const struct release *r = &all->list[i];
+        if (r->state == RELEASE_YANKED)
+            continue;
+        const char *place = j->model->place(all->arena, r);
+        has_places = has_places || place;
+        place = place ? place : j->model->other_places;
+        const char *known = json_string_value(json_object_get(newest, place));
+        if (place && (!known || j->format->rules.version_compare(r->version, known) >= 0))
+            json_object_set_new(newest, place, json_string(r->version));
     }
-    *ret = json_in(a, json_object());
-    json_object_foreach (newest, name, item)
-        if (!json_object_get(*ret, json_string_value(item)))
-            json_object_set_new(*ret, json_string_value(item), json_string(name));
-    return e;
+    return has_places ? newest : NULL;
+}
+
+static void reason_offer(json_t *reasons, const json_t *version, const char *reason)
+{
+    if (json_is_string(version) && !json_object_get(reasons, json_string_value(version)))
+        json_object_set_new(reasons, json_string_value(version), json_string(reason));
+}
+
+/* {version: reason} for the versions that a tag or a place leads to. */
+static json_t *named_find(const struct judge *j, const struct releases *all)
+{
+    json_t *reasons = json_in(all->arena, json_object()), *places = newest_by_place(j, all), *version;
+    const char *name;
+
+    json_object_foreach (all->tags, name, version)
+        reason_offer(reasons, version, arena_printf(all->arena, "the tag '%s' points to it", name));
+    json_object_foreach (places, name, version)
+        reason_offer(reasons, version, arena_printf(all->arena, "the newest version for %s", name));
+    return reasons;
 }
 
 /* --- one package --- */
@@ -118,6 +137,7 @@ struct trial {
     const char *package;
     bool alone; /* other packages are not asked */
     struct verdicts all;
+    struct releases releases; /* read only if a rule fits a version */
     enum err err;
     struct why why;
 };
@@ -163,7 +183,7 @@ static void roles_apply(struct trial *t, struct verdict *v)
     struct artifact_row row;
 
     for (unsigned i = 0; i < v->own_count; i++) {
-        struct retention_role role = role_of(t->judge, t->arena, v->files[i]->path);
+        struct file_identity role = role_of(t->judge, t->arena, v->files[i]->path);
         unsigned count = 0;
         const struct retention_file *derived = role.derived
                                                    ? retention_below(t->judge->job->worker.reader, t->arena,
@@ -280,15 +300,15 @@ static void spare_by_role(struct trial *t, struct verdict *v, json_t *taken)
     struct artifact_row row;
 
     for (unsigned i = 0; i < v->own_count; i++) {
-        struct retention_role role = role_of(t->judge, t->arena, v->files[i]->path);
-        if (!role.name || v->incomplete || (role.build && !v->build))
+        struct file_identity role = role_of(t->judge, t->arena, v->files[i]->path);
+        if (!role.alias || v->incomplete || (role.build && !v->build))
             continue;
-        const char *key = arena_printf(t->arena, "%s\n%s", v->files[0]->folder, role.name);
+        const char *key = arena_printf(t->arena, "%s\n%s", v->files[0]->folder, role.alias);
         if (json_object_get(taken, key) ||
-            (role.name_needs && !file_get(t->judge, t->arena, role.name_needs, &row)))
+            (role.alias_needs && !file_get(t->judge, t->arena, role.alias_needs, &row)))
             continue;
         json_object_set_new(taken, key, json_true());
-        spare(t, v, role.name);
+        spare(t, v, role.alias);
     }
 }
 
@@ -298,8 +318,10 @@ static void spare_named(struct trial *t)
 
     for (unsigned i = 0; i < t->all.count; i++) {
         struct verdict *v = &t->all.list[i];
-        if (v->goes && !named)
-            t->err = named_find(t->judge, t->arena, t->package, &named, &t->why);
+        if (v->goes && !named) {
+            t->err = releases_load(t->judge, t->arena, t->package, &t->releases, &t->why);
+            named = named_find(t->judge, &t->releases);
+        }
         if (t->err)
             spare_in_doubt(t, v);
         spare(t, v, json_string_value(json_object_get(named, v->version)));
@@ -327,7 +349,7 @@ static void spare_needed(struct trial *t, struct verdict *v)
 {
     const char *reason = NULL;
 
-    if (t->alone || !v->goes || !t->judge->kind->linking)
+    if (t->alone || !v->goes || !t->judge->model->linking)
         return;
     if (!t->err)
         t->err = links_need(t->judge, t->arena, v, &reason, &t->why);
@@ -436,12 +458,13 @@ bool judge_dooms(struct judge *j, const char *package, const char *path)
 enum err verdict_confirm(struct judge *j, const struct verdict *v, bool *ret_holds, struct why *why)
 {
     int64_t changed_ms = retention_last_change(j->job->worker.reader, j->rules, v->package, v->files[0]);
-    json_t *named;
+    struct releases all;
     struct arena a;
 
     arena_init(&a);
-    enum err e = named_find(j, &a, v->package, &named, why);
-    *ret_holds = !e && changed_ms <= v->version_change_ms && !json_object_get(named, v->version);
+    enum err e = releases_load(j, &a, v->package, &all, why);
+    *ret_holds =
+        !e && changed_ms <= v->version_change_ms && !json_object_get(named_find(j, &all), v->version);
     arena_release(&a);
     return e;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides which versions retention deletes, for all formats, for the job and for its
  * preview. A version goes if a rule fits it (meta/artifacts/retention.h), unless it is in use
- * (format/retention.h): a name leads to it, it accompanies a file that stays, or a version that stays needs
+ * (packages/model.h): a name leads to it, it accompanies a file that stays, or a version that stays needs
  * it.
  * Threads: a job's, because the functions wait for the stores. */
 #ifndef JOBS_VERDICT_H
@@ -10,9 +10,9 @@
 #include <stdatomic.h>
 
 #include "pantera/format.h"
-#include "pantera/format/retention.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/retention.h"
+#include "pantera/packages/model.h"
 #include "src/jobs/job.h"
 
 struct verdict { /* about a version, or about one build of a version */
@@ -29,7 +29,7 @@ struct verdict { /* about a version, or about one build of a version */
     unsigned own_count;        /* the files after these are derived from the version */
     int64_t version_change_ms; /* the last change of the version's own files */
     const char *belongs_to;
-    bool incomplete; /* retention_role.completed_by is missing */
+    bool incomplete; /* file_identity.completed_by is missing */
 };
 
 struct verdicts {
@@ -45,7 +45,7 @@ struct judge { /* of one repository */
     const atomic_bool *abandoned; /* a preview sets it, because it cannot call job_step */
     /* private */
     const struct format *format;
-    const struct retention_kind *kind;
+    const struct package_model *model;
     struct arena arena;
     struct blob_store *store; /* the one that was read last */
     const char *store_name;

@@ -11,7 +11,6 @@
 
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/packages/suite.h"
 #include "src/packages/copy/copying.h"
@@ -43,13 +42,12 @@ static void copying_end(struct copying *c, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
     struct copy_result result = c->result;
-    struct http_request *req = c->req;
+    struct http_request *req = c->task.req;
     copy_cb *done = c->done;
 
     try_clear(c);
     arena_release(&c->try_arena);
-    arena_release(&c->arena);
-    tether_free(c);
+    task_free(&c->task);
     if (req)
         done(req, e, &text, e ? NULL : &result);
 }
@@ -57,9 +55,9 @@ static void copying_end(struct copying *c, enum err e, const struct why *why)
 /* False: a repository was deleted or the client is gone, so the copy has ended. */
 static bool repos_get(struct copying *c, const struct repo **ret_from, const struct repo **ret_to)
 {
-    *ret_from = repo_ref_get(c->worker->registry, &c->from);
-    *ret_to = repo_ref_get(c->worker->registry, &c->to);
-    if (*ret_from && *ret_to && c->req)
+    *ret_from = repo_ref_get(c->task.worker->registry, &c->from);
+    *ret_to = repo_ref_get(c->task.worker->registry, &c->to);
+    if (*ret_from && *ret_to && c->task.req)
         return true;
     copying_end(c, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
     return false;
@@ -79,7 +77,7 @@ static void on_target_indexed(enum err e, const struct why *why, void *arg)
     if (e || !c->order.move)
         copying_end(c, e, why);
     else
-        suite_wait(c->worker, &c->from, c->plan.order.package, on_source_indexed, c);
+        suite_wait(c->task.worker, &c->from, c->plan.order.package, on_source_indexed, c);
 }
 
 /* --- COMMIT --- */
@@ -87,14 +85,14 @@ static void on_target_indexed(enum err e, const struct why *why, void *arg)
 static void on_committed(enum err e, const struct why *why, void *arg)
 {
     struct copying *c = arg;
-    const struct repo *to = repo_ref_get(c->worker->registry, &c->to);
+    const struct repo *to = repo_ref_get(c->task.worker->registry, &c->to);
 
     for (unsigned i = 0; !e && i < c->plan.count; i++) /* the commit took the stages */
         step_at(c, i)->source.stage = step_at(c, i)->target.stage = NULL;
     if (e == ERR_PRECONDITION && ++c->tries < TRIES)
         try_begin(c);
     else if (!e && to && suite_kind_of(to))
-        suite_wait(c->worker, &c->to, c->plan.order.package, on_target_indexed, c);
+        suite_wait(c->task.worker, &c->to, c->plan.order.package, on_target_indexed, c);
     else
         copying_end(c, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
 }
@@ -134,7 +132,7 @@ static void file_commit(struct commit *commit, const struct step *s, const struc
 
 static struct commit *removal_of(struct copying *c, const struct repo *from)
 {
-    struct commit *commit = commit_new(c->worker, from, c->req);
+    struct commit *commit = commit_new(c->task.worker, from, c->task.req);
 
     for (unsigned i = 0; i < c->plan.count; i++) {
         const struct step *s = step_at(c, i);
@@ -153,7 +151,7 @@ static struct commit *removal_of(struct copying *c, const struct repo *from)
 
 static void commit_all(struct copying *c, const struct repo *from, const struct repo *to)
 {
-    struct commit *commit = commit_new(c->worker, to, c->req);
+    struct commit *commit = commit_new(c->task.worker, to, c->task.req);
 
     for (unsigned i = 0; i < c->plan.count; i++) {
         const struct step *s = step_at(c, i);
@@ -192,7 +190,7 @@ static bool side_store(struct copying *c, struct side *side, const struct repo *
 {
     if (!side->new_data || side->stage)
         return false;
-    side->stage = stage_bytes(c->worker, repo, side->new_data, side->new_size, 0, on_document_stored, c);
+    side->stage = stage_bytes(c->task.worker, repo, side->new_data, side->new_size, 0, on_document_stored, c);
     return true;
 }
 
@@ -208,7 +206,7 @@ static void store_next(struct copying *c)
             return;
         if (s->file.path && !s->item.document && !s->held && !s->target.stage &&
             !registry_share_store(from, to)) {
-            stage_copy(c->worker, from, &s->file, to, on_transferred, c);
+            stage_copy(c->task.worker, from, &s->file, to, on_transferred, c);
             return;
         }
     }
@@ -261,7 +259,7 @@ static void on_target_loaded(enum err e, const struct why *why, const char *data
     if (e && e != ERR_NOT_FOUND)
         copying_end(c, e, why);
     else
-        work_submit_to(WORK_UPLOADS, &c->work, &c->worker->loop, item_read, on_item_read);
+        work_submit_to(WORK_UPLOADS, &c->work, &c->task.worker->loop, item_read, on_item_read);
 }
 
 static void on_source_loaded(enum err e, const struct why *why, const char *data, size_t size,
@@ -277,9 +275,9 @@ static void on_source_loaded(enum err e, const struct why *why, const char *data
     }
     side_keep(c, &s->source, data, size, digests);
     if (!s->item.document)
-        work_submit_to(WORK_UPLOADS, &c->work, &c->worker->loop, item_read, on_item_read);
+        work_submit_to(WORK_UPLOADS, &c->work, &c->task.worker->loop, item_read, on_item_read);
     else if (repos_get(c, &from, &to))
-        registry_load(c->worker, to, s->item.to, s->item.document->document.limit, on_target_loaded, c);
+        registry_load(c->task.worker, to, s->item.to, s->item.document->limit, on_target_loaded, c);
 }
 
 /* Applies the rules of the target that the leader does not know. */
@@ -287,7 +285,7 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
                              const struct repo *to)
 {
     struct registry_stat stat;
-    enum err e = registry_copy_allowed(c->worker->registry, from, s->item.path, to, &c->why);
+    enum err e = registry_copy_allowed(c->task.worker->registry, from, s->item.path, to, &c->why);
 
     if (e)
         return e;
@@ -297,7 +295,7 @@ static enum err file_compare(struct copying *c, struct step *s, const struct rep
         return fail(&c->why, ERR_TOO_BIG, "'%.60s' takes files of %lld bytes at most", to->name,
                     (long long)to->content_length_max);
     hex_encode(s->file.digests.sha256, 32, s->source.sha256);
-    if (!registry_stat(c->worker->registry, &c->try_arena, to, s->item.to, &stat))
+    if (!registry_stat(c->task.worker->registry, &c->try_arena, to, s->item.to, &stat))
         hex_encode(stat.digests.sha256, 32, s->target.sha256);
     s->held =
         *s->target.sha256 && (s->item.rule == FILE_KEEP || strcmp(s->source.sha256, s->target.sha256) == 0);
@@ -317,7 +315,7 @@ static enum err item_compare(struct copying *c, struct step *s, const struct rep
     if (c->plan.count > COPY_FILES)
         return fail(&c->why, ERR_TOO_BIG, "one copy takes at most %d files: copy smaller folders",
                     COPY_FILES);
-    if (!stored_file_get(c->worker, &c->try_arena, from->id, s->item.path, &s->file))
+    if (!stored_file_get(c->task.worker, &c->try_arena, from->id, s->item.path, &s->file))
         return s->item.document ? OK : file_compare(c, s, from, to);
     s->file.path = NULL;
     return s->item.optional
@@ -346,8 +344,8 @@ static void read_next(struct copying *c)
         struct step *s = step_at(c, c->at);
         e = item_compare(c, s, from, to);
         if (!e && s->file.path && (s->item.document || s->item.follow)) {
-            size_t limit = s->item.document ? s->item.document->document.limit : FOLLOWED_LIMIT;
-            registry_load(c->worker, from, s->item.path, limit, on_source_loaded, c);
+            size_t limit = s->item.document ? s->item.document->limit : FOLLOWED_LIMIT;
+            registry_load(c->task.worker, from, s->item.path, limit, on_source_loaded, c);
             return;
         }
     }
@@ -368,9 +366,9 @@ static void try_begin(struct copying *c)
     try_clear(c);
     if (!repos_get(c, &from, &to))
         return;
-    c->change = publication_new(c->worker, to, "", NULL);
+    c->change = publication_new(c->task.worker, to, "", NULL);
     enum err e = plan_make(c, from, to);
-    if (!cluster_current(c->worker->cluster))
+    if (!cluster_current(c->task.worker->cluster))
         copying_end(c, ERR_NOT_CURRENT, NULL);
     else if (e)
         copying_end(c, e, &c->why);
@@ -381,21 +379,18 @@ static void try_begin(struct copying *c)
 void package_copy(struct http_request *req, const struct copy_order *order,
                   enum err (*complete)(struct copy_plan *plan, struct why *why), copy_cb *done)
 {
-    struct copying *c = tether_new(sizeof *c);
+    struct copying *c = task_new(sizeof *c, req, NULL);
     struct copy_order *o = &c->order;
     const char **texts[] = { &o->from, &o->to,         &o->package,    &o->version,
                              &o->path, &o->to_package, &o->to_version, &o->to_path };
 
-    arena_init(&c->arena);
     arena_init(&c->try_arena);
     *o = *order;
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        *texts[i] = arena_strdup_or_null(&c->arena, *texts[i]);
-    c->worker = worker_of(req);
-    c->from = repo_ref_of(registry_repo(c->worker->registry, o->from));
-    c->to = repo_ref_of(registry_repo(c->worker->registry, o->to));
+        *texts[i] = arena_strdup_or_null(&c->task.arena, *texts[i]);
+    c->from = repo_ref_of(registry_repo(c->task.worker->registry, o->from));
+    c->to = repo_ref_of(registry_repo(c->task.worker->registry, o->to));
     c->complete = complete;
     c->done = done;
-    tether_tie(c, req, &c->req);
     try_begin(c);
 }

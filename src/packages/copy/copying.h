@@ -5,6 +5,7 @@
 
 #include "pantera/packages/copy.h"
 #include "pantera/registry/copy.h"
+#include "pantera/registry/task.h"
 #include "src/packages/publish/publication.h"
 
 struct side {         /* an item in one of the two repositories */
@@ -25,13 +26,11 @@ struct step {
 };
 
 struct copying {
+    struct request_task task;
     struct copy_plan plan;
-    struct http_request *req; /* NULL: the client is gone */
-    struct worker *worker;
     struct repo_ref from, to;
     enum err (*complete)(struct copy_plan *plan, struct why *why);
     copy_cb *done;
-    struct arena arena;
     struct copy_order order; /* as the caller gave it; its strings are in `arena` */
     unsigned tries;
     /* of this try */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Changes the documents of a copy with the functions that the format has for restores and deletions. The
+/* Changes the documents of a copy with the functions for restores and deletions. The
  * target restores the version from the source's document. For a move, the source deletes the files. */
 #include <string.h>
 
@@ -31,7 +31,8 @@ static enum err side_change(struct copying *c, struct side *side, const struct p
 static enum err target_change(struct copying *c, struct step *s, const char *const *files, unsigned count)
 {
     struct publication *p = c->change;
-    struct package_restoring r = { .package = c->plan.order.package,
+    struct package_restoring r = { .edit = { c->plan.rules->model, c->plan.order.package, releases_restore },
+                                   .rules = c->plan.rules,
                                    .before = s->source.data,
                                    .before_size = s->source.size,
                                    .files = files,
@@ -41,11 +42,11 @@ static enum err target_change(struct copying *c, struct step *s, const char *con
     p->deleted_count = 0;
     p->upload.format = &r;
     p->upload.document = s->item.to;
-    enum err e = side_change(c, &s->target, &s->item.document->document);
+    enum err e = side_change(c, &s->target, s->item.document);
     p->upload.format = NULL;
     for (unsigned i = 0; !e && i < p->deleted_count; i++) /* the files that upload_restore has named */
         copy_add(&c->plan, &(struct copy_item){ .path = p->deleted[i].path });
-    if (s->item.document == &releases_restore && !p->deleted_count)
+    if (s->item.lists_versions && r.edit.model->kind == MODEL_RELEASE_LIST && !p->deleted_count)
         c->listed = true;
     return e;
 }
@@ -60,9 +61,9 @@ static bool is_removed(const struct publication *p, const char *path)
 
 static enum err source_change(struct copying *c, struct step *s, const char *const *files, unsigned count)
 {
-    const struct package_document *removal = s->item.document->removal;
+    const struct package_document *removal = s->item.lists_versions ? s->item.document : NULL;
     struct publication *p = c->change;
-    struct package_removal r = { 0 };
+    struct package_removal r = { .edit = { c->plan.rules->model, c->plan.order.package, releases_remove } };
     enum err e = OK;
 
     p->deleted_count = 0;

@@ -32,7 +32,7 @@ void copy_add_folder(struct copy_plan *plan, const char *folder, const struct co
     struct copy_item item = *like;
 
     for (unsigned n = PAGE; n == PAGE && plan->count <= COPY_FILES;) {
-        n = artifact_files(c->worker->reader, plan->arena, plan->from->id, after, PAGE, files);
+        n = artifact_files(c->task.worker->reader, plan->arena, plan->from->id, after, PAGE, files);
         for (unsigned i = 0; i < n; i++) {
             if (strncmp(files[i].path, prefix, strlen(prefix)) != 0)
                 return;
@@ -47,8 +47,8 @@ static enum err version_add(struct copying *c)
     struct copy_plan *plan = &c->plan;
     struct copy_order *o = &plan->order;
     struct package_file_row *rows = arena_alloc(plan->arena, (COPY_FILES + 1) * sizeof *rows);
-    unsigned n = package_files(c->worker->reader, plan->arena, plan->from->id, plan->from->type, &o->package,
-                               &o->version, COPY_FILES + 1, rows);
+    unsigned n = package_files(c->task.worker->reader, plan->arena, plan->from->id, plan->from->type,
+                               &o->package, &o->version, COPY_FILES + 1, rows);
     enum err e = package_files_unambiguous(plan->arena, plan->from->type, o->package, rows, n, &c->why);
 
     if (e)
@@ -75,7 +75,7 @@ static enum err path_add(struct copying *c)
     struct stored_file file;
 
     o->to_path = o->to_path ? o->to_path : o->path;
-    if (!stored_file_get(c->worker, plan->arena, plan->from->id, o->path, &file)) {
+    if (!stored_file_get(c->task.worker, plan->arena, plan->from->id, o->path, &file)) {
         if (!*o->to_path)
             return fail(&c->why, ERR_BAD_REQUEST, "the new path of a file cannot be empty");
         copy_add(plan, &(struct copy_item){ .path = o->path, .to = o->to_path });
@@ -90,7 +90,7 @@ static enum err path_add(struct copying *c)
 enum err plan_make(struct copying *c, const struct repo *from, const struct repo *to)
 {
     c->plan = (struct copy_plan){
-        .arena = &c->try_arena, .order = c->order, .req = c->req, .from = from, .to = to
+        .arena = &c->try_arena, .order = c->order, .req = c->task.req, .from = from, .to = to
     };
     c->paths = json_in(&c->try_arena, json_object());
     enum err e = c->order.path ? path_add(c) : version_add(c);

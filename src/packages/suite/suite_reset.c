@@ -35,7 +35,7 @@ static bool is_in_folder(const char *path, const char *folder)
     return false;
 }
 
-bool suite_owns(const struct rebuild_kind *kind, const struct stored_file *file)
+bool suite_owns(const struct package_model *kind, const struct stored_file *file)
 {
     return file->hidden && !is_in_folder(file->path, ".packages") &&
            (is_in_folder(file->path, ".suites") || is_in_folder(file->path, kind->suite_folders[0]) ||
@@ -110,7 +110,7 @@ static void on_file(const struct stored_file *file, void *arg)
 {
     struct reset *s = arg;
 
-    if (suite_owns(s->rebuilding->order.kind, file) && strcmp(file->path, SUITE_STATE) != 0)
+    if (suite_owns(s->rebuilding->model, file) && strcmp(file->path, SUITE_STATE) != 0)
         json_array_append_new(s->retired, json_pack("[s, I]", file->path, (json_int_t)s->settled_ms));
 }
 

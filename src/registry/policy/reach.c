@@ -10,17 +10,17 @@
 
 enum { DELETED_MOST = 20000 }; /* files that one deletion checks on the loop */
 
-static const struct pattern_rules *rules_of(const char *type)
+static const struct meta_format *rules_of(const char *type)
 {
-    static const struct pattern_rules plain;
+    static const struct meta_format plain;
     const struct meta_format *format = type_rules(type);
 
-    return format ? &format->patterns : &plain;
+    return format ? format : &plain;
 }
 
 static const char *normal_name(struct arena *a, const char *type, const char *name)
 {
-    return rules_of(type)->name ? rules_of(type)->name(a, name) : package_key(a, type, name);
+    return rules_of(type)->pattern_name ? rules_of(type)->pattern_name(a, name) : package_key(a, type, name);
 }
 
 const struct reach *reach_of(struct arena *a, const struct principal *p, const char *repo, const char *type,
@@ -28,10 +28,10 @@ const struct reach *reach_of(struct arena *a, const struct principal *p, const c
 {
     if (may_repo(p, repo, action))
         return NULL;
-    const struct pattern_rules *rules = rules_of(type);
+    const struct meta_format *rules = rules_of(type);
     const char **patterns = may_patterns(a, p, repo, action);
     for (const char **one = patterns; *one; one++)
-        *one = rules->pattern ? rules->pattern(a, *one) : package_key(a, type, *one);
+        *one = rules->pattern_key ? rules->pattern_key(a, *one) : package_key(a, type, *one);
     struct reach reach = { arena_strdup(a, repo), arena_strdup(a, type), action, patterns };
     return arena_memdup(a, &reach, sizeof reach);
 }
@@ -84,9 +84,9 @@ bool reach_has(const struct reach *reach, const char *path, const char *package)
 
     if (!reach)
         return true;
-    if (rules_of(reach->type)->subject == PATTERNS_NAME_PATHS)
+    if (rules_of(reach->type)->pattern_subject == PATTERNS_NAME_PATHS)
         return path && any_pattern(reach, path, pattern_matches);
-    if (!package && rules_of(reach->type)->subject == PATTERNS_NAME_FOLDERS)
+    if (!package && rules_of(reach->type)->pattern_subject == PATTERNS_NAME_FOLDERS)
         package = path;
     if (!package)
         return false;
@@ -99,7 +99,7 @@ bool reach_has(const struct reach *reach, const char *path, const char *package)
 /* The row of an index has a name too, but that is only a guess from its path. */
 static bool is_index(const struct reach *reach, const struct artifact_label *file)
 {
-    return rules_of(reach->type)->subject == PATTERNS_NAME_PACKAGES &&
+    return rules_of(reach->type)->pattern_subject == PATTERNS_NAME_PACKAGES &&
            (*file->path == '.' || (file->hidden && (!file->version || !*file->version)));
 }
 
@@ -115,7 +115,7 @@ bool reach_has_file(const struct reach *reach, const struct artifact_label *file
     if (is_index(reach, file))
         return *file->path != '.' && reach_has_indexes(reach);
     return reach_has(reach, file->path,
-                     rules_of(reach->type)->subject == PATTERNS_NAME_PACKAGES ? file->name : NULL);
+                     rules_of(reach->type)->pattern_subject == PATTERNS_NAME_PACKAGES ? file->name : NULL);
 }
 
 bool reach_has_stored(const struct reach *reach, struct worker *w, const struct repo *repo, const char *path)
@@ -124,7 +124,7 @@ bool reach_has_stored(const struct reach *reach, struct worker *w, const struct 
     struct arena a;
     bool found = false;
 
-    if (!reach || rules_of(reach->type)->subject != PATTERNS_NAME_PACKAGES)
+    if (!reach || rules_of(reach->type)->pattern_subject != PATTERNS_NAME_PACKAGES)
         return reach_has(reach, path, NULL);
     arena_init(&a);
     for (const struct repo **m = registry_members(w->registry, &a, repo, REPO_GROUP); *m && !found; m++)
@@ -134,32 +134,29 @@ bool reach_has_stored(const struct reach *reach, struct worker *w, const struct 
     return found;
 }
 
-/* Reads PACKAGE/VERSION/FILE, and .FOLDER/PACKAGE.json of an index. */
-static const char *package_at(struct arena *a, const char *path)
+/* Reads .FOLDER/PACKAGE.json. */
+static const char *index_package(struct arena *a, const char *path)
 {
-    const char *file = strrchr(path, '/');
-    const char *version = file ? memrchr(path, '/', (size_t)(file - path)) : NULL;
+    const char *slash = strchr(path, '/');
 
-    if (*path == '.')
-        return file ? text_without_suffix(a, strchr(path, '/') + 1, ".json") : NULL;
-    return version ? arena_strndup(a, path, (size_t)(version - path)) : NULL;
+    return *path == '.' && slash ? text_without_suffix(a, slash + 1, ".json") : NULL;
 }
 
 bool reach_had_file(const struct reach *reach, struct worker *w, const struct repo *repo, const char *path)
 {
-    const struct pattern_rules *rules = rules_of(repo->type);
+    const struct meta_format *rules = rules_of(repo->type);
     bool index = *path == '.';
     struct artifact_row row;
     struct arena a;
 
-    if (!reach || rules->subject == PATTERNS_NAME_PATHS ||
-        (rules->subject == PATTERNS_NAME_FOLDERS && !index))
+    if (!reach || rules->pattern_subject == PATTERNS_NAME_PATHS ||
+        (rules->pattern_subject == PATTERNS_NAME_FOLDERS && !index))
         return reach_has(reach, path, NULL);
     arena_init(&a);
-    const char *package = rules->package_at ? rules->package_at(&a, path) : NULL;
+    const char *package = file_identify(&a, repo->type, path).package;
     bool found = !index && !artifact_get(w->reader, &a, repo->id, path, &row)
                      ? reach_has_stored(reach, w, repo, path)
-                     : reach_has(reach, NULL, package ? package : package_at(&a, path));
+                     : reach_has(reach, NULL, package ? package : index_package(&a, path));
     arena_release(&a);
     return found;
 }
@@ -178,7 +175,7 @@ static bool end_take(const struct artifact_label *file, void *arg)
 {
     enum { SKIPPED_MOST = 16 };
     struct folder_end *end = arg;
-    bool named = rules_of(end->reach->type)->subject == PATTERNS_NAME_PACKAGES;
+    bool named = rules_of(end->reach->type)->pattern_subject == PATTERNS_NAME_PACKAGES;
 
     if (is_index(end->reach, file) || !file->name)
         return ++end->skipped < SKIPPED_MOST;
@@ -216,7 +213,7 @@ bool reach_shows_folder(const struct reach *reach, struct worker *w, const struc
     if (!reach || !*folder)
         return true;
     arena_init(&a);
-    if (rules_of(reach->type)->subject == PATTERNS_NAME_PATHS)
+    if (rules_of(reach->type)->pattern_subject == PATTERNS_NAME_PATHS)
         shown = any_pattern(reach, arena_printf(&a, "%s/", folder), pattern_continues);
     else
         for (const struct repo **m = registry_members(w->registry, &a, repo, REPO_GROUP); *m && !shown; m++)
@@ -297,7 +294,7 @@ bool reach_admits(struct http_request *req, const char *path, const char *packag
 
     if (reach_has(req->reach, path, package))
         return true;
-    bool by_path = !package || rules_of(req->reach->type)->subject == PATTERNS_NAME_PATHS;
+    bool by_path = !package || rules_of(req->reach->type)->pattern_subject == PATTERNS_NAME_PATHS;
     failed(req, reach_refusal(req->reach, req, by_path && path ? path : package ? package : "", &why), &why);
     return false;
 }

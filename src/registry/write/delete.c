@@ -3,13 +3,12 @@
  * any more. */
 #include <stdlib.h>
 
-#include "pantera/http/tether.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/task.h"
 #include "src/registry/internal.h"
 
 struct remove {
-    struct http_request *req; /* NULL: it has ended */
-    struct worker *worker;
+    struct request_task task;
     json_t *args; /* sent again while there is more to delete */
     bool some;    /* a step has deleted something */
     registry_done_cb *done;
@@ -32,10 +31,10 @@ static void on_removed(struct proposal *proposal)
     /* If a step ended on the last row, the next one finds nothing. That is no error. */
     if (proposal->err == ERR_NOT_FOUND && d->some)
         proposal->err = OK;
-    if (d->req)
-        d->done(d->req, proposal->err, &proposal->why);
+    if (d->task.req)
+        d->done(d->task.req, proposal->err, &proposal->why);
     json_decref(d->args);
-    tether_free(d);
+    task_free(&d->task);
 }
 
 static void remove_step(struct remove *d)
@@ -43,21 +42,19 @@ static void remove_step(struct remove *d)
     const char *op = d->proposal.op;
 
     d->proposal = (struct proposal){
-        .op = op, .args = json_deep_copy(d->args), .home = &d->worker->loop, .on_done = on_removed
+        .op = op, .args = json_deep_copy(d->args), .home = &d->task.worker->loop, .on_done = on_removed
     };
-    cluster_propose(d->worker->cluster, &d->proposal);
+    cluster_propose(d->task.worker->cluster, &d->proposal);
 }
 
 static struct remove *remove_new(struct http_request *req, const struct repo *repo, const char *path,
                                  const char *op, registry_done_cb *done)
 {
-    struct remove *d = tether_new(sizeof *d);
+    struct remove *d = task_new(sizeof *d, req, NULL);
 
-    d->worker = worker_of(req);
     d->args = json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo->id, "path", path);
     check(d->args != NULL); /* paths are valid UTF-8 (path_normalise) */
     json_object_set_new(d->args, "_audit", audit_envelope(req));
-    tether_tie(d, req, &d->req);
     d->done = done;
     d->proposal.op = op;
     return d;

@@ -13,14 +13,13 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/put_stage.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/task.h"
 #include "src/registry/write/staging.h"
 
-struct put {                  /* for COMMIT; outlives the request */
-    struct http_request *req; /* NULL: the client is gone */
-    struct worker *worker;
+struct put { /* for COMMIT; outlives the request */
+    struct request_task task;
     struct stage *stage;
     registry_put_cb *done;
     struct proposal proposal;
@@ -57,10 +56,10 @@ static void on_committed(struct proposal *proposal)
         stage_drop(p->stage);
     }
     json_decref(proposal->result);
-    if (p->req) {
-        p->done(p->req, e, &proposal->why, e ? NULL : &p->result);
+    if (p->task.req) {
+        p->done(p->task.req, e, &proposal->why, e ? NULL : &p->result);
     }
-    tether_free(p);
+    task_free(&p->task);
 }
 
 static void result_of(const struct stage *s, struct registry_put_result *ret)
@@ -71,13 +70,11 @@ static void result_of(const struct stage *s, struct registry_put_result *ret)
 
 static void put_commit(struct http_request *req, const struct receive *r, struct stage *s, json_t *args)
 {
-    struct put *p = tether_new(sizeof *p);
+    struct put *p = task_new(sizeof *p, req, NULL);
 
-    p->worker = worker_of(req);
     p->stage = s;
     p->done = r->done;
     result_of(s, &p->result);
-    tether_tie(p, req, &p->req);
     json_object_set_new(args, "repo_id", json_integer(r->repo.id));
     json_object_set_new(args, "owner", r->owner ? json_string(r->owner) : json_null());
     json_object_set_new(args, "if_sha256", r->if_sha256 ? json_string(r->if_sha256) : json_null());
@@ -86,9 +83,9 @@ static void put_commit(struct http_request *req, const struct receive *r, struct
         json_object_set(args, "session", r->session);
     json_object_set_new(args, "_audit", audit_envelope(req));
     p->proposal = (struct proposal){
-        .op = r->op, .args = args, .home = &p->worker->loop, .on_done = on_committed, .arg = p
+        .op = r->op, .args = args, .home = &p->task.worker->loop, .on_done = on_committed, .arg = p
     };
-    cluster_propose(p->worker->cluster, &p->proposal);
+    cluster_propose(p->task.worker->cluster, &p->proposal);
 }
 
 /* --- RECEIVE --- */

@@ -94,7 +94,7 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
 {
     const char *asked = *name;
     bool is_title =
-        package_rules(a, type, asked)->package_title && strcmp(asked, package_key(a, type, asked)) != 0;
+        package_rules(a, type, asked)->has_namesakes && strcmp(asked, package_key(a, type, asked)) != 0;
 
     package_respell(r, a, repo_id, type, name, version);
     struct sql *q = sql_read(r, "SELECT a.path, a.version, a.owner, a.size, a.created_ms, b.sha256, b.sha1, "

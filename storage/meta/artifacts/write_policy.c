@@ -23,10 +23,7 @@ static bool is_excepted(struct txn *t, const struct written_file *f)
 
 static bool may_change(struct txn *t, const char *type, const struct written_file *f)
 {
-    const struct meta_format *rules = type_rules(type);
-
-    return (rules && rules->changes_by_design && rules->changes_by_design(txn_arena(t), f->path)) ||
-           is_excepted(t, f);
+    return file_identify(txn_arena(t), type, f->path).is_replaceable || is_excepted(t, f);
 }
 
 enum err write_policy_refuses(struct txn *t, const struct written_file *f, struct why *why)

@@ -128,7 +128,7 @@ enum err range_check(struct arena *a, const struct meta_format *rules, const cha
 /* --- the latest version --- */
 
 /* In every format a pre-release is lower than the numbers that it begins with. */
-static bool is_prerelease(const struct meta_format *rules, const char *version)
+bool version_is_prerelease(const struct meta_format *rules, const char *version)
 {
     size_t length = strspn(version, "v0123456789.:!");
     char numbers[VERSION_MOST + 1];
@@ -141,7 +141,28 @@ static bool is_prerelease(const struct meta_format *rules, const char *version)
 
 int version_latest_compare(const struct meta_format *rules, const char *a, const char *b)
 {
-    int order = is_prerelease(rules, b) - is_prerelease(rules, a);
+    int order = version_is_prerelease(rules, b) - version_is_prerelease(rules, a);
 
     return order ? order : compare(rules, a, b);
+}
+
+static int claim_rank(const struct latest_claim *claim)
+{
+    enum { DIGEST, BLOCKED, YANKED, USABLE, CHOSEN };
+
+    if (strncmp(claim->version, "sha256", strlen("sha256")) == 0) /* also cosign's tag for a digest */
+        return DIGEST;
+    if (claim->is_blocked)
+        return BLOCKED;
+    if (claim->is_yanked)
+        return YANKED;
+    return claim->is_tagged || strcmp(claim->version, "latest") == 0 ? CHOSEN : USABLE;
+}
+
+int latest_claim_compare(const struct meta_format *rules, const struct latest_claim *a,
+                         const struct latest_claim *b)
+{
+    int order = claim_rank(a) - claim_rank(b);
+
+    return order || !rules->version_compare ? order : version_latest_compare(rules, a->version, b->version);
 }

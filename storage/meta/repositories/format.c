@@ -81,10 +81,20 @@ const char *package_key(struct arena *a, const char *type, const char *package)
     return f && f->package_key ? f->package_key(a, package) : package;
 }
 
+struct file_identity file_identify(struct arena *a, const char *type, const char *path)
+{
+    const struct meta_format *f = type_rules(type);
+    struct file_identity identity = { 0 };
+
+    if (f && f->identify)
+        f->identify(a, path, &identity);
+    return identity;
+}
+
 const char *package_title(struct arena *a, const char *type, const char *stored, const char *path)
 {
     const struct meta_format *f = type_rules(type);
-    const char *title = f && f->package_title ? f->package_title(a, path) : NULL;
+    const char *title = f && f->has_namesakes ? file_identify(a, type, path).package : NULL;
 
     return title && strcmp(package_key(a, type, title), package_key(a, type, stored)) == 0 ? title : stored;
 }

@@ -72,11 +72,11 @@ static void contents_show(struct http_request *req, const char *path)
                         json_array_size(json_object_get(contents, "dependencies")));
 }
 
-static void on_about(struct http_request *req, const struct package_about *about, void *arg)
+static void on_about(struct http_request *req, const struct releases *about, void *arg)
 {
-    for (unsigned i = 0; i < about->releases.count; i++)
-        check(about->releases.list[i].version != NULL);
-    page_reply(req, about->releases.count > 0);
+    for (unsigned i = 0; i < about->count; i++)
+        check(about->list[i].version != NULL);
+    page_reply(req, about->count > 0);
 }
 
 /* --- requests --- */
@@ -90,6 +90,7 @@ static void harness_init(void)
     grants_add(grants, "{\"all_permission\": {}}");
     grants_seal(grants);
     administrator.grants = grants;
+    meta_set_formats(format_rules);
     json_prepare();
     log_init(LOG_ERROR, 0);
     memory_watch();
@@ -102,7 +103,7 @@ static void request_handle(struct http_request *req, const struct format *format
     if (strcmp(req->method_text, "CONTENTS") == 0) {
         contents_show(req, path);
     } else if (strcmp(req->method_text, "ABOUT") == 0) {
-        package_about(req, &node.repo, path, format->about, on_about, NULL);
+        package_about(req, &node.repo, path, on_about, NULL);
     } else if (*path == '/') {
         check(root && strncmp(path + 1, format->root, root) == 0);
         req->target = path;

@@ -17,7 +17,8 @@ from front import Front
 from pantera import PASSWORD, ROOT, USER, Node
 from workstation import Workstation
 
-TABLE = tomllib.loads(Path(ROOT, "src/formats/common/setup.toml").read_text(encoding="utf-8"))["client"]
+PARTS = sorted(Path(ROOT).glob("src/formats/*/setup.toml"))
+TABLE = tomllib.loads("".join(part.read_text(encoding="utf-8") for part in PARTS))["client"]
 NOT_RUN = {"mix", "pakx"}  # the tests have no source for these programs
 CHEAP = {"curl", "gem"}
 TRUST = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "CARGO_HTTP_CAINFO")

@@ -6,6 +6,9 @@
 #include "pantera/config/yaml.h"
 #include "src/formats/helm/chart.h"
 
+#include "pantera/packages/model.h"
+#include "src/formats/common/clients.h"
+#include "src/packages/publish/publication.h"
 #include "support/fx_arena.h" /* after our headers: its fail() is a macro */
 
 /* --- YAML --- */
@@ -177,12 +180,21 @@ static void the_index_is_changed_and_read_again(void **state)
         json_string_value(json_object_get(
             json_array_get(json_object_get(json_object_get(again, "entries"), "a"), 0), "version")),
         "1.10.0");
-    assert_int_equal(helm_index_remove(again, "charts/a-1.9.0.tgz", false), 1);
-    assert_null(helm_index_find(again, "a", "1.9.0"));
-    assert_non_null(helm_index_find(again, "a", "1.0.0"));
-    assert_int_equal(helm_index_remove(again, "chart", true), 0);
-    assert_int_equal(helm_index_remove(again, "charts", true), 3);
-    assert_int_equal(json_object_size(json_object_get(again, "entries")), 0);
+    struct publication p = { 0 };
+    struct releases all;
+    arena_init(&p.upload.arena);
+    assert_int_equal(package_read_releases(&helm_model, &p.upload.arena, "a", b.data, b.length, &all, NULL),
+                     OK);
+    struct package_removal r = { .path = "charts/a-1.9.0.tgz" };
+    assert_int_equal(releases_remove(&r.edit, &all, &p.upload, NULL), OK);
+    assert_null(releases_find(&all, "1.9.0", "a"));
+    assert_non_null(releases_find(&all, "1.0.0", "a"));
+    r = (struct package_removal){ .path = "chart", .tree = true };
+    assert_int_equal(releases_remove(&r.edit, &all, &p.upload, NULL), ERR_NOT_FOUND);
+    r.path = "charts";
+    assert_int_equal(releases_remove(&r.edit, &all, &p.upload, NULL), OK);
+    assert_int_equal(all.count, 0);
+    arena_release(&p.upload.arena);
     json_decref(index);
     json_decref(again);
     buf_free(&b);

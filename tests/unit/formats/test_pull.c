@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_pull: what clients.def's lines become, for every format; nothing of a path gets past the quotes. */
+/* test_pull: what the lines of `pull` become, for every format; nothing of a path gets past the quotes. */
 #include "pantera/format.h"
 
 #include <setjmp.h>

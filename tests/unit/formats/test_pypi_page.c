@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/packages/model.h"
+#include "src/formats/common/clients.h"
 #include "src/formats/pypi/page.h"
 #include "src/formats/pypi/project.h"
 #include "src/formats/pypi/pypi.h"
@@ -230,19 +232,32 @@ static enum err change(const struct package_document *d, void *what)
     return e;
 }
 
+static enum err yank_all(const struct releases_edit *edit, struct releases *all, struct upload *u,
+                         struct why *why)
+{
+    all->list->state = RELEASE_YANKED;
+    all->list->reason = "why";
+    return OK;
+}
+
+static enum err removed(const char *path, bool tree)
+{
+    struct package_removal r = { { &pypi_model, "lib", releases_remove }, path, tree };
+
+    return change(model_document(&a, &pypi_model), &r);
+}
+
 static void projects_change(void **state)
 {
     struct project_file f = { .facts = { .name = "Lib", .project = "lib", .file_name = "lib-1.0.tar.gz" } };
-    struct project_yank yank = { "2.0", "why", true };
+    struct releases_edit yank = { &pypi_model, "lib", yank_all };
     struct project_status status = { "archived", "r" };
 
     assert_true(pypi_version_parse(&a, "1.0", &f.facts.version));
     assert_int_equal(change(&project_set_status, &status), ERR_NOT_FOUND);
     assert_int_equal(change(&project_upload, &f), OK);
     assert_int_equal(change(&project_upload, &f), ERR_AGAIN);
-    assert_int_equal(change(&project_yank, &yank), ERR_NOT_FOUND);
-    yank.version = "1.0";
-    assert_int_equal(change(&project_yank, &yank), OK);
+    assert_int_equal(change(model_document(&a, &pypi_model), &yank), OK);
     f.facts.file_name = "lib-1.0.zip";
     assert_int_equal(change(&project_upload, &f), OK);
     json_t *p = json_loads(out.data, 0, NULL);
@@ -252,10 +267,10 @@ static void projects_change(void **state)
     assert_int_equal(change(&project_set_status, &status), OK);
     f.facts.file_name = "lib-1.0.tar.bz2";
     assert_int_equal(change(&project_upload, &f), ERR_FORBIDDEN);
-    assert_int_equal(change(&project_remove, &(struct package_removal){ "lib/1.1", true }), ERR_NOT_FOUND);
-    assert_int_equal(change(&project_remove, &(struct package_removal){ "lib/1.0/lib-1.0.zip", false }), OK);
+    assert_int_equal(removed("lib/1.1", true), ERR_NOT_FOUND);
+    assert_int_equal(removed("lib/1.0/lib-1.0.zip", false), OK);
     assert_non_null(strstr(out.data, "lib-1.0.tar.gz"));
-    assert_int_equal(change(&project_remove, &(struct package_removal){ "lib", true }), OK);
+    assert_int_equal(removed("lib", true), OK);
     assert_null(strstr(out.data, "1.0"));
     assert_true(out.length > 0); /* its status is worth keeping */
     assert_int_equal(change(&project_set_status, &(struct project_status){ "active", NULL }), OK);

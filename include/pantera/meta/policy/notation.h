@@ -93,5 +93,15 @@ bool version_is(const struct meta_format *rules, const char *version, const char
 enum err range_check(struct arena *a, const struct meta_format *rules, const char *range, struct why *why);
 /* Orders versions by their claim to be the latest: a release comes after every pre-release. */
 int version_latest_compare(const struct meta_format *rules, const char *a, const char *b);
+/* The same with all that is known about the versions. The highest claim is the version that a client gets if
+ * it names none. 0: the claims are equal, so the newer version wins. */
+struct latest_claim {
+    const char *version;
+    bool is_blocked, is_yanked;
+    bool is_tagged; /* the tag `latest` points to it */
+};
+int latest_claim_compare(const struct meta_format *rules, const struct latest_claim *a,
+                         const struct latest_claim *b);
+bool version_is_prerelease(const struct meta_format *rules, const char *version);
 
 #endif

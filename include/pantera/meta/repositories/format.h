@@ -14,24 +14,40 @@
 #define CACHED_SEARCHES ".index/.search/"
 
 struct notation;
+struct package_model;
 
-/* What the patterns in roles are compared with (registry/reach.h). */
-struct pattern_rules {
-    enum {
-        PATTERNS_NAME_PACKAGES,
-        PATTERNS_NAME_FOLDERS, /* packages too, but `name` finds the package in a file's path */
-        PATTERNS_NAME_PATHS,
-    } subject;
-    /* The normal forms of a pattern and of a package's name. NULL: meta_format.package_key. */
-    const char *(*pattern)(struct arena *a, const char *pattern);
-    const char *(*name)(struct arena *a, const char *package);
-    /* The package of a hosted file whose row is gone, or NULL. NULL: paths are PACKAGE/VERSION/FILE. */
-    const char *(*package_at)(struct arena *a, const char *path);
-    /* A signature covers the indexes, so every reader gets them unfiltered. */
-    bool whole_indexes;
+enum file_kind {
+    FILE_CODE,       /* everything that is neither of the following */
+    FILE_DESCRIPTOR, /* resolvers read it to build a graph; also its checksums and signatures */
+    FILE_CHANGING,   /* its publisher replaces it by design, even if it is a descriptor */
 };
 
+/* What the path of a file says, in a hosted repository or a proxy. NULL in any member: the path does not say.
+ * An index knows better than the name of a file, which can lack the epoch or have another spelling. */
+struct file_identity {
+    const char *package, *version; /* as blocks name them: "org.example:lib", "1.1-SNAPSHOT" */
+    enum file_kind kind;
+    bool is_replaceable; /* clients upload it again as a part of the protocol, so `once` allows that */
+
+    /* Coordinates, where clients write more or something else than `package` and `version`. */
+    const char *group, *name, *reference, *classifier, *extension;
+    const char *build;  /* one of several builds of the version; later builds sort higher by strverscmp */
+    bool is_prerelease; /* as Nexus' searches see it */
+
+    /* A way in which clients reach the version, or its build, without knowing the number. Retention keeps the
+     * newest of each alias, and shows this text as its reason. */
+    const char *alias;
+    const char *alias_needs; /* the alias counts only while the file with this path exists */
+    const char *belongs_to;  /* the path of the file that this one accompanies, for example as a signature */
+    const char *derived; /* a folder of files that were made from the version: they count and go with it */
+    const char *completed_by; /* clients see the version only while the file with this path exists */
+};
+/* Fills a zeroed identity. Takes any text. Pure; the strings belong to the arena or to `path`. */
+typedef void file_identify_fn(struct arena *a, const char *path, struct file_identity *ret);
+
 struct meta_format {
+    file_identify_fn *identify;
+    const struct package_model *model; /* packages/model.h */
     /* Formats with the same family use the same paths, so a group can have members of all of them.
      * NULL: the format is alone. */
     const char *family;
@@ -40,9 +56,17 @@ struct meta_format {
     /* The mark of the release that added package_key to a released format, or 0. Until the cluster has that
      * version, the key of a row is the name as it was written (storage/meta/policy/old_keys.h). */
     int package_key_since;
-    /* Where several packages can have one key: the exact name of a file's package, or NULL. */
-    const char *(*package_title)(struct arena *a, const char *path);
-    struct pattern_rules patterns;
+    bool has_namesakes; /* several packages can have one key, and only `identify` tells them apart */
+    /* What the patterns in roles are compared with (registry/reach.h). */
+    enum {
+        PATTERNS_NAME_PACKAGES,
+        PATTERNS_NAME_FOLDERS, /* packages too, but `pattern_name` also takes a path below the package */
+        PATTERNS_NAME_PATHS,
+    } pattern_subject;
+    /* The normal forms of a pattern and of the name that it is compared with. NULL: package_key. */
+    const char *(*pattern_key)(struct arena *a, const char *pattern);
+    const char *(*pattern_name)(struct arena *a, const char *package);
+    bool whole_indexes; /* a signature covers the indexes, so every reader gets them unfiltered */
     /* Compares two versions as this format's clients do: <0, 0, >0. Takes any text, because some come
      * from upstream. NULL: versions have no order. */
     int (*version_compare)(const char *a, const char *b);
@@ -56,9 +80,6 @@ struct meta_format {
     const char *versions;
     /* No document lists the files of a repository, so a deleted file is restored by its row alone. */
     bool is_its_files;
-    /* True for a file that clients replace as a part of the protocol, such as a snapshot. The write policy
-     * `once` allows that. NULL: the format has no such files. */
-    bool (*changes_by_design)(struct arena *a, const char *path);
     /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
     bool bare_tokens;
     /* Whether clients can ask for a repository of this name. NULL: they can for all. */
@@ -78,6 +99,8 @@ const char *type_versions(const char *type);         /* or "" */
 bool type_is_its_files(const char *type);
 bool type_has_bare_tokens(const char *type);
 bool type_can_have_name(const char *type, const char *repo);
+/* An unknown type gives a zeroed identity. */
+struct file_identity file_identify(struct arena *a, const char *type, const char *path);
 const char *package_key(struct arena *a, const char *type, const char *package);
 /* The name that people know for the package `stored`, which has the file `path`: "org.example:lib" for
  * "org.example.lib". */

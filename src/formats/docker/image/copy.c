@@ -20,8 +20,7 @@ static enum err referrers_merge(struct upload *u, const char *data, size_t size,
     return referrers_join(lists, 2, NULL, ret, why);
 }
 
-static const struct package_restore_kind referrers = { .document = { TYPE_OCI_INDEX, REFERRERS_LIMIT,
-                                                                     referrers_merge } };
+static const struct package_document referrers = { TYPE_OCI_INDEX, REFERRERS_LIMIT, referrers_merge };
 
 static void manifest_follow(struct copy_plan *plan, const struct copy_item *item, const char *data,
                             size_t size);

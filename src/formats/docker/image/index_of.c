@@ -6,16 +6,14 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/task.h"
 #include "src/formats/docker/image/image.h"
 
 struct finding {
-    struct http_request *req; /* NULL: the client has gone */
-    struct worker *worker;
+    struct request_task task;
     struct work work;
-    struct repo_ref repo;
-    struct arena arena, loaded; /* `loaded` holds `text` */
+    struct arena loaded; /* `loaded` holds `text` */
     const char *folder, *digest, *text;
     size_t size;
     const char **indexes; /* their names in `folder` */
@@ -26,14 +24,13 @@ struct finding {
 
 static void finding_end(struct finding *f, enum err e)
 {
-    struct http_request *req = f->req;
+    struct http_request *req = f->task.req;
     format_whole_cb *done = f->done;
     const char *whole =
         req && f->found ? arena_printf(&req->arena, "the index sha256:%s", f->indexes[f->next - 1]) : NULL;
 
     arena_release(&f->loaded);
-    arena_release(&f->arena);
-    tether_free(f);
+    task_free(&f->task);
     if (req)
         done(req, e, whole);
 }
@@ -70,18 +67,19 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
     arena_reset(&f->loaded);
     f->size = e ? 0 : size; /* an index that was deleted meanwhile lists nothing */
     f->text = e ? "" : arena_memdup(&f->loaded, data, size);
-    work_submit(&f->work, &f->worker->loop, search, on_searched);
+    work_submit(&f->work, &f->task.worker->loop, search, on_searched);
 }
 
 static void load_next(struct finding *f)
 {
-    const struct repo *repo = repo_ref_get(f->worker->registry, &f->repo);
+    const struct repo *repo = task_repo(&f->task);
 
-    if (!f->req || !repo || f->found || f->next == f->count)
+    if (!f->task.req || !repo || f->found || f->next == f->count)
         finding_end(f, OK);
     else
-        registry_load(f->worker, repo, arena_printf(&f->arena, "%s/%s", f->folder, f->indexes[f->next++]),
-                      MANIFEST_LIMIT, on_loaded, f);
+        registry_load(f->task.worker, repo,
+                      arena_printf(&f->task.arena, "%s/%s", f->folder, f->indexes[f->next++]), MANIFEST_LIMIT,
+                      on_loaded, f);
 }
 
 /* --- LIST --- */
@@ -94,12 +92,12 @@ static void on_entries(const struct repo *repo, const struct registry_entry *ent
 
     for (unsigned i = 0; i < count; i++) {
         const char *path = arena_printf(a, "%s/%s", f->folder, entries[i].name);
-        if (registry_stat(f->worker->registry, a, repo, path, &stat) || !stat.content_type ||
+        if (registry_stat(f->task.worker->registry, a, repo, path, &stat) || !stat.content_type ||
             (strcmp(stat.content_type, TYPE_OCI_INDEX) != 0 &&
              strcmp(stat.content_type, TYPE_DOCKER_LIST) != 0))
             continue;
-        f->indexes = arena_grow(&f->arena, f->indexes, f->count, sizeof *f->indexes);
-        f->indexes[f->count++] = arena_strdup(&f->arena, entries[i].name);
+        f->indexes = arena_grow(&f->task.arena, f->indexes, f->count, sizeof *f->indexes);
+        f->indexes[f->count++] = arena_strdup(&f->task.arena, entries[i].name);
     }
 }
 
@@ -122,14 +120,10 @@ void oci_index_of(struct http_request *req, const struct repo *repo, const char 
         done(req, OK, NULL);
         return;
     }
-    struct finding *f = tether_new(sizeof *f);
-    arena_init(&f->arena);
+    struct finding *f = task_new(sizeof *f, req, repo);
     arena_init(&f->loaded);
-    f->worker = worker_of(req);
-    f->repo = repo_ref_of(repo);
-    f->folder = arena_printf(&f->arena, "%s/_manifests/sha256", image);
-    f->digest = oci_digest_text(&f->arena, &digest);
+    f->folder = arena_printf(&f->task.arena, "%s/_manifests/sha256", image);
+    f->digest = oci_digest_text(&f->task.arena, &digest);
     f->done = done;
-    tether_tie(f, req, &f->req);
-    registry_list_all(f->worker, repo, f->folder, on_entries, on_listed, f);
+    registry_list_all(f->task.worker, repo, f->folder, on_entries, on_listed, f);
 }

@@ -11,18 +11,16 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/work.h"
-#include "pantera/http/tether.h"
 #include "pantera/registry/stage.h"
+#include "pantera/registry/task.h"
 #include "src/formats/docker/image/image.h"
 
 enum { LISTED_MOST = 1000, OPENED_MOST = 200, LOADS_MOST = 2000, LOADS_AT_ONCE = 8 };
 #define LOADED_MOST MIB(16)
 
 struct loading {
-    struct http_request *req; /* NULL: the client has gone */
-    struct worker *worker;
+    struct request_task task;
     struct work work;
-    struct repo_ref repo;
     struct image_files f;
     json_t *images;
     void *next; /* iterator of f.files */
@@ -54,7 +52,7 @@ static void stored_add(struct loading *l, const struct repo *repo, struct stored
     struct arena *a = &l->f.arena;
     struct registry_stat stat;
 
-    if (registry_stat(l->worker->registry, a, repo, path, &stat))
+    if (registry_stat(l->task.worker->registry, a, repo, path, &stat))
         return;
     struct oci_digest digest = oci_digest_of(&stat.digests, DIGEST_SHA256);
     all->list = arena_grow(a, all->list, all->count, sizeof *all->list);
@@ -69,7 +67,7 @@ static void folder_add(struct loading *l, const struct repo *repo, struct stored
     unsigned count;
     bool more;
 
-    if (registry_list(l->worker->registry, a, repo, folder, NULL, LISTED_MOST, &entries, &count, &more))
+    if (registry_list(l->task.worker->registry, a, repo, folder, NULL, LISTED_MOST, &entries, &count, &more))
         return;
     for (unsigned i = 0; i < count; i++)
         stored_add(l, repo, all, arena_printf(a, "%s/%s", folder, entries[i].name),
@@ -149,16 +147,16 @@ static void on_described(struct work *work)
 {
     struct loading *l = container_of(work, struct loading, work);
 
-    if (l->req && !l->images) {
+    if (l->task.req && !l->images) {
         l->next = json_object_iter(l->f.files);
         loads_start(l);
         return;
     }
-    if (l->req)
-        l->done(l->req, l->images, l->arg);
+    if (l->task.req)
+        l->done(l->task.req, l->images, l->arg);
     json_decref(l->images);
     arena_release(&l->f.arena);
-    tether_free(l);
+    task_free(&l->task);
 }
 
 static void on_loaded(enum err e, const struct why *why, const char *data, size_t size,
@@ -178,7 +176,7 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
 /* A file that cannot be loaded, or is beyond the limits, counts as not stored. */
 static void loads_start(struct loading *l)
 {
-    const struct repo *repo = l->req ? repo_ref_get(l->worker->registry, &l->repo) : NULL;
+    const struct repo *repo = l->task.req ? task_repo(&l->task) : NULL;
 
     for (; l->next && l->running < LOADS_AT_ONCE; l->next = json_object_iter_next(l->f.files, l->next)) {
         if (!json_is_false(json_object_iter_value(l->next)))
@@ -189,21 +187,19 @@ static void loads_start(struct loading *l)
         struct load *load = arena_alloc(&l->f.arena, sizeof *load);
         *load = (struct load){ l, json_object_iter_key(l->next) };
         l->running++;
-        registry_load(l->worker, repo, load->path, MANIFEST_LIMIT, on_loaded, load);
+        registry_load(l->task.worker, repo, load->path, MANIFEST_LIMIT, on_loaded, load);
     }
     if (!l->running)
-        work_submit_to(WORK_INDEXES, &l->work, &l->worker->loop, describe_run, on_described);
+        work_submit_to(WORK_INDEXES, &l->work, &l->task.worker->loop, describe_run, on_described);
 }
 
 void oci_images(struct http_request *req, const struct repo *repo, const char *name, const char *reference,
                 format_images_cb *done, void *arg)
 {
-    struct loading *l = tether_new(sizeof *l);
+    struct loading *l = task_new(sizeof *l, req, repo);
     struct arena *a = &l->f.arena;
 
     arena_init(a);
-    l->worker = worker_of(req);
-    l->repo = repo_ref_of(repo);
     l->done = done;
     l->arg = arg;
     l->f.name = arena_strdup(a, name);
@@ -212,7 +208,6 @@ void oci_images(struct http_request *req, const struct repo *repo, const char *n
     l->f.entries = json_in(a, json_array());
     l->f.tagged = json_in(a, json_object());
     l->f.files = json_in(a, json_object());
-    tether_tie(l, req, &l->req);
     entries_list(l, repo, reference);
     loads_start(l);
 }

@@ -16,8 +16,8 @@
 #include "pantera/base/work.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/task.h"
 #include "src/formats/npm/audit/audit.h"
-#include "pantera/http/tether.h"
 #include "src/formats/npm/npm.h"
 
 #define PACKED_MOST MIB(8)
@@ -26,11 +26,9 @@
 enum { VALUE_BYTES = 256, TURNS = 2000 };
 
 struct audit {
+    struct request_task task;
     struct work work;
-    struct task task;
-    struct http_request *req; /* NULL: the client is gone */
-    struct worker *worker;
-    struct repo_ref repo;
+    struct task turn;
     bool bulk;
     char *path;
     struct buf list; /* as the client sent it */
@@ -52,7 +50,7 @@ static void audit_free(struct audit *a)
     free(a->private);
     free(a->path);
     free(a->text);
-    tether_free(a);
+    task_free(&a->task);
 }
 
 /* --- on the pool --- */
@@ -138,24 +136,24 @@ static void audit_write(struct work *work)
 
 static void audit_end(struct audit *a, enum err e)
 {
-    if (a->req && e)
-        reply_fail(a->req, e, &a->why);
+    if (a->task.req && e)
+        reply_fail(a->task.req, e, &a->why);
     audit_free(a);
 }
 
 static void audit_written(struct work *work)
 {
     struct audit *a = container_of(work, struct audit, work);
-    const struct repo *repo = repo_ref_get(a->worker->registry, &a->repo);
-    const struct repo *proxy = a->req && repo ? npm_upstream(a->req, repo) : NULL;
+    const struct repo *repo = task_repo(&a->task);
+    const struct repo *proxy = a->task.req && repo ? npm_upstream(a->task.req, repo) : NULL;
 
-    if (a->req && !proxy)
-        a->err = fail(&a->why, ERR_NOT_FOUND, "'%.200s' has no upstream any more", a->repo.name);
-    else if (a->req && !a->text)
-        reply_done(a->req, 200, json_object());
-    else if (a->req) {
-        reach_lift(a->req); /* advisories are public */
-        registry_forward(a->req, proxy, a->path, a->text, reply_fail);
+    if (a->task.req && !proxy)
+        a->err = fail(&a->why, ERR_NOT_FOUND, "'%.200s' has no upstream any more", a->task.repo.name);
+    else if (a->task.req && !a->text)
+        reply_done(a->task.req, 200, json_object());
+    else if (a->task.req) {
+        reach_lift(a->task.req); /* advisories are public */
+        registry_forward(a->task.req, proxy, a->path, a->text, reply_fail);
         a->text = NULL;
     }
     audit_end(a, a->err);
@@ -163,23 +161,23 @@ static void audit_written(struct work *work)
 
 static void audit_judge(struct task *task)
 {
-    struct audit *a = container_of(task, struct audit, task);
-    const struct repo *repo = repo_ref_get(a->worker->registry, &a->repo);
+    struct audit *a = container_of(task, struct audit, turn);
+    const struct repo *repo = task_repo(&a->task);
 
-    if (!a->req || !repo) {
-        audit_end(a, fail(&a->why, ERR_NOT_FOUND, "'%.200s' was deleted", a->repo.name));
+    if (!a->task.req || !repo) {
+        audit_end(a, fail(&a->why, ERR_NOT_FOUND, "'%.200s' was deleted", a->task.repo.name));
         return;
     }
     if (++a->turns > TURNS) {
         audit_end(a, fail(&a->why, ERR_TOO_BIG, "the list names too many packages"));
         return;
     }
-    a->judged += registry_private_names(a->worker->registry, repo, a->name + a->judged, a->count - a->judged,
-                                        a->private + a->judged);
+    a->judged += registry_private_names(a->task.worker->registry, repo, a->name + a->judged,
+                                        a->count - a->judged, a->private + a->judged);
     if (a->judged < a->count)
-        loop_post(&a->worker->loop, &a->task);
+        loop_post(&a->task.worker->loop, &a->turn);
     else
-        work_submit_to(WORK_INDEXES, &a->work, &a->worker->loop, audit_write, audit_written);
+        work_submit_to(WORK_INDEXES, &a->work, &a->task.worker->loop, audit_write, audit_written);
 }
 
 static void audit_was_read(struct work *work)
@@ -189,7 +187,7 @@ static void audit_was_read(struct work *work)
     if (a->err)
         audit_end(a, a->err);
     else
-        audit_judge(&a->task);
+        audit_judge(&a->turn);
 }
 
 static void on_list(struct http_request *req, char *data, size_t size, enum err e, void *arg)
@@ -202,17 +200,14 @@ static void on_list(struct http_request *req, char *data, size_t size, enum err 
         reply_fail(req, e ? e : ERR_NOT_FOUND, NULL);
         return;
     }
-    a = tether_new(sizeof *a);
-    a->task.run = audit_judge;
-    a->worker = worker_of(req);
-    a->repo = repo_ref_of(repo);
+    a = task_new(sizeof *a, req, repo);
+    a->turn.run = audit_judge;
     a->bulk = path->what == NPM_BULK;
     a->path = strdup(path->whole);
     check(a->path != NULL);
     buf_init(&a->list, PACKED_MOST);
     (void)buf_add(&a->list, data, size); /* the request may end while the pool reads it */
-    tether_tie(a, req, &a->req);
-    work_submit_to(WORK_INDEXES, &a->work, &a->worker->loop, audit_read, audit_was_read);
+    work_submit_to(WORK_INDEXES, &a->work, &a->task.worker->loop, audit_read, audit_was_read);
 }
 
 void npm_audit(struct http_request *req, const struct repo *repo)

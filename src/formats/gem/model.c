@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How gem repositories store their packages, and rebuild a lost index (pantera/packages/model.h). */
+#include "pantera/packages/rebuild.h"
+
+#include "src/formats/common/clients.h"
+#include "src/formats/gem/gem.h"
+
+void identify_gem(struct arena *a, const char *path, struct file_identity *ret)
+{
+    identify_release(a, path, ret);
+    if (!ret->package) /* gems/NAME-VERSION.gem, as clients ask for it */
+        identify_stem(a, text_without_suffix(a, path_file_name(path), ".gem"), 1, ret);
+    if (text_has_suffix(path, ".gemspec.rz"))
+        ret->kind = FILE_DESCRIPTOR;
+}
+
+const struct package_model gem_model = {
+    RELEASE_LIST,
+    .can_yank = true,
+    .version_key = gem_version_key,
+    .place = release_variant,
+    .publish = &gem_publish,
+    .loses = "yanks",
+};

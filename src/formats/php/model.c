@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How php repositories store their packages, and rebuild a lost index (pantera/packages/model.h). */
+#include "pantera/packages/rebuild.h"
+
+#include <string.h>
+
+#include "pantera/base/text.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/php/php.h"
+
+/* Most archives do not contain their version, but the row has it. */
+static void uploads(struct rebuild *r, struct rebuild_upload *upload)
+{
+    upload->query =
+        arena_printf(&r->arena, "version=%s", percent_encode(&r->arena, upload->file->version, false));
+    if (!php_archive_type(upload->path))
+        upload->kind = &php_text_publish;
+    rebuild_add(r, upload);
+}
+
+void identify_php(struct arena *a, const char *path, struct file_identity *ret)
+{
+    bool is_url = slashes(path) == 4 && strncmp(path, "artifacts/", strlen("artifacts/")) == 0;
+
+    identify_release(a, is_url ? path + strlen("artifacts/") : path, ret);
+}
+
+const struct package_model php_model = {
+    RELEASE_LIST,
+    .publish = &php_publish,
+    .loses = "versions without an archive that were published before 0.3.0",
+    .uploads = uploads,
+};
