@@ -375,7 +375,7 @@ static json_t *actions_of(struct http_request *req, const struct repo *member, c
     json_t *actions = json_array();
 
     if (package_model(member->type)->can_yank && repository_kind(member) == REPO_LOCAL &&
-        reach_has(reach_of(&req->arena, p, member->name, member->type, REPO_WRITE), path, v->package))
+        reach_has(reach_of(&req->arena, p, member->name, member->type, REPO_YANK), path, v->package))
         json_array_append_new(actions, json_string("yank"));
     if (repository_kind(member) == REPO_LOCAL && may(p, PERM_REPO_REMOVE) &&
         reach_has(reach_of(&req->arena, p, member->name, member->type, REPO_DELETE), path, v->package))

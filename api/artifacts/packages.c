@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Yanks versions and sets the status of hosted packages, if their format knows this. Needs the same
- * permission as an upload: to write to the repository. */
+/* Yanks versions and sets the status of hosted packages, if their format knows this. */
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
@@ -10,9 +9,10 @@
 enum { REASON = 1024 };
 
 /* The repository in the route, and its format. NULL: the error response has been sent. */
-static const struct format *format_asked(struct http_request *req, const struct repo **ret_repo)
+static const struct format *format_asked(struct http_request *req, enum repo_action action,
+                                         const struct repo **ret_repo)
 {
-    const struct repo *repo = artifacts_part_named(req, req->params[1], REPO_WRITE);
+    const struct repo *repo = artifacts_part_named(req, req->params[1], action);
     const struct format *format = repo ? format_find(repo->format) : NULL;
     struct why why;
 
@@ -55,7 +55,7 @@ static void state_set(struct http_request *req, const struct repo *repo, enum re
 static void yank_body(struct http_request *req, json_t *body)
 {
     const struct repo *repo;
-    const struct format *format = format_asked(req, &repo);
+    const struct format *format = format_asked(req, REPO_YANK, &repo);
     const char *reason;
 
     if (format && reason_of(req, body, &reason))
@@ -66,7 +66,7 @@ void packages_yank_post(struct http_request *req)
 {
     const struct repo *repo;
 
-    if (!format_asked(req, &repo))
+    if (!format_asked(req, REPO_YANK, &repo))
         return;
     if (req->has_body)
         api_body(req, yank_body);
@@ -77,7 +77,7 @@ void packages_yank_post(struct http_request *req)
 void packages_unyank_post(struct http_request *req)
 {
     const struct repo *repo;
-    const struct format *format = format_asked(req, &repo);
+    const struct format *format = format_asked(req, REPO_WRITE, &repo);
 
     if (format)
         state_set(req, repo, RELEASE_LISTED, NULL);
@@ -86,7 +86,7 @@ void packages_unyank_post(struct http_request *req)
 static void status_body(struct http_request *req, json_t *body)
 {
     const struct repo *repo;
-    const struct format *format = format_asked(req, &repo);
+    const struct format *format = format_asked(req, REPO_WRITE, &repo);
     const char *status, *reason;
     bool bad = false;
 
@@ -103,6 +103,6 @@ void packages_status_put(struct http_request *req)
 {
     const struct repo *repo;
 
-    if (format_asked(req, &repo))
+    if (format_asked(req, REPO_WRITE, &repo))
         api_body(req, status_body);
 }

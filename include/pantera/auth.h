@@ -40,7 +40,12 @@ enum permission {
 };
 
 /* Actions on one repository (adapter_basic_permissions). */
-enum repo_action { REPO_READ = 1, REPO_WRITE = 2, REPO_DELETE = 4 };
+enum repo_action {
+    REPO_READ = 1,
+    REPO_WRITE = 2,
+    REPO_DELETE = 4,
+    REPO_YANK = REPO_WRITE | REPO_DELETE, /* either is enough; to take a yank back needs REPO_WRITE */
+};
 
 struct grants; /* the permissions of all roles of a user; immutable, shared */
 struct signed_request;

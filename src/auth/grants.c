@@ -329,22 +329,29 @@ static bool repo_granted(const struct grants *g, const char *repo, enum repo_act
     return g->everything || (g->anywhere & action) || (grant_find(g, ADAPTER, repo) & action);
 }
 
-static bool repo_in_scope(const struct principal *p, const char *repo, enum repo_action action)
+/* The part of `action` that the token's limits allow. A role must grant that very part. */
+static enum repo_action actions_in_scope(const struct principal *p, const char *repo, enum repo_action action)
 {
-    return !p->scope || scope_covers(p->scope, "artifacts", repo,
-                                     action == REPO_READ    ? "read"
-                                     : action == REPO_WRITE ? "write"
-                                                            : "delete");
+    static const char *const words[] = {
+        [REPO_READ] = "read", [REPO_WRITE] = "write", [REPO_DELETE] = "delete"
+    };
+
+    for (unsigned one = REPO_READ; p->scope && one <= REPO_DELETE; one <<= 1)
+        if (action & one && !scope_covers(p->scope, "artifacts", repo, words[one]))
+            action &= ~one;
+    return action;
 }
 
 bool may_repo(const struct principal *p, const char *repo, enum repo_action action)
 {
-    return p && repo_in_scope(p, repo, action) && repo_granted(p->grants, repo, action);
+    action = p ? actions_in_scope(p, repo, action) : 0;
+    return action && repo_granted(p->grants, repo, action);
 }
 
 bool may_part(const struct principal *p, const char *repo, enum repo_action action)
 {
-    if (!p || !repo_in_scope(p, repo, action))
+    action = p ? actions_in_scope(p, repo, action) : 0;
+    if (!action)
         return false;
     const struct grants *g = p->grants;
     bool some = repo_granted(g, repo, action);
@@ -356,7 +363,8 @@ bool may_part(const struct principal *p, const char *repo, enum repo_action acti
 const char **may_patterns(struct arena *a, const struct principal *p, const char *repo,
                           enum repo_action action)
 {
-    size_t count = p && repo_in_scope(p, repo, action) ? p->grants->count : 0, n = 0;
+    action = p ? actions_in_scope(p, repo, action) : 0;
+    size_t count = action ? p->grants->count : 0, n = 0;
     const char **patterns = arena_alloc(a, (count + 1) * sizeof *patterns);
 
     for (size_t i = 0; i < count; i++)
@@ -396,7 +404,7 @@ bool may_image(const struct principal *p, const char *repo, const char *image, e
                             : action == IMAGE_DELETE ? REPO_DELETE
                                                      : REPO_WRITE;
 
-    if (!p || !(in_scope(p, repo, image, action) || repo_in_scope(p, repo, wide)))
+    if (!p || !(in_scope(p, repo, image, action) || actions_in_scope(p, repo, wide)))
         return false;
     return repo_granted(p->grants, repo, wide) ||
            (part_actions(p->grants, repo, image, image_matches) & ON_IMAGE(action));

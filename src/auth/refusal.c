@@ -37,7 +37,8 @@ enum err refusal_repo(const struct principal *p, const char *repo, bool exists, 
 {
     static const char *const words[][2] = { [REPO_READ] = { "read", "read" },
                                             [REPO_WRITE] = { "write to", "write" },
-                                            [REPO_DELETE] = { "delete from", "delete" } };
+                                            [REPO_DELETE] = { "delete from", "delete" },
+                                            [REPO_YANK] = { "yank in", "write" } };
     if (!p || p->anonymous)
         return unknown(why);
     if (!exists || !may_see(p, repo))

@@ -486,3 +486,22 @@ def test_the_api_of_a_group_does_not_give_upstreams_files_of_our_names(site, kin
                                     + urlencode({"path": hit["artifact_path"]})).status)
              for hit in hits for owner in served if owner in hit["artifact_path"].lower() and hit["version"]}
     assert found <= set(served.items()) and (found or not any(hit["version"] for hit in hits))
+
+
+# The path to which the format's own client sends DELETE, if it can yank.
+YANKS = {"cargo": "api/v1/crates/lib/1.0.0/yank", "gem": "api/v1/gems/yank?gem_name=lib&version=1.0.0",
+         "nuget": "package/lib/1.0.0", "pypi": None}
+
+
+@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.name in YANKS], ids=str)
+def test_a_yank_needs_the_same_right_on_every_route(site, kind):
+    repo = site.repository(kind)
+    assert kind.publish(site.admin, repo, "lib", "1.0.0").status < 300
+    version = f"/{kind.name}/{repo}/lib/1.0.0"
+    for right, yank, unyank in (("read", 403, 403), ("write", 204, 204), ("delete", 204, 403)):
+        grant(site, {repo: sorted({"read", right})})
+        site.user.must("POST", f"{version}/yank", {}, status=(yank,))
+        site.user.must("POST", f"{version}/unyank", status=(unyank,))
+        if YANKS[kind.name]:
+            answer = site.user.repo("DELETE", f"/{repo}/{YANKS[kind.name]}")
+            assert answer.status in ((403,) if yank == 403 else (200, 204)), (right, answer)

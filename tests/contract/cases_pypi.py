@@ -36,7 +36,8 @@ def page(s, repo, project="a-project"):
 def with_too_little(s, method, path, body):
     """Reading the repository is not enough; neither is another repository."""
     repo, other = s.repo("pypi"), s.repo("pypi")
-    reader = s.user({"adapter_basic_permissions": {repo: ["read", "delete"], other: ["*"]}})[1]
+    rights = ["read"] if path.endswith("/yank") else ["read", "delete"]
+    reader = s.user({"adapter_basic_permissions": {repo: rights, other: ["*"]}})[1]
     s.expect(403, method, path.format(repo), body, as_=reader)
     s.expect(404, method, path.format("nonexistent-" + repo), body)
     s.expect(400, method, path.format(s.repo()), body)

@@ -306,7 +306,7 @@ static void cargo_handle(struct http_request *req, const struct repo *repo, cons
         { READ, REPO_READ, API, search },
         { READ, REPO_READ, API "/:crate/:version/download", crate_get },
         { HTTP_M_PUT, REPO_WRITE, API "/new", publish },
-        { HTTP_M_DELETE, REPO_DELETE, API "/:crate/:version/yank", yank },
+        { HTTP_M_DELETE, REPO_YANK, API "/:crate/:version/yank", yank },
         { HTTP_M_PUT, REPO_WRITE, API "/:crate/:version/unyank", yank },
         { READ | HTTP_M_PUT | HTTP_M_DELETE, REPO_READ, API "/:crate/owners", owners },
         { HTTP_M_DELETE, REPO_DELETE, "...", file_delete },

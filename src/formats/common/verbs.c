@@ -31,7 +31,7 @@ enum err format_permit(struct http_request *req, const struct repo *repo, enum r
     return fail(why, ERR_FORBIDDEN,
                 "no permission to change the group '%.100s': %s '%s' on the member that takes its uploads",
                 repo->name, caller->scope ? "this token does not allow" : "your roles don't grant",
-                action == REPO_WRITE ? "write" : "delete");
+                action & REPO_WRITE ? "write" : "delete");
 }
 
 const char *format_upload_advice(const struct repo *repo)

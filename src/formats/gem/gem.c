@@ -349,7 +349,7 @@ static void gem_handle(struct http_request *req, const struct repo *repo, const 
         { READ, REPO_READ, "gems/:file", gem_get },
         { READ, REPO_READ, "quick/Marshal.4.8/:file", spec_get },
         { HTTP_M_POST, REPO_WRITE, API "gems", publish },
-        { HTTP_M_DELETE, REPO_DELETE, API "gems/yank", yank },
+        { HTTP_M_DELETE, REPO_YANK, API "gems/yank", yank },
         { HTTP_M_PUT, REPO_WRITE, API "gems/unyank", yank },
         { READ | HTTP_M_POST | HTTP_M_DELETE, REPO_READ, API "gems/:name/owners", owners },
         { READ | HTTP_M_POST | HTTP_M_DELETE, REPO_READ, API "gems/:name/owners.yaml", owners },

@@ -122,12 +122,14 @@ static void nuget_post(struct http_request *req, const struct repo *repo, const 
         missing(req, path);
 }
 
+static void nuget_unlist(struct http_request *req, const struct repo *repo, const char *path)
+{
+    listed_set(req, repo, path, false);
+}
+
 static void nuget_delete(struct http_request *req, const struct repo *repo, const char *path)
 {
-    if (strncmp(path, "package/", 8) == 0 && repository_kind(repo) == REPO_LOCAL)
-        listed_set(req, repo, path, false);
-    else
-        package_remove(req, repo, path, false, on_unlisted);
+    package_remove(req, repo, path, false, on_unlisted);
 }
 
 /* --- the format --- */
@@ -160,11 +162,13 @@ static void nuget_get(struct http_request *req, const struct repo *repo, const c
 
 static void nuget_handle(struct http_request *req, const struct repo *repo, const char *path)
 {
-    static const struct format_verb verbs[] = {
+    bool unlists = req->method == HTTP_M_DELETE && strncmp(path, "package/", strlen("package/")) == 0 &&
+                   repository_kind(repo) != REPO_PROXY;
+    const struct format_verb verbs[] = {
         { HTTP_M_GET | HTTP_M_HEAD, REPO_READ, nuget_get },
         { HTTP_M_PUT, REPO_WRITE, nuget_put },
         { HTTP_M_POST, REPO_WRITE, nuget_post },
-        { HTTP_M_DELETE, REPO_DELETE, nuget_delete },
+        { HTTP_M_DELETE, unlists ? REPO_YANK : REPO_DELETE, unlists ? nuget_unlist : nuget_delete },
         { 0 },
     };
 

@@ -285,7 +285,7 @@ enum err reach_refusal(const struct reach *reach, const struct http_request *req
                     reach->repo);
     return fail(why, ERR_FORBIDDEN,
                 "no permission to change '%.100s': your roles grant '%s' only on other names", subject,
-                reach->action == REPO_WRITE ? "write" : "delete");
+                reach->action & REPO_WRITE ? "write" : "delete");
 }
 
 bool reach_admits(struct http_request *req, const char *path, const char *package, registry_fail_cb *failed)
