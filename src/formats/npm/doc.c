@@ -13,6 +13,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/policy/notation.h"
 #include "src/formats/common/semver.h"
 #include "src/formats/npm/names.h"
 
@@ -247,21 +248,28 @@ enum err npm_doc_publish(json_t *doc, const struct npm_release *r, struct why *w
 
 /* --- changing --- */
 
+/* A prerelease can stand in for `limit` only if that is one too. */
+static bool can_stand_in(const char *version, const char *limit)
+{
+    return npm_version_compare(version, limit) <= 0 &&
+           (semver_is_prerelease(limit) || !semver_is_prerelease(version));
+}
+
 const char *npm_doc_newest(const json_t *doc, const char *limit)
 {
-    const char *version, *stable = NULL, *any = NULL;
+    static const struct meta_format order = { .version_compare = npm_version_compare };
+    const char *version, *older = NULL, *latest = NULL;
     json_t *ignored;
 
     json_object_foreach (json_object_get(doc, "versions"), version, ignored) {
         if (!npm_version_valid(version))
             continue;
-        if (!any || npm_version_compare(version, any) > 0)
-            any = version;
-        if (!semver_is_prerelease(version) && (!limit || npm_version_compare(version, limit) <= 0) &&
-            (!stable || npm_version_compare(version, stable) > 0))
-            stable = version;
+        if (!latest || version_latest_compare(&order, version, latest) > 0)
+            latest = version;
+        if (limit && can_stand_in(version, limit) && (!older || npm_version_compare(version, older) > 0))
+            older = version;
     }
-    return stable ? stable : limit && any ? npm_doc_newest(doc, NULL) : any;
+    return older ? older : latest;
 }
 
 enum err npm_doc_revision(const json_t *doc, const char *revision, struct why *why)

@@ -65,8 +65,8 @@ enum err npm_doc_replace(json_t *doc, const json_t *wanted, const char *revision
 enum err npm_doc_remove(json_t *doc, const char *version, struct why *why);
 /* CONFLICT unless `revision` is NULL or the current revision. */
 enum err npm_doc_revision(const json_t *doc, const char *revision, struct why *why);
-/* The newest stable version that is not newer than `limit` (NULL: no limit). If there is none, the
- * newest stable version, otherwise the newest version. NULL: no versions. */
+/* The newest version that is not newer than `limit`, and is stable if `limit` is. Without such a version or
+ * a limit: the newest stable version, otherwise the newest version. NULL: no versions. */
 const char *npm_doc_newest(const json_t *doc, const char *limit);
 
 char *npm_time_text(int64_t ms, char ret[32]); /* "2026-03-22T10:00:00.123Z" */

@@ -461,14 +461,32 @@ static void audits_hide_names(void **state)
                 "\"install\":[],\"remove\":[],\"metadata\":{}}");
 }
 
+static void an_older_prerelease_stands_in_for_a_prerelease(void **state)
+{
+    json_t *doc = json_pack("{s:{s:{}, s:{}, s:{}}}", "versions", "0.0.1+b", "1.0.0-beta.8", "4.0.0-1");
+
+    assert_string_equal(npm_doc_newest(doc, "1.0.0-beta.9"), "1.0.0-beta.8");
+    assert_string_equal(npm_doc_newest(doc, "1.0.0"), "0.0.1+b");
+    assert_string_equal(npm_doc_newest(doc, NULL), "0.0.1+b");
+    json_object_del(json_object_get(doc, "versions"), "0.0.1+b");
+    assert_string_equal(npm_doc_newest(doc, "1.0.0-beta.9"), "1.0.0-beta.8");
+    json_decref(doc);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_are_judged),   cmocka_unit_test(versions_are_ordered),
-        cmocka_unit_test(tags_are_no_ranges), cmocka_unit_test(paths_are_read),
-        cmocka_unit_test(documents_change),   cmocka_unit_test(digests_are_compared),
-        cmocka_unit_test(times_are_read),     cmocka_unit_test(answers_are_composed),
-        cmocka_unit_test(several_are_joined), cmocka_unit_test(versions_move_in),
+        cmocka_unit_test(an_older_prerelease_stands_in_for_a_prerelease),
+        cmocka_unit_test(names_are_judged),
+        cmocka_unit_test(versions_are_ordered),
+        cmocka_unit_test(tags_are_no_ranges),
+        cmocka_unit_test(paths_are_read),
+        cmocka_unit_test(documents_change),
+        cmocka_unit_test(digests_are_compared),
+        cmocka_unit_test(times_are_read),
+        cmocka_unit_test(answers_are_composed),
+        cmocka_unit_test(several_are_joined),
+        cmocka_unit_test(versions_move_in),
         cmocka_unit_test(audits_hide_names),
     };
 
