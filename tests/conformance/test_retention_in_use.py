@@ -618,3 +618,30 @@ def test_an_incomplete_conan_binary_is_not_the_newest(site):
     site.run()
     assert site.has(f"{binary}/r1/files/conanmanifest.txt")
     assert not site.has(f"{binary}/r2/files/conan_package.tgz")
+
+
+# --- files whose name does not repeat their folders ---
+
+@contextlib.contextmanager
+def blocked(site, subject):
+    block = site.client.must("POST", "/blocks", {"reason": "broken", **subject})
+    try:
+        yield
+    finally:
+        site.client.must("DELETE", f"/blocks/{block['id']}", status=(204,))
+
+
+# The rows of the last layout have no version, like all such rows of release 0.3.0.
+@pytest.mark.parametrize(("folder", "file"), [("o/x/plug_2.12/1.", "plug.jar"),
+                                              ("o.x/plug_2.12/1.", "jars/plug.jar"),
+                                              ("o/x/plug_2.12/r", "plug.jar")])
+def test_the_folder_decides_about_blocks_and_retention(site, folder, file):
+    site.create("maven", retention=[{"keep_versions": 1}])
+    stem = folder.rpartition("/")[2]
+    for number in (1, 2):
+        site.send("PUT", f"{folder}{number}/{file}", b"x")
+        site.send("PUT", f"{folder}{number}/plug_2.12-{stem}{number}.jar", b"x")
+    with blocked(site, {"format": "maven", "package": "o.x:plug_2.12", "versions": f"{stem}1"}):
+        assert site.client.repo("GET", f"/{site.repo}/{folder}1/{file}").status == 403
+    site.run()
+    assert [site.has(f"{folder}{number}/{file}") for number in (1, 2)] == [False, True]

@@ -130,6 +130,7 @@ void identify_maven(struct arena *a, const char *path, struct file_identity *ret
     maven_path_parse(a, path, &p);
     ret->package = maven_coordinates(a, &p);
     ret->version = p.release;
+    ret->folder = ret->package && p.release ? arena_printf(a, "%s/%s", p.home, p.release) : NULL;
     ret->kind = maven_file_kind(a, &p);
     ret->is_replaceable =
         p.release ? maven_version_is_snapshot(p.release) : strcmp(path, "archetype-catalog.xml") == 0;

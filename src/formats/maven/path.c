@@ -68,7 +68,11 @@ const char *maven_dots(struct arena *a, const char *folder)
 
 const char *maven_package(struct arena *a, const struct maven_path *p)
 {
-    return p->artifact ? arena_printf(a, "%s.%s", p->group, p->artifact) : NULL;
+    if (p->artifact)
+        return arena_printf(a, "%s.%s", p->group, p->artifact);
+    const char *coordinates =
+        p->release && isdigit((unsigned char)*p->release) ? maven_coordinates(a, p) : NULL;
+    return coordinates ? exchange(a, coordinates, ':', '.') : NULL;
 }
 
 /* Finds the version's folder, which has at least two folders above it: the last one that begins

@@ -36,7 +36,8 @@ void maven_path_parse(struct arena *a, const char *path, struct maven_path *ret)
 /* "org.example" → "org/example" and back. */
 const char *maven_slashes(struct arena *a, const char *group);
 const char *maven_dots(struct arena *a, const char *folder);
-/* The name that search shows: "org.example.lib". NULL: not an artifact. */
+/* The name that search shows: "org.example.lib". NULL: neither an artifact, nor in a folder that
+ * begins like a version. */
 const char *maven_package(struct arena *a, const struct maven_path *p);
 /* "org.example:lib", the package's name for policy and groups, also for its metadata. NULL: the
  * path is not in a package's folder. If folders contain dots (Ivy's layouts), the group is

@@ -84,10 +84,8 @@ static enum err file_inspect(struct upload *u, int fd, struct why *why)
 
     if (e)
         return e;
-    if (c->path.kind == MAVEN_ARTIFACT) {
-        u->package = maven_package(&u->arena, &c->path);
-        u->release.version = c->path.version;
-    }
+    u->package = maven_package(&u->arena, &c->path);
+    u->release.version = u->package ? c->path.release : NULL;
     hex_encode(u->digests->sha256, 32, hex);
     c->etag = arena_printf(&u->arena, "\"%s\"", hex);
     upload_put(u, &(struct upload_file){

@@ -198,6 +198,28 @@ static void roles_apply(struct trial *t, struct verdict *v)
     }
 }
 
+/* A row can lack the version that its folder names. Such a file counts for that version and goes with it. */
+static void folder_join(struct trial *t, struct verdict *v)
+{
+    const struct judge *j = t->judge;
+    const char *folder = role_of(j, t->arena, v->files[0]->path).folder;
+    unsigned count = 0;
+
+    if (!folder || (!*v->version && !retention_rule_for(j->rules, &v->facts, j->now_ms)))
+        return;
+    const struct retention_file *files =
+        retention_below(j->job->worker.reader, t->arena, j->rules, folder, &count);
+    for (unsigned i = 0; i < count; i++) {
+        const char *its_folder = role_of(j, t->arena, files[i].path).folder;
+        if (!its_folder || strcmp(its_folder, folder) != 0)
+            continue;
+        if (*v->version && !*files[i].version)
+            file_add(t, v, &files[i]);
+        else if (!*v->version && *files[i].version)
+            v->belongs_to = files[i].path;
+    }
+}
+
 static void versions_collect(struct trial *t)
 {
     unsigned count;
@@ -211,8 +233,10 @@ static void versions_collect(struct trial *t)
             v = verdict_add(t, &files[i], NULL);
         own_file_add(t, v, &files[i]);
     }
-    for (unsigned i = 0; i < t->all.count; i++)
+    for (unsigned i = 0; i < t->all.count; i++) {
         roles_apply(t, &t->all.list[i]);
+        folder_join(t, &t->all.list[i]);
+    }
 }
 
 /* --- ranks --- */

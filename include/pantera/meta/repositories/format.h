@@ -27,6 +27,7 @@ enum file_kind {
 struct file_identity {
     const char *package, *version; /* as blocks name them: "org.example:lib", "1.1-SNAPSHOT" */
     enum file_kind kind;
+    const char *folder;  /* of the version, if any file in it belongs to the version, whatever its row says */
     bool is_replaceable; /* clients upload it again as a part of the protocol, so `once` allows that */
 
     /* Coordinates, where clients write more or something else than `package` and `version`. */
