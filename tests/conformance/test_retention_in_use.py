@@ -29,6 +29,7 @@ from terraform_kit import provider
 from xml_dialects import POM_DIALECTS
 
 KINDS = {kind.name: kind for kind in FORMATS}
+UNORDERED = ("conan", "docker", "file")  # their versions have no order
 EVERYTHING_OLD = [{"older_than": "5d"}]
 
 
@@ -188,11 +189,11 @@ def test_the_newest_version_of_each_name_stays(site, name):
 
 
 @pytest.mark.parametrize("name", KINDS)
-def test_age_alone_spares_only_what_has_a_name(site, name):
+def test_age_alone_spares_only_the_latest_version(site, name):
     site.create(name, retention=EVERYTHING_OLD)
     with site.long_ago():
         site.publish("1.0.0", "1.1.0")
-    named = name in NAMES and name != "pypi"  # the driver publishes no wheels
+    named = name not in UNORDERED
     assert len(site.spared()) == named
     site.run()
     if name == "file":
@@ -645,3 +646,22 @@ def test_the_folder_decides_about_blocks_and_retention(site, folder, file):
         assert site.client.repo("GET", f"/{site.repo}/{folder}1/{file}").status == 403
     site.run()
     assert [site.has(f"{folder}{number}/{file}") for number in (1, 2)] == [False, True]
+
+
+# --- the latest version ---
+
+@pytest.mark.parametrize("name", [name for name, kind in KINDS.items() if kind.has_versions])
+def test_the_last_version_that_is_not_blocked_stays(site, name):
+    site.create(name, retention=[{"keep_versions": 1}])
+    site.publish("1.0.0", "1.1.0", "1.2.0")
+    with blocked(site, KINDS[name].blocked(KINDS[name].packages[0], "1.2.0")):
+        site.run()
+    assert site.versions() == {"1.1.0", "1.2.0"}
+
+
+@pytest.mark.parametrize("name", [name for name in KINDS if name not in (*UNORDERED, "npm")])  # npm has a tag
+def test_the_highest_version_stays_behind_backports(site, name):
+    site.create(name, retention=[{"keep_versions": 1}])
+    site.publish("1.2.0", "1.0.0", "1.1.0")
+    site.run()
+    assert site.versions() == {"1.1.0", "1.2.0"}

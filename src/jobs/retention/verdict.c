@@ -9,6 +9,9 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/registry.h"
 
 /* --- the judge --- */
@@ -382,6 +385,96 @@ static void spare_needed(struct trial *t, struct verdict *v)
     spare(t, v, reason);
 }
 
+/* --- the latest version --- */
+
+struct block_probe {
+    const struct judge *judge;
+    const char *version; /* NULL: the blocks are of a digest */
+    bool found;
+};
+
+static void block_probe_take(const struct block *b, void *arg)
+{
+    struct block_probe *probe = arg;
+    const struct judge *j = probe->judge;
+
+    if (b->until_ms > j->now_ms && block_applies(b, j->rules->repo_id, j->rules->type) &&
+        (!probe->version || range_contains(&j->format->rules, b->versions, probe->version)))
+        probe->found = true;
+}
+
+static bool is_blocked(const struct trial *t, const struct verdict *v)
+{
+    struct meta_reader *reader = t->judge->job->worker.reader;
+    const char *type = t->judge->rules->type;
+    struct block_probe probe = { t->judge, v->version, false };
+    struct artifact_row row;
+    char hex[65];
+
+    blocks_of(reader, type_family(t->arena, type), package_key(t->arena, type, t->package), block_probe_take,
+              &probe);
+    probe.version = NULL;
+    for (unsigned i = 0; !probe.found && i < v->own_count; i++)
+        if (file_get(t->judge, t->arena, v->files[i]->path, &row)) {
+            hex_encode(row.digests.sha256, 32, hex);
+            blocks_of(reader, BLOCK_DIGEST, hex, block_probe_take, &probe);
+        }
+    return probe.found;
+}
+
+/* The latest of `count` versions that are sorted newest first, or NULL. `listed`: {version: not yanked}. */
+static struct verdict *latest_among(const struct trial *t, struct verdict *list, unsigned count,
+                                    const json_t *listed, bool with_blocks)
+{
+    const struct meta_format *rules = &t->judge->format->rules;
+    struct latest_claim best = { 0 };
+    struct verdict *latest = NULL;
+
+    for (struct verdict *v = list; v < list + count; v++) {
+        const struct latest_claim claim = {
+            .version = v->version,
+            .is_yanked = json_is_false(json_object_get(listed, v->version)),
+            .is_tagged = strcmp(json_get_text(t->releases.tags, "latest"), v->version) == 0,
+        };
+        if (!*v->version || v->belongs_to || v->incomplete)
+            continue;
+        if ((!latest || latest_claim_compare(rules, &claim, &best) > 0) &&
+            !(with_blocks && is_blocked(t, v))) {
+            best = claim;
+            latest = v;
+        }
+    }
+    return latest;
+}
+
+/* A block can end, so the version that is the latest without it stays too. Where versions have no order, the
+ * newest one is no better than any other, and only a version that stands in for blocked ones stays. */
+static void spare_latest(struct trial *t)
+{
+    json_t *listed = json_in(t->arena, json_object());
+
+    for (unsigned i = 0; i < t->releases.count; i++) {
+        const struct release *r = &t->releases.list[i];
+        if (!json_is_true(json_object_get(listed, r->version)))
+            json_object_set_new(listed, r->version, json_boolean(r->state != RELEASE_YANKED));
+    }
+    for (unsigned first = 0, end = 0; t->judge->format && first < t->all.count; first = end) {
+        struct verdict *list = &t->all.list[first];
+        bool any_goes = false;
+        for (; end < t->all.count && strcmp(t->all.list[end].files[0]->folder, list->files[0]->folder) == 0;
+             end++)
+            any_goes = any_goes || t->all.list[end].goes;
+        if (!any_goes)
+            continue;
+        struct verdict *latest = latest_among(t, list, end - first, listed, false);
+        struct verdict *usable = latest_among(t, list, end - first, listed, true);
+        if (latest && t->judge->format->rules.version_compare)
+            spare(t, latest, "the latest version");
+        if (usable && usable != latest)
+            spare(t, usable, "the latest version that is not blocked");
+    }
+}
+
 /* --- builds --- */
 
 static int by_build(const void *left, const void *right)
@@ -441,6 +534,7 @@ static void trial_run(struct trial *t)
         spare_by_role(t, &t->all.list[i], taken);
     }
     spare_named(t);
+    spare_latest(t);
     for (unsigned i = 0; i < versions; i++) {
         spare_companion(t, &t->all.list[i]);
         spare_needed(t, &t->all.list[i]);
