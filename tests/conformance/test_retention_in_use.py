@@ -665,3 +665,12 @@ def test_the_highest_version_stays_behind_backports(site, name):
     site.publish("1.2.0", "1.0.0", "1.1.0")
     site.run()
     assert site.versions() == {"1.1.0", "1.2.0"}
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "count"), [("nuget", 1030), ("pypi", 700)])
+def test_a_package_with_more_files_than_one_commit_takes_is_deleted(site, name, count):
+    site.create(name)
+    site.publish(*(f"1.0.{patch}" for patch in range(count)))
+    site.client.must("DELETE", f"/repositories/{site.repo}/packages", {"path": "lib"}, status=(200, 204))
+    assert site.versions() == set()

@@ -73,9 +73,9 @@ struct format_clients { /* static const; every member is optional, except `upstr
     const char *index_path;
     const char *(*index_name)(struct arena *a, const char *package);
     /* Commands that install a file, one on each line. They work after the steps of setup.toml. Placeholders:
-     * those of values.c, {file_url}, {repo}, {known_as}, and {package}, {group}, {name}, {version} of the file's
-     * identity. {if_own} holds for a hosted file, {if_foreign} for others, {if_named} if name and version are
-     * known. A line is left out if a value is missing. Without any line, the file is simply downloaded. */
+     * those of values.c, {file_url}, {repo}, {known_as}, and {package}, {group}, {name}, {version} of the
+     * file's identity. {if_own} holds for a hosted file, {if_foreign} for others, {if_named} if name and
+     * version are known. A line is left out if a value is missing. Without any, the file is downloaded. */
     const char *pull;
     struct contents_source contents[4]; /* what a page reads from a file; every row that matches counts */
     /* For a format whose versions are container images (format_images), or NULL. */

@@ -33,7 +33,7 @@ struct package_model { /* static const */
     const char *folder; /* FOLDER/PATH holds the documents of the packages below PATH; NULL: names are flat */
     const char *content_type;
     size_t limit; /* bytes */
-    /* Adds the releases to `all`. `data` NULL: there is no document yet. A release goes with its first file. */
+    /* Adds the releases to `all`. `data` NULL: no document yet. A release goes with its first file. */
     enum err (*read)(struct releases *all, const char *data, size_t size, struct why *why);
     /* Some releases can come from another document. An empty result deletes the document. */
     enum err (*write)(const struct releases *all, struct buf *ret);
