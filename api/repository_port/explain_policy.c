@@ -3,6 +3,7 @@
  * cooldown_decide, as those of downloads and package pages do. */
 #include "api/repository_port/explain_policy.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -19,8 +20,11 @@ enum { STEPS_MOST = 50, LONG_AGO_MS = 1 };
 struct inquiry {
     struct http_request *req;
     const struct repo *member;
-    const char *name, *version;   /* version NULL: all */
-    const char *held[STEPS_MOST]; /* versions that have a row of the cooldown */
+    const char *name, *version; /* version NULL: all */
+    struct {
+        const char *version;
+        int64_t released_ms; /* 0: the cooldown's row has the date, or there is none */
+    } held[STEPS_MOST];      /* by the index, or by a row of the cooldown */
     unsigned held_count;
 };
 
@@ -45,13 +49,40 @@ struct written explain_package(struct http_request *req, const struct repo *repo
     return w;
 }
 
+static void held_add(struct inquiry *q, const char *version, int64_t released_ms)
+{
+    if (q->held_count == STEPS_MOST ||
+        (q->version && !version_is(format_rules(q->member->type), version, q->version)))
+        return;
+    for (unsigned i = 0; i < q->held_count; i++)
+        if (strcmp(q->held[i].version, version) == 0)
+            return;
+    q->held[q->held_count].version = arena_strdup(&q->req->arena, version);
+    q->held[q->held_count++].released_ms = released_ms;
+}
+
 static void on_row(const struct cooldown_row_of *row, void *arg)
 {
-    struct inquiry *q = arg;
+    if (!row->allowed)
+        held_add(arg, row->version, 0);
+}
 
-    if (!row->allowed && q->held_count < STEPS_MOST &&
-        (!q->version || version_is(format_rules(q->member->type), row->version, q->version)))
-        q->held[q->held_count++] = arena_strdup(&q->req->arena, row->version);
+/* Reads explanation.held, because nobody has downloaded the versions that the index leaves out. */
+static void index_held_add(struct inquiry *q, const char *key)
+{
+    struct arena *a = &q->req->arena;
+    const char *held = q->req->explanation->held;
+    char *lines = held && repository_kind(q->member) == REPO_PROXY ? arena_strdup(a, held) : NULL;
+
+    for (char *line; (line = strsep(&lines, "\n"));) {
+        int64_t repo_id = strtoll(line, &line, 10), released_ms = strtoll(line, &line, 10);
+        if (repo_id != q->member->id || *line != ' ')
+            continue;
+        char *space = strrchr(line, ' ');
+        *space = 0;
+        if (space == line || strcmp(package_key(a, q->member->type, line + 1), key) == 0)
+            held_add(q, space + 1, released_ms);
+    }
 }
 
 /* Adds a step if the version is held back. `released_ms` 0: a row of the cooldown has the date. */
@@ -89,15 +120,20 @@ static void version_explain(struct inquiry *q)
     struct package_file_row file;
 
     bool stored = package_files(r, a, q->member->id, q->member->type, &q->name, &q->version, 1, &file);
-    const char *version = q->held_count && !stored ? q->held[0] : q->version;
+    const char *version = q->held_count && !stored ? q->held[0].version : q->version;
     if (stored && upstream_row_get(r, a, q->member->id, file.path, &origin))
         origin.released_ms = 0;
+    if (!stored && q->held_count)
+        origin.released_ms = q->held[0].released_ms;
     if (refusal_add(q, version, stored || q->held_count ? origin.released_ms : LONG_AGO_MS)) {
         q->req->explanation->package = q->name;
         q->req->explanation->version = version;
     } else if (stored || q->held_count || repository_kind(q->member) != REPO_PROXY ||
                !age_matters(q, version)) {
         explain(q->req, "policy", q->member->name, EXPLAIN_PASSED, "%s %s is not blocked", q->name, version);
+    } else if (q->req->explanation->held_is_whole) {
+        explain(q->req, "policy", q->member->name, EXPLAIN_PASSED,
+                "%s %s is not blocked: if the index lacks it, upstream does not list it", q->name, version);
     } else {
         explain(q->req, "policy", q->member->name, EXPLAIN_SKIPPED,
                 "no block names %s %s, but the cooldown may hold it back: explain the URL of its file",
@@ -132,7 +168,7 @@ static void package_explain(struct inquiry *q, const char *key)
     if (stem)
         blocks_of(r, family, stem, on_block, q);
     for (unsigned i = 0; i < q->held_count; i++)
-        refusal_add(q, q->held[i], 0);
+        refusal_add(q, q->held[i].version, q->held[i].released_ms);
 }
 
 void explain_policy(struct http_request *req, const struct repo *repo, const char *text)
@@ -140,11 +176,13 @@ void explain_policy(struct http_request *req, const struct repo *repo, const cha
     struct worker *w = worker_of(req);
     struct written asked = explain_package(req, repo, text);
 
-    for (const struct repo **m = registry_members(w->registry, &req->arena, repo, REPO_GROUP); *m; m++) {
+    for (const struct repo **m = registry_package_members(w->registry, &req->arena, repo, asked.name); *m;
+         m++) {
         struct inquiry q = { .req = req, .member = *m, .name = asked.name, .version = asked.versions };
         const char *key = package_key(&req->arena, (*m)->type, asked.name);
         if (!*key)
             return;
+        index_held_add(&q, key);
         cooldown_rows(w->reader, (*m)->id, key, on_row, &q);
         if (q.version)
             version_explain(&q);

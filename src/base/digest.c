@@ -245,3 +245,22 @@ enum err unseal(struct arena *a, const struct seal_key *key, const char *aad, co
     *ret_size = size - NONCE - TAG;
     return OK;
 }
+
+bool digests_differ(const struct digest_values *a, const struct digest_values *b)
+{
+    unsigned shared = a->kinds & b->kinds;
+
+    return (shared & DIGEST_SHA256 && memcmp(a->sha256, b->sha256, sizeof a->sha256) != 0) ||
+           (shared & DIGEST_SHA512 && memcmp(a->sha512, b->sha512, sizeof a->sha512) != 0) ||
+           (shared & DIGEST_SHA1 && memcmp(a->sha1, b->sha1, sizeof a->sha1) != 0) ||
+           (shared & DIGEST_MD5 && memcmp(a->md5, b->md5, sizeof a->md5) != 0);
+}
+
+struct digest_values digests_of_sha256(const char *hex)
+{
+    struct digest_values d = { 0 };
+
+    if (strlen(hex) == 2 * sizeof d.sha256 && hex_decode(hex, 2 * sizeof d.sha256, d.sha256))
+        d.kinds = DIGEST_SHA256;
+    return d;
+}

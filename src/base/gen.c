@@ -3,6 +3,7 @@
  * reads the replica without need, but never gives a wrong answer. */
 #include "pantera/base/gen.h"
 
+#include <ctype.h>
 #include <stdatomic.h>
 
 #include "pantera/base/err.h"
@@ -61,6 +62,16 @@ void gen_bump_all(void)
 uint64_t gen_artifact_hash(int64_t repo_id, const char *path)
 {
     return hash_text(path) ^ ((uint64_t)repo_id * 0x9e3779b97f4a7c15u);
+}
+
+uint64_t gen_package_hash(int64_t repo_id, const char *name)
+{
+    uint64_t hash = gen_artifact_hash(repo_id, "");
+
+    for (const unsigned char *c = (const unsigned char *)name; *c; c++)
+        if (isalnum(*c))
+            hash = (hash ^ (uint64_t)tolower(*c)) * 0x100000001b3u;
+    return hash ^ hash >> 32;
 }
 
 uint64_t gen_block_hash(const char *kind, const char *key)

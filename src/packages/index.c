@@ -32,16 +32,21 @@ struct refusal { /* of the last release that the policy left out */
     const char *version, *reason;
 };
 
-/* `last` may be NULL. */
+static void answer_expire(struct document_answer *answer, const struct policy_verdict_of *v)
+{
+    if (!v->allowed && v->until_ms && (!answer->valid_until_ms || v->until_ms < answer->valid_until_ms))
+        answer->valid_until_ms = v->until_ms;
+}
+
 static bool is_allowed(const struct document_source *s, const struct release *r,
                        struct document_answer *answer, struct refusal *last)
 {
     if (!s->policy)
         return true;
-    struct policy_verdict_of v = policy_judge(s->policy, r->version, r->released_ms);
-    if (!v.allowed && v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
-        answer->valid_until_ms = v.until_ms;
-    if (!v.allowed && last)
+    struct policy_verdict_of v =
+        policy_judge(s->policy, r->version, r->released_ms, r->file_count ? &r->files->digests : NULL);
+    answer_expire(answer, &v);
+    if (!v.allowed)
         *last = (struct refusal){ r->version, v.reason };
     return v.allowed;
 }
@@ -64,15 +69,12 @@ enum err package_compose(const struct document_request *q, const struct document
     struct refusal last = { 0 };
 
     releases_init(&all, q->arena);
-    for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
-        for (unsigned i = 0; i < count; i++) {
-            if (sources[i].proxied != (pass == 1))
-                continue;
-            enum err e = source_read(&sources[i], q, &one, why);
-            if (e)
-                return e;
-            merge(&all, &sources[i], &one, answer, &last);
-        }
+    for (unsigned i = 0; i < count; i++) {
+        enum err e = source_read(&sources[i], q, &one, why);
+        if (e)
+            return e;
+        merge(&all, &sources[i], &one, answer, &last);
+    }
     /* Resolvers try other candidates after a 404, but give up or ask for a password after a 403. */
     if (!all.count && last.reason)
         return fail(why, ERR_NOT_FOUND, "all releases of '%.80s' are blocked; %.40s: %.100s", q->package,
@@ -124,39 +126,25 @@ enum err package_locate(const struct document_source *index, const struct file_w
     return e ? e : fail(why, ERR_NOT_FOUND, "'%.200s' is not in upstream's index", want->path);
 }
 
-/* The date of the file can be later than the one in the index. Then a refused download has left a block. */
-bool package_allowed(const struct document_source *s, const char *package, const char *version,
-                     int64_t released_ms, struct document_answer *answer)
+bool package_allowed(const struct document_source *s, const struct listed_version *entry,
+                     struct document_answer *answer)
 {
     struct policy_verdict_of v = { .allowed = true };
+    bool is_dated = entry->released_ms > 0;
     struct arena a;
 
-    if (!reach_has(s->reach, NULL, package))
+    if (!reach_has(s->reach, NULL, entry->package))
         return false;
     if (!s->policy)
         return true;
     arena_init(&a);
-    const char *name = arena_printf(&a, "%s %s", package, version);
-    if (released_ms > 0)
-        v = policy_judge(s->policy, name, released_ms);
-    if (v.allowed)
-        v = policy_known(s->policy, name);
+    const char *name = arena_printf(&a, "%s %s", entry->package, entry->version);
+    if (is_dated)
+        v = policy_judge(s->policy, name, entry->released_ms, entry->digests);
+    /* The date of the file can be later than the one in the index. Then a refused download has left a row. */
+    if (v.allowed && !(is_dated && entry->dates_download))
+        v = policy_known(s->policy, name, entry->digests);
     arena_release(&a);
-    if (!v.allowed && v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
-        answer->valid_until_ms = v.until_ms;
+    answer_expire(answer, &v);
     return v.allowed;
-}
-
-bool package_file_allowed(const struct document_source *s, const char *package, const char *version,
-                          int64_t released_ms, struct document_answer *answer)
-{
-    struct arena a;
-
-    if (!s->policy || released_ms <= 0 || !reach_has(s->reach, NULL, package))
-        return package_allowed(s, package, version, released_ms, answer);
-    arena_init(&a);
-    struct release r = { .version = arena_printf(&a, "%s %s", package, version), .released_ms = released_ms };
-    bool allowed = is_allowed(s, &r, answer, NULL);
-    arena_release(&a);
-    return allowed;
 }

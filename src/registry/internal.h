@@ -7,6 +7,7 @@
 #include "pantera/auth.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/group.h"
 #include "pantera/registry.h"
 #include "pantera/registry/document.h"
 #include "pantera/upstream.h"
@@ -24,15 +25,11 @@ struct repo_rules {
     int64_t document_grace_ms; /* how long an expired index is served while it is refreshed */
     bool keeps_vanished;       /* cache.keep_vanished */
     bool has_quota;            /* its own, or that of all proxies */
+    const json_t *expiring;    /* patterns of paths whose files change; or NULL */
     /* groups */
-    const char **members;
-    unsigned member_count;
+    struct group group;    /* any other repository is its own only member */
     const char *upload_to; /* the member that takes uploads, or NULL */
-    bool as_listed;        /* order of members as configured; otherwise hosted ones first */
     bool partial;          /* serve a group's index even if a member fails */
-    /* allow_upstream and deny_upstream: patterns of package names, as package_key spells them. */
-    const char **open, **denied;
-    unsigned open_count, denied_count;
 };
 
 struct repo_entry {
@@ -143,7 +140,12 @@ struct warm_entry {
     struct timespec file_modified; /* when `fd` was opened */
     bool unstored;                 /* proxy/unstored.h; such an entry is not cached */
     const char *bytes;             /* all of a small object, from `fd`; or NULL */
-    const char *etag, *content_type, *last_modified;
+    const char *etag, *content_type;
+    int64_t
+        /* for Last-Modified: upstream's, if the file is a copy, because tools read it as a date */
+        modified_ms;
+    enum { DESCRIPTOR_UNREAD, DESCRIPTOR_OF_LIBRARY, DESCRIPTOR_IS_PACKAGE } descriptor;
+    int64_t checked_ms;  /* for proxies, when the copy was fetched or compared */
     int64_t released_ms; /* for proxies, from entry_upstream; 0: not known */
     const char *url;     /* the upstream URL, or NULL */
     const char *remote;  /* the remote that gave the copy, or NULL */
@@ -209,12 +211,19 @@ const char *content_type_of_name(const char *path);
 enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct warm_entry **ret);
 /* Refreshes released_ms and url of a proxy's entry from its upstream row. */
 void entry_upstream(struct registry *r, struct warm_entry *e);
+void entry_prepare(struct warm_entry *e);                  /* sets e->head, if it is not too large */
 void entry_open(struct registry *r, struct warm_entry *e); /* sets e->fd if opening can't block */
 
 /* --- blocks of artifacts, files and upstreams: block.c. FORBIDDEN, with the reason in `why` --- */
 /* Checked before an artifact is sent. Costs nothing while no block has changed. */
 enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_entry *e, struct why *why,
                      int64_t *ret_until_ms);
+/* For an entry that entry_judge has refused: true if it is a descriptor, and only its version is blocked. */
+bool entry_is_blocked_descriptor(struct registry *r, const struct repo *repo, struct warm_entry *e);
+/* descriptor.c: sets entry->descriptor, unless the file cannot be read. `done` runs once, maybe inside the
+ * call, but not if the request ends first. */
+void descriptor_check(struct http_request *req, const struct repo *repo, struct warm_entry *entry,
+                      void (*done)(void *arg), void *arg);
 enum err digests_judge(struct registry *r, int64_t repo_id, const struct digest_values *d, struct why *why);
 enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, struct why *why);
 

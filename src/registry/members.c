@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/registry/members.c: the members of a group, recursively, in the order in which they answer. */
+/* src/registry/members.c: the members of a resolved group that answer for a package. */
 #include <string.h>
 
 #include "pantera/meta/repositories/read_only.h"
@@ -8,48 +8,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
 
-enum { DEPTH_MOST = 8, MEMBERS_MOST = 256 };
-
-static bool is_listed(const struct members *m, int64_t id)
-{
-    for (unsigned i = 0; i < m->count; i++)
-        if (m->list[i].id == id)
-            return true;
-    return false;
-}
-
-static void flatten(struct registry *r, struct arena *a, const struct repo *repo, unsigned depth,
-                    struct members *ret)
-{
-    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
-
-    if (rules->kind != REPO_GROUP) {
-        if (ret->count < MEMBERS_MOST && !is_listed(ret, repo->id))
-            ret->list[ret->count++] = (struct member){ .id = repo->id,
-                                                       .name = arena_strdup(a, repo->name),
-                                                       .proxy = rules->kind == REPO_PROXY };
-        return;
-    }
-    for (unsigned i = 0; depth < DEPTH_MOST && i < rules->member_count; i++) {
-        const struct repo *member = registry_repo(r, rules->members[i]);
-        if (member && types_fit(repo->type, member->type)) /* in other formats, paths mean something else */
-            flatten(r, a, member, depth + 1, ret);
-    }
-}
-
-static void hosted_first(struct arena *a, struct members *m)
-{
-    struct member *sorted = arena_alloc(a, (m->count + 1) * sizeof *sorted);
-    unsigned n = 0;
-
-    for (unsigned pass = 0; pass < 2; pass++)
-        for (unsigned i = 0; i < m->count; i++)
-            if (m->list[i].proxy == (pass == 1))
-                sorted[n++] = m->list[i];
-    m->list = sorted;
-}
-
-const struct repo *member_repo(struct registry *r, const struct member *m)
+const struct repo *member_repo(struct registry *r, const struct group_member *m)
 {
     const struct repo *repo = registry_repo(r, m->name);
 
@@ -59,36 +18,20 @@ const struct repo *member_repo(struct registry *r, const struct member *m)
 void members_of(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                 package_owns *owns, struct members *ret)
 {
-    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
-    unsigned hosted = 0;
+    const struct group *group = &repo_entry_of(repo)->rules.group;
 
-    ret->count = 0;
-    ret->ours = false;
-    if (rules->kind != REPO_GROUP) {
-        ret->list = arena_alloc(a, sizeof *ret->list);
-        flatten(r, a, repo, 0, ret);
-        return;
+    *ret = (struct members){ .list = arena_alloc(a, (group->member_count + 1) * sizeof *ret->list),
+                             .ours = !registry_asks_upstream(r, a, repo, package, owns) };
+    for (unsigned i = 0; i < group->member_count; i++) {
+        const struct group_member *m = &group->members[i];
+        if (!m->proxy || !ret->ours)
+            ret->list[ret->count++] = (struct group_member){ m->id, arena_strdup(a, m->name), m->proxy };
     }
-    ret->list = arena_alloc(a, MEMBERS_MOST * sizeof *ret->list);
-    flatten(r, a, repo, 0, ret);
-    if (!rules->as_listed)
-        hosted_first(a, ret);
-    if (!package || group_asks_upstream(r, a, repo, ret, package, owns))
-        return;
-    for (unsigned i = 0; i < ret->count; i++)
-        if (!ret->list[i].proxy)
-            ret->list[hosted++] = ret->list[i];
-    ret->count = hosted;
-    ret->ours = true;
 }
 
-bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
-                            package_owns *owns)
+const struct group *registry_group(const struct repo *repo)
 {
-    struct members members;
-
-    members_of(r, a, repo, package, owns, &members);
-    return !members.ours;
+    return &repo_entry_of(repo)->rules.group;
 }
 
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,

@@ -6,14 +6,8 @@
 
 #include "src/registry/internal.h"
 
-struct member {
-    int64_t id;
-    const char *name;
-    bool proxy;
-    bool withheld; /* serve.c has refused its copy of a file, so its upstream is not asked either */
-};
 struct members {
-    struct member *list;
+    struct group_member *list;
     unsigned count;
     bool ours; /* the proxies of the group were left out, because the package is ours (ownership.c) */
 };
@@ -24,11 +18,8 @@ void members_of(struct registry *r, struct arena *a, const struct repo *repo, co
 /* Notes for an explained request which members are asked. */
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package);
-/* Whether the group may ask the proxies among its members `m` about `package`. */
-bool group_asks_upstream(struct registry *r, struct arena *a, const struct repo *group,
-                         const struct members *m, const char *package, package_owns *owns);
 /* Valid until control returns to the loop. NULL: deleted, or another repository has its name
  * now. */
-const struct repo *member_repo(struct registry *r, const struct member *m);
+const struct repo *member_repo(struct registry *r, const struct group_member *m);
 
 #endif

@@ -51,6 +51,7 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
     if (!ttl_read(json_object_get(json_object_get(cache, "metadata"), "grace"), &rules->document_grace_ms))
         rules->document_grace_ms = standard_grace_ms(rules->document_ttl_ms);
     rules->keeps_vanished = json_is_true(json_object_get(cache, "keep_vanished"));
+    rules->expiring = json_object_get(repo, "expiring_paths");
     rules->has_quota = json_object_get(repo, "quota") || r->worker->config->proxies_quota;
     (void)ttl_read(json_object_get(negative, "ttl"), &rules->missing_ttl_ms);
     if (json_is_false(json_object_get(negative, "enabled")))
@@ -64,27 +65,16 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
         rules->remotes[i].bare_token = type_has_bare_tokens(e->pub.type);
 }
 
-static const char **strings(struct arena *a, const json_t *list, unsigned *ret_count)
+static void group_load(struct registry *r, struct repo_entry *e, const json_t *repo)
 {
-    const char **ret = arena_alloc(a, (json_array_size(list) + 1) * sizeof *ret);
-    const json_t *item;
-    unsigned n = 0;
+    const json_t *upload_to = json_object_get(repo, "upload_to"), *member;
     size_t i;
 
-    json_array_foreach ((json_t *)list, i, item)
-        if (json_is_string(item))
-            ret[n++] = json_string_value(item);
-    *ret_count = n;
-    return ret;
-}
-
-static const char **patterns(struct repo_entry *e, const json_t *list, unsigned *ret_count)
-{
-    const char **ret = strings(&e->arena, list, ret_count);
-
-    for (unsigned i = 0; i < *ret_count; i++)
-        ret[i] = package_key(&e->arena, e->pub.type, ret[i]);
-    return ret;
+    e->rules.group = group_resolve(r->worker->reader, &e->arena, e->pub.type, e->config);
+    e->rules.partial = json_is_true(json_object_get(repo, "partial_indexes"));
+    json_array_foreach (json_object_get(repo, "members"), i, member)
+        if (json_equal(member, upload_to))
+            e->rules.upload_to = json_string_value(member);
 }
 
 enum repo_kind repository_kind(const struct repo *repo)
@@ -95,20 +85,13 @@ enum repo_kind repository_kind(const struct repo *repo)
 void rules_load(struct registry *r, struct repo_entry *e)
 {
     const json_t *repo = json_object_get(e->config, "repo");
-    const char *order = json_string_value(json_object_get(repo, "order"));
-    struct repo_rules *rules = &e->rules;
+    struct group_member self = { e->pub.id, e->pub.name, type_is_proxy(e->pub.type) };
 
-    rules->kind = repo_kind_of(e->pub.type);
-    if (rules->kind == REPO_PROXY) {
+    e->rules.kind = repo_kind_of(e->pub.type);
+    e->rules.group =
+        (struct group){ .members = arena_memdup(&e->arena, &self, sizeof self), .member_count = 1 };
+    if (e->rules.kind == REPO_PROXY)
         proxy_load(r, e, repo);
-    } else if (rules->kind == REPO_GROUP) {
-        rules->members = strings(&e->arena, json_object_get(repo, "members"), &rules->member_count);
-        for (unsigned i = 0; i < rules->member_count; i++)
-            if (strcmp(rules->members[i], json_get_text(repo, "upload_to")) == 0)
-                rules->upload_to = rules->members[i];
-        rules->open = patterns(e, json_object_get(repo, "allow_upstream"), &rules->open_count);
-        rules->denied = patterns(e, json_object_get(repo, "deny_upstream"), &rules->denied_count);
-        rules->partial = json_is_true(json_object_get(repo, "partial_indexes"));
-        rules->as_listed = order && strcmp(order, "listed") == 0;
-    }
+    else if (e->rules.kind == REPO_GROUP)
+        group_load(r, e, repo);
 }

@@ -98,6 +98,23 @@ static void hold_folders(struct meta *m, int64_t repo_id, const char *path)
     free(folder);
 }
 
+/* An update has only the columns that have changed, so the present name is read from the row. */
+static void hold_package(struct meta *m, int64_t repo_id, sqlite3_changeset_iter *change, int op)
+{
+    enum { NAME_COLUMN = 8 };
+
+    gen_hold(&m->held, GEN_PACKAGE, gen_package_hash(repo_id, ""));
+    gen_hold(&m->held, GEN_PACKAGE, gen_package_hash(repo_id, text_of(key_value(change, op, NAME_COLUMN))));
+    if (op != SQLITE_UPDATE)
+        return;
+    struct sql *q = sql_txn(&(struct txn){ .connection = &m->connection },
+                            "SELECT name FROM artifact WHERE repo_id = ? AND path = ? AND name IS NOT NULL");
+    sql_bind(q, "is", repo_id, text_of(key_value(change, op, 1)));
+    if (sql_row(q))
+        gen_hold(&m->held, GEN_PACKAGE, gen_package_hash(repo_id, sql_str(q, 0, NULL)));
+    sql_end(q);
+}
+
 /* Caches know a package by its present key, which is the stored one in lower case or without its folders
  * (policy/old_keys.h). `owner` is the kind of a block, or the id of a repository. */
 static void hold_present_keys(struct meta *m, enum gen_kind kind, sqlite3_value *owner, const char *stored)
@@ -130,8 +147,10 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         gen_hold(&m->held, w->kind, gen_block_hash(text_of(first), ""));
     }
     gen_hold(&m->held, w->kind, hash);
-    if (w->kind == GEN_ARTIFACT)
+    if (w->kind == GEN_ARTIFACT) {
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
+        hold_package(m, sqlite3_value_int64(first), change, op);
+    }
     if (m->schema < V0_3 && (w->kind == GEN_BLOCK || w->kind == GEN_COOLDOWN))
         hold_present_keys(m, w->kind, first, text_of(key_value(change, op, 1)));
     if (w->kind == GEN_COOLDOWN)

@@ -5,6 +5,7 @@
 #ifndef PANTERA_DIGEST_H
 #define PANTERA_DIGEST_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -24,6 +25,11 @@ struct digest_values {
     unsigned kinds; /* which of them are set */
     unsigned char sha256[32], sha1[20], md5[16], sha512[64], sha224[28], sha384[48];
 };
+
+/* True if a kind that both have differs. */
+bool digests_differ(const struct digest_values *a, const struct digest_values *b);
+/* Only SHA-256, or no kind if `hex` is not 64 hexadecimal digits. */
+struct digest_values digests_of_sha256(const char *hex);
 
 struct digester;
 struct digester *digester_new(unsigned kinds);

@@ -27,6 +27,7 @@ enum gen_kind {
     GEN_QUEUE,    /* the repository's id            packages that its indexes do not show yet */
     GEN_BLOCK,    /* gen_block_hash(kind, key)      blocks of a key; key "": of a whole kind */
     GEN_FOLDER,   /* as GEN_ARTIFACT                any artifact below a folder, at any depth */
+    GEN_PACKAGE,  /* gen_package_hash(repo, name)   the visible files of a package; "": of any package */
     GEN_KINDS
 };
 #define GEN_BUCKETS 4096
@@ -44,6 +45,7 @@ void gen_hold_all(struct gen_held *h);
 void gen_release(struct gen_held *h); /* after it: bumps all that are held */
 
 uint64_t gen_artifact_hash(int64_t repo_id, const char *path);
+uint64_t gen_package_hash(int64_t repo_id, const char *name); /* the same for all spellings of a name */
 uint64_t gen_block_hash(const char *kind, const char *key);
 
 #endif

@@ -11,7 +11,7 @@
  *
  *   local   document → `source` gives the index ────────────────────────┐
  *   proxy   document → upstream's index, cached, revalidated after TTL ─┼→ compose → answer
- *   group   document → the indexes of all members, hosted ones first ───┘
+ *   group   document → the indexes of all members, in their order ──────┘
  *
  *   local   file → the artifact
  *   proxy   file → from the cache, or fetched: the client gets the bytes while they are stored
@@ -21,6 +21,7 @@
 #define PANTERA_DOCUMENT_H
 
 #include "pantera/base/spool.h"
+#include "pantera/meta/repositories/group.h"
 #include "pantera/registry.h"
 #include "pantera/sandbox/parcel.h"
 
@@ -67,11 +68,16 @@ struct policy_verdict_of {
     const char *reason; /* TOO_YOUNG, FROZEN, ...; valid as long as the view */
     int64_t until_ms;   /* when a block ends by itself; 0: unknown */
 };
-/* `released_ms` 0: upstream gives no date, so the setting "unknown" decides. Pure. */
-struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms);
+/* `released_ms` 0: upstream gives no date, so the setting "unknown" decides. `listed`: the digests of the
+ * entry's file, perhaps without any kind; NULL: the question is about the whole version. Pure. */
+struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms,
+                                      const struct digest_values *listed);
+/* True if a stored file of the version has a date, which counts only for an entry with the same digests. */
+bool policy_knows_files(const struct policy_view *v, const char *version);
 /* For indexes without dates: refuses only versions that are already known to be blocked. The
  * others are checked when a client downloads them. Pure. */
-struct policy_verdict_of policy_known(const struct policy_view *v, const char *version);
+struct policy_verdict_of policy_known(const struct policy_view *v, const char *version,
+                                      const struct digest_values *listed);
 /* For indexes whose clients cache the entries of a package under a name that the server chooses. 0: the
  * policy of a catalog allows every version of the package. Otherwise a number that changes with the rules and
  * decisions about the package, and is the same on all nodes. Time alone does not change it. Pure. */
@@ -111,6 +117,9 @@ enum repo_kind repository_kind(const struct repo *repo); /* only REPO_LOCAL acce
  * arena's; the repositories are valid until control returns to the loop. */
 const struct repo **registry_members(struct registry *r, struct arena *a, const struct repo *repo,
                                      enum repo_kind kind);
+
+/* The resolved group (meta/repositories/group.h), valid as long as `repo`. */
+const struct group *registry_group(const struct repo *repo);
 
 /* As registry_members with REPO_GROUP, but without the proxies if the name of `package` is ours. */
 const struct repo **registry_package_members(struct registry *r, struct arena *a, const struct repo *repo,
@@ -189,6 +198,7 @@ struct document_answer {
     const char *content_type;  /* static or the arena's */
     const char *headers[4][2]; /* further headers: name, value */
     int64_t valid_until_ms;    /* when the next block ends, which changes the result; 0: never */
+    const char *held;          /* set by the registry: explanation.held */
     const struct document_file *files;
     unsigned file_count;
 };
@@ -216,6 +226,7 @@ struct document_kind { /* static const; one for each kind of index */
     /* The document lists many packages, and `compose` judges each of them: policy_judge and policy_known then
      * take "PACKAGE VERSION" as version. */
     bool catalog;
+    bool rewrites_dates; /* of a catalog: tools renew the dates of unchanged files, so stored dates count */
     /* What a caller gets who may read only some packages (reach.h). */
     enum {
         DOCUMENT_OF_PACKAGE, /* the document, if its `package` is among them */

@@ -24,11 +24,17 @@ struct explain_step {
     const char *text; /* a sentence for people */
 };
 
+enum { HELD_BYTES = 256 * 1024 };
+
 struct explanation { /* the request's memory */
     struct explain_step *steps;
     size_t count;
     const char *path, *package, *version; /* of the requested file; NULL: not known */
     const char *error;                    /* the text of the error reply, or NULL */
+    /* The versions that the cooldown keeps out of the requested index, as lines "REPO_ID RELEASED_MS
+     * VERSION", up to about HELD_BYTES. A catalog has "PACKAGE VERSION". NULL: the index judges no dates. */
+    const char *held;
+    bool held_is_whole; /* the cooldown allows every other version of the index */
 };
 
 /* Adds a step. `repo` may be NULL. */

@@ -158,7 +158,8 @@ static enum err refusal_find(const struct document_request *q, const struct docu
         (s->proxied ? revisions_parse(s, q, &all, &unread) : releases_read(&all, s->data, s->size, &unread)))
         return OK;
     for (unsigned i = 0; i < all.count; i++) {
-        struct policy_verdict_of v = policy_judge(s->policy, all.list[i].version, all.list[i].released_ms);
+        struct policy_verdict_of v =
+            policy_judge(s->policy, all.list[i].version, all.list[i].released_ms, NULL);
         if (!v.allowed)
             return fail(why, ERR_FORBIDDEN, "every revision of %.100s is blocked: %.120s", q->package,
                         v.reason);

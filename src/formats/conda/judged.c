@@ -59,6 +59,15 @@ void conda_shard_name(const struct document_source *s, const char *package, cons
 
 /* --- the shard --- */
 
+bool conda_record_allowed(const struct document_source *s, const struct conda_record *r,
+                          struct document_answer *answer)
+{
+    const struct listed_version entry = { r->name, r->version, r->released_ms, &r->digests,
+                                          .dates_download = true };
+
+    return package_allowed(s, &entry, answer);
+}
+
 /* Appends the map of records at the cursor, without those that the policy refuses. */
 static void records_judge(const struct document_source *s, struct cursor *c, struct buf *ret,
                           struct document_answer *answer)
@@ -74,8 +83,7 @@ static void records_judge(const struct document_source *s, struct cursor *c, str
         msgpack_skip(c);
         struct cursor record = *c;
         msgpack_skip(c);
-        if (!conda_record_unpack(&record, &r) ||
-            !package_file_allowed(s, r.name, r.version, r.released_ms, answer))
+        if (!conda_record_unpack(&record, &r) || !conda_record_allowed(s, &r, answer))
             continue;
         (void)buf_add(&allowed, from, (size_t)(c->at - from));
         count++;

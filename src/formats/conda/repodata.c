@@ -52,7 +52,7 @@ static void record_take(struct merge *m, struct span file, struct span record)
     struct conda_record r;
 
     if (conda_record_read(record, false, &r, NULL) || !is_taken(m, r.name) || !m->out ||
-        !package_file_allowed(m->from, r.name, r.version, r.released_ms, m->answer))
+        !conda_record_allowed(m->from, &r, m->answer))
         return;
     repodata_member(m->out, m->first, file, record);
     m->first = false;
@@ -98,27 +98,25 @@ static void member_take(struct merge *m, int number, const char *map)
         hosted_take(m, member->lines.data, map);
 }
 
-/* Hosted members come first. NOT_FOUND: no member has the subdir. */
+/* NOT_FOUND: no member has the subdir. */
 static enum err members_open(struct merge *m, const struct document_source *sources, unsigned count,
                              struct why *why)
 {
     m->members = arena_alloc(m->q->arena, count * sizeof *m->members);
     for (const struct document_source *s = sources; s < sources + count; s++) {
         struct member *member = &m->members[m->count];
-        if (s->proxied)
-            continue;
         member->source = s;
+        if (s->proxied) {
+            repodata_open(&member->upstream, s);
+            m->count++;
+            continue;
+        }
         buf_init(&member->lines, CONDA_HOSTED_MOST);
         enum err e = conda_hosted_read(s, m->q->arena, &member->lines, why);
         m->count += e != ERR_NOT_FOUND;
         if (e && e != ERR_NOT_FOUND)
             return e;
     }
-    for (const struct document_source *s = sources; s < sources + count; s++)
-        if (s->proxied) {
-            m->members[m->count].source = s;
-            repodata_open(&m->members[m->count++].upstream, s);
-        }
     return m->count ? OK : ERR_NOT_FOUND;
 }
 

@@ -184,25 +184,22 @@ static const struct document_kind packed_unsharded_kind = {
     .name = "conda-packed-unsharded", .limit = CONDA_REPODATA_MOST, .streamed = true, .instead = plain_instead
 };
 
-/* Hosted members come first. NOT_FOUND: no member has the subdir, or one has no shards. Clients then read
+/* NOT_FOUND: no member has the subdir, or one has no shards. Clients then read
  * repodata.json, which has all members. */
 static enum err members_merge(struct merge *m, const struct document_source *sources, unsigned count,
                               struct why *why)
 {
     unsigned read = 0;
 
-    for (unsigned pass = 0; pass < 2; pass++)
-        for (const struct document_source *s = sources; s < sources + count; s++) {
-            if (s->kind == &unsharded_kind || s->kind == &packed_unsharded_kind)
-                return fail(why, ERR_NOT_FOUND,
-                            "'%.60s', a member, has no shards, so clients read repodata.json", s->repo);
-            if (s->proxied != (pass == 1))
-                continue;
-            enum err e = member_merge(m, s, why);
-            if (e && e != ERR_NOT_FOUND)
-                return e;
-            read += !e;
-        }
+    for (const struct document_source *s = sources; s < sources + count; s++) {
+        if (s->kind == &unsharded_kind || s->kind == &packed_unsharded_kind)
+            return fail(why, ERR_NOT_FOUND, "'%.60s', a member, has no shards, so clients read repodata.json",
+                        s->repo);
+        enum err e = member_merge(m, s, why);
+        if (e && e != ERR_NOT_FOUND)
+            return e;
+        read += !e;
+    }
     return read ? OK : ERR_NOT_FOUND;
 }
 

@@ -208,7 +208,7 @@ static bool is_held(const struct document_source *s, const char *tag, struct doc
     struct policy_verdict_of v = { .allowed = true };
 
     if (s->policy)
-        v = policy_known(s->policy, tag);
+        v = policy_known(s->policy, tag, NULL);
     if (!v.allowed && v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
         answer->valid_until_ms = v.until_ms;
     return !v.allowed;

@@ -152,6 +152,8 @@ static void file_handle(struct http_request *req, const struct repo *repo, const
 static const struct repo_field file_fields[] = {
     { "index_html", FIELD_SWITCH, IN_LOCAL, .since = V0_3, .standard = "false",
       .help = "A folder that has an index.html serves it instead of a listing" },
+    { "expiring_paths", FIELD_LIST, IN_PROXY, .since = V0_4,
+      .help = "Files that change upstream and expire as indexes do, such as APKINDEX.tar.gz or PACKAGES*" },
     { 0 },
 };
 

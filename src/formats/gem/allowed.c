@@ -34,7 +34,7 @@ static json_t *recent_gems(const struct document_source *s, struct arena *a)
         size_t length = strcspn(line, " \n");
         const char *name = arena_strndup(a, line, length);
         if (line[length] == ' ' && gem_name_valid(name) &&
-            !policy_judge(s->policy, arena_printf(a, "%s 0", name), clock_wall_ms()).allowed)
+            !policy_judge(s->policy, arena_printf(a, "%s 0", name), clock_wall_ms(), NULL).allowed)
             json_object_set_new(names, name, json_true());
         end = line;
     }
@@ -107,9 +107,9 @@ static bool is_allowed(struct sieve *s, const char *name, const char *number)
     const json_t *date = json_object_size(s->dates)
                              ? json_object_get(s->dates, arena_printf(&s->arena, "%s %s", name, number))
                              : NULL;
+    const struct listed_version entry = { name, version, json_integer_value(date), .dates_download = true };
 
-    return *number == '-' ||
-           package_file_allowed(s->source, name, version, json_integer_value(date), s->answer);
+    return *number == '-' || package_allowed(s->source, &entry, s->answer);
 }
 
 /* "NAME NUMBER,NUMBER DIGEST". A line needs a number, so one that loses all gets a removal ("-NUMBER"). */

@@ -228,13 +228,22 @@ static void add_foreign(struct buf *ret, const char *text, const json_t *hosted,
     }
 }
 
-static void add_hosted(struct buf *ret, const struct document_source *s, json_t *names)
+static void add_hosted(struct buf *ret, const struct document_source *s)
 {
-    for (unsigned i = 0; i < s->part_count; i++) {
+    for (unsigned i = 0; i < s->part_count; i++)
         (void)buf_add(ret, s->parts[i].data, s->parts[i].size);
-        for (const char *line = s->parts[i].data; names && *line; line += strcspn(line, "\n") + 1)
-            json_object_setn_new(names, line, strcspn(line, " "), json_true());
-    }
+}
+
+/* The set of gems that the hosted members have. */
+static json_t *hosted_names(struct arena *a, const struct document_source *sources, unsigned count)
+{
+    json_t *names = json_in(a, json_object());
+
+    for (const struct document_source *s = sources; s < sources + count; s++)
+        for (unsigned i = 0; !s->proxied && i < s->part_count; i++)
+            for (const char *line = s->parts[i].data; *line; line += strcspn(line, "\n") + 1)
+                json_object_setn_new(names, line, strcspn(line, " "), json_true());
+    return names;
 }
 
 /* Appends the lines of an upstream, each with its line break. */
@@ -249,7 +258,7 @@ static enum err add_upstream(struct buf *ret, const struct document_source *s, s
     return buf_puts(ret, ret->length && ret->data[ret->length - 1] != '\n' ? "\n" : "");
 }
 
-/* `hosted`: the names of a group's hosted members so far; NULL: the repository is no group. */
+/* `hosted`: the names of a group's hosted members; NULL: the repository is no group. */
 static enum err add_member(const struct document_request *q, const struct document_source *s, json_t *hosted,
                            struct buf *ret, struct document_answer *answer, struct why *why)
 {
@@ -262,7 +271,7 @@ static enum err add_member(const struct document_request *q, const struct docume
     if (s->proxied)
         e = add_upstream(&lines, s, q->arena, why);
     else
-        add_hosted(&lines, s, hosted);
+        add_hosted(&lines, s);
     e = e ? e : buf_err(&lines);
     if (!e && taken == &foreign && lines.length)
         add_foreign(&foreign, lines.data, hosted, q->variant);
@@ -278,19 +287,18 @@ static enum err versions_compose(const struct document_request *q, const struct 
                                  unsigned count, struct buf *ret, struct document_answer *answer,
                                  struct why *why)
 {
-    json_t *hosted = q->variant ? json_in(q->arena, json_object()) : NULL;
+    json_t *hosted = q->variant ? hosted_names(q->arena, sources, count) : NULL;
 
     answer->content_type = "text/plain; charset=utf-8";
     if (!hosted && sources->proxied && !gem_is_classic(sources)) { /* clients have upstream's beginning */
         gem_lines_allowed(sources, sources->data, q->arena, ret, answer);
     } else {
         (void)buf_puts(ret, "---\n");
-        for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
-            for (const struct document_source *s = sources; s < sources + count; s++) {
-                enum err e = s->proxied == (pass == 1) ? add_member(q, s, hosted, ret, answer, why) : OK;
-                if (e)
-                    return e;
-            }
+        for (const struct document_source *s = sources; s < sources + count; s++) {
+            enum err e = add_member(q, s, hosted, ret, answer, why);
+            if (e)
+                return e;
+        }
     }
     gem_answer_expire(sources, count, answer);
     return buf_err(ret);

@@ -92,13 +92,13 @@ static void leave_out(struct line *lines, unsigned count, const char *dates, int
         int64_t released = date_of(dates, l->version);
         struct policy_verdict_of v = { .allowed = true };
         if (l->policy)
-            v = policy_judge(l->policy, l->version, released);
+            v = policy_judge(l->policy, l->version, released, NULL);
         if (!v.allowed && !released && strcmp(v.reason, "UNKNOWN_AGE") == 0) {
             if (!found && dates_count(dates) < LOOKS) {
                 *ret_unknown = l->version;
                 return;
             }
-            v.allowed = policy_judge(l->policy, l->version, 1).allowed; /* ignore the age */
+            v.allowed = policy_judge(l->policy, l->version, 1, NULL).allowed; /* ignore the age */
         }
         if (!v.allowed && v.until_ms && (!*until_ms || v.until_ms < *until_ms))
             *until_ms = v.until_ms;
@@ -199,9 +199,11 @@ static enum err info_compose(const struct document_request *q, const struct docu
             return fail(why, ERR_UPSTREAM, "what '%.60s' gives as '%.120s' describes no version",
                         sources[i].repo, q->path);
         if (sources[i].policy)
-            v = policy_judge(sources[i].policy, info.version, info.released_ms);
+            v = policy_judge(sources[i].policy, info.version, info.released_ms, NULL);
         if (!v.allowed) {
             e = blocked(q, info.version, &v, why);
+            if (v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
+                answer->valid_until_ms = v.until_ms;
         } else if (!best || go_version_better(info.version, chosen.version)) {
             best = &sources[i];
             chosen = info;
@@ -215,11 +217,21 @@ static enum err info_compose(const struct document_request *q, const struct docu
     return buf_add(ret, best->data, best->size);
 }
 
+/* After a 404 the go command keeps the version that it has, while a 403 ends `go get -u` for all modules. */
+static enum err latest_compose(const struct document_request *q, const struct document_source *sources,
+                               unsigned count, struct buf *ret, struct document_answer *answer,
+                               struct why *why)
+{
+    enum err e = info_compose(q, sources, count, ret, answer, why);
+
+    return e == ERR_FORBIDDEN ? ERR_NOT_FOUND : e;
+}
+
 static const struct document_kind latest_kind = {
     .name = "go-latest",
     .limit = GO_INFO_LIMIT,
     .source = go_rows,
-    .compose = info_compose,
+    .compose = latest_compose,
 };
 static const struct document_kind info_kind = {
     .name = "go-info",

@@ -73,9 +73,12 @@ static bool from_upstream(const struct merge *m, const char *name)
 static void take_entry(struct merge *m, json_t *list, const char *name, json_t *entry)
 {
     const char *version = json_get_text(entry, "version");
+    struct digest_values digests = digests_of_sha256(json_get_text(entry, "digest"));
+    const struct listed_version listed = { name, version, rfc3339_ms(json_get_text(entry, "created")),
+                                           &digests, .dates_download = true };
 
     if (budget_spent() || !helm_version_good(version) || json_object_get(m->seen, version) ||
-        !package_allowed(m->source, name, version, rfc3339_ms(json_get_text(entry, "created")), m->answer))
+        !package_allowed(m->source, &listed, m->answer))
         return;
     json_object_set_new(m->seen, version, json_true());
     entry = helm_entry_read(entry);
@@ -113,9 +116,14 @@ static void take_index(struct merge *m, json_t *index)
         json_array_clear(list); /* so that a large index is not in memory twice */
         if (!json_array_size(into))
             json_object_del(json_object_get(m->all, "entries"), name);
-        if (!m->source->proxied)
-            json_object_set_new(m->owned, name, json_true());
     }
+}
+
+static enum err member_index_read(const struct document_source *s, json_t **ret, struct why *why)
+{
+    if (helm_index_read(s->data, s->size, ret, why) != OK)
+        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts", s->repo);
+    return OK;
 }
 
 static enum err index_compose(const struct document_request *q, const struct document_source *sources,
@@ -126,20 +134,19 @@ static enum err index_compose(const struct document_request *q, const struct doc
     enum err e = helm_index_read(NULL, 0, &m.all, why);
 
     (void)buf_puts(ret, "");
-    /* Hosted members first, because their names exclude upstream's charts. */
-    for (unsigned pass = 0; !e && pass < 2; pass++)
-        for (unsigned i = 0; i < count; i++) {
-            json_t *index = NULL;
-            m.source = &sources[i];
-            if (sources[i].proxied != (pass == 1))
-                continue;
-            if (helm_index_read(sources[i].data, sources[i].size, &index, why)) {
-                e = fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts", sources[i].repo);
-                break;
-            }
-            take_index(&m, index);
-            json_decref(index);
-        }
+    /* The names of hosted members exclude upstream's charts, in any order of the members. */
+    json_t **indexes = arena_alloc(q->arena, count * sizeof(json_t *));
+    for (unsigned i = 0; !e && i < count; i++)
+        if (!sources[i].proxied && (e = member_index_read(&sources[i], &indexes[i], why)) == OK)
+            json_object_update(m.owned, json_object_get(indexes[i], "entries"));
+    for (unsigned i = 0; i < count; i++) {
+        m.source = &sources[i];
+        if (!e && sources[i].proxied)
+            e = member_index_read(&sources[i], &indexes[i], why);
+        if (!e)
+            take_index(&m, indexes[i]);
+        json_decref(indexes[i]);
+    }
     if (!e) {
         helm_index_sort(m.all);
         e = helm_index_write_composed(m.all, ret);
@@ -155,6 +162,7 @@ static const struct document_kind index_kind = {
     .name = "helm-index",
     .limit = UPSTREAM_INDEX_LIMIT,
     .catalog = true,
+    .rewrites_dates = true,
     .audience = DOCUMENT_FILTERED,
     .compose = index_compose,
 };

@@ -76,17 +76,6 @@ void maven_elsewhere_get(struct http_request *req, const struct repo *repo, cons
     registry_file(req, repo, &want, reply_fail);
 }
 
-/* Replies with the checksum from the first member that has the file now. False: none has it. */
-static bool stored_checksum_reply(struct http_request *req, const struct repo *repo,
-                                  const struct maven_path *p)
-{
-    const struct repo **member = registry_members(worker_of(req)->registry, &req->arena, repo, REPO_GROUP);
-
-    while (*member && !maven_checksum_of(req, *member, p))
-        member++;
-    return *member != NULL;
-}
-
 struct question { /* the request's memory */
     struct repo_ref repo;
     struct maven_path path;
@@ -113,6 +102,29 @@ static void on_missing(struct http_request *req, enum err e, const struct why *w
     want = file_want_of(req, repo, &q->path);
     want.here = on_here;
     registry_file(req, repo, &want, reply_fail);
+}
+
+/* The checksum must be that of the file that a download gives. Where a proxy has a rival or the file changes,
+ * only a download can tell. False: no member that may answer has stored the file. */
+static bool stored_checksum_reply(struct http_request *req, const struct repo *repo,
+                                  const struct maven_path *p)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct arena *a = &req->arena;
+    bool asks_upstream = registry_asks_upstream(r, a, repo, maven_coordinates(a, p), maven_owns);
+
+    for (const struct repo **member = registry_members(r, a, repo, REPO_GROUP); *member; member++) {
+        bool is_proxy = repository_kind(*member) == REPO_PROXY;
+        if (is_proxy && !asks_upstream)
+            continue;
+        if (is_proxy && (member[1] || file_identify(a, repo->type, p->file).kind == FILE_CHANGING)) {
+            on_missing(req, ERR_NOT_FOUND, NULL);
+            return true;
+        }
+        if (maven_checksum_of(req, *member, p))
+            return true;
+    }
+    return false;
 }
 
 void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo, const struct maven_path *p)

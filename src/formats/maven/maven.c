@@ -174,7 +174,8 @@ static int any_version_compare(const char *left, const char *right)
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
     .rules.pattern_subject = PATTERNS_NAME_PATHS, .rules.pattern_key = maven_pattern,                        \
-    .rules.notation = &maven_notation, .rules.identify = identify_maven, .rules.model = &maven_model,        \
+    .rules.notation = &maven_notation, .rules.identify = identify_maven,                                     \
+    .rules.descriptor_is_package = maven_descriptor_is_package, .rules.model = &maven_model,                 \
     .rules.has_namesakes = true, .copy = maven_copy
 
 const struct format maven_format = {

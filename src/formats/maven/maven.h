@@ -56,4 +56,7 @@ enum err maven_links(struct arena *a, const char *path, const char *data, size_t
 const char *maven_foreign_folder(struct arena *a, const char *group, const char *name);
 extern const struct foreign_form maven_foreign_form;
 
+/* packaging.c: for meta_format.descriptor_is_package. A POM that cannot be read counts as a package. */
+bool maven_descriptor_is_package(const char *path, const char *data, size_t size);
+
 #endif

@@ -63,7 +63,7 @@ static const struct document_date *date_of(const struct filter *f, const char *v
 
 static bool blocked(struct filter *f, const char *version, int64_t released_ms)
 {
-    struct policy_verdict_of v = policy_judge(f->source->policy, version, released_ms);
+    struct policy_verdict_of v = policy_judge(f->source->policy, version, released_ms, NULL);
 
     if (!v.allowed && v.until_ms && (!f->until_ms || v.until_ms < f->until_ms))
         f->until_ms = v.until_ms;
@@ -93,7 +93,7 @@ static bool keeps(struct filter *f, const char *version)
     if (!blocked(&quiet, version, 0)) /* allowed by a decision or a known age */
         return true;
     if (!is_named(f, version))
-        return strcmp(policy_judge(f->source->policy, version, 0).reason, "UNKNOWN_AGE") == 0;
+        return strcmp(policy_judge(f->source->policy, version, 0, NULL).reason, "UNKNOWN_AGE") == 0;
     (void)blocked(f, version, f->updated_ms); /* only to update until_ms */
     return false;
 }

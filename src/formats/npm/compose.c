@@ -100,6 +100,12 @@ static json_t *places_read(struct span_stream *s)
     return places;
 }
 
+/* Registries answer with such a stub and status 200 for a name that was unpublished. */
+static bool is_unpublished(const struct text *t)
+{
+    return !json_object_size(t->places) && json_object_get(t->times, "unpublished");
+}
+
 /* The first pass. `own` (or NULL) gets the members that we do not write ourselves. "_moved" is internal
  * (moved.c). "_rev" is left out if several documents are merged, because it would match none of them. */
 static bool text_read(struct text *t, const struct document_source *source, bool joined, struct buf *own)
@@ -124,7 +130,7 @@ static bool text_read(struct text *t, const struct document_source *source, bool
             put_pair(own, key, value);
         }
     }
-    return span_stream_end(&s) && t->places;
+    return span_stream_end(&s) && (t->places || is_unpublished(t));
 }
 
 static enum err text_end(struct text *t, enum err e, struct why *why)
@@ -151,6 +157,23 @@ static int64_t released_ms(const json_t *times, const char *version)
     return rfc3339_ms(json_string_value(json_object_get(times, version)));
 }
 
+static bool digests_read(struct arena *a, const json_t *dist, struct digest_values *ret)
+{
+    const char *integrity = json_string_value(json_object_get(dist, "integrity"));
+    const char *shasum = json_string_value(json_object_get(dist, "shasum"));
+    const char *sha512 = integrity ? strstr(integrity, "sha512-") : NULL;
+    size_t size = 0;
+    void *bytes = sha512 ? base64_decode(a, sha512 + 7, strcspn(sha512 + 7, " ?"), &size) : NULL;
+
+    if (bytes && size == sizeof ret->sha512) {
+        memcpy(ret->sha512, bytes, size);
+        ret->kinds |= DIGEST_SHA512;
+    }
+    if (shasum && strlen(shasum) == 40 && hex_decode(shasum, 40, ret->sha1))
+        ret->kinds |= DIGEST_SHA1;
+    return ret->kinds != 0;
+}
+
 /* --- policy --- */
 
 /* The version or tag that the request asks for. NULL: it asks for more than one version. */
@@ -160,14 +183,20 @@ static const char *wanted_of(const struct document_request *q)
                                                                             : NULL;
 }
 
-static bool allowed(struct composing *c, const struct document_source *s, const char *version,
-                    int64_t released)
+static bool allowed(struct composing *c, const struct document_source *s, const struct version_of *entry)
 {
-    struct policy_verdict_of v;
+    const char *version = entry->name;
+    struct digest_values digests = { 0 };
 
     if (!s->policy)
         return true;
-    v = policy_judge(s->policy, version, released);
+    if (policy_knows_files(s->policy, version)) {
+        json_t *dist = span_json(manifest_read(entry).dist);
+        (void)digests_read(c->q->arena, dist, &digests);
+        json_decref(dist);
+    }
+    struct policy_verdict_of v =
+        policy_judge(s->policy, version, released_ms(entry->text->times, version), &digests);
     if (v.allowed)
         return true;
     c->blocked++;
@@ -200,10 +229,10 @@ static void versions_join(struct composing *c, const struct document_source *s, 
     json_object_foreach (text->places, version, offset) {
         if (budget_spent())
             return;
-        if (json_object_get(c->versions, version) ||
-            !allowed(c, s, version, released_ms(text->times, version)))
+        const struct version_of entry = { version, text, (size_t)json_integer_value(offset) };
+        if (json_object_get(c->versions, version) || !allowed(c, s, &entry))
             continue;
-        version_add(c, (struct version_of){ version, text, (size_t)json_integer_value(offset) });
+        version_add(c, entry);
         json_t *time = json_object_get(text->times, version);
         if (json_is_string(time))
             json_object_set(c->times, version, time);
@@ -321,6 +350,14 @@ static void put_dist(const struct composing *c, struct buf *b, const struct mani
     (void)buf_puts(b, "}");
 }
 
+static bool has_install_script(const struct manifest *v)
+{
+    struct span scripts = span_get(v->all, "scripts");
+
+    return span_get(scripts, "preinstall").at || span_get(scripts, "install").at ||
+           span_get(scripts, "postinstall").at;
+}
+
 /* `brief`: writes only the fields that an installation needs (npm's page on package metadata,
  * "abbreviated"). */
 static void put_manifest(const struct composing *c, struct buf *b, const struct manifest *v, bool brief)
@@ -350,6 +387,10 @@ static void put_manifest(const struct composing *c, struct buf *b, const struct 
 
     (void)buf_puts(b, "{");
     put_members(b, v->all, v->dist, brief ? needed : ours, brief);
+    if (brief && has_install_script(v) && !span_get(v->all, "hasInstallScript").at) {
+        put_key(b, "hasInstallScript"); /* without it and `scripts`, npm 9 runs no script */
+        (void)buf_puts(b, "true");
+    }
     put_key(b, "dist");
     put_dist(c, b, v);
     (void)buf_puts(b, "}");
@@ -432,18 +473,25 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
     bool full = !q->variant || strcmp(q->variant, NPM_FULL) == 0;
     struct text *texts = arena_alloc(q->arena, (count + 1) * sizeof *texts);
     const struct document_source *unread = NULL;
+    unsigned joined = 0;
     enum err e;
 
     composing_begin(&c);
     for (unsigned i = 0; i < count; i++) {
-        if (text_read(&texts[i], &sources[i], count > 1, full && i == 0 ? &c.own : NULL))
-            join(&c, &sources[i], &texts[i]);
-        else
+        if (!joined)
+            buf_clear(&c.own);
+        if (!text_read(&texts[i], &sources[i], count > 1, full && !joined ? &c.own : NULL)) {
             unread = &sources[i];
+        } else if (!is_unpublished(&texts[i])) {
+            join(&c, &sources[i], &texts[i]);
+            joined++;
+        }
     }
     if (unread)
         e = fail(why, ERR_UPSTREAM, "what '%.60s' gives about '%.100s' is no package document", unread->repo,
                  q->package);
+    else if (!joined)
+        e = fail(why, ERR_NOT_FOUND, "'%.100s' was unpublished upstream", q->package);
     else
         e = answer_write(&c, ret, answer, why);
     answer->valid_until_ms = c.until_ms;
@@ -456,23 +504,6 @@ enum err npm_compose(const struct document_request *q, const struct document_sou
 }
 
 /* --- a tarball's URL --- */
-
-static bool digests_read(struct arena *a, const json_t *dist, struct digest_values *ret)
-{
-    const char *integrity = json_string_value(json_object_get(dist, "integrity"));
-    const char *shasum = json_string_value(json_object_get(dist, "shasum"));
-    const char *sha512 = integrity ? strstr(integrity, "sha512-") : NULL;
-    size_t size = 0;
-    void *bytes = sha512 ? base64_decode(a, sha512 + 7, strcspn(sha512 + 7, " ?"), &size) : NULL;
-
-    if (bytes && size == sizeof ret->sha512) {
-        memcpy(ret->sha512, bytes, size);
-        ret->kinds |= DIGEST_SHA512;
-    }
-    if (shasum && strlen(shasum) == 40 && hex_decode(shasum, 40, ret->sha1))
-        ret->kinds |= DIGEST_SHA1;
-    return ret->kinds != 0;
-}
 
 enum err npm_locate(const struct document_source *index, const struct file_want *want, struct arena *a,
                     struct file_facts *ret, struct why *why)

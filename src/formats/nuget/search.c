@@ -87,7 +87,7 @@ static bool result_filter(struct joining *j, const struct document_source *s, co
         const char *version = nuget_text(item, "version");
         const char *key =
             !budget_spent() && nuget_query_allows(&j->query, version) ? nuget_version_key(a, version) : NULL;
-        if (!key || !package_allowed(s, id, key, 0, j->answer))
+        if (!key || !package_allowed(s, &(struct listed_version){ .package = id, .version = key }, j->answer))
             continue;
         json_object_set_new(item, "@id", json_sprintf("%s/%s.json", base, key));
         json_array_append(kept, item);

@@ -17,10 +17,36 @@
 
 /* --- the page --- */
 
-static bool judged(const void *policy, const char *version, int64_t released_ms, int64_t *ret_until_ms)
+/* Reads the strongest digest of a page's file. */
+static void digests_of(const json_t *hashes, struct digest_values *ret)
 {
-    struct policy_verdict_of v = policy_judge(policy, version, released_ms);
+    static const struct {
+        const char *name;
+        enum digest_kind kind;
+        size_t offset, size;
+    } known[] = {
+        { "sha256", DIGEST_SHA256, offsetof(struct digest_values, sha256), 32 },
+        { "sha512", DIGEST_SHA512, offsetof(struct digest_values, sha512), 64 },
+        { "sha1", DIGEST_SHA1, offsetof(struct digest_values, sha1), 20 },
+        { "md5", DIGEST_MD5, offsetof(struct digest_values, md5), 16 },
+    };
 
+    ret->kinds = 0;
+    for (size_t i = 0; i < sizeof known / sizeof *known && !ret->kinds; i++) {
+        const char *hex = json_string_value(json_object_get(hashes, known[i].name));
+        if (hex && strlen(hex) == 2 * known[i].size &&
+            hex_decode(hex, 2 * known[i].size, (char *)ret + known[i].offset))
+            ret->kinds = known[i].kind;
+    }
+}
+
+static bool judged(const void *policy, const char *version, int64_t released_ms, const json_t *hashes,
+                   int64_t *ret_until_ms)
+{
+    struct digest_values digests;
+
+    digests_of(hashes, &digests);
+    struct policy_verdict_of v = policy_judge(policy, version, released_ms, &digests);
     *ret_until_ms = v.until_ms;
     return v.allowed;
 }
@@ -93,29 +119,6 @@ void pypi_legacy(struct http_request *req, const struct repo *repo, const char *
 }
 
 /* --- files --- */
-
-/* Reads the strongest digest of a page's file. */
-static void digests_of(const json_t *hashes, struct digest_values *ret)
-{
-    static const struct {
-        const char *name;
-        enum digest_kind kind;
-        size_t offset, size;
-    } known[] = {
-        { "sha256", DIGEST_SHA256, offsetof(struct digest_values, sha256), 32 },
-        { "sha512", DIGEST_SHA512, offsetof(struct digest_values, sha512), 64 },
-        { "sha1", DIGEST_SHA1, offsetof(struct digest_values, sha1), 20 },
-        { "md5", DIGEST_MD5, offsetof(struct digest_values, md5), 16 },
-    };
-
-    ret->kinds = 0;
-    for (size_t i = 0; i < sizeof known / sizeof *known && !ret->kinds; i++) {
-        const char *hex = json_string_value(json_object_get(hashes, known[i].name));
-        if (hex && strlen(hex) == 2 * known[i].size &&
-            hex_decode(hex, 2 * known[i].size, (char *)ret + known[i].offset))
-            ret->kinds = known[i].kind;
-    }
-}
 
 /* PEP 658: the metadata's URL is the file's URL with ".metadata" after its path. */
 static const char *metadata_url(struct arena *a, const char *url)

@@ -242,7 +242,7 @@ static bool allowed(struct join *j, const struct page_source *s, const json_t *f
 
     if (!s->allowed)
         return true;
-    if (s->allowed(s->policy, version, released, &until))
+    if (s->allowed(s->policy, version, released, json_object_get(file, "hashes"), &until))
         return true;
     if (until && (!j->valid_until_ms || until < j->valid_until_ms))
         j->valid_until_ms = until;

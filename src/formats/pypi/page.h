@@ -65,7 +65,8 @@ struct page_source {
     bool ours;                /* our own document (project.h), which has the version of each file */
     /* Asks the policy whether to show a file of `version`. `released_ms` 0: unknown. *ret_until_ms:
      * when the block ends, 0: unknown. NULL: all files are allowed. */
-    bool (*allowed)(const void *policy, const char *version, int64_t released_ms, int64_t *ret_until_ms);
+    bool (*allowed)(const void *policy, const char *version, int64_t released_ms, const json_t *hashes,
+                    int64_t *ret_until_ms);
     const void *policy;
 };
 struct page_request {

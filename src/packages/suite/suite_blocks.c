@@ -36,6 +36,7 @@ static void entry_write(struct suite_blocks *b, const struct suite_entry *e)
     string_write(&b->entries, e->version);
     string_write(&b->entries, e->key);
     string_write(&b->entries, e->download_count ? e->downloads->path : "");
+    string_write(&b->entries, e->download_count && e->downloads->digest ? e->downloads->digest : "");
     (void)buf_add(&b->text, e->text, e->size);
 }
 
@@ -174,7 +175,8 @@ bool suite_block_entry(struct suite_block *block, struct suite_entry *ret, struc
     ret->package = string_read(c);
     ret->version = string_read(c);
     ret->key = string_read(c);
-    *download = (struct suite_download){ .path = string_read(c), .digest = "" };
+    *download = (struct suite_download){ .path = string_read(c) };
+    download->digest = string_read(c);
     block->read += ret->size;
     return true;
 }

@@ -134,8 +134,10 @@ static bool is_taken(struct join *j, const struct document_source *s, const stru
         return false;
     if (s->proxied && !name_rules_allow(j->rules, e->package, json_object_get(j->hosted, e->package) != NULL))
         return false;
-    if (date ? package_allowed(s, e->package, e->version, date->released_ms, j->answer)
-             : package_file_allowed(s, e->package, e->version, e->released_ms, j->answer)) {
+    struct digest_values digests = digests_of_sha256(s->policy ? e->downloads->digest : "");
+    const struct listed_version listed = { e->package, e->version, date ? date->released_ms : e->released_ms,
+                                           &digests, .dates_download = !date };
+    if (package_allowed(s, &listed, j->answer)) {
         json_object_set_new_nocheck(j->seen, e->key, json_true());
         return true;
     }
@@ -264,10 +266,8 @@ static enum err join_index(struct join *j, const char *name, struct why *why)
         j->kind->suite->frame(name, &before, &after);
     text_add(&f, before, strlen(before));
     json_object_clear(j->seen);
-    for (unsigned pass = 0; pass < 2; pass++) /* hosted members first */
-        for (unsigned i = 0; i < j->count && !e; i++)
-            if (j->members[i].source->proxied == (pass == 1))
-                e = take_member(&f, &j->members[i], name, &merged, why);
+    for (unsigned i = 0; i < j->count && !e; i++)
+        e = take_member(&f, &j->members[i], name, &merged, why);
     text_add(&f, merged.data, merged.length);
     text_add(&f, after, strlen(after));
     index_end(&f, name);
@@ -438,8 +438,10 @@ static void look_at(struct look *l, const struct suite_entry *e, struct arena *s
     const struct document_date *date = known_date(l->source, e, scratch);
     struct document_answer unused = { 0 };
     json_t *place = json_object_get(l->places, e->package);
+    const struct listed_version listed = { e->package, e->version,
+                                           .released_ms = date ? date->released_ms : 0 };
 
-    if (!package_allowed(l->source, e->package, e->version, date ? date->released_ms : 0, &unused))
+    if (!package_allowed(l->source, &listed, &unused))
         return;
     if (!place) {
         json_object_set_new_nocheck(l->places, e->package, place = json_integer(l->count));

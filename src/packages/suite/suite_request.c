@@ -106,20 +106,13 @@ struct asking {                    /* the request's memory */
 };
 
 /* Adds the members' names as the configuration lists them, each once and before a tab. */
-static void order_add(struct registry *r, const struct repo *repo, json_t *seen, struct strbuf *ret)
+static void order_add(const struct repo *repo, struct strbuf *ret)
 {
-    const json_t *members = json_object_get(json_object_get(repo->config, "repo"), "members"), *name;
-    size_t i;
+    const struct group_texts *names = &registry_group(repo)->names;
 
-    if (json_object_get(seen, repo->name))
-        return;
-    json_object_set_new_nocheck(seen, repo->name, json_true());
     strbuf_printf(ret, "%s\t", repo->name);
-    json_array_foreach ((json_t *)members, i, name) {
-        const struct repo *member = json_is_string(name) ? registry_repo(r, json_string_value(name)) : NULL;
-        if (member)
-            order_add(r, member, seen, ret);
-    }
+    for (unsigned i = 0; i < names->count; i++)
+        strbuf_printf(ret, "%s\t", names->list[i]);
 }
 
 /* Adds the names of one hosted member, and asks the next. The names count in every suite, because the group
@@ -163,7 +156,7 @@ void suite_joint_get(struct http_request *req, const struct repo *repo, const st
         .failed = failed,
     };
     strbuf_printf(&k->variant, "%s\n", wanted);
-    order_add(r, repo, json_in(a, json_object()), &k->variant);
+    order_add(repo, &k->variant);
     strbuf_puts(&k->variant, "\n");
     for (const struct repo **hosted = registry_members(r, a, repo, REPO_LOCAL); *hosted; hosted++) {
         k->hosted = arena_grow(a, k->hosted, k->hosted_count, sizeof *k->hosted);

@@ -433,6 +433,7 @@ static void take_answer(struct composed *c, struct composing *m)
             if (ends[j] && (!c->answer.valid_until_ms || ends[j] < c->answer.valid_until_ms))
                 c->answer.valid_until_ms = ends[j];
     }
+    c->answer.held = kept(c, m->answer.held);
     c->answer.content_type = kept(c, m->answer.content_type);
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)
         for (unsigned j = 0; j < 2; j++)

@@ -180,6 +180,11 @@ static void gather_end(struct gather *g, struct composed *c)
 {
     struct http_request *req = g->req;
 
+    if (req && req->explanation && c->answer.held) {
+        req->explanation->held = arena_strdup(&req->arena, c->answer.held);
+        req->explanation->held_is_whole =
+            strlen(c->answer.held) < HELD_BYTES && !(c->kind->catalog && c->kind->undated);
+    }
     if (c->err || !cluster_current(g->worker->cluster)) {
         gather_fail(g, c->err ? c->err : ERR_NOT_CURRENT, &c->why);
     } else {
@@ -215,8 +220,10 @@ static void gather_key(struct gather *g)
                      g->done != NULL);
     for (unsigned i = 0; i < g->count; i++) {
         const struct source *s = g->sources[i];
-        (void)buf_printf(&b, "%s %d %s %llu\n", s->pub.repo, s->pub.proxied, s->pub.url ? s->pub.url : "",
-                         s->policy ? (unsigned long long)policy_view_stamp(s->policy) : 0ull);
+        (void)buf_printf(&b, "%s %d %s %lld\n", s->pub.repo, s->pub.proxied, s->pub.url ? s->pub.url : "",
+                         (long long)s->repo.id);
+        if (s->policy)
+            (void)buf_add(&b, s->policy->content, sizeof s->policy->content);
         (void)buf_add(&b, s->sha256, 32);
         (void)buf_add(&b, &s->pub.modified_ms, sizeof s->pub.modified_ms);
     }

@@ -247,7 +247,11 @@ static enum err compose_run(void *call, struct why *why)
     q->arena = c->inputs.arena;
     q->spool = &c->spool;
     inputs_budget_begin(&c->inputs);
+    struct strbuf held = strbuf_in(q->arena);
+    policy_witness(&held);
     enum err e = q->kind->compose(q, c->inputs.sources, c->inputs.count, &c->out, &c->answer, why);
+    policy_witness(NULL);
+    c->answer.held = held.length ? held.text : NULL;
     if (!e)
         spool_finish(&c->spool, &c->out);
     return budget_end(e, "the index", why);
@@ -287,6 +291,7 @@ static void compose_results(struct parcel *p, void *call, enum err e)
 
     notes_parcel(p, &c->inputs);
     PARCEL_NUMBER(p, c->answer.valid_until_ms);
+    parcel_text_or_null(p, &c->answer.held);
     PARCEL_NUMBER(p, spool_err);
     parcel_bool(p, &overflows);
     parcel_require(p, !spool_err || err_valid((int)spool_err));
@@ -329,7 +334,8 @@ enum err reader_compose(const struct document_request *q, const struct document_
 
     *q->spool = c.spool;
     *ret = c.out;
-    *answer = e ? (struct document_answer){ .valid_until_ms = c.answer.valid_until_ms } : c.answer;
+    *answer = e ? (struct document_answer){ .valid_until_ms = c.answer.valid_until_ms, .held = c.answer.held }
+                : c.answer;
     return e;
 }
 

@@ -22,7 +22,6 @@
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
 
-#define STALE_MS 15000       /* pause after a failed request */
 #define STREAMED_FROM MIB(1) /* a smaller source is loaded, which saves a descriptor */
 
 struct source_chase {
@@ -227,7 +226,8 @@ static void open_policy(struct source *s, const struct repo *repo)
 
     if (!d->package && !d->kind->catalog)
         return;
-    s->policy = policy_view_get(s->worker->registry, repo, d->kind->catalog ? "" : d->package);
+    s->policy = policy_view_with_files(s->worker->registry, repo, d->kind->catalog ? "" : d->package,
+                                       !d->kind->catalog || d->kind->rewrites_dates);
     if (policy_view_idle(s->policy)) {
         policy_view_release(s->policy);
         s->policy = NULL;
@@ -361,10 +361,8 @@ static void on_wake(struct follower *f)
         s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
         open_instead(s, repo, v.err, &v.why);
     } else {
-        int64_t ttl = repo_entry_of(repo)->rules.document_ttl_ms;
         figure_add(repo, FIGURE_STALE, !s->background);
-        stale_note(s->repo.id, s->path);
-        fresh_note_at(s->repo.id, s->path, clock_wall_ms() - (ttl > STALE_MS ? ttl - STALE_MS : 0));
+        stale_note(repo, s->path);
         open_cached(s, repo);
     }
 }
@@ -496,22 +494,7 @@ static void source_unreachable(struct source *s, const struct why *why)
 /* Is there a copy that upstream has confirmed less than `ttl` milliseconds ago? */
 static bool is_younger(struct source *s, int64_t ttl)
 {
-    int64_t now = clock_wall_ms();
-    int64_t checked = fresh_ms(s->repo.id, s->path);
-    struct upstream_row row;
-
-    if (!is_cached(s))
-        return false;
-    if (s->document->forever || (now - checked < ttl && checked <= now))
-        return true;
-    if (unstored_origin(&s->arena, s->repo.id, s->path, &row))
-        return row.checked_ms <= now && now - row.checked_ms < ttl;
-    if (upstream_row_get(s->worker->reader, &s->arena, s->repo.id, s->path, &row))
-        return false;
-    if (row.checked_ms > now || now - row.checked_ms >= ttl)
-        return false;
-    fresh_note_at(s->repo.id, s->path, row.checked_ms); /* saves reading the row again */
-    return true;
+    return is_cached(s) && (s->document->forever || copy_is_younger(s->worker, s->repo.id, s->path, ttl));
 }
 
 static struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,

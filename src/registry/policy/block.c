@@ -90,7 +90,8 @@ static uint64_t stamp_of(const struct warm_entry *e)
            1;
 }
 
-static enum err judge(struct registry *r, const struct repo *repo, struct warm_entry *e, const char *hex,
+/* `path` is as for policy_path_block_verdict. */
+static enum err judge(struct registry *r, const struct repo *repo, struct warm_entry *e, const char *path,
                       struct why *why, int64_t *ret_until_ms)
 {
     struct arena a;
@@ -98,8 +99,8 @@ static enum err judge(struct registry *r, const struct repo *repo, struct warm_e
     arena_init(&a);
     struct written subject = subject_of(&a, repo, e);
     struct policy_view *v = policy_view_get(r, repo, subject.name);
-    struct cooldown_verdict verdict = policy_block_verdict(v, subject.versions, clock_wall_ms());
-    enum err err = digest_judge(r, repo->id, hex, why);
+    struct cooldown_verdict verdict = policy_path_block_verdict(v, path, subject.versions, clock_wall_ms());
+    enum err err = digests_judge(r, repo->id, &e->row.digests, why);
 
     if (!err && !verdict.allowed && !e->row.hidden) { /* compose leaves out what an index must not name */
         err = policy_refuse(why, v, subject.name, subject.versions, &verdict);
@@ -134,9 +135,17 @@ enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_en
         arena_release(&a);
     }
     stamp = stamp_of(e); /* before the rows are read */
-    enum err err = judge(r, repo, e, hex, why, ret_until_ms);
+    enum err err = judge(r, repo, e, NULL, why, ret_until_ms);
     e->allowed_stamp = err ? 0 : stamp;
     return err;
+}
+
+bool entry_is_blocked_descriptor(struct registry *r, const struct repo *repo, struct warm_entry *e)
+{
+    int64_t until_ms;
+    struct why why;
+
+    return judge(r, repo, e, e->path, &why, &until_ms) == OK;
 }
 
 enum err registry_copy_allowed(struct registry *r, const struct repo *from, const char *path,
@@ -144,14 +153,12 @@ enum err registry_copy_allowed(struct registry *r, const struct repo *from, cons
 {
     struct warm_entry *e;
     int64_t until_ms;
-    char hex[65];
 
     if (entry_get(r, from->id, path, &e))
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
-    hex_encode(e->row.digests.sha256, 32, hex);
     enum err err = entry_judge(r, from, e, why, &until_ms);
     if (err == OK)
-        err = judge(r, to, e, hex, why, &until_ms);
+        err = judge(r, to, e, NULL, why, &until_ms);
     warm_release(e);
     return err;
 }

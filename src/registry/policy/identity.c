@@ -23,21 +23,44 @@ struct learning {
     struct repo_ref repo;
     const char *path;
     bool named_by_index;
+    bool index_decides; /* about the bytes, because clients read their digest there */
     struct file_facts facts;
     struct proposal correction;
     identity_cb *done;
     void *arg;
 };
 
-bool identity_confirmed(const struct repo *proxy, const struct warm_entry *entry)
+static bool trail_holds(const struct index_trail *trail)
 {
-    const struct index_trail *trail = &entry->trail;
-
     for (unsigned i = 0; i < trail->count; i++)
         if (gen_get(GEN_ARTIFACT, trail->hashes[i]) != trail->stamps[i])
             return false;
-    return trail->count > 0 &&
+    return trail->count > 0;
+}
+
+bool identity_confirmed(const struct repo *proxy, const struct warm_entry *entry)
+{
+    return trail_holds(&entry->trail) &&
            (int64_t)(clock_mono_ms() - entry->confirmed_ms) < repo_entry_of(proxy)->rules.document_ttl_ms;
+}
+
+bool identity_index_is_newer(struct registry *r, const struct warm_entry *copy, const struct document *index)
+{
+    struct warm_entry *stored;
+
+    if (copy->unstored || trail_holds(&copy->trail) ||
+        entry_get(r, copy->repo_id, index->path, &stored) != OK)
+        return false;
+    bool is_newer = stored->row.modified_ms > copy->checked_ms;
+    warm_release(stored);
+    return is_newer;
+}
+
+int64_t identity_date(bool named_by_index, int64_t listed_ms, int64_t stored_ms)
+{
+    if (listed_ms <= 0)
+        return stored_ms;
+    return named_by_index || stored_ms <= 0 || listed_ms < stored_ms ? listed_ms : stored_ms;
 }
 
 static void learning_end(struct learning *l, enum err e, const struct why *why)
@@ -79,21 +102,30 @@ static void on_corrected(struct proposal *p)
     learning_end(container_of(p, struct learning, correction), OK, NULL);
 }
 
-static void row_correct(struct learning *l, bool rename)
+/* The arguments of upstream.seen. */
+static json_t *correction_args(struct learning *l, bool rename, int64_t released_ms)
 {
     struct upstream_row row = { .remote = "" };
 
     (void)upstream_row_get(l->worker->reader, &l->arena, l->repo.id, l->path, &row);
-    json_t *args =
-        json_pack("{s:I, s:s, s:s*, s:s*, s:{s:s, s:s?, s:s?, s:s?, s:I}}", "repo_id", (json_int_t)l->repo.id,
-                  "path", l->path, "name", rename ? l->facts.package : NULL, "version",
-                  rename ? l->facts.version : NULL, "upstream", "remote", row.remote, "url", row.url, "etag",
-                  row.etag, "last_modified", row.last_modified, "released_ms",
-                  (json_int_t)(l->facts.released_ms > 0 ? l->facts.released_ms : row.released_ms));
-    l->correction = (struct proposal){
-        .op = "upstream.seen", .args = args, .home = &l->worker->loop, .on_done = on_corrected
-    };
-    cluster_propose(l->worker->cluster, &l->correction);
+    return json_pack("{s:I, s:s, s:s*, s:s*, s:{s:s, s:s?, s:s?, s:s?, s:I}}", "repo_id",
+                     (json_int_t)l->repo.id, "path", l->path, "name", rename ? l->facts.package : NULL,
+                     "version", rename ? l->facts.version : NULL, "upstream", "remote", row.remote, "url",
+                     row.url, "etag", row.etag, "last_modified", row.last_modified, "released_ms",
+                     (json_int_t)released_ms);
+}
+
+/* The row gets a new time of its last check, so that no node compares the copy with this index again. */
+static void agreement_store(struct learning *l, int64_t released_ms)
+{
+    struct proposal *p = calloc(1, sizeof *p);
+
+    check(p != NULL);
+    *p = (struct proposal){ .op = "upstream.seen",
+                            .args = correction_args(l, false, released_ms),
+                            .home = &l->worker->loop,
+                            .on_done = proposal_discard };
+    cluster_propose(l->worker->cluster, p);
 }
 
 static void copy_compare(struct learning *l, struct warm_entry *entry, const struct index_trail *trail)
@@ -101,15 +133,22 @@ static void copy_compare(struct learning *l, struct warm_entry *entry, const str
     bool rename = l->named_by_index && !same_name(&entry->row, &l->facts);
 
     entry_upstream(l->worker->registry, entry);
-    if (l->named_by_index && !same_bytes(&entry->row, &l->facts)) {
+    int64_t released_ms = identity_date(l->named_by_index, l->facts.released_ms, entry->released_ms);
+    if (l->index_decides && !same_bytes(&entry->row, &l->facts)) {
         log_warn("registry", "'%s' of '%s' differs from upstream's index and is fetched again", l->path,
                  l->repo.name);
         copy_forget(l->worker, l->repo.id, l->path, arena_strdup(&l->arena, entry->row.key), on_forgotten, l);
     } else if (entry->unstored) {
         learning_end(l, OK, NULL); /* there is no row to correct */
-    } else if (rename || (l->facts.released_ms > 0 && l->facts.released_ms != entry->released_ms)) {
-        row_correct(l, rename);
+    } else if (rename || released_ms != entry->released_ms) {
+        l->correction = (struct proposal){ .op = "upstream.seen",
+                                           .args = correction_args(l, rename, released_ms),
+                                           .home = &l->worker->loop,
+                                           .on_done = on_corrected };
+        cluster_propose(l->worker->cluster, &l->correction);
     } else {
+        if (l->index_decides && !l->named_by_index && trail_holds(trail) && !trail_holds(&entry->trail))
+            agreement_store(l, released_ms);
         entry->trail = *trail;
         entry->confirmed_ms = clock_mono_ms();
         learning_end(l, OK, NULL);
@@ -152,6 +191,7 @@ void identity_learn(struct worker *w, const struct repo *proxy, const struct fil
     l->repo = repo_ref_of(proxy);
     l->path = arena_strdup(&l->arena, want->path);
     l->named_by_index = want->named_by_index;
+    l->index_decides = want->named_by_index || (!want->index_optional && !want->expected.kinds);
     l->done = done;
     l->arg = arg;
     index_locate(w, proxy, want, on_facts, l);

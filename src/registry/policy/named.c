@@ -27,7 +27,7 @@ enum { DEPTH_MOST = 4, VERSION_MOST = 255, PARTS_MOST = 1000 };
 
 static bool by_people(const struct policy_view *v, const char *name, int64_t now)
 {
-    return name && policy_verdict_of(v, name, NEVER_MS, now).allowed;
+    return name && policy_verdict_of(v, name, NEVER_MS, NULL, now).allowed;
 }
 
 /* --- parts --- */
@@ -70,7 +70,7 @@ static bool released_by_whole(const struct policy_view *v, const char *version, 
         if (by_people(v, whole, now))
             return true;
         /* A tag (released_ms -1) has no age of its own. */
-        if (!dated && released_ms >= 0 && policy_verdict_of(v, whole, released_ms, now).allowed)
+        if (!dated && released_ms >= 0 && policy_verdict_of(v, whole, released_ms, NULL, now).allowed)
             return true;
         if (released_by_whole(v, whole, dated, now, depth + 1))
             return true;
@@ -99,13 +99,14 @@ struct cooldown_verdict policy_named_verdict(const struct policy_view *v, const 
     struct cooldown_verdict verdict;
 
     for (unsigned i = 0; i < 2; i++)
-        if (names[i] && !(verdict = policy_verdict_of(v, names[i], ALWAYS_MS, now)).allowed)
+        if (names[i] && !(verdict = policy_verdict_of(v, names[i], ALWAYS_MS, NULL, now)).allowed)
             return verdict;
     for (unsigned i = 0; i < 2; i++)
         if (by_people(v, names[i], now))
             return allowed;
-    verdict = n->released_ms < 0 && v->rule.enabled ? (struct cooldown_verdict){ .reason = "" }
-                                                    : policy_verdict_of(v, n->version, n->released_ms, now);
+    verdict = n->released_ms < 0 && v->rule.enabled
+                  ? (struct cooldown_verdict){ .reason = "" }
+                  : policy_verdict_of(v, n->version, n->released_ms, NULL, now);
     if (!verdict.allowed && released_by_whole(v, n->version, n->released_ms != 0, now, 0))
         return allowed;
     if (!verdict.allowed && *verdict.reason && n->alias)

@@ -14,44 +14,6 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "src/registry/members.h"
 
-enum { DEPTH_MOST = 8 };
-
-/* "name/" and a star also fits the name itself: to find corp.example/tool, go asks for
- * corp.example too. */
-static bool pattern_fits(const char *pattern, const char *name)
-{
-    size_t n = strlen(pattern);
-
-    return !fnmatch(pattern, name, FNM_CASEFOLD) ||
-           (n > 2 && strcmp(pattern + n - 2, "/*") == 0 && strlen(name) == n - 2 &&
-            strncasecmp(pattern, name, n - 2) == 0);
-}
-
-static bool is_denied(struct registry *r, const struct repo *repo, const char *name, unsigned depth)
-{
-    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
-
-    for (unsigned i = 0; i < rules->denied_count; i++)
-        if (pattern_fits(rules->denied[i], name))
-            return true;
-    for (unsigned i = 0; depth < DEPTH_MOST && i < rules->member_count; i++) {
-        const struct repo *member = registry_repo(r, rules->members[i]);
-        if (member && is_denied(r, member, name, depth + 1))
-            return true;
-    }
-    return false;
-}
-
-static bool is_allowed(const struct repo *repo, const char *name)
-{
-    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
-
-    for (unsigned i = 0; i < rules->open_count; i++)
-        if (fnmatch(rules->open[i], name, 0) == 0)
-            return true;
-    return false;
-}
-
 static bool has_folder(struct registry *r, struct arena *a, const struct repo *repo, const char *package)
 {
     struct artifact_child *rows;
@@ -80,13 +42,17 @@ static bool is_hosted(struct registry *r, struct arena *a, const struct members 
     return false;
 }
 
-bool group_asks_upstream(struct registry *r, struct arena *a, const struct repo *group,
-                         const struct members *m, const char *package, package_owns *owns)
+bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                            package_owns *owns)
 {
-    const char *name = package_key(a, group->type, package);
+    if (!package || repository_kind(repo) != REPO_GROUP)
+        return true;
+    const struct group *group = registry_group(repo);
+    const struct members all = { .list = group->members, .count = group->member_count };
+    const char *name = package_key(a, repo->type, package);
+    enum name_rule rule = group_name_rule(group, name);
 
-    return !is_denied(r, group, name, 0) &&
-           (is_allowed(group, name) || !is_hosted(r, a, m, package, name, owns));
+    return rule == NAME_OPEN || (rule == NAME_OURS_IF_HOSTED && !is_hosted(r, a, &all, package, name, owns));
 }
 
 /* --- lists of packages that a client uses: may upstream learn of them? --- */
@@ -155,7 +121,7 @@ static void neighbours_find(struct registry *r, struct arena *a, const struct re
 static bool is_neighbours(struct neighbours *n, const char *package, const char *name)
 {
     for (unsigned i = 0; i < n->group_count; i++)
-        if (is_denied(n->r, n->groups[i], name, 0))
+        if (group_name_rule(registry_group(n->groups[i]), name) == NAME_OURS)
             return true;
     return is_hosted(n->r, n->a, &n->hosted, package, name, NULL);
 }
@@ -164,9 +130,9 @@ static bool is_private(struct neighbours *n, const struct repo *repo, const char
 {
     const char *name = package_key(n->a, repo->type, package);
 
-    if (!group_asks_upstream(n->r, n->a, repo, &n->asked, package, NULL))
+    if (!registry_asks_upstream(n->r, n->a, repo, package, NULL))
         return true;
-    if (is_allowed(repo, name) || !is_neighbours(n, package, name))
+    if (group_name_rule(registry_group(repo), name) == NAME_OPEN || !is_neighbours(n, package, name))
         return false;
     /* Upstream has a package of that name, and has given it to us: the name is no secret. */
     for (unsigned i = 0; i < n->asked.count; i++) {
@@ -207,36 +173,22 @@ static void add_name(const char *name, void *arg)
     add(arg, 'h', name);
 }
 
-static void add_denied(struct registry *r, const struct repo *repo, struct buf *b, unsigned depth)
-{
-    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
-
-    for (unsigned i = 0; i < rules->denied_count; i++)
-        add(b, 'd', rules->denied[i]);
-    for (unsigned i = 0; depth < DEPTH_MOST && i < rules->member_count; i++) {
-        const struct repo *member = registry_repo(r, rules->members[i]);
-        if (member)
-            add_denied(r, member, b, depth + 1);
-    }
-}
-
 const char *registry_name_rules(struct registry *r, struct arena *a, const struct repo *repo)
 {
-    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
-    struct members m;
+    const struct group *group = registry_group(repo);
     const char *text;
     struct buf b;
 
-    if (rules->kind != REPO_GROUP)
+    if (repository_kind(repo) != REPO_GROUP)
         return "";
     buf_init(&b, MIB(64));
-    add_denied(r, repo, &b, 0);
-    for (unsigned i = 0; i < rules->open_count; i++)
-        add(&b, 'a', rules->open[i]);
-    members_of(r, a, repo, NULL, NULL, &m);
-    for (unsigned i = 0; i < m.count; i++)
-        if (!m.list[i].proxy)
-            artifact_retired_each(r->worker->reader, m.list[i].id, add_name, &b);
+    for (unsigned i = 0; i < group->denied.count; i++)
+        add(&b, 'd', group->denied.list[i]);
+    for (unsigned i = 0; i < group->allowed.count; i++)
+        add(&b, 'a', group->allowed.list[i]);
+    for (unsigned i = 0; i < group->member_count; i++)
+        if (!group->members[i].proxy)
+            artifact_retired_each(r->worker->reader, group->members[i].id, add_name, &b);
     text = buf_err(&b) ? "d*\t" /* too many to list: all are ours */
                        : arena_strndup(a, b.data ? b.data : "", b.length);
     buf_free(&b);
@@ -257,7 +209,7 @@ bool name_rules_allow(const char *rules, const char *package, bool hosted)
         }
         memcpy(pattern, rules + 1, n - 1); /* rules.c limits patterns to LIMIT_PATH bytes */
         pattern[n - 1] = 0;
-        if (*rules == 'd' && pattern_fits(pattern, package))
+        if (*rules == 'd' && group_pattern_denies(pattern, package))
             return false;
         allowed = allowed || (*rules == 'a' && !fnmatch(pattern, package, 0));
     }

@@ -10,6 +10,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/reply/explain.h"
+#include "src/registry/policy/identity.h"
 #include "src/registry/policy/policy_view.h"
 
 unsigned policy_rows_from(const struct policy_view *v, const char *version)
@@ -37,14 +39,13 @@ static const struct policy_row *rows_of(const struct policy_view *v, const char 
     return v->rows + from;
 }
 
-/* Of a view of all packages: the first block whose key is not less than `key`. */
-static unsigned blocks_from(const struct policy_view *v, const char *key)
+unsigned policy_blocks_from(const struct policy_block *blocks, unsigned count, const char *key)
 {
-    unsigned low = 0, high = v->block_count;
+    unsigned low = 0, high = count;
 
     while (low < high) {
         unsigned middle = (low + high) / 2;
-        if (strcmp(v->blocks[middle].key, key) < 0)
+        if (strcmp(blocks[middle].key, key) < 0)
             low = middle + 1;
         else
             high = middle;
@@ -52,19 +53,23 @@ static unsigned blocks_from(const struct policy_view *v, const char *key)
     return low;
 }
 
+static struct cooldown_verdict block_refusal(const struct policy_block *b)
+{
+    return (struct cooldown_verdict){ .reason = b->reason,
+                                      .until_ms = b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms };
+}
+
 /* The first block of a package that is in force for the version. A decision that was made at decided_ms
  * overrules older blocks only. */
 static struct cooldown_verdict judge_blocks(const struct policy_view *v, struct arena *a, const char *key,
                                             const char *version, int64_t decided_ms, int64_t now)
 {
-    for (unsigned i = blocks_from(v, key); i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++) {
+    for (unsigned i = policy_blocks_from(v->blocks, v->block_count, key);
+         i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++) {
         const struct policy_block *b = &v->blocks[i];
         if (b->until_ms > now && b->created_ms > decided_ms &&
             range_contains(package_rules(a, v->type, key), b->versions, version))
-            return (struct cooldown_verdict){
-                .reason = b->reason,
-                .until_ms = b->until_ms >= COOLDOWN_FOREVER_MS ? 0 : b->until_ms,
-            };
+            return block_refusal(b);
     }
     return (struct cooldown_verdict){ .allowed = true };
 }
@@ -99,6 +104,20 @@ struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const 
     verdict = judge_blocks(v, &a, asked.name, asked.versions, decided(v, version), now);
     if (verdict.allowed && stem.name)
         verdict = judge_blocks(v, &a, stem.name, stem.versions, decided(v, version), now);
+    arena_release(&a);
+    return verdict;
+}
+
+/* Resolvers read the descriptors of versions that they will not choose. get.c judges the bytes. */
+struct cooldown_verdict policy_path_block_verdict(const struct policy_view *v, const char *path,
+                                                  const char *version, int64_t now)
+{
+    struct cooldown_verdict verdict = policy_block_verdict(v, version, now);
+    struct arena a;
+
+    arena_init(&a);
+    if (!verdict.allowed && path && *version && file_identify(&a, v->type, path).kind == FILE_DESCRIPTOR)
+        verdict = (struct cooldown_verdict){ .allowed = true };
     arena_release(&a);
     return verdict;
 }
@@ -146,16 +165,13 @@ static struct cooldown_verdict judge_age(const struct policy_view *v, const char
     };
 }
 
-struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
-                                          int64_t released_ms, int64_t now)
+struct cooldown_verdict policy_age_verdict(const struct policy_view *v, const char *version,
+                                           int64_t released_ms, int64_t now)
 {
     unsigned n;
     int64_t seen_ms = 0, until;
     const struct policy_row *row = rows_of(v, version, &n), *block = NULL;
-    struct cooldown_verdict verdict = policy_block_verdict(v, version, now);
 
-    if (!verdict.allowed)
-        return verdict;
     for (unsigned i = 0; i < n; i++) {
         if (row[i].allowed)
             return (struct cooldown_verdict){ .allowed = true };
@@ -173,19 +189,55 @@ struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const cha
     return judge_age(v, version, released_ms, seen_ms, block, now);
 }
 
-struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms)
+static struct cooldown_verdict blocks_verdict(const struct policy_view *v, const char *version,
+                                              const struct digest_values *listed, int64_t now)
 {
-    struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, clock_wall_ms());
+    const struct policy_block *by_digest = policy_digest_block(v, version, listed, now);
 
+    return by_digest ? block_refusal(by_digest) : policy_block_verdict(v, version, now);
+}
+
+struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
+                                          int64_t released_ms, const struct digest_values *listed,
+                                          int64_t now)
+{
+    struct cooldown_verdict verdict = blocks_verdict(v, version, listed, now);
+
+    if (!verdict.allowed)
+        return verdict;
+    return policy_age_verdict(v, version,
+                              identity_date(false, released_ms, policy_stored_date(v, version, listed)), now);
+}
+
+/* --- for indexes --- */
+
+static _Thread_local struct strbuf *witness;
+
+void policy_witness(struct strbuf *held)
+{
+    witness = held;
+}
+
+struct policy_verdict_of policy_judge(const struct policy_view *v, const char *version, int64_t released_ms,
+                                      const struct digest_values *listed)
+{
+    struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, listed, clock_wall_ms());
+    bool is_entry = released_ms > 0 || listed; /* otherwise the format only asks whether it needs the date */
+
+    if (witness && is_entry && !witness->length)
+        strbuf_puts(witness, "\n");
+    if (witness && is_entry && verdict.since_ms && witness->length < HELD_BYTES)
+        strbuf_printf(witness, "%lld %lld %.300s\n", (long long)v->repo_id, (long long)released_ms, version);
     return (struct policy_verdict_of){ verdict.allowed, verdict.reason, verdict.until_ms };
 }
 
-struct policy_verdict_of policy_known(const struct policy_view *v, const char *version)
+struct policy_verdict_of policy_known(const struct policy_view *v, const char *version,
+                                      const struct digest_values *listed)
 {
     struct policy_verdict_of ret = { .allowed = true };
     unsigned n;
     const struct policy_row *row = rows_of(v, version, &n);
-    struct cooldown_verdict verdict = policy_block_verdict(v, version, clock_wall_ms());
+    struct cooldown_verdict verdict = blocks_verdict(v, version, listed, clock_wall_ms());
     bool known = false;
 
     if (!verdict.allowed)
@@ -193,7 +245,7 @@ struct policy_verdict_of policy_known(const struct policy_view *v, const char *v
     for (unsigned i = 0; i < n; i++)
         known = known || (!row[i].seen_ms && !row[i].allowed);
     if (known)
-        ret = policy_judge(v, version, 0);
+        ret = policy_judge(v, version, 0, listed);
     if (!ret.allowed && strcmp(ret.reason, "UNKNOWN_AGE") == 0)
         ret.allowed = true;
     return ret;
@@ -214,10 +266,13 @@ uint64_t policy_fingerprint(const struct policy_view *v, const char *package)
     const char *key = package_key(&a, v->type, package), *prefix = arena_printf(&a, "%s ", key);
     if (v->rule.enabled)
         hash = mix(mix(mix(1, (uint64_t)v->rule.age_ms), v->rule.unknown), (uint64_t)v->rule.frozen_ms);
+    if (v->digest_count) /* a digest does not tell its package */
+        hash = mix(hash, v->digests_hash);
     for (unsigned i = 0; i < v->exemption_count; i++)
         hash =
             mix(mix(hash, hash_text(v->exemptions[i].what.key)), hash_text(v->exemptions[i].what.versions));
-    for (unsigned i = blocks_from(v, key); i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++)
+    for (unsigned i = policy_blocks_from(v->blocks, v->block_count, key);
+         i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++)
         hash = mix(mix(mix(hash, hash_text(v->blocks[i].versions)), (uint64_t)v->blocks[i].until_ms),
                    (uint64_t)v->blocks[i].created_ms);
     for (const struct policy_row *row = v->count ? v->rows + policy_rows_from(v, prefix) : NULL;
@@ -232,9 +287,9 @@ uint64_t policy_fingerprint(const struct policy_view *v, const char *package)
 void cooldown_decide(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                      const char *version, int64_t released_ms, struct cooldown_verdict *ret)
 {
-    struct policy_view *v = policy_view_get(r, repo, package);
+    struct policy_view *v = policy_view_with_files(r, repo, package, true);
 
-    *ret = policy_verdict_of(v, version, released_ms, clock_wall_ms());
+    *ret = policy_verdict_of(v, version, released_ms, NULL, clock_wall_ms());
     if (ret->reason)
         ret->reason = arena_strdup(a, ret->reason);
     policy_view_flush(r->worker, v);
@@ -327,18 +382,21 @@ enum err policy_refuse(struct why *why, const struct policy_view *v, const char 
                 version, verdict->reason, age, until, whom);
 }
 
-enum err policy_enforce(struct worker *w, const struct repo *repo, const char *package, const char *version,
-                        int64_t released_ms, bool record, struct why *why, int64_t *ret_until_ms)
+enum err policy_enforce(struct worker *w, const struct repo *repo, const struct policy_download *d,
+                        struct why *why, int64_t *ret_until_ms)
 {
-    struct policy_view *v = policy_view_get(w->registry, repo, package);
-    struct cooldown_verdict verdict = policy_verdict_of(v, version, released_ms, clock_wall_ms());
+    struct policy_view *v = policy_view_get(w->registry, repo, d->package);
+    int64_t now = clock_wall_ms();
+    struct cooldown_verdict verdict = policy_path_block_verdict(v, d->path, d->version, now);
     enum err e = OK;
 
+    if (verdict.allowed)
+        verdict = policy_age_verdict(v, d->version, d->released_ms, now);
     if (!verdict.allowed) {
-        if (record)
-            policy_record(w, repo, package, version, &verdict);
+        if (d->record)
+            policy_record(w, repo, d->package, d->version, &verdict);
         *ret_until_ms = verdict.until_ms;
-        e = policy_refuse(why, v, package, version, &verdict);
+        e = policy_refuse(why, v, d->package, d->version, &verdict);
     }
     policy_view_flush(w, v);
     policy_view_release(v);
@@ -381,10 +439,14 @@ enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const
 
     if (package && version && !strchr(version, ':'))
         e = epochs_enforce(w, repo, package, version, &reason, ret_until_ms);
+    struct policy_download unnamed = {
+        .package = path, .version = "unknown", .released_ms = modified_ms, .record = record
+    };
     if (!e && modified_ms > 0)
-        e = policy_enforce(w, repo, path, "unknown", modified_ms, record, &reason, ret_until_ms);
+        e = policy_enforce(w, repo, &unnamed, &reason, ret_until_ms);
+    unnamed.released_ms = 0;
     if (!e)
-        e = policy_enforce(w, repo, path, "unknown", 0, record, &reason, ret_until_ms);
+        e = policy_enforce(w, repo, &unnamed, &reason, ret_until_ms);
     return e ? fail(why, e, "no index names this file: %s", reason.text) : OK;
 }
 
@@ -393,10 +455,8 @@ enum err policy_enforce_unnamed(struct worker *w, const struct repo *repo, const
 enum err registry_allowed(struct registry *r, const struct repo *repo, const char *path, struct why *why)
 {
     struct warm_entry *entry;
-    struct policy_view *v;
     int64_t until_ms = 0;
     enum err e = OK;
-    bool idle;
 
     if (repository_kind(repo) == REPO_GROUP || entry_get(r, repo->id, path, &entry))
         return OK;
@@ -408,14 +468,12 @@ enum err registry_allowed(struct registry *r, const struct repo *repo, const cha
                  "get",
                  path);
     } else if (entry->row.name && entry->row.version && *entry->row.version) {
-        v = policy_view_get(r, repo, entry->row.name);
-        idle = policy_view_idle(v);
-        policy_view_release(v);
-        if (!idle) {
-            entry_upstream(r, entry);
-            e = policy_enforce(r->worker, repo, entry->row.name, entry->row.version, entry->released_ms, true,
-                               why, &until_ms);
-        }
+        entry_upstream(r, entry);
+        const struct policy_download download = { .package = entry->row.name,
+                                                  .version = entry->row.version,
+                                                  .released_ms = entry->released_ms,
+                                                  .record = true };
+        e = policy_enforce(r->worker, repo, &download, why, &until_ms);
     }
     warm_release(entry);
     return e;

@@ -119,7 +119,7 @@ static int compare_rows(const void *a, const void *b)
     return order ? order : (int)y->allowed - (int)x->allowed; /* decisions first */
 }
 
-static int compare_blocks(const void *a, const void *b)
+int policy_blocks_compare(const void *a, const void *b)
 {
     const struct policy_block *x = a, *y = b;
 
@@ -130,58 +130,110 @@ static int compare_blocks(const void *a, const void *b)
 static void blocks_sort(struct policy_view *v)
 {
     for (unsigned i = 1; i < v->block_count; i++)
-        if (compare_blocks(&v->blocks[i - 1], &v->blocks[i]) > 0) {
-            qsort(v->blocks, v->block_count, sizeof *v->blocks, compare_blocks);
+        if (policy_blocks_compare(&v->blocks[i - 1], &v->blocks[i]) > 0) {
+            qsort(v->blocks, v->block_count, sizeof *v->blocks, policy_blocks_compare);
             return;
         }
 }
 
-static struct policy_view *view_load(struct registry *r, const struct repo *repo, const char *package,
-                                     const char *key, uint64_t hash)
+/* All generations only grow, so each change gives a new sum. */
+static uint64_t view_stamp(const struct policy_view *v)
+{
+    uint64_t sum = gen_get(GEN_COOLDOWN, v->hash) + gen_get(GEN_BLOCK, v->block_hash) +
+                   gen_get(GEN_POLICY, 0) + gen_get(GEN_REPO, 0);
+
+    if (v->scope >= POLICY_DIGESTS)
+        sum += gen_get(GEN_BLOCK, gen_block_hash(BLOCK_DIGEST, ""));
+    if (v->scope == POLICY_FILES)
+        sum += gen_get(GEN_PACKAGE, v->package_hash);
+    return sum;
+}
+
+static void content_add(struct digester *d, const char *text, int64_t number)
+{
+    digester_update(d, text ? text : "", text ? strlen(text) + 1 : 1);
+    digester_update(d, &number, sizeof number);
+}
+
+static void content_add_blocks(struct digester *d, const struct policy_block *blocks, unsigned count)
+{
+    content_add(d, "blocks", count);
+    for (unsigned i = 0; i < count; i++) {
+        content_add(d, blocks[i].key, blocks[i].created_ms);
+        content_add(d, blocks[i].versions, blocks[i].until_ms);
+        content_add(d, blocks[i].reason, 0);
+    }
+}
+
+/* A file that is fetched by a dated index gets the date of that index, so it changes no verdict. */
+static void content_digest(struct policy_view *v)
+{
+    struct digester *d = digester_new(DIGEST_SHA256);
+    bool dates_count = v->rule.unknown != COOLDOWN_FIRST_SEEN;
+
+    content_add(d, v->rule.enabled ? "age" : "", v->rule.age_ms);
+    content_add(d, "unknown", v->rule.unknown);
+    content_add(d, "frozen", v->rule.frozen_ms);
+    content_add_blocks(d, v->blocks, v->block_count);
+    content_add_blocks(d, v->digests, v->digest_count);
+    for (unsigned i = 0; i < v->count; i++) {
+        content_add(d, v->rows[i].version, v->rows[i].released_ms);
+        content_add(d, v->rows[i].reason, v->rows[i].until_ms);
+        content_add(d, "seen", v->rows[i].seen_ms);
+        dates_count = dates_count || v->rows[i].seen_ms;
+    }
+    for (unsigned i = 0; i < v->exemption_count; i++) {
+        content_add(d, v->exemptions[i].what.key, v->exemptions[i].until_ms);
+        content_add(d, v->exemptions[i].what.versions, 0);
+        content_add(d, v->exemptions[i].what.range, 0);
+    }
+    for (unsigned i = 0; dates_count && i < v->date_count; i++)
+        content_add(d, v->dates[i].version, v->dates[i].released_ms);
+    digester_sha256_so_far(d, v->content);
+    digester_free(d);
+}
+
+struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *repo, const char *package,
+                                     enum policy_scope scope)
 {
     struct policy_view *v = calloc(1, sizeof *v);
-    const char *contact, *family;
 
     check(v != NULL);
     arena_init(&v->arena);
     v->refs = 1;
+    v->scope = scope;
     v->repo_id = repo->id;
     v->package = arena_strdup(&v->arena, package);
     v->type = arena_strdup(&v->arena, repo->type);
-    /* Take the stamps before reading the rows. */
-    family = type_family(&v->arena, repo->type);
-    v->hash = hash;
+    const char *key = *package ? package_key(&v->arena, repo->type, package) : "";
+    v->hash = gen_artifact_hash(repo->id, key);
     v->block_hash = blocks_hash(&v->arena, repo->type, key);
-    v->block_stamp = gen_get(GEN_BLOCK, v->block_hash);
-    v->rows_stamp = gen_get(GEN_COOLDOWN, hash);
-    v->setting_stamp = gen_get(GEN_POLICY, 0);
-    v->repo_stamp = gen_get(GEN_REPO, 0);
+    v->package_hash = gen_package_hash(repo->id, package);
+    v->stamp = view_stamp(v); /* before the rows are read */
+
     if (type_is_proxy(repo->type)) /* what is hosted is ours, and has no minimum age */
-        v->rule = cooldown_rule(setting_now(r->worker->reader, COOLDOWN_SETTING), repo->type, repo->config);
-    if ((contact = cooldown_contact(setting_now(r->worker->reader, COOLDOWN_SETTING))))
-        v->contact = arena_strdup(&v->arena, contact);
-    cooldown_rows(r->worker->reader, repo->id, key, add_row, v);
-    const char *stem = package_stem(&v->arena, repo->type, key).name;
+        v->rule = cooldown_rule(setting_now(r, COOLDOWN_SETTING), repo->type, repo->config);
+    v->contact = arena_strdup_or_null(&v->arena, cooldown_contact(setting_now(r, COOLDOWN_SETTING)));
+    cooldown_rows(r, repo->id, key, add_row, v);
+    const char *family = type_family(&v->arena, repo->type),
+               *stem = package_stem(&v->arena, repo->type, key).name;
     if (stem) /* sorts before the key, which it begins */
-        blocks_of(r->worker->reader, family, stem, add_block, v);
-    blocks_of(r->worker->reader, family, *key ? key : NULL, add_block, v);
+        blocks_of(r, family, stem, add_block, v);
+    blocks_of(r, family, *key ? key : NULL, add_block, v);
     blocks_sort(v);
     if (v->rule.enabled)
-        exemptions_load(v, r->worker->reader, key);
+        exemptions_load(v, r, key);
     if (v->rule.enabled && *key) {
-        cooldown_seen(r->worker->reader, repo->id, key, add_seen, v);
+        cooldown_seen(r, repo->id, key, add_seen, v);
         v->unseen = unseen_new();
     }
     if (v->count)
         qsort(v->rows, v->count, sizeof *v->rows, compare_rows);
+    if (scope != POLICY_RULES) {
+        policy_files_load(v, r, key, scope == POLICY_FILES);
+        content_digest(v);
+    }
     return v;
-}
-
-static bool view_current(const struct policy_view *v)
-{
-    return v->rows_stamp == gen_get(GEN_COOLDOWN, v->hash) &&
-           v->block_stamp == gen_get(GEN_BLOCK, v->block_hash) &&
-           v->setting_stamp == gen_get(GEN_POLICY, 0) && v->repo_stamp == gen_get(GEN_REPO, 0);
 }
 
 void policy_view_release(struct policy_view *v)
@@ -195,32 +247,49 @@ void policy_view_release(struct policy_view *v)
     free(v);
 }
 
-struct policy_view *policy_view_get(struct registry *r, const struct repo *repo, const char *package)
+static struct policy_view *view_get(struct registry *r, const struct repo *repo, const char *package,
+                                    enum policy_scope scope)
 {
-    struct arena a;
-
-    arena_init(&a);
-    const char *key = *package ? package_key(&a, repo->type, package) : "";
-    uint64_t hash = gen_artifact_hash(repo->id, key);
+    uint64_t hash = gen_artifact_hash(repo->id, package) + scope;
     struct policy_view **place = &r->policies->views[hash % cache_limit(VIEWS)], *v = *place;
-    if (!v || v->repo_id != repo->id || strcmp(v->package, package) != 0 ||
-        strcmp(v->type, repo->type) != 0 || !view_current(v)) {
+
+    if (!v || v->repo_id != repo->id || v->scope != scope || strcmp(v->package, package) != 0 ||
+        strcmp(v->type, repo->type) != 0 || v->stamp != view_stamp(v)) {
         policy_view_release(v);
-        v = *place = view_load(r, repo, package, key, hash);
+        v = *place = policy_view_load(r->worker->reader, repo, package, scope);
     }
-    arena_release(&a);
     atomic_fetch_add(&v->refs, 1);
     return v;
 }
 
+struct policy_view *policy_view_get(struct registry *r, const struct repo *repo, const char *package)
+{
+    return view_get(r, repo, package, POLICY_RULES);
+}
+
+struct policy_view *policy_view_with_files(struct registry *r, const struct repo *repo, const char *package,
+                                           bool dates)
+{
+    return view_get(r, repo, package, dates ? POLICY_FILES : POLICY_DIGESTS);
+}
+
+bool policy_has_cooldown(struct registry *r, const struct repo *repo, const char *package)
+{
+    struct policy_view *v = policy_view_get(r, repo, package);
+    bool enabled = v->rule.enabled;
+
+    policy_view_release(v);
+    return enabled;
+}
+
 uint64_t policy_view_stamp(const struct policy_view *v)
 {
-    return v->rows_stamp + v->block_stamp + v->setting_stamp + v->repo_stamp; /* all only grow */
+    return v->stamp;
 }
 
 bool policy_view_idle(const struct policy_view *v)
 {
-    return !v->rule.enabled && !v->count && !v->block_count;
+    return !v->rule.enabled && !v->count && !v->block_count && !v->digest_count;
 }
 
 int64_t policy_view_until(const struct policy_view *v, int64_t now_ms)
@@ -284,6 +353,19 @@ void policy_view_flush(struct worker *w, const struct policy_view *v)
 
 /* --- for the sandbox --- */
 
+static void blocks_parcel(struct parcel *p, struct policy_block **blocks, unsigned *count)
+{
+    parcel_list(p, blocks, count, sizeof **blocks);
+    for (unsigned i = 0; i < *count; i++) {
+        struct policy_block *block = &(*blocks)[i];
+        parcel_text(p, &block->key);
+        parcel_text(p, &block->versions);
+        parcel_text(p, &block->reason);
+        PARCEL_NUMBER(p, block->created_ms);
+        PARCEL_NUMBER(p, block->until_ms);
+    }
+}
+
 static void decisions_parcel(struct parcel *p, struct policy_view *v)
 {
     parcel_list(p, &v->rows, &v->count, sizeof *v->rows);
@@ -297,14 +379,14 @@ static void decisions_parcel(struct parcel *p, struct policy_view *v)
         PARCEL_NUMBER(p, row->until_ms);
         PARCEL_NUMBER(p, row->seen_ms);
     }
-    parcel_list(p, &v->blocks, &v->block_count, sizeof *v->blocks);
-    for (unsigned i = 0; i < v->block_count; i++) {
-        struct policy_block *block = &v->blocks[i];
-        parcel_text(p, &block->key);
-        parcel_text(p, &block->versions);
-        parcel_text(p, &block->reason);
-        PARCEL_NUMBER(p, block->created_ms);
-        PARCEL_NUMBER(p, block->until_ms);
+    blocks_parcel(p, &v->blocks, &v->block_count);
+    blocks_parcel(p, &v->digests, &v->digest_count);
+    PARCEL_NUMBER(p, v->digests_hash);
+    parcel_list(p, &v->dates, &v->date_count, sizeof *v->dates);
+    for (unsigned i = 0; i < v->date_count; i++) {
+        parcel_text(p, &v->dates[i].version);
+        PARCEL_NUMBER(p, v->dates[i].released_ms);
+        parcel_digests(p, &v->dates[i].digests);
     }
     parcel_list(p, &v->exemptions, &v->exemption_count, sizeof *v->exemptions);
     for (unsigned i = 0; i < v->exemption_count; i++) {
@@ -326,6 +408,7 @@ void policy_view_parcel(struct parcel *p, const struct policy_view **view)
     if (!parcel_struct(p, view, sizeof **view))
         return;
     struct policy_view *v = (struct policy_view *)(uintptr_t)*view;
+    PARCEL_NUMBER(p, v->repo_id);
     parcel_text(p, &v->package);
     parcel_text(p, &v->type);
     parcel_bool(p, &v->rule.enabled);

@@ -4,6 +4,7 @@
 #ifndef REGISTRY_POLICY_VIEW_H
 #define REGISTRY_POLICY_VIEW_H
 
+#include "pantera/base/strbuf.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/document.h"
 #include "src/registry/internal.h"
@@ -22,17 +23,34 @@ struct policy_block { /* a block of the package for the whole cluster (meta/poli
     const char *key, *versions, *reason;
     int64_t created_ms, until_ms;
 };
+struct policy_date { /* of a file that a proxy has stored */
+    const char *version;
+    int64_t released_ms;
+    struct digest_values digests;
+};
+enum policy_scope {
+    POLICY_RULES,   /* enough for a download, whose row has the rest */
+    POLICY_DIGESTS, /* also blocks of digests */
+    POLICY_FILES,   /* also the dates of stored files */
+};
 struct policy_unseen;
 struct policy_view {
     _Atomic unsigned refs;
     int64_t repo_id;
     const char *package, *type;
-    uint64_t hash, block_hash, rows_stamp, block_stamp, setting_stamp, repo_stamp;
+    enum policy_scope scope;
+    uint64_t hash, block_hash, package_hash, stamp; /* for the generations, and their sum */
+    unsigned char content[32]; /* a digest of what verdicts depend on; not of POLICY_RULES */
     struct cooldown_rule rule;
     struct policy_row *rows; /* sorted by version, an "allowed" row before blocks */
     unsigned count, capacity;
     struct policy_block *blocks; /* sorted by key */
     unsigned block_count, block_capacity;
+    struct policy_block *digests; /* sorted by key; `versions` is the version of the stored file */
+    unsigned digest_count;
+    uint64_t digests_hash;     /* of their keys and ends */
+    struct policy_date *dates; /* sorted by version */
+    unsigned date_count;
     struct policy_exemption *exemptions;
     unsigned exemption_count;
     const char *contact;          /* whom users ask for a release; NULL: not configured */
@@ -43,6 +61,13 @@ struct policy_view {
 /* The current view, with a reference. Any thread may judge by it and release it. `package` "": all packages
  * of the repository. Then every version in the view and its questions is "PACKAGE VERSION". */
 struct policy_view *policy_view_get(struct registry *r, const struct repo *repo, const char *package);
+/* The same for indexes, pages and lists. */
+struct policy_view *policy_view_with_files(struct registry *r, const struct repo *repo, const char *package,
+                                           bool dates);
+/* A view that no cache has, for the thread of any reader. */
+struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *repo, const char *package,
+                                     enum policy_scope scope);
+bool policy_has_cooldown(struct registry *r, const struct repo *repo, const char *package);
 void policy_view_release(struct policy_view *v); /* NULL is fine */
 uint64_t policy_view_stamp(const struct policy_view *v);
 bool policy_view_idle(const struct policy_view *v); /* everything is allowed */
@@ -58,11 +83,28 @@ void policy_notes_parcel(struct parcel *p, const struct policy_view *v);
 struct policy_cache *policies_new(void);
 void policies_free(struct policy_cache *c);
 
+/* policy_files.c. `listed`: the digests that an index gives for the file; NULL: any file of the version. */
+void policy_files_load(struct policy_view *v, struct meta_reader *r, const char *key, bool dates);
+int64_t policy_stored_date(const struct policy_view *v, const char *version,
+                           const struct digest_values *listed);
+const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
+                                               const struct digest_values *listed, int64_t now_ms);
+
+/* While `held` is set, policy_judge adds the lines of explanation.held to it. For the calling thread. */
+void policy_witness(struct strbuf *held);
+
+int policy_blocks_compare(const void *a, const void *b);
+/* The index of the first block whose key is not less than `key`. */
+unsigned policy_blocks_from(const struct policy_block *blocks, unsigned count, const char *key);
 /* The index of the first row whose version is not less than `version`. */
 unsigned policy_rows_from(const struct policy_view *v, const char *version);
-/* The verdict, and whether policy_record has to store it. */
+/* The verdict, and whether policy_record has to store it. `listed` may be NULL. */
 struct cooldown_verdict policy_verdict_of(const struct policy_view *v, const char *version,
-                                          int64_t released_ms, int64_t now_ms);
+                                          int64_t released_ms, const struct digest_values *listed,
+                                          int64_t now_ms);
+/* Its part about the cooldown and decisions. */
+struct cooldown_verdict policy_age_verdict(const struct policy_view *v, const char *version,
+                                           int64_t released_ms, int64_t now_ms);
 /* The same for a version with two names. Reason "": ask upstream for the release date first. */
 struct cooldown_verdict policy_named_verdict(const struct policy_view *v, const struct policy_named *n,
                                              int64_t now);
@@ -73,13 +115,21 @@ void policy_record(struct worker *w, const struct repo *repo, const char *packag
  * newer than the block. */
 struct cooldown_verdict policy_block_verdict(const struct policy_view *v, const char *version,
                                              int64_t now_ms);
+/* The same for the file at `path`, which passes if it is a descriptor. `path` NULL: no file passes. */
+struct cooldown_verdict policy_path_block_verdict(const struct policy_view *v, const char *path,
+                                                  const char *version, int64_t now_ms);
 /* FORBIDDEN. `why` tells the user the reason, the time left and whom to ask. */
 enum err policy_refuse(struct why *why, const struct policy_view *v, const char *package, const char *version,
                        const struct cooldown_verdict *verdict);
-/* policy_verdict_of and policy_refuse in one call. `record`: also policy_record; an explanation does not want
- * that. */
-enum err policy_enforce(struct worker *w, const struct repo *repo, const char *package, const char *version,
-                        int64_t released_ms, bool record, struct why *why, int64_t *ret_until_ms);
+struct policy_download {
+    const char *path; /* as for policy_path_block_verdict */
+    const char *package, *version;
+    int64_t released_ms;
+    bool record; /* with policy_record; an explanation does not want that */
+};
+/* The verdict and policy_refuse in one call. */
+enum err policy_enforce(struct worker *w, const struct repo *repo, const struct policy_download *d,
+                        struct why *why, int64_t *ret_until_ms);
 /* The same for a file that no index names. It counts as version "unknown" of a package that has the file's
  * path as its name. `package` and `version`: a guess, or NULL.
  * `modified_ms`: upstream's Last-Modified, or 0. */

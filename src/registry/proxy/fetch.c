@@ -377,6 +377,10 @@ static void change_head(struct flight *f, void *arg)
     (void)arg;
     f->view.length = f->request.length;
     f->view.content_type = f->content_type;
+    f->view.answered = true;
+    f->view.modified_ms = 0;
+    if (f->last_modified)
+        (void)clock_parse_http_date(f->last_modified, &f->view.modified_ms);
 }
 
 /* Finds the next page. Drops ETag and Last-Modified if there is one: they are only about the first

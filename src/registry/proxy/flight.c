@@ -396,7 +396,7 @@ static void on_begin(struct task *task)
         bool ignores_row =
             f->order.unreachable || unstored_origin(&f->arena, f->repo.id, f->order.path, &origin);
         f->skips_store = f->order.unreachable;
-        f->known = f->order.document && !ignores_row && is_there(f);
+        f->known = (f->order.document || f->order.refresh) && !ignores_row && is_there(f);
         if (cluster_alone(f->worker->cluster) || f->known || f->order.peek || ignores_row)
             flight_locate(f);
         else

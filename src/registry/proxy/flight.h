@@ -27,6 +27,7 @@ struct remote_urls {
 struct flight_order {
     const char *path;
     bool document;   /* an index: asked for conditionally if it is cached */
+    bool refresh;    /* the same for a file that changes */
     bool date;       /* fetch only Last-Modified; `path` names the row that keeps it */
     bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
     bool background; /* no client waits for it, so it is not a miss of the cache */
@@ -52,9 +53,10 @@ struct flight_order {
 };
 
 struct flight_view {
-    bool over;    /* the flight has ended */
-    bool good;    /* all bytes are here and verified; the row may follow later */
-    enum err err; /* when over */
+    bool over;     /* the flight has ended */
+    bool answered; /* a remote has begun to send the file */
+    bool good;     /* all bytes are here and verified; the row may follow later */
+    enum err err;  /* when over */
     struct why why;
     /* Of an error: each remote lacks the path or may be concealing that (upstream_request.concealed). */
     enum concealment { NOT_CONCEALED, CONCEALED_BY_401, CONCEALED_BY_403 } concealed;
@@ -67,6 +69,7 @@ struct flight_view {
     unsigned char sha256[32]; /* when good */
     bool slow;                /* takes long: begin the reply with the first bytes */
     const char *content_type; /* NULL: none was given */
+    int64_t modified_ms;      /* upstream's Last-Modified, or 0 */
 };
 
 static inline bool view_has_bytes(const struct flight_view *v)
@@ -117,14 +120,18 @@ bool missing_known(int64_t repo_id, const char *path);
 uint64_t missing_stamp(int64_t repo_id);
 void missing_note(int64_t repo_id, const char *path, int64_t ttl_ms, uint64_t stamp);
 
+/* The same for a file that the proxy's index lacks. The note holds while the index has this generation. */
+bool unlisted_known(int64_t repo_id, const char *path, uint64_t index_stamp);
+void unlisted_note(const struct repo *proxy, const char *path, uint64_t index_stamp);
+
 /* --- when a document was last known to be current: missing.c; shared by the process --- */
 void fresh_note(int64_t repo_id, const char *path); /* now */
-void fresh_note_at(int64_t repo_id, const char *path, int64_t wall_ms);
-int64_t fresh_ms(int64_t repo_id, const char *path); /* wall clock; 0: not known here */
+/* Has upstream confirmed the copy less than `ttl_ms` ago? */
+bool copy_is_younger(struct worker *w, int64_t repo_id, const char *path, int64_t ttl_ms);
 
-/* The document is served although upstream could not say whether it has changed. fresh_note ends
- * that. */
-void stale_note(int64_t repo_id, const char *path);
+/* The document is served although upstream could not say whether it has changed. It counts as fresh
+ * for a short pause. fresh_note ends that. */
+void stale_note(const struct repo *proxy, const char *path);
 bool stale_known(int64_t repo_id, const char *path);
 
 /* --- figures: figures.c; shared by the process --- */

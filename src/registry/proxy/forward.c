@@ -186,7 +186,7 @@ static bool remote_find(struct forward *w, const struct repo *repo)
 
     members_of(w->worker->registry, &w->arena, repo, NULL, NULL, &members);
     for (unsigned i = 0; i < members.count; i++) {
-        const struct member *m = &members.list[i];
+        const struct group_member *m = &members.list[i];
         const struct repo *proxy = m->proxy ? member_repo(w->worker->registry, m) : NULL;
         const struct repo_rules *rules = proxy ? &repo_entry_of(proxy)->rules : NULL;
         if (!rules || !rules->remote_count)

@@ -37,8 +37,9 @@ enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
         stamp = policy_view_stamp(v); /* before judging */
         policy_view_release(v);
         flight_changed(f, change_judged, &stamp);
-        e = policy_enforce(f->worker, repo, f->order.package, f->order.version, released_ms, !f->order.peek,
-                           why, &until_ms);
+        const struct policy_download download = { f->order.path, f->order.package, f->order.version,
+                                                  released_ms, .record = !f->order.peek };
+        e = policy_enforce(f->worker, repo, &download, why, &until_ms);
     }
     if (!e && repo && f->order.unnamed)
         e = policy_enforce_unnamed(f->worker, repo, f->order.path, f->order.package, f->order.version,
@@ -128,6 +129,7 @@ static void locate_next(struct locating *l)
     }
     l->trail.count = (unsigned)(level - l->levels) + 1;
     l->index = level->list[level->tried++];
+    l->index.forever = l->index.forever || l->levels[0].list->forever;
     l->facts = level->facts;
     (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
                          on_index_opened, l);
@@ -181,7 +183,7 @@ static void on_index_read(struct source *s, void *arg)
     if (s->err) {
         locate_none(l, s->err, &s->why);
     } else {
-        l->stale = s->stale;
+        l->stale = s->stale && !l->index.forever;
         work_submit_index(sources_input(&s->pub, 1), &l->work, &l->worker->loop, locate_run, on_located);
     }
 }

@@ -8,9 +8,11 @@
 #include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/flight.h"
+#include "src/registry/proxy/unstored.h"
 
-enum { PLACES = 16384 };
+enum { PLACES = 16384, STALE_PAUSE_MS = 15000 };
 
 struct note {
     int64_t repo_id, ms;
@@ -22,7 +24,7 @@ struct notes {
 };
 static uv_once_t once = UV_ONCE_INIT;
 static uv_mutex_t lock;
-static struct notes missing, fresh, stale;
+static struct notes missing, unlisted, fresh, stale;
 
 static void init(void)
 {
@@ -77,7 +79,26 @@ void missing_note(int64_t repo_id, const char *path, int64_t ttl_ms, uint64_t st
         note_put(&missing, repo_id, path, (int64_t)clock_mono_ms() + ttl_ms, stamp);
 }
 
-void fresh_note_at(int64_t repo_id, const char *path, int64_t wall_ms)
+bool unlisted_known(int64_t repo_id, const char *path, uint64_t index_stamp)
+{
+    return note_get(&unlisted, repo_id, path, missing_stamp(repo_id) + index_stamp) >
+           (int64_t)clock_mono_ms();
+}
+
+void unlisted_note(const struct repo *proxy, const char *path, uint64_t index_stamp)
+{
+    int64_t until = (int64_t)clock_mono_ms() + repo_entry_of(proxy)->rules.document_ttl_ms;
+
+    note_put(&unlisted, proxy->id, path, until, missing_stamp(proxy->id) + index_stamp);
+}
+
+/* Wall clock; 0: not known here. */
+static int64_t fresh_ms(int64_t repo_id, const char *path)
+{
+    return note_get(&fresh, repo_id, path, missing_stamp(repo_id));
+}
+
+static void fresh_note_at(int64_t repo_id, const char *path, int64_t wall_ms)
 {
     note_put(&fresh, repo_id, path, wall_ms, missing_stamp(repo_id));
 }
@@ -87,9 +108,12 @@ void fresh_note(int64_t repo_id, const char *path)
     fresh_note_at(repo_id, path, clock_wall_ms());
 }
 
-void stale_note(int64_t repo_id, const char *path)
+void stale_note(const struct repo *proxy, const char *path)
 {
-    note_put(&stale, repo_id, path, clock_wall_ms(), missing_stamp(repo_id));
+    int64_t now = clock_wall_ms(), ttl = repo_entry_of(proxy)->rules.document_ttl_ms;
+
+    note_put(&stale, proxy->id, path, now, missing_stamp(proxy->id));
+    fresh_note_at(proxy->id, path, now - (ttl > STALE_PAUSE_MS ? ttl - STALE_PAUSE_MS : 0));
 }
 
 bool stale_known(int64_t repo_id, const char *path)
@@ -99,7 +123,21 @@ bool stale_known(int64_t repo_id, const char *path)
     return ms && ms >= fresh_ms(repo_id, path);
 }
 
-int64_t fresh_ms(int64_t repo_id, const char *path)
+bool copy_is_younger(struct worker *w, int64_t repo_id, const char *path, int64_t ttl_ms)
 {
-    return note_get(&fresh, repo_id, path, missing_stamp(repo_id));
+    int64_t now = clock_wall_ms(), checked = fresh_ms(repo_id, path);
+    struct upstream_row row = { 0 };
+    struct arena a;
+
+    if (checked <= now && now - checked < ttl_ms)
+        return true;
+    arena_init(&a);
+    bool stored = !unstored_origin(&a, repo_id, path, &row) &&
+                  upstream_row_get(w->reader, &a, repo_id, path, &row) == OK;
+    arena_release(&a);
+    if (row.checked_ms > now || now - row.checked_ms >= ttl_ms)
+        return false;
+    if (stored)
+        fresh_note_at(repo_id, path, row.checked_ms); /* saves reading the row again */
+    return true;
 }

@@ -16,10 +16,10 @@
 #include "src/registry/proxy/unstored.h"
 
 /* Prepares the head of a 200 response, without the headers that http_reply_prepared adds. */
-static void entry_prepare(struct warm_entry *e)
+void entry_prepare(struct warm_entry *e)
 {
     const struct digest_values *d = &e->row.digests;
-    char hex[65];
+    char hex[65], date[32];
     struct buf b;
 
     buf_init(&b, KIB(4));
@@ -28,7 +28,7 @@ static void entry_prepare(struct warm_entry *e)
                      "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nETag: %s\r\nLast-Modified: %s\r\n"
                      "Accept-Ranges: bytes\r\n"
                      "X-Checksum-Sha256: %s\r\n",
-                     e->content_type, e->etag, e->last_modified, hex);
+                     e->content_type, e->etag, clock_http_date(e->modified_ms, date), hex);
     if (d->kinds & DIGEST_SHA1) {
         hex_encode(d->sha1, 20, hex);
         (void)buf_printf(&b, "X-Checksum-Sha1: %s\r\n", hex);
@@ -96,17 +96,16 @@ static bool header_safe(const char *value)
 static enum err entry_load(struct registry *r, struct warm_entry *e)
 {
     struct artifact_row *row = &e->row;
-    char hex[65], date[32];
+    char hex[65];
 
     if (served_row_get(r->worker->reader, &e->arena, e->repo_id, e->path, row, &e->fd))
         return ERR_NOT_FOUND;
     e->unstored = e->fd >= 0;
     hex_encode(row->digests.sha256, 32, hex);
     e->etag = arena_printf(&e->arena, "\"%s\"", hex);
-    e->last_modified = arena_strdup(&e->arena, clock_http_date(row->modified_ms, date));
+    e->modified_ms = row->modified_ms;
     e->content_type = row->content_type && header_safe(row->content_type) ? row->content_type
                                                                           : content_type_of_name(e->path);
-    entry_prepare(e);
     return OK;
 }
 
@@ -149,6 +148,9 @@ void entry_upstream(struct registry *r, struct warm_entry *e)
         upstream_row_get(r->worker->reader, &a, e->repo_id, e->path, &row))
         row = (struct upstream_row){ 0 };
     e->released_ms = row.released_ms;
+    e->checked_ms = row.checked_ms;
+    if (row.last_modified && !e->row.hidden)
+        (void)clock_parse_http_date(row.last_modified, &e->modified_ms);
     text_set(&e->arena, &e->url, row.url);
     text_set(&e->arena, &e->remote, row.remote);
     e->upstream_stamp = stamp;

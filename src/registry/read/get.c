@@ -267,7 +267,7 @@ static void set_headers(struct get *g, bool with_body)
     char hex[65], date[32];
 
     http_set_header(g->req, "ETag", e->etag);
-    http_set_header(g->req, "Last-Modified", clock_http_date(http_modified(e->row.modified_ms), date));
+    http_set_header(g->req, "Last-Modified", clock_http_date(http_modified(e->modified_ms), date));
     http_set_header(g->req, "Accept-Ranges", "bytes");
     if (!with_body)
         return;
@@ -378,8 +378,7 @@ static void get_full(struct get *g)
     const char *range = http_header(req, "range");
     int verdict;
 
-    http_on_end(req, get_release, g);
-    verdict = http_conditions(req, entry->etag, entry->row.modified_ms, &range);
+    verdict = http_conditions(req, entry->etag, entry->modified_ms, &range);
     if (verdict == 304) {
         set_headers(g, false);
         http_reply(req, 304, NULL, NULL, 0);
@@ -425,75 +424,125 @@ void retry_after_set(struct http_request *req, int64_t until_ms)
                         arena_printf(&req->arena, "%lld", (long long)(left + 999) / 1000));
 }
 
-/* False: not found. True and *ret NULL: an error was sent. */
-static bool get_admit(struct http_request *req, const struct repo *repo, const char *path,
-                      struct warm_entry **ret, registry_fail_cb *failed)
-{
-    struct worker *w = worker_of(req);
-    struct why why = { "" };
-    int64_t until_ms = 0;
-    enum err e = entry_get(w->registry, repo->id, path, ret), answer = OK;
+struct refusal {
+    struct why why;
+    int64_t until_ms;
+};
 
-    if (!e && (answer = entry_judge(w->registry, repo, *ret, &why, &until_ms)))
-        explain(req, "policy", repo->name, EXPLAIN_REFUSED, "%s", why.text);
-    /* Check after reading: the row was current only if this node still holds its lease. */
-    if (!cluster_current(w->cluster)) {
-        answer = ERR_NOT_CURRENT;
-        *why.text = 0;
+static void get_refuse(struct http_request *req, const struct repo *repo, const struct refusal *refusal,
+                       registry_fail_cb *failed)
+{
+    explain(req, "policy", repo ? repo->name : NULL, EXPLAIN_REFUSED, "%s", refusal->why.text);
+    usage_blocked(req, repo);
+    retry_after_set(req, refusal->until_ms);
+    failed(req, ERR_FORBIDDEN, &refusal->why);
+}
+
+static void get_count(struct http_request *req, const struct repo *repo, struct warm_entry *entry)
+{
+    explain(req, repository_kind(repo) == REPO_PROXY ? "cache" : "storage", repo->name, EXPLAIN_PASSED,
+            "has '%.200s', %lld bytes", entry->path, (long long)entry->row.size);
+    downloads_note(worker_of(req)->registry->downloads, entry,
+                   req->method == HTTP_M_GET && !req->explanation);
+}
+
+struct blocked_descriptor { /* the request's memory */
+    struct get *get;
+    struct repo_ref repo;
+    struct refusal refusal;
+};
+
+static void on_descriptor_checked(void *arg)
+{
+    struct blocked_descriptor *b = arg;
+    struct get *g = b->get;
+    const struct repo *repo = repo_ref_get(g->registry, &b->repo);
+
+    if (!repo || g->entry->descriptor != DESCRIPTOR_OF_LIBRARY) {
+        get_refuse(g->req, repo, &b->refusal, g->failed);
+        return;
     }
-    if (!answer)
-        return e == OK;
-    if (!e)
-        warm_release(*ret);
-    *ret = NULL;
-    if (answer == ERR_FORBIDDEN)
-        usage_blocked(req, repo);
-    retry_after_set(req, until_ms);
-    failed(req, answer, &why);
+    explain(g->req, "policy", repo->name, EXPLAIN_PASSED,
+            "the version is blocked, but resolvers may read its descriptor");
+    get_full(g);
+}
+
+/* True: the reply is sent, and has taken the entry. */
+static bool get_prepared(struct http_request *req, struct warm_entry *entry)
+{
+    if (entry->fd < 0 || !request_is_plain(req) || http_modified(entry->modified_ms) != entry->modified_ms)
+        return false;
+    if (!entry->head)
+        entry_prepare(entry);
+    if (!entry->head)
+        return false;
+    http_on_end(req, release_entry, entry);
+    if (entry->bytes)
+        http_reply_prepared_bytes(req, 200, entry->head, entry->head_size, entry->bytes,
+                                  (size_t)entry->row.size);
+    else
+        http_reply_prepared(req, 200, entry->head, entry->head_size, entry->fd, 0, entry->row.size);
     return true;
 }
 
-bool get_or_otherwise(struct http_request *req, const struct repo *repo, const char *path,
-                      const struct registry_as *as, const struct get_otherwise *otherwise,
-                      registry_fail_cb *failed)
+/* Takes the entry. */
+static struct get *get_new(struct http_request *req, const struct repo *repo, struct warm_entry *entry,
+                           const struct registry_as *as, registry_fail_cb *failed)
 {
-    struct warm_entry *entry;
-    struct get *g;
+    struct get *g = arena_alloc(&req->arena, sizeof *g);
 
-    if (!get_admit(req, repo, path, &entry, failed))
-        return false;
-    if (!entry)
-        return true;
-    explain(req, repository_kind(repo) == REPO_PROXY ? "cache" : "storage", repo->name, EXPLAIN_PASSED,
-            "has '%.200s', %lld bytes", path, (long long)entry->row.size);
-    downloads_note(worker_of(req)->registry->downloads, entry,
-                   req->method == HTTP_M_GET && !req->explanation);
-    if (!as && entry->fd >= 0 && entry->head && request_is_plain(req) &&
-        http_modified(entry->row.modified_ms) == entry->row.modified_ms) {
-        http_on_end(req, release_entry, entry);
-        if (entry->bytes)
-            http_reply_prepared_bytes(req, 200, entry->head, entry->head_size, entry->bytes,
-                                      (size_t)entry->row.size);
-        else
-            http_reply_prepared(req, 200, entry->head, entry->head_size, entry->fd, 0, entry->row.size);
-        return true;
-    }
-    g = arena_alloc(&req->arena, sizeof *g);
     *g = (struct get){ .req = req,
                        .registry = worker_of(req)->registry,
                        .failed = failed,
                        .content_type = entry->content_type,
                        .entry = entry,
-                       .path = arena_strdup(&req->arena, path),
+                       .path = arena_strdup(&req->arena, entry->path),
                        .fd = -1,
                        .copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0 };
     if (as) {
         g->content_type = arena_strdup(&req->arena, as->content_type);
         g->disposition = arena_strdup_or_null(&req->arena, as->disposition);
     }
+    http_on_end(req, get_release, g);
+    return g;
+}
+
+bool get_or_otherwise(struct http_request *req, const struct repo *repo, const char *path,
+                      const struct registry_as *as, const struct get_otherwise *otherwise,
+                      registry_fail_cb *failed)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct refusal refusal = { .until_ms = 0 };
+    struct warm_entry *entry;
+    bool found = entry_get(r, repo->id, path, &entry) == OK;
+    bool blocked = found && entry_judge(r, repo, entry, &refusal.why, &refusal.until_ms) != OK;
+    bool is_descriptor = blocked && entry_is_blocked_descriptor(r, repo, entry);
+
+    /* Check after reading: the rows were current only if this node still holds its lease. */
+    if (!cluster_current(r->worker->cluster)) {
+        if (found)
+            warm_release(entry);
+        failed(req, ERR_NOT_CURRENT, &(struct why){ "" });
+        return true;
+    }
+    if (!found)
+        return false;
+    if (!blocked)
+        get_count(req, repo, entry);
+    if (!blocked && !as && get_prepared(req, entry))
+        return true;
+
+    struct get *g = get_new(req, repo, entry, as, failed);
     if (otherwise)
         g->otherwise = *otherwise;
-    get_full(g);
+    if (is_descriptor) {
+        struct blocked_descriptor b = { g, repo_ref_of(repo), refusal };
+        descriptor_check(req, repo, entry, on_descriptor_checked, arena_memdup(&req->arena, &b, sizeof b));
+    } else if (blocked) {
+        get_refuse(req, repo, &refusal, failed);
+    } else {
+        get_full(g);
+    }
     return true;
 }
 

@@ -121,6 +121,30 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
     return n;
 }
 
+#define FACTS(which)                                                                                         \
+    "SELECT a.name, a.version, u.released_ms, b.sha256, b.sha1, b.md5, b.sha512" NAMED                       \
+    "CROSS JOIN blob b ON b.id = a.blob_id LEFT JOIN upstream u ON u.repo_id = a.repo_id AND u.path = "      \
+    "a.path "                                                                                                \
+    "WHERE a.repo_id = ?1 AND a.doc IS NOT NULL AND a.version <> '' AND " which " LIMIT ?3"
+
+void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name, const char *key,
+                        void (*each)(const struct package_file_facts *file, void *arg), void *arg)
+{
+    struct sql *q = sql_read(r, *name ? FACTS("a.name = ?2") : FACTS("a.name > ?2"));
+
+    sql_bind(q, "isi", repo_id, name, (int64_t)FOUND_MOST);
+    while (sql_row(q)) {
+        struct package_file_facts file = { .name = sql_str(q, 0, NULL),
+                                           .version = sql_str(q, 1, NULL),
+                                           .released_ms = sql_int(q, 2) };
+        sql_digests(q, 3, &file.digests);
+        each(&file, arg);
+    }
+    sql_end(q);
+    if (strcmp(name, key) != 0)
+        package_file_facts(r, repo_id, key, key, each, arg);
+}
+
 enum err package_files_unambiguous(struct arena *a, const char *type, const char *name,
                                    const struct package_file_row *files, unsigned count, struct why *why)
 {

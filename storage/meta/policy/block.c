@@ -58,6 +58,16 @@ enum err block_check(struct arena *a, const struct block *b, struct why *why)
     return e ? e : range_check(a, package_rules(a, b->kind, b->key), b->versions, why);
 }
 
+bool blocks_exist(struct meta_reader *r, const char *kind)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM block WHERE kind = ? LIMIT 1");
+
+    sql_bind(q, "s", kind);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
 bool blocks_ready(struct meta_reader *r)
 {
     return reader_has(r, "block");

@@ -9,12 +9,12 @@
 #include "pantera/base/typed.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/group.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
 
-#define GROUP_DEPTH 8
 #define NO_MEMBER "member repository '%s' does not exist"
 
 const char *repository_aad(struct arena *a, int64_t id)
@@ -88,53 +88,24 @@ static const json_t *members_of(const json_t *config)
     return json_object_get(json_object_get(config, "repo"), "members");
 }
 
-struct names {
-    const char **list;
-    unsigned count;
-};
-
-static void names_add(struct txn *t, struct names *n, const char *name)
-{
-    for (unsigned i = 0; i < n->count; i++)
-        if (strcmp(n->list[i], name) == 0)
-            return;
-    n->list = arena_grow(txn_arena(t), n->list, n->count, sizeof *n->list);
-    n->list[n->count++] = arena_strdup(txn_arena(t), name);
-}
-
-static void members_add(struct txn *t, struct names *n, const json_t *config)
-{
-    const json_t *member;
-    size_t i;
-
-    json_array_foreach (members_of(config), i, member)
-        if (json_is_string(member))
-            names_add(t, n, json_string_value(member));
-}
-
 /* Whoever can read a group can read all its members. So only a caller who can read every member,
  * and every member of a member, may create, change or rename a group. `put`: the configuration is
  * the caller's own; a hidden direct member then gives the same error as a missing one. */
-static enum err members_hidden(struct txn *t, const json_t *args, const json_t *config, bool put,
-                               struct why *why)
+static enum err members_hidden(struct txn *t, const json_t *args, const char *type, const json_t *config,
+                               bool put, struct why *why)
 {
-    struct names names = { 0 };
-    unsigned direct;
-    const char *hidden;
+    struct group group = group_resolve_in(t, type, config);
+    const json_t *member;
+    size_t i;
 
-    members_add(t, &names, config);
-    direct = names.count;
-    for (unsigned i = 0; i < names.count; i++) {
-        struct current row;
-        json_t *inner = current_get(t, names.list[i], &row) ? json_loads(row.config, 0, NULL) : NULL;
-        members_add(t, &names, inner);
-        json_decref(inner);
+    if (!caller_hidden(t, args, group.names.list, group.names.count))
+        return OK;
+    json_array_foreach (members_of(config), i, member) {
+        const char *name = json_string_value(member);
+        if (put && name && caller_hidden(t, args, &name, 1))
+            return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
     }
-    hidden = caller_hidden(t, args, names.list, names.count);
-    for (unsigned i = 0; hidden && put && i < direct; i++)
-        if (strcmp(names.list[i], hidden) == 0)
-            return fail(why, ERR_BAD_REQUEST, NO_MEMBER, hidden);
-    return hidden ? fail(why, ERR_FORBIDDEN, "this group has members that you may not read") : OK;
+    return fail(why, ERR_FORBIDDEN, "this group has members that you may not read");
 }
 
 /* To change a repository, the caller must be able to read it and all its members. */
@@ -147,42 +118,32 @@ static enum err target_hidden(struct txn *t, const json_t *args, const struct cu
     if (caller_hidden(t, args, name, 1))
         return fail(why, ERR_NOT_FOUND, "Repository '%s' not found", name[0]);
     config = json_loads(row->config, 0, NULL);
-    e = members_hidden(t, args, config, false, why);
+    e = members_hidden(t, args, row->type, config, false, why);
     json_decref(config);
     return e;
 }
 
 /* Every member must exist and have the group's format, and none may contain `self`. */
 static enum err members_check(struct txn *t, const char *self, const char *type, const json_t *config,
-                              unsigned depth, struct why *why)
+                              struct why *why)
 {
-    const json_t *members = members_of(config), *member;
+    struct group group = group_resolve_in(t, type, config);
+    const json_t *member;
     size_t i;
 
-    if (depth > GROUP_DEPTH)
-        return fail(why, ERR_BAD_REQUEST, "groups are nested too deeply");
-    json_array_foreach (members, i, member) {
+    for (i = 0; i < group.names.count; i++)
+        if (strcmp(group.names.list[i], self) == 0)
+            return fail(why, ERR_BAD_REQUEST, "group '%s' would be a member of itself", self);
+    json_array_foreach (members_of(config), i, member) {
         const char *name = json_string_value(member);
         struct current row;
-        json_t *inner;
-        enum err e;
         if (!name)
             return fail(why, ERR_BAD_REQUEST, "'members' must be an array of repository names");
-        if (strcmp(name, self) == 0)
-            return fail(why, ERR_BAD_REQUEST, "group '%s' would be a member of itself", self);
-        if (!current_get(t, name, &row)) {
-            if (depth == 0)
-                return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
-            continue;
-        }
-        if (depth == 0 && !types_fit(type, row.type))
+        if (!current_get(t, name, &row))
+            return fail(why, ERR_BAD_REQUEST, NO_MEMBER, name);
+        if (!types_fit(type, row.type))
             return fail(why, ERR_BAD_REQUEST, "member '%.100s' is of type %s, which a %s can't hold", name,
                         row.type, type);
-        inner = json_loads(row.config, 0, NULL);
-        e = members_check(t, self, type, inner, depth + 1, why);
-        json_decref(inner);
-        if (e)
-            return e;
     }
     return OK;
 }
@@ -305,9 +266,8 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
         goto out;
     id = exists ? row.id : counter_next(t, "repository");
     if ((e = storage_check(t, id, arg_text(args, "storage"), why)) ||
-        (e = members_hidden(t, args, config, true, why)) ||
-        (e = members_check(t, name, type, config, 0, why)) ||
-        (e = upload_to_check(t, name, type, config, why)))
+        (e = members_hidden(t, args, type, config, true, why)) ||
+        (e = members_check(t, name, type, config, why)) || (e = upload_to_check(t, name, type, config, why)))
         goto out;
     if (exists)
         old = json_loads(row.config, 0, NULL);

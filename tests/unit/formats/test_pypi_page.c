@@ -147,7 +147,8 @@ static const char young[] = "{\"files\":[" FILE_OF("lib-1.0.tar.gz", "2020-01-01
 static const char ours[] = "{\"files\":[" FILE_OF("lib-1.0.tar.gz", "2025-01-01T00:00:00Z") "]}";
 
 /* Blocks what was released after 2021, until its date + 1 s, and what has no date, for good. */
-static bool judge(const void *policy, const char *version, int64_t released, int64_t *ret_until)
+static bool judge(const void *policy, const char *version, int64_t released, const json_t *hashes,
+                  int64_t *ret_until)
 {
     assert_string_equal(policy, "p");
     *ret_until = released ? released + 1000 : 0;

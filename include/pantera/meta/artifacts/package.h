@@ -32,6 +32,15 @@ struct package_file_row {
  * stands for the files of both; a title (package_title) stands for its own. */
 unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *type,
                        const char **name, const char **version, unsigned limit, struct package_file_row *ret);
+/* What the policy needs of the newest 10,000 files that are stored under `name` or its `key`; name "": of any
+ * package. GEN_PACKAGE tells caches about changes. Strings are valid until `each` returns. */
+struct package_file_facts {
+    const char *name, *version;
+    int64_t released_ms; /* upstream's date; 0: there is none */
+    struct digest_values digests;
+};
+void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name, const char *key,
+                        void (*each)(const struct package_file_facts *file, void *arg), void *arg);
 /* For changes. BAD_REQUEST: the files that package_files gave for `name` belong to two packages. */
 enum err package_files_unambiguous(struct arena *a, const char *type, const char *name,
                                    const struct package_file_row *files, unsigned count, struct why *why);

@@ -60,6 +60,7 @@ void block_needs(const json_t *args, struct version_need *need);
  * ended. Strings are valid until `each` returns. */
 void blocks_of(struct meta_reader *r, const char *kind, const char *key,
                void (*each)(const struct block *b, void *arg), void *arg);
+bool blocks_exist(struct meta_reader *r, const char *kind);
 
 /* Lists the newest first, with the names of exempt repositories. Strings are the arena's. `search`: in
  * package, versions and reason; for blocks of feeds the whole name of the package or the record; NULL: all.

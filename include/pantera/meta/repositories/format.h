@@ -83,6 +83,9 @@ struct meta_format {
     bool is_its_files;
     /* Clients send a token without the word Bearer, so an upstream may accept only that form. */
     bool bare_tokens;
+    /* True if a descriptor with these bytes is itself the package, so that a block of its version refuses it.
+     * Runs in the sandbox. NULL: no descriptor is. */
+    bool (*descriptor_is_package)(const char *path, const char *data, size_t size);
     /* Whether clients can ask for a repository of this name. NULL: they can for all. */
     bool (*repo_name_valid)(const char *name);
 };

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The part of a policy view that stored files contribute: their release dates, and blocks of their digests. A
+ * download has these facts in its own row. With them, indexes, pages and `explain` reach the same verdict. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/text.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/policy/block.h"
+#include "src/registry/policy/policy_view.h"
+
+struct files_load {
+    struct policy_view *view;
+    struct meta_reader *reader;
+    bool dates, digests;
+    const char *version; /* of the current file; "" in a view of all packages */
+};
+
+static void digest_add(const struct block *b, void *arg)
+{
+    const struct files_load *l = arg;
+    struct policy_view *v = l->view;
+
+    if (block_exempts(b, v->repo_id))
+        return;
+    v->digests_hash += hash_text(b->key) ^ (uint64_t)b->until_ms;
+    v->digests = arena_grow(&v->arena, v->digests, v->digest_count, sizeof *v->digests);
+    v->digests[v->digest_count++] = (struct policy_block){ .key = arena_strdup(&v->arena, b->key),
+                                                           .versions = arena_strdup(&v->arena, l->version),
+                                                           .reason = arena_strdup(&v->arena, b->reason),
+                                                           .until_ms = b->until_ms };
+}
+
+static void file_add(const struct package_file_facts *file, void *arg)
+{
+    struct files_load *l = arg;
+    struct policy_view *v = l->view;
+    char hex[65];
+
+    if (l->digests) {
+        l->version = file->version;
+        hex_encode(file->digests.sha256, sizeof file->digests.sha256, hex);
+        blocks_of(l->reader, BLOCK_DIGEST, hex, digest_add, l);
+    }
+    if (!l->dates || file->released_ms <= 0)
+        return;
+    const char *version = *v->package ? arena_strdup(&v->arena, file->version)
+                                      : arena_printf(&v->arena, "%s %s", file->name, file->version);
+    v->dates = arena_grow(&v->arena, v->dates, v->date_count, sizeof *v->dates);
+    v->dates[v->date_count++] = (struct policy_date){ version, file->released_ms, file->digests };
+}
+
+static int dates_compare(const void *a, const void *b)
+{
+    return strcmp(((const struct policy_date *)a)->version, ((const struct policy_date *)b)->version);
+}
+
+/* A catalog lists the digest of each file, so its view has all blocks of digests. */
+void policy_files_load(struct policy_view *v, struct meta_reader *r, const char *key, bool dates)
+{
+    struct files_load l = { .view = v, .reader = r, .dates = dates && v->rule.enabled, .version = "" };
+
+    if (*key)
+        l.digests = blocks_exist(r, BLOCK_DIGEST);
+    else
+        blocks_of(r, BLOCK_DIGEST, NULL, digest_add, &l);
+    if (l.dates || l.digests)
+        package_file_facts(r, v->repo_id, v->package, key, file_add, &l);
+    if (v->date_count)
+        qsort(v->dates, v->date_count, sizeof *v->dates, dates_compare);
+    if (v->digest_count)
+        qsort(v->digests, v->digest_count, sizeof *v->digests, policy_blocks_compare);
+}
+
+/* The first date of the version, or NULL. */
+static const struct policy_date *dates_find(const struct policy_view *v, const char *version)
+{
+    const struct policy_date wanted = { .version = version };
+    const struct policy_date *found =
+        v->date_count ? bsearch(&wanted, v->dates, v->date_count, sizeof *v->dates, dates_compare) : NULL;
+
+    while (found && found > v->dates && dates_compare(found - 1, found) == 0)
+        found--;
+    return found;
+}
+
+bool policy_knows_files(const struct policy_view *v, const char *version)
+{
+    return dates_find(v, version) != NULL;
+}
+
+int64_t policy_stored_date(const struct policy_view *v, const char *version,
+                           const struct digest_values *listed)
+{
+    int64_t latest = 0;
+
+    for (const struct policy_date *d = dates_find(v, version);
+         d && d < v->dates + v->date_count && strcmp(d->version, version) == 0; d++)
+        if (d->released_ms > latest && !(listed && digests_differ(listed, &d->digests)))
+            latest = d->released_ms;
+    return latest;
+}
+
+const struct policy_block *policy_digest_block(const struct policy_view *v, const char *version,
+                                               const struct digest_values *listed, int64_t now_ms)
+{
+    char hex[65];
+
+    if (v->digest_count && listed && listed->kinds & DIGEST_SHA256) {
+        hex_encode(listed->sha256, sizeof listed->sha256, hex);
+        for (unsigned i = policy_blocks_from(v->digests, v->digest_count, hex);
+             i < v->digest_count && strcmp(v->digests[i].key, hex) == 0; i++)
+            if (v->digests[i].until_ms > now_ms)
+                return &v->digests[i];
+        return NULL;
+    }
+    for (unsigned i = 0; *v->package && i < v->digest_count; i++)
+        if (v->digests[i].until_ms > now_ms && strcmp(v->digests[i].versions, version) == 0)
+            return &v->digests[i];
+    return NULL;
+}

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One download through registry_file. serve.c chooses the member, serve_stored.c answers with a file that the
+ * member has stored, and serve_flight.c with one that it fetches. */
+#ifndef REGISTRY_SERVE_H
+#define REGISTRY_SERVE_H
+
+#include "src/registry/members.h"
+#include "src/registry/proxy/flight.h"
+
+struct chase;
+struct serve;
+
+struct question {        /* to the index or the store of the current member */
+    struct serve *serve; /* NULL: the request no longer waits */
+    void (*resume)(struct serve *s);
+};
+
+struct candidate {  /* what the download has learned about one member */
+    bool looked;    /* its stored file was looked for */
+    bool withheld;  /* its copy was refused, so its upstream is not asked either */
+    bool deferred;  /* its index lacks the file, so it answers only if no other member does */
+    bool refreshed; /* upstream was asked whether its copy has changed */
+    bool asked;     /* its index has given the rest */
+    enum err err;   /* NOT_FOUND: no index names the file */
+    const char *why;
+    const struct file_facts *facts; /* NULL after an error */
+};
+
+enum serve_round {
+    ROUND_STORED,   /* the path names the bytes, so any stored file saves a fetch */
+    ROUND_IN_ORDER, /* each member in turn, with its upstream */
+    ROUND_DEFERRED,
+};
+
+struct serve { /* the request's memory */
+    struct http_request *req;
+    struct worker *worker;
+    struct repo_ref repo;
+    struct file_want want; /* with named_by_index, serve_identify sets its identity for each member */
+    const char *guessed_package, *guessed_version;
+    registry_fail_cb *failed;
+    struct members members;
+    struct candidate *candidates; /* one for each member */
+    enum serve_round round;
+    unsigned at;
+    /* The digests that the group's index shows, if their member has failed. No other bytes may answer. */
+    const struct digest_values *promised;
+    struct chase *chase;
+    struct question *question;
+    uint64_t index_stamp; /* of the current member's index, from before the question */
+    uv_timer_t *patience; /* or NULL */
+    bool lost_once;       /* a copy without object is fetched again only once */
+    bool tried_copy;      /* try_copy has run */
+    bool unreachable;     /* the current member has the file, but its store fails */
+    bool refreshing;      /* the flight asks whether the current member's copy has changed */
+    unsigned fetches;     /* flights that have stored the file for this request */
+    /* the error to reply with: serve_note */
+    enum err err;
+    struct why why;
+    int64_t until_ms;
+    /* what was sent */
+    bool begun, sending, ended;
+    bool peeks; /* an explanation, which only asks whether upstream has the file */
+    int64_t sent, sending_size;
+};
+
+/* The current member. NULL: it was deleted. */
+static inline const struct repo *serve_member(const struct serve *s)
+{
+    return member_repo(s->worker->registry, &s->members.list[s->at]);
+}
+
+/* Does want->here answer for a file of that size (-1: not known yet)? */
+static inline bool wants_here(const struct file_want *want, int64_t size)
+{
+    return want->here && (!want->here_most || size <= want->here_most);
+}
+
+/* --- serve.c --- */
+void serve_members(struct serve *s); /* goes on with the current member */
+/* The current member gave no file: goes on with the next one. */
+void serve_next(struct serve *s, enum err e, const struct why *why, int64_t until_ms);
+void serve_note(struct serve *s, enum err e, const struct why *why, int64_t until_ms);
+void serve_fail(struct serve *s);
+/* `stored`: reads the copy of the index that is here, however old it is. */
+void serve_ask_index(struct serve *s, bool stored, void (*resume)(struct serve *s));
+int64_t serve_told_date(const struct serve *s);
+bool serve_as(struct serve *s, const char *package, const char *version);
+bool serve_identify(struct serve *s);
+bool serve_defer(struct serve *s);
+bool serve_known_unlisted(const struct serve *s);
+void serve_note_unlisted(const struct serve *s);
+
+/* --- serve_stored.c --- */
+bool serve_stored(struct serve *s, const struct repo *member); /* true: it answers, or goes on later */
+void serve_landed(struct serve *s);                            /* a flight has stored the file */
+
+/* --- serve_flight.c --- */
+void serve_join(struct serve *s, const struct repo *proxy);
+bool serve_flight_is_answered(const struct serve *s);
+void chase_end(struct serve *s);
+
+#endif

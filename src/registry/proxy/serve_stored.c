@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers a download with the file that the current member has stored. A proxy's copy must still be what its
+ * index lists, and is judged each time, because the policy may have changed since it was fetched. */
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
+#include "pantera/registry/stage.h"
+#include "pantera/reply/explain.h"
+#include "src/registry/policy/identity.h"
+#include "src/registry/policy/policy_view.h"
+#include "src/registry/proxy/serve.h"
+
+enum stored {
+    STORED_GOOD,
+    STORED_NONE,
+    STORED_BLOCKED, /* the refusal is noted */
+    STORED_WAITS,   /* for an index or for upstream; the download goes on later */
+};
+
+/* --- copies whose store fails --- */
+
+static void on_lost(struct http_request *req, void *arg)
+{
+    struct serve *s = arg;
+
+    (void)req;
+    s->lost_once = true;
+    serve_members(s);
+}
+
+/* Fetches the bytes of the current member's copy from upstream. No other bytes and no other member will do,
+ * because an outage must not change what a path means. */
+static void serve_refetch(struct serve *s)
+{
+    const struct repo *repo = serve_member(s);
+    struct registry_stat row;
+
+    if (repo && s->want.named_by_index && !s->candidates[s->at].asked) {
+        serve_ask_index(s, false, serve_refetch);
+        return;
+    }
+    if (!repo || (s->want.named_by_index && !serve_identify(s)) ||
+        registry_stat(s->worker->registry, &s->req->arena, repo, s->want.path, &row) != OK) {
+        serve_fail(s);
+        return;
+    }
+    s->want.expected = row.digests;
+    serve_join(s, repo);
+}
+
+static void on_unreachable(const struct why *why, void *arg)
+{
+    struct serve *s = arg;
+
+    s->unreachable = true;
+    s->err = ERR_STORE_DOWN;
+    s->why = *why;
+    serve_refetch(s);
+}
+
+static void on_copy_tried(enum err e, const struct why *why, int fd, int64_t size, void *arg)
+{
+    struct serve *s = ((struct question *)arg)->serve;
+
+    free(arg);
+    if (fd >= 0)
+        close(fd);
+    if (!s)
+        return;
+    s->question = NULL;
+    if (e == ERR_STORE_DOWN)
+        on_unreachable(why, s);
+    else
+        serve_members(s);
+}
+
+/* A format that reads a small file itself (want.here) cannot turn to upstream. So the file is first read into
+ * the node's cache. False: that is not needed. */
+static bool try_copy(struct serve *s, const struct repo *repo, struct warm_entry *entry)
+{
+    if (!s->want.here_most || s->tried_copy)
+        return false;
+    entry_open(s->worker->registry, entry);
+    s->tried_copy = entry->fd < 0 && entry->row.size > 0 && wants_here(&s->want, entry->row.size);
+    if (!s->tried_copy)
+        return false;
+    s->question = calloc(1, sizeof *s->question);
+    check(s->question != NULL);
+    s->question->serve = s;
+    registry_fd(s->worker, repo, s->want.path, INT64_MAX, on_copy_tried, s->question);
+    return true;
+}
+
+/* --- is the copy what upstream has? --- */
+
+static bool path_expires(struct arena *a, const struct repo *proxy, const char *path)
+{
+    const json_t *pattern;
+    size_t i;
+
+    json_array_foreach (repo_entry_of(proxy)->rules.expiring, i, pattern) {
+        const char *text = json_is_string(pattern) ? json_string_value(pattern) : "";
+        bool names_folders = strchr(text, '/') != NULL;
+        if (fnmatch(text + (*text == '/'), names_folders ? path : path_file_name(path), 0) == 0)
+            return true;
+    }
+    return file_identify(a, proxy->type, path).kind == FILE_CHANGING;
+}
+
+/* A file that changes under its name expires as an index does. */
+static enum stored copy_refresh(struct serve *s, const struct repo *proxy)
+{
+    struct candidate *c = &s->candidates[s->at];
+
+    if (c->refreshed || s->peeks || s->want.expected.kinds ||
+        !path_expires(&s->req->arena, proxy, s->want.path) ||
+        copy_is_younger(s->worker, proxy->id, s->want.path, repo_entry_of(proxy)->rules.document_ttl_ms))
+        return STORED_GOOD;
+    c->refreshed = s->refreshing = true;
+    serve_join(s, proxy);
+    return STORED_WAITS;
+}
+
+static enum stored refusal_note(struct serve *s, const struct why *why, int64_t until_ms)
+{
+    serve_note(s, ERR_FORBIDDEN, why, until_ms);
+    explain(s->req, "policy", s->members.list[s->at].name, EXPLAIN_REFUSED, "%s", why->text);
+    return STORED_BLOCKED;
+}
+
+/* For file_want.named_by_index: finds out what the copy is. */
+static enum stored copy_identify(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
+{
+    const struct candidate *c = &s->candidates[s->at];
+    struct arena *a = &s->req->arena;
+    struct why why;
+    int64_t until_ms = 0;
+
+    if (!c->asked && !identity_confirmed(proxy, entry)) {
+        serve_ask_index(s, false, serve_members);
+        return STORED_WAITS;
+    }
+    if (c->err == ERR_NOT_FOUND && serve_defer(s))
+        return STORED_NONE;
+    /* The row of an unnamed file may be from an earlier index, so it counts too. */
+    if (!c->facts &&
+        !serve_as(s, arena_strdup_or_null(a, entry->row.name), arena_strdup_or_null(a, entry->row.version)))
+        return STORED_NONE;
+    if (c->asked && !serve_identify(s))
+        return STORED_NONE;
+    if (c->err && policy_enforce_unnamed(s->worker, proxy, s->want.path, s->want.package, s->want.version,
+                                         entry->released_ms, !s->req->explanation, &why, &until_ms) != OK)
+        return refusal_note(s, &why, until_ms);
+    return STORED_GOOD;
+}
+
+/* Clients get their digests from the stored index. So the copy is compared with that index whenever it has
+ * changed, and upstream is not asked. */
+static enum stored copy_compare(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
+{
+    const struct candidate *c = &s->candidates[s->at];
+
+    if (!s->want.locate || s->want.index_optional || s->want.expected.kinds)
+        return STORED_GOOD;
+    if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s))
+        return serve_defer(s) ? STORED_NONE : STORED_GOOD;
+    if (c->asked || !identity_index_is_newer(s->worker->registry, entry, s->want.index))
+        return STORED_GOOD;
+    serve_ask_index(s, true, serve_members);
+    return STORED_WAITS;
+}
+
+/* --- may it be sent? --- */
+
+static enum stored copy_judge(struct serve *s, const struct repo *proxy, struct warm_entry *entry,
+                              void (*resume)(struct serve *s))
+{
+    const struct file_want *want = &s->want;
+    int64_t told_ms = serve_told_date(s), until_ms = 0;
+    struct policy_download download = { .path = want->path,
+                                        .package = want->package,
+                                        .version = want->version,
+                                        .released_ms =
+                                            identity_date(want->named_by_index, told_ms, entry->released_ms),
+                                        .record = !s->req->explanation };
+    struct why why;
+
+    if (!want->package || !want->version)
+        return STORED_GOOD;
+    if (!download.released_ms && !told_ms && want->index && want->locate &&
+        policy_has_cooldown(s->worker->registry, proxy, want->package)) {
+        serve_ask_index(s, false, resume);
+        return STORED_WAITS;
+    }
+    if (policy_enforce(s->worker, proxy, &download, &why, &until_ms) != OK)
+        return refusal_note(s, &why, until_ms);
+    explain(s->req, "policy", proxy->name, EXPLAIN_PASSED, "allows %.100s %.60s", want->package,
+            want->version);
+    return STORED_GOOD;
+}
+
+/* The group's index lists the next member's file in the place of a blocked one. The last member is judged
+ * when its file is sent. */
+static enum stored blocks_judge(struct serve *s, const struct repo *member, struct warm_entry *entry)
+{
+    struct registry *r = s->worker->registry;
+    int64_t until_ms = 0;
+    struct why why;
+
+    if (s->at + 1 == s->members.count || entry_judge(r, member, entry, &why, &until_ms) == OK ||
+        entry_is_blocked_descriptor(r, member, entry))
+        return STORED_GOOD;
+    return refusal_note(s, &why, until_ms);
+}
+
+static bool keeps_promise(const struct serve *s, const struct warm_entry *entry)
+{
+    return !s->promised || !digests_differ(s->promised, &entry->row.digests);
+}
+
+static enum stored stored_check(struct serve *s, const struct repo *member, struct warm_entry *entry)
+{
+    if (repository_kind(member) == REPO_PROXY) {
+        entry_upstream(s->worker->registry, entry);
+        enum stored state =
+            s->want.named_by_index ? copy_identify(s, member, entry) : copy_compare(s, member, entry);
+        if (state == STORED_GOOD && !s->want.named_by_index)
+            state = copy_refresh(s, member);
+        if (state == STORED_GOOD)
+            state = copy_judge(s, member, entry, serve_members);
+        if (state != STORED_GOOD)
+            return state;
+        if (try_copy(s, member, entry))
+            return STORED_WAITS;
+    } else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, member, s->want.path)) {
+        return STORED_NONE;
+    }
+    return keeps_promise(s, entry) ? blocks_judge(s, member, entry) : STORED_NONE;
+}
+
+/* --- sending --- */
+
+/* `fetched`: the request has waited for the file, so it is not a hit. False: the file has just gone. */
+static bool stored_send(struct serve *s, const struct repo *member, int64_t size, bool fetched)
+{
+    const struct get_otherwise otherwise = { on_lost, on_unreachable, s };
+    const struct registry_as as = { s->want.content_type, NULL };
+    bool proxy = repository_kind(member) == REPO_PROXY, sent;
+    struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
+
+    if (wants_here(&s->want, size))
+        sent = s->want.here(s->req, member);
+    else
+        sent = get_or_otherwise(s->req, member, s->want.path, !proxy && as.content_type ? &as : NULL,
+                                fetched || s->lost_once ? NULL : &otherwise, s->failed);
+    if (!sent)
+        saving_cancel(saving);
+    else if (saving)
+        figure_add(member, FIGURE_HIT, 1);
+    return sent;
+}
+
+bool serve_stored(struct serve *s, const struct repo *member)
+{
+    struct candidate *c = &s->candidates[s->at];
+    enum stored state = STORED_NONE;
+    struct warm_entry *entry;
+
+    if (entry_get(s->worker->registry, member->id, s->want.path, &entry) == OK) {
+        int64_t size = entry->row.size;
+        state = stored_check(s, member, entry);
+        warm_release(entry);
+        if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, size, false)))
+            return true;
+        c->withheld = state != STORED_GOOD && !c->deferred;
+    }
+    if (state != STORED_BLOCKED && !c->looked && !c->deferred)
+        explain(s->req, s->members.list[s->at].proxy ? "cache" : "storage", member->name, EXPLAIN_SKIPPED,
+                "has no '%.200s'", s->want.path);
+    c->looked = true;
+    return false;
+}
+
+void serve_landed(struct serve *s)
+{
+    const struct repo *proxy = serve_member(s);
+    struct warm_entry *entry;
+    struct why why;
+
+    chase_end(s);
+    if (proxy && entry_get(s->worker->registry, proxy->id, s->want.path, &entry) == OK) {
+        int64_t size = entry->row.size;
+        entry_upstream(s->worker->registry, entry);
+        enum stored state = keeps_promise(s, entry) ? copy_judge(s, proxy, entry, serve_landed) : STORED_NONE;
+        warm_release(entry);
+        if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, size, true)))
+            return;
+        s->candidates[s->at].withheld = state != STORED_GOOD;
+    }
+    if (++s->fetches < FETCHES_MOST || s->candidates[s->at].withheld)
+        serve_members(s);
+    else
+        serve_next(s, evicted_too_often(s->want.path, &why), &why, 0);
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Walks a group depth first. Each name is visited once, so cycles and shared inner groups cost nothing. */
+#include "pantera/meta/repositories/group.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/meta/repositories/format.h"
+#include "storage/meta/internal.h"
+#include "storage/meta/ops.h"
+
+struct group_walk {
+    struct txn *rows;
+    struct arena *arena;
+    const char *type;
+    json_t *waiting; /* a stack of names */
+    json_t *visited; /* a set of names */
+    struct group group;
+};
+
+static void texts_add(struct arena *a, struct group_texts *texts, const char *text)
+{
+    texts->list = arena_grow(a, texts->list, texts->count, sizeof *texts->list);
+    texts->list[texts->count++] = text;
+}
+
+static void patterns_add(struct group_walk *w, struct group_texts *patterns, const json_t *list)
+{
+    const json_t *pattern;
+    size_t i;
+
+    json_array_foreach (list, i, pattern)
+        if (json_is_string(pattern))
+            texts_add(w->arena, patterns,
+                      package_key(w->arena, w->type, arena_strdup(w->arena, json_string_value(pattern))));
+}
+
+static void group_enter(struct group_walk *w, const json_t *keys)
+{
+    const json_t *members = json_object_get(keys, "members");
+
+    patterns_add(w, &w->group.denied, json_object_get(keys, "deny_upstream"));
+    for (size_t i = json_array_size(members); i > 0; i--)
+        if (json_is_string(json_array_get(members, i - 1)))
+            json_array_append(w->waiting, json_array_get(members, i - 1));
+}
+
+static void name_visit(struct group_walk *w, const char *name)
+{
+    struct sql *q = sql_txn(w->rows, "SELECT id, type, config FROM repository WHERE name = ?");
+    struct group *g = &w->group;
+
+    texts_add(w->arena, &g->names, name);
+    sql_bind(q, "s", name);
+    if (sql_row(q)) {
+        const char *type = sql_str(q, 1, NULL);
+        bool is_group = type[type_format_length(type)] && !type_is_proxy(type);
+        if (is_group) {
+            json_t *config = json_loads(sql_str(q, 2, NULL), 0, NULL);
+            group_enter(w, json_object_get(config, "repo"));
+            json_decref(config);
+        } else if (types_fit(w->type, type)) { /* in other formats, paths mean something else */
+            g->members = arena_grow(w->arena, g->members, g->member_count, sizeof *g->members);
+            g->members[g->member_count++] = (struct group_member){ sql_int(q, 0), name, type_is_proxy(type) };
+        }
+    }
+    sql_end(q);
+}
+
+static void hosted_first(struct arena *a, struct group *g)
+{
+    struct group_member *sorted = arena_alloc(a, (g->member_count + 1) * sizeof *sorted), *next = sorted;
+
+    for (unsigned i = 0; i < g->member_count; i++)
+        if (!g->members[i].proxy)
+            *next++ = g->members[i];
+    for (unsigned i = 0; i < g->member_count; i++)
+        if (g->members[i].proxy)
+            *next++ = g->members[i];
+    g->members = sorted;
+}
+
+static struct group group_walk(struct txn *rows, struct arena *a, const char *type, const json_t *config)
+{
+    struct group_walk w = {
+        .rows = rows, .arena = a, .type = type, .waiting = json_array(), .visited = json_object()
+    };
+    const json_t *keys = json_object_get(config, "repo");
+
+    patterns_add(&w, &w.group.allowed, json_object_get(keys, "allow_upstream"));
+    group_enter(&w, keys);
+    while (json_array_size(w.waiting)) {
+        size_t top = json_array_size(w.waiting) - 1;
+        const char *name = arena_strdup(a, json_string_value(json_array_get(w.waiting, top)));
+        json_array_remove(w.waiting, top);
+        if (json_object_get(w.visited, name))
+            continue;
+        json_object_set_new(w.visited, name, json_true());
+        name_visit(&w, name);
+    }
+    if (strcmp(json_get_text(keys, "order"), "listed") != 0)
+        hosted_first(a, &w.group);
+    json_decref(w.waiting);
+    json_decref(w.visited);
+    return w.group;
+}
+
+struct group group_resolve(struct meta_reader *r, struct arena *a, const char *type, const json_t *config)
+{
+    return group_walk(&(struct txn){ .connection = &r->connection }, a, type, config);
+}
+
+struct group group_resolve_in(struct txn *t, const char *type, const json_t *config)
+{
+    return group_walk(t, txn_arena(t), type, config);
+}
+
+/* "name/" and a star also fits the name itself: to find corp.example/tool, go asks for corp.example too. */
+bool group_pattern_denies(const char *pattern, const char *key)
+{
+    size_t n = strlen(pattern);
+
+    if (fnmatch(pattern, key, FNM_CASEFOLD) == 0)
+        return true;
+    return n > 2 && strcmp(pattern + n - 2, "/*") == 0 && strlen(key) == n - 2 &&
+           strncasecmp(pattern, key, n - 2) == 0;
+}
+
+enum name_rule group_name_rule(const struct group *g, const char *key)
+{
+    for (unsigned i = 0; i < g->denied.count; i++)
+        if (group_pattern_denies(g->denied.list[i], key))
+            return NAME_OURS;
+    for (unsigned i = 0; i < g->allowed.count; i++)
+        if (fnmatch(g->allowed.list[i], key, 0) == 0)
+            return NAME_OPEN;
+    return NAME_OURS_IF_HOSTED;
+}
