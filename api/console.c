@@ -45,8 +45,8 @@ static const char *content_type(const char *name)
 /* All browsers accept gzip. Other clients get the file as it is. */
 static void file_send(struct http_request *req, const struct console_file *f)
 {
-    const char *accepted = http_header(req, "accept-encoding"), *range = NULL;
-    unsigned packed = accepted && strstr(accepted, "gzip") ? 1 : 0;
+    const char *range = NULL;
+    unsigned packed = http_accepts_gzip(req) ? 1 : 0;
     const char *etag = arena_printf(&req->arena, "\"%s%s\"", f->digest, packed ? "-gzip" : "");
     int status = http_conditions(req, etag, 0, &range);
 

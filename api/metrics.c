@@ -13,6 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/disk.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/resources.h"
 #include "pantera/base/stall.h"
 #include "pantera/base/work.h"
@@ -320,6 +321,7 @@ static void metrics_render(struct http_request *req, bool names)
     sandbox_metrics(&b, names);
     directory_metrics(&b);
     resources_metrics(&b);
+    cache_metrics(&b);
     work_metrics(&b);
     stall_metrics(&b);
     process_metrics(&b);

@@ -11,7 +11,7 @@
 
 #include "pantera/api.h"
 #include "pantera/auth/directory.h"
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/fault.h"
 #include "pantera/base/limits.h"
@@ -508,6 +508,7 @@ static bool resources_apply(const struct config *config)
         resources.memory_limited = true;
     }
     resources_set(resources);
+    cache_configure(config->cache_memory, (unsigned)config->cache_memory_percent);
     return true;
 }
 
@@ -568,7 +569,6 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
         return 1;
     }
     process_limits(p.config->core_dumps);
-    cache_size_configure((unsigned)p.config->cache_memory_percent);
     log_init(p.config->log_level, p.config->cluster_listen ? p.config->node_id : 0);
     log_start();
     fault_init();

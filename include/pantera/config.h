@@ -48,7 +48,8 @@ struct config {
     const char *storage_where; /* for messages: "pantera.yml:4: meta.storage.type" */
     uint64_t cache_bytes;      /* s3 read-through cache on this node; default 10 GiB */
     const char *cache_dir;     /* default home/cache */
-    int cache_memory_percent;  /* see cache_size.h */
+    uint64_t cache_memory, cache_index_bytes;
+    int cache_memory_percent; /* see cache.h */
     /* meta.jwt */
     int access_token_expiry_s, refresh_token_expiry_s;      /* 3600, 604800 */
     const char *jwt_private_key_path, *jwt_public_key_path; /* PEM files; NULL: a new key pair */

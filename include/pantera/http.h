@@ -139,6 +139,7 @@ unsigned http_server_connections(const struct http_server *s);
 
 /* --- request --- */
 const char *http_header(const struct http_request *req, const char *lower_case_name); /* or NULL */
+bool http_accepts_gzip(const struct http_request *req);
 /* The value of a cookie, or NULL. */
 const char *http_cookie(struct http_request *req, const char *name);
 /* `fn` runs when the exchange is over, however it ends. The newest hook runs first. */

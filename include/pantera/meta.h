@@ -109,6 +109,9 @@ void meta_checkpointer_stop(void);
 uint64_t meta_bytes(struct meta_reader *r); /* size of the replica */
 struct meta_reader *meta_reader_open(const char *dir, struct why *why);
 void meta_reader_close(struct meta_reader *r);
+/* While it is on, queries share one transaction until the next commit, which saves two system calls each.
+ * They see what they would see without it. Turn it off before the thread waits. */
+void meta_reader_share(struct meta_reader *r, bool share);
 uint64_t meta_reader_applied(struct meta_reader *r);
 int meta_reader_schema(struct meta_reader *r); /* the version of the cluster (base/release.h) */
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/text.h"
 #include "src/auth/internal.h"

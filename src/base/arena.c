@@ -45,6 +45,24 @@ void arena_init(struct arena *a)
     *a = (struct arena){ 0 };
 }
 
+void arena_init_in(struct arena *a, char *room, size_t size)
+{
+    arena_init(a);
+    if (GAP) /* AddressSanitizer sees more in blocks */
+        return;
+    a->next = room;
+    a->end = room + size;
+}
+
+size_t arena_size(const struct arena *a)
+{
+    size_t size = 0;
+
+    for (const struct arena_block *block = a->head; block; block = block->older)
+        size += sizeof *block + block->size;
+    return size;
+}
+
 static void run_hooks(struct arena *a)
 {
     while (a->hooks) {
@@ -115,7 +133,7 @@ static void add_block(struct arena *a, size_t least)
 void *arena_alloc(struct arena *a, size_t size)
 {
     size_t rounded = (size + GAP + ALIGNMENT - 1) & ~(size_t)(ALIGNMENT - 1);
-    if ((size_t)(a->end - a->next) < rounded || !a->head)
+    if ((size_t)(a->end - a->next) < rounded || !a->next)
         add_block(a, rounded);
     void *p = a->next;
     a->next += rounded;
@@ -166,11 +184,15 @@ char *arena_printf(struct arena *a, const char *fmt, ...)
     va_list args, again;
     va_start(args, fmt);
     va_copy(again, args);
-    int length = vsnprintf(NULL, 0, fmt, args);
+    char first[256]; /* most texts fit, and are formatted only once */
+    int length = vsnprintf(first, sizeof first, fmt, args);
     va_end(args);
     check(length >= 0);
     char *p = arena_alloc(a, (size_t)length + 1);
-    vsnprintf(p, (size_t)length + 1, fmt, again);
+    if ((size_t)length < sizeof first)
+        memcpy(p, first, (size_t)length);
+    else
+        vsnprintf(p, (size_t)length + 1, fmt, again);
     va_end(again);
     return p;
 }

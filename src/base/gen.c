@@ -15,27 +15,41 @@ static _Atomic uint64_t counters[GEN_KINDS * GEN_BUCKETS];
 _Static_assert(sizeof counters / sizeof *counters <= UINT16_MAX,
                "gen_held has 16 bits for a counter's number");
 
-static uint16_t number_of(enum gen_kind kind, uint64_t hash)
+uint16_t gen_number(enum gen_kind kind, uint64_t hash)
 {
     check(kind < GEN_KINDS);
     return (uint16_t)(kind * GEN_BUCKETS + hash % GEN_BUCKETS);
 }
 
-uint64_t gen_get(enum gen_kind kind, uint64_t hash)
+static uint64_t counter_get(uint16_t number)
 {
-    _Atomic uint64_t *counter = &counters[number_of(kind, hash)];
+    _Atomic uint64_t *counter = &counters[number];
     uint64_t value = atomic_load(counter);
     return (value & HELD ? atomic_fetch_add(counter, ONE) + ONE : value) / ONE;
 }
 
+uint64_t gen_get(enum gen_kind kind, uint64_t hash)
+{
+    return counter_get(gen_number(kind, hash));
+}
+
+uint64_t gen_sum(const uint16_t *numbers, unsigned count)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < count; i++)
+        sum += counter_get(numbers[i]);
+    return sum;
+}
+
 void gen_bump(enum gen_kind kind, uint64_t hash)
 {
-    atomic_fetch_add(&counters[number_of(kind, hash)], ONE);
+    atomic_fetch_add(&counters[gen_number(kind, hash)], ONE);
 }
 
 void gen_hold(struct gen_held *h, enum gen_kind kind, uint64_t hash)
 {
-    uint16_t number = number_of(kind, hash);
+    uint16_t number = gen_number(kind, hash);
     if (!(atomic_fetch_or(&counters[number], HELD) & HELD))
         h->counters[h->count++] = number;
 }

@@ -40,7 +40,7 @@ struct key {
 };
 
 extern const struct key keys[];
-enum { KEY_COUNT_MAX = 96, PATH_MAX_BYTES = 128 };
+enum { KEY_COUNT_MAX = 128, PATH_MAX_BYTES = 128 };
 unsigned keys_count(void);
 
 const struct key *key_find(const char *path);          /* KEY and STORE rows */

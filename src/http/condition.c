@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Conditional requests, RFC 9110 §13, in the order of §13.2.2. Pure. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "conn.h"
@@ -96,4 +97,23 @@ int http_conditions(const struct http_request *req, const char *etag, int64_t mo
     else if ((value = http_header(req, "if-range")) && !if_range_holds(value, etag, modified_ms))
         *range_header = NULL;
     return 0;
+}
+
+/* RFC 9110 §12.5.3: "gzip;q=0" refuses the coding, also beside a star. */
+bool http_accepts_gzip(const struct http_request *req)
+{
+    const char *at = http_header(req, "accept-encoding");
+    bool accepts_any = false;
+
+    while (at && *(at += strspn(at, " \t,"))) {
+        size_t name = strcspn(at, " \t;,"), item = strcspn(at, ",");
+        const char *weight = memchr(at, '=', item);
+        bool is_accepted = !weight || strtod(weight + 1, NULL) > 0;
+        if (name == strlen("gzip") && strncasecmp(at, "gzip", name) == 0)
+            return is_accepted;
+        if (name == 1 && *at == '*')
+            accepts_any = is_accepted;
+        at += item;
+    }
+    return accepts_any;
 }

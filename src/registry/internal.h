@@ -5,6 +5,8 @@
 #define REGISTRY_INTERNAL_H
 
 #include "pantera/auth.h"
+#include "pantera/base/cache.h"
+#include "pantera/base/gen.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/group.h"
@@ -35,6 +37,7 @@ struct repo_rules {
 struct repo_entry {
     struct repo pub;
     struct repo_rules rules;
+    uint64_t stamp;          /* GEN_REPO before it was read */
     char *store;             /* where new objects are stored; NULL: its alias does not exist */
     struct repo_entry *next; /* in its bucket or in registry->retired */
     struct arena arena;
@@ -57,7 +60,7 @@ struct downloads;
 struct gc;
 struct flight;
 struct policy_cache;
-struct compose_cache;
+struct ownership_trace;
 
 struct registry {
     struct worker *worker;
@@ -75,9 +78,21 @@ struct registry {
     uv_timer_t *flight_timer;
     struct source *refreshes; /* of expired indexes; no request owns them */
     struct policy_cache *policies;
-    uint64_t all_upstreams; /* block.c: no upstream is blocked while GEN_BLOCK is this */
+    uint64_t all_upstreams;        /* block.c: no upstream is blocked while GEN_BLOCK is this */
+    uint64_t all_digests;          /* the same for digests */
+    struct cache owners;           /* ownership.c */
+    struct ownership_trace *trace; /* while it decides; or NULL */
+    uv_timer_t *sweep_timer;
+    unsigned read_depth;
+    uint64_t read_number;
     bool closing;
 };
+
+/* Between these, the queries of one read share a transaction. They nest. End before the loop goes on. */
+void registry_read_begin(struct registry *r);
+void registry_read_end(struct registry *r);
+/* Call it before reading the rows below a folder, so that ownership.c learns what its answer depends on. */
+void ownership_depends_on(struct registry *r, int64_t repo_id, const char *folder);
 
 /* Fills `e->rules` from `e->config`. Logs unreadable remotes and leaves the proxy without any. */
 void rules_load(struct registry *r, struct repo_entry *e);
@@ -127,50 +142,41 @@ struct index_trail {
 
 /* --- the warm path: warm.c --- */
 struct warm_entry {
-    struct warm_entry *next;          /* in its bucket */
-    struct warm_entry *newer, *older; /* in the order of use */
+    struct cache_entry cached;
     unsigned refs;
+    int fd; /* of the stored object, or -1 */
     int64_t repo_id;
-    char *path;
-    uint64_t hash, stamp, repo_stamp, blob_stamp;
-    /* The row and values derived from it; `arena` owns the strings. */
-    struct artifact_row row;
-    struct arena arena;
-    int fd;                        /* of the stored object, or -1 */
-    struct timespec file_modified; /* when `fd` was opened */
-    bool unstored;                 /* proxy/unstored.h; such an entry is not cached */
-    const char *bytes;             /* all of a small object, from `fd`; or NULL */
-    const char *etag, *content_type;
+    const char *path;
+    uint64_t hash, stamp; /* for its generations, and their sum */
+    uint64_t read_number; /* of the read that last checked `fd` */
+    char *bytes;          /* all of a small object, from `fd`; or NULL */
+    /* block.c: the counters of what can refuse the file, and their sums when no block did, and no cooldown */
+    uint16_t judged_by[4];
+    uint64_t allowed_stamp, ripe_stamp;
+    int64_t downloaded; /* the last day on which a download is known to be noted */
     int64_t
         /* for Last-Modified: upstream's, if the file is a copy, because tools read it as a date */
         modified_ms;
+    bool unstored; /* proxy/unstored.h; such an entry is not cached */
     enum { DESCRIPTOR_UNREAD, DESCRIPTOR_OF_LIBRARY, DESCRIPTOR_IS_PACKAGE } descriptor;
-    int64_t checked_ms;  /* for proxies, when the copy was fetched or compared */
-    int64_t released_ms; /* for proxies, from entry_upstream; 0: not known */
-    const char *url;     /* the upstream URL, or NULL */
-    const char *remote;  /* the remote that gave the copy, or NULL */
-    uint64_t upstream_stamp;
+    struct timespec file_modified; /* when `fd` was opened */
+    struct artifact_row row;
+    /* of a proxy's copy; otherwise 0 or NULL */
+    int64_t released_ms;
+    int64_t checked_ms; /* when it was fetched or compared */
+    const char *url, *remote;
     /* identity.c: the index entry that agrees with the row, and when it was read (monotonic clock) */
     struct index_trail trail;
     uint64_t confirmed_ms;
-    /* block.c: the hashes of what can block the artifact, and the stamp at which nothing did; or 0 */
-    uint64_t block_hash, digest_hash, decided_hash, allowed_stamp;
-    int64_t downloaded; /* the last day that downloads_note has noted */
-    json_t *tally;      /* its further downloads, or NULL */
-    char *head;         /* prepared response head: 200 with the whole object */
-    size_t head_size;
 };
 /* The cache keeps at most `descriptors` files open. */
-struct warm *warm_new(struct loop *loop, unsigned descriptors);
-void warm_free(struct warm *w); /* before the loop ends; entries in use live until released */
-/* The current entry, with a reference. NULL: read the row. */
-struct warm_entry *warm_find(struct warm *w, int64_t repo_id, const char *path);
-/* An empty entry with its stamps and a reference. After this call, fill it from the replica and
- * add it. */
-struct warm_entry *warm_entry_new(int64_t repo_id, const char *path);
-void warm_add(struct warm *w, struct warm_entry *e);
-/* Gives `fd` to an entry that has none. Takes `fd`. */
-void warm_set_fd(struct warm *w, struct warm_entry *e, int fd);
+struct warm *warm_new(unsigned descriptors);
+void warm_free(struct warm *w);  /* entries in use live until released */
+void warm_sweep(struct warm *w); /* every second */
+/* The entry, with a reference, from the cache or from the rows. NOT_FOUND. */
+enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct warm_entry **ret);
+bool entry_is_current(const struct warm_entry *e);
+void entry_open(struct registry *r, struct warm_entry *e); /* sets e->fd if opening can't block */
 void warm_release(struct warm_entry *e);
 
 /* --- downloads.c: remembers when files were downloaded last --- */
@@ -205,14 +211,13 @@ void retry_after_set(struct http_request *req, int64_t until_ms);
 /* A GET without range or conditional headers: get.c. */
 bool request_is_plain(const struct http_request *req);
 
-/* --- warm entries: entry.c --- */
+/* --- headers of stored files: entry.c --- */
 const char *content_type_of_name(const char *path);
-/* The entry, with a reference, from the cache or from the row. NOT_FOUND. */
-enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct warm_entry **ret);
-/* Refreshes released_ms and url of a proxy's entry from its upstream row. */
-void entry_upstream(struct registry *r, struct warm_entry *e);
-void entry_prepare(struct warm_entry *e);                  /* sets e->head, if it is not too large */
-void entry_open(struct registry *r, struct warm_entry *e); /* sets e->fd if opening can't block */
+const char *entry_content_type(const struct warm_entry *e);
+enum { ENTRY_ETAG_BYTES = 67, ENTRY_HEAD_BYTES = 640 };
+void entry_etag(const struct warm_entry *e, char ret[ENTRY_ETAG_BYTES]);
+/* Writes the head of a 200 response for http_reply_prepared, and returns its size. */
+size_t entry_head(const struct warm_entry *e, char ret[ENTRY_HEAD_BYTES]);
 
 /* --- blocks of artifacts, files and upstreams: block.c. FORBIDDEN, with the reason in `why` --- */
 /* Checked before an artifact is sent. Costs nothing while no block has changed. */
@@ -224,6 +229,10 @@ bool entry_is_blocked_descriptor(struct registry *r, const struct repo *repo, st
  * call, but not if the request ends first. */
 void descriptor_check(struct http_request *req, const struct repo *repo, struct warm_entry *entry,
                       void (*done)(void *arg), void *arg);
+/* policy_enforce for a proxy's copy. The entry remembers that it has passed. */
+struct policy_download;
+enum err entry_enforce(struct registry *r, const struct repo *proxy, struct warm_entry *e,
+                       const struct policy_download *d, struct why *why, int64_t *ret_until_ms);
 enum err digests_judge(struct registry *r, int64_t repo_id, const struct digest_values *d, struct why *why);
 enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, struct why *why);
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -16,18 +16,54 @@
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/flight.h"
 
+enum { SWEEP_MS = 1000 };
+
+static void on_sweep(uv_timer_t *timer)
+{
+    struct registry *r = timer->data;
+
+    warm_sweep(r->warm);
+    cache_trim(&r->owners);
+    policies_trim(r->policies);
+    composed_trim(cluster_disk(r->worker->cluster) != DISK_OK);
+}
+
+static void on_sweep_closed(uv_handle_t *timer)
+{
+    free(timer);
+}
+
+void registry_read_begin(struct registry *r)
+{
+    if (r->read_depth++ > 0)
+        return;
+    r->read_number++;
+    meta_reader_share(r->worker->reader, true);
+}
+
+void registry_read_end(struct registry *r)
+{
+    if (--r->read_depth == 0)
+        meta_reader_share(r->worker->reader, false);
+}
+
 struct registry *registry_new(struct worker *w)
 {
     struct registry *r = calloc(1, sizeof *r);
 
     check(r != NULL);
     r->worker = w;
-    r->warm = warm_new(&w->loop, w->descriptors / 8);
+    r->warm = warm_new(w->descriptors / 8);
     r->disk_cache = blob_cache_hold(w->config->cache_dir, w->config->cache_bytes);
     r->downloads = downloads_new(w);
     keys_ref(w->cluster);
     r->policies = policies_new();
-    composed_open();
+    composed_open(w->config->cache_index_bytes);
+    cache_open(&r->owners, CACHE_OWNERS, NULL);
+    r->sweep_timer = calloc(1, sizeof *r->sweep_timer);
+    check(r->sweep_timer && uv_timer_init(&w->loop.uv, r->sweep_timer) == 0);
+    r->sweep_timer->data = r;
+    check(uv_timer_start(r->sweep_timer, on_sweep, SWEEP_MS, SWEEP_MS) == 0);
     flights_start(r);
     return r;
 }
@@ -92,6 +128,8 @@ void registry_free(struct registry *r)
     retired_free(r);
     stores_close(r);
     blob_cache_close(r->disk_cache);
+    uv_close((uv_handle_t *)r->sweep_timer, on_sweep_closed);
+    cache_close(&r->owners);
     warm_free(r->warm);
     downloads_free(r->downloads);
     composed_close();
@@ -147,6 +185,7 @@ const struct repo *registry_repo(struct registry *r, const char *name)
             return &e->pub;
     if (!name_valid(name) || !(e = repo_load(r, name)))
         return NULL;
+    e->stamp = stamp;
     e->next = *bucket;
     *bucket = e;
     r->repo_count++;

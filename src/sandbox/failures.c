@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "src/sandbox/internal.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "internal.h"
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 

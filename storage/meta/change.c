@@ -43,6 +43,7 @@ static const struct watched {
     { "cooldown_decision", GEN_COOLDOWN, INT_AND_TEXT },
     { "blob", GEN_BLOB, WHOLE },
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
+    { "retired_name", GEN_FOLDER, INT_AND_TEXT },
     { "block", GEN_BLOCK, TWO_TEXTS },
     /* clang-format off */
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
@@ -50,7 +51,7 @@ static const struct watched {
     UNCACHED("import_session"), UNCACHED("indicator"), UNCACHED("job"), UNCACHED("node"),
     UNCACHED("read_only"), UNCACHED("repo_sweep"), UNCACHED("repository_stats"), UNCACHED("request_minute"),
     UNCACHED("repository_hour"), UNCACHED("node_disk"), UNCACHED("property"),
-    UNCACHED("retention"), UNCACHED("retired_name"), UNCACHED("sso_state"), UNCACHED("threat_report"),
+    UNCACHED("retention"), UNCACHED("sso_state"), UNCACHED("threat_report"),
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"),

@@ -49,6 +49,8 @@ struct meta_reader {
     json_t *settings;        /* setting_now: all settings by name, as of settings_stamp */
     uint64_t settings_stamp; /* GEN_POLICY + 1; 0: never read */
     int schema;              /* as meta_reader_schema has read it last */
+    enum { SHARING_OFF, SHARING_ON, SHARING_BEGUN } sharing; /* meta_reader_share */
+    uint64_t sharing_stamp;                                  /* GEN_COMMIT when its transaction began */
 };
 
 /* Ends the process, because the disk or the replica is damaged. */

@@ -268,6 +268,7 @@ static void commit_at(struct meta *m, uint64_t index, bool migration)
         search_add_group(&m->connection);
     write_state(m, "applied", (int64_t)index);
     write_history(m, index, migration);
+    gen_hold(&m->held, GEN_COMMIT, 0);
     execute(m, "COMMIT");
     gen_release(&m->held);
     wal_committed();

@@ -75,8 +75,39 @@ static struct sql *find(struct connection *c, const char *text)
     return q;
 }
 
+static void reader_execute(struct meta_reader *r, const char *text)
+{
+    struct sql *q = find(&r->connection, text);
+    sql_row(q);
+    sql_end(q);
+}
+
+void meta_reader_share(struct meta_reader *r, bool share)
+{
+    if (r->sharing == SHARING_BEGUN)
+        reader_execute(r, "COMMIT");
+    r->sharing = share && sqlite3_get_autocommit(r->connection.db) ? SHARING_ON : SHARING_OFF;
+}
+
+/* Caches read their stamps before the rows, so a query must never see an older state than a new
+ * transaction. */
+static void shared_transaction_renew(struct meta_reader *r)
+{
+    uint64_t stamp = gen_get(GEN_COMMIT, 0);
+
+    if (r->sharing == SHARING_BEGUN && r->sharing_stamp == stamp)
+        return;
+    if (r->sharing == SHARING_BEGUN)
+        reader_execute(r, "COMMIT");
+    reader_execute(r, "BEGIN");
+    r->sharing = SHARING_BEGUN;
+    r->sharing_stamp = stamp;
+}
+
 struct sql *sql_read(struct meta_reader *r, const char *text)
 {
+    if (r->sharing != SHARING_OFF)
+        shared_transaction_renew(r);
     return find(&r->connection, text);
 }
 
@@ -231,16 +262,13 @@ struct arena *txn_arena(struct txn *t)
 
 void sql_snapshot_begin(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, "BEGIN");
-    sql_row(q);
-    sql_end(q);
+    meta_reader_share(r, false);
+    reader_execute(r, "BEGIN");
 }
 
 void sql_snapshot_end(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, "COMMIT");
-    sql_row(q);
-    sql_end(q);
+    reader_execute(r, "COMMIT");
 }
 
 const char *sql_like(struct arena *a, const char *q)

@@ -26,7 +26,11 @@ struct arena {
 };
 
 void arena_init(struct arena *a);
-void arena_release(struct arena *a); /* the empty arena can be used again */
+/* Begins in the caller's memory, which saves a block of 4 KiB where a few texts are usual. */
+#define ARENA_ROOM(name, size) char name[size] __attribute__((aligned(16)))
+void arena_init_in(struct arena *a, char *room, size_t size);
+size_t arena_size(const struct arena *a); /* of its blocks */
+void arena_release(struct arena *a);      /* the empty arena can be used again */
 /* Like arena_release, but keeps the first block for the next request of a connection. */
 void arena_reset(struct arena *a);
 void *arena_alloc(struct arena *a, size_t size); /* zeroed, aligned for anything */

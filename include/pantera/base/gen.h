@@ -26,8 +26,9 @@ enum gen_kind {
     GEN_COOLDOWN, /* gen_artifact_hash(repo, key)   blocks and decisions of a package; "": of any package */
     GEN_QUEUE,    /* the repository's id            packages that its indexes do not show yet */
     GEN_BLOCK,    /* gen_block_hash(kind, key)      blocks of a key; key "": of a whole kind */
-    GEN_FOLDER,   /* as GEN_ARTIFACT                any artifact below a folder, at any depth */
-    GEN_PACKAGE,  /* gen_package_hash(repo, name)   the visible files of a package; "": of any package */
+    GEN_FOLDER, /* as GEN_ARTIFACT                any artifact below a folder, at any depth; a retired name */
+    GEN_PACKAGE, /* gen_package_hash(repo, name)   the visible files of a package; "": of any package */
+    GEN_COMMIT,  /* 0                              any row */
     GEN_KINDS
 };
 #define GEN_BUCKETS 4096
@@ -35,6 +36,10 @@ enum gen_kind {
 uint64_t gen_get(enum gen_kind kind, uint64_t hash);
 void gen_bump(enum gen_kind kind, uint64_t hash);
 void gen_bump_all(void); /* after the whole replica was replaced */
+
+/* For an entry that depends on many counters: their numbers, and the sum of their values. */
+uint16_t gen_number(enum gen_kind kind, uint64_t hash);
+uint64_t gen_sum(const uint16_t *numbers, unsigned count);
 
 struct gen_held { /* begins zeroed */
     unsigned count;

@@ -26,9 +26,9 @@
 #include "pantera/sandbox/parcel.h"
 
 /* Tells whether a hosted repository has a package. If so, groups do not ask upstream for the
- * package, where anyone could publish the same name. Runs on the loop and only reads rows
- * (registry_stat, registry_list). Where this function is optional, NULL means: the repository
- * has a folder or an artifact at the path `package`. */
+ * package, where anyone could publish the same name. Runs on the loop and only reads rows, with
+ * registry_list and registry_has_releases, because its answer is kept until those folders change. Where this
+ * function is optional, NULL means: the repository has a folder or an artifact at the path `package`. */
 typedef bool package_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package);
 
 /* False if `repo` is a group that does not ask upstream about the package, because the name is ours. On the

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/ids.h"

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "pantera/base/budget.h"
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"

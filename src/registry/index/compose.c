@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Composes documents on the pool and caches those that were used last. */
+/* Composes documents on the pool; composed.c keeps them. */
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "pantera/base/cache_size.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -17,24 +16,10 @@
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
 #include "src/registry/index/readers.h"
-#include "src/registry/index/result_file.h"
 
-enum { BUCKETS = 1024, ENTRIES = 8192, FILES = 128 };
-#define CACHE_BYTES MIB(64)
-#define CACHE_FILE_BYTES ((uint64_t)4 << 30)
 #define DOCUMENT_MOST MIB(256) /* in memory */
 #define SPOOL_SOURCES KIB(32)  /* smaller sources get no file for their result */
 #define TRIM_FROM MIB(2)       /* after parsing so many bytes, give memory back to the system */
-
-/* The lock guards the cache, and all fields of an entry that can still change. */
-static uv_once_t once = UV_ONCE_INIT;
-static uv_mutex_t lock;
-static struct compose_cache {
-    struct composed *buckets[BUCKETS], *newest, *oldest;
-    unsigned count, files, users;
-    size_t bytes, file_bytes;
-    uint64_t made;
-} cache;
 
 struct composing {
     struct work work;
@@ -56,255 +41,13 @@ struct composing {
     struct why why;
 };
 
-/* --- the cache --- */
-
-static unsigned bucket_of(const unsigned char key[32])
-{
-    return (key[0] | (unsigned)key[1] << 8) % BUCKETS;
-}
-
-static void init(void)
-{
-    check(uv_mutex_init(&lock) == 0);
-}
-
-void composed_release(struct composed *c)
-{
-    if (atomic_fetch_sub(&c->refs, 1) > 1)
-        return;
-    free(c->data);
-    result_file_close(c->fd);
-    signer_free(c->signer);
-    arena_release(&c->arena);
-    free(c);
-}
-
-static void order_remove(struct composed *c)
-{
-    *(c->newer ? &c->newer->older : &cache.newest) = c->older;
-    *(c->older ? &c->older->newer : &cache.oldest) = c->newer;
-    c->newer = c->older = NULL;
-}
-
-static void order_front(struct composed *c)
-{
-    c->older = cache.newest;
-    c->newer = NULL;
-    *(cache.newest ? &cache.newest->newer : &cache.oldest) = c;
-    cache.newest = c;
-}
-
-static void evict(struct composed *c)
-{
-    struct composed **at = &cache.buckets[bucket_of(c->key)];
-
-    while (*at != c)
-        at = &(*at)->next;
-    *at = c->next;
-    order_remove(c);
-    cache.count--;
-    if (c->ready) {
-        *(c->fd < 0 ? &cache.bytes : &cache.file_bytes) -= c->size;
-        cache.files -= c->fd >= 0;
-    }
-    c->kept = false;
-    composed_release(c);
-}
-
-static struct composed *cache_get(const unsigned char key[32])
-{
-    struct composed *c = cache.buckets[bucket_of(key)];
-
-    while (c && memcmp(c->key, key, 32) != 0)
-        c = c->next;
-    if (c && c->ready && c->answer.valid_until_ms && clock_wall_ms() >= c->answer.valid_until_ms) {
-        evict(c);
-        return NULL;
-    }
-    return c;
-}
-
-static bool memory_is_full(void)
-{
-    return cache.count > cache_limit(ENTRIES) || cache.bytes > cache_limit(CACHE_BYTES);
-}
-
-static bool files_are_full(void)
-{
-    return cache.count > cache_limit(ENTRIES) || cache.files > cache_limit(FILES) ||
-           cache.file_bytes > cache_limit(CACHE_FILE_BYTES);
-}
-
-static bool is_surplus(const struct composed *c)
-{
-    return c->fd < 0 ? memory_is_full() : files_are_full();
-}
-
-static void cache_trim(void)
-{
-    for (struct composed *c = cache.oldest, *newer; c && (memory_is_full() || files_are_full()); c = newer) {
-        newer = c->newer;
-        if (c->ready && is_surplus(c))
-            evict(c);
-    }
-}
-
-/* Drops the files that `made` replaces, or all files if there was no room for it. Documents that consist of
- * several files stay, because clients can still ask for those. */
-static void cache_drop_files(const struct composed *made)
-{
-    for (struct composed *c = cache.oldest, *newer; c; c = newer) {
-        newer = c->newer;
-        if (c != made && c->ready && c->fd >= 0 &&
-            (made->err == ERR_NO_SPACE || (c->subject == made->subject && !c->answer.file_count)))
-            evict(c);
-    }
-}
-
-void composed_open(void)
-{
-    uv_once(&once, init);
-    uv_mutex_lock(&lock);
-    cache.users++;
-    uv_mutex_unlock(&lock);
-}
-
-void composed_close(void)
-{
-    uv_mutex_lock(&lock);
-    if (--cache.users == 0)
-        while (cache.oldest)
-            evict(cache.oldest);
-    uv_mutex_unlock(&lock);
-}
-
-struct composed_figures composed_figures(void)
-{
-    uv_once(&once, init);
-    uv_mutex_lock(&lock);
-    struct composed_figures figures = { cache.made, cache.bytes, cache.file_bytes };
-    uv_mutex_unlock(&lock);
-    return figures;
-}
-
-const struct composed_file *composed_file(const struct composed *c, const char *name)
-{
-    for (unsigned i = 0; i < c->answer.file_count; i++)
-        if (strcmp(c->files[i].pub.name, name) == 0)
-            return &c->files[i];
-    return NULL;
-}
-
-struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, const char *file)
-{
-    uv_mutex_lock(&lock);
-    struct composed *c = cache.newest;
-    while (c && !(c->ready && !c->err && c->kind == kind && c->repo_id == repo_id && composed_file(c, file)))
-        c = c->older;
-    if (c)
-        atomic_fetch_add(&c->refs, 1);
-    uv_mutex_unlock(&lock);
-    return c;
-}
-
-/* --- making and waiting --- */
-
-static struct composed *begin(const unsigned char key[32])
-{
-    struct composed *c = calloc(1, sizeof *c);
-    struct composed **bucket = &cache.buckets[bucket_of(key)];
-
-    check(c != NULL);
-    arena_init(&c->arena);
-    memcpy(c->key, key, 32);
-    c->fd = -1;
-    c->refs = 2; /* of the cache and of the maker */
-    c->kept = true;
-    c->next = *bucket;
-    *bucket = c;
-    order_front(c);
-    cache.count++;
-    return c;
-}
-
-struct composed *composed_join(const unsigned char key[32], struct compose_wait *wait, struct loop *home,
-                               struct composed **ret_make)
-{
-    struct composed *c;
-
-    *ret_make = NULL;
-    uv_mutex_lock(&lock);
-    c = cache_get(key);
-    if (c && c->ready) {
-        order_remove(c);
-        order_front(c);
-        atomic_fetch_add(&c->refs, 1);
-    } else {
-        if (!c)
-            c = *ret_make = begin(key);
-        wait->home = home;
-        wait->next = c->waiting;
-        c->waiting = wait;
-        c = NULL;
-    }
-    uv_mutex_unlock(&lock);
-    return c;
-}
-
-static void on_told(struct task *task)
-{
-    struct compose_wait *wait = container_of(task, struct compose_wait, task);
-
-    wait->done(wait, wait->composed);
-}
-
-/* The result is final: wakes all waiting requests and drops the maker's reference. */
-static void finish(struct composed *c)
-{
-    uv_mutex_lock(&lock);
-    c->ready = true;
-    if (c->fd >= 0 || c->err == ERR_NO_SPACE)
-        cache_drop_files(c);
-    if (c->kept) {
-        *(c->fd < 0 ? &cache.bytes : &cache.file_bytes) += c->size;
-        cache.files += c->fd >= 0;
-        if (c->err && c->err != ERR_NOT_FOUND) /* the error may be temporary */
-            evict(c);
-        else
-            cache_trim();
-    }
-    for (struct compose_wait *wait = c->waiting, *next; wait; wait = next) {
-        next = wait->next;
-        atomic_fetch_add(&c->refs, 1);
-        wait->composed = c;
-        wait->task.run = on_told;
-        loop_post(wait->home, &wait->task);
-    }
-    c->waiting = NULL;
-    uv_mutex_unlock(&lock);
-    composed_release(c);
-}
-
-void composed_fail(struct composed *c, enum err e, const struct why *why)
-{
-    c->err = e;
-    c->why = *why;
-    uv_mutex_lock(&lock);
-    if (c->kept) /* a source failed: the next request has to try again */
-        evict(c);
-    uv_mutex_unlock(&lock);
-    finish(c);
-}
-
-/* --- making --- */
-
 static void name_files(struct composing *m, struct input *result)
 {
     struct composed *c = m->composed;
     struct digest_values digests;
     char hex[65];
 
-    c->files = arena_alloc(&c->arena, (m->answer.file_count + 1) * sizeof *c->files);
+    c->files = arena_alloc(&c->arena, m->answer.file_count * sizeof *c->files);
     for (unsigned i = 0; i < m->answer.file_count; i++) {
         const struct document_file *f = &m->answer.files[i];
         c->files[i].pub =
@@ -326,6 +69,8 @@ static void name_whole(struct composing *m, struct input *result)
     char hex[65];
 
     input_digest(result, result->size, DIGEST_SHA256 | (resumed ? DIGEST_MD5 : 0), &digests);
+    /* A second digest, so that no text of an upstream can have the key of another document. */
+    sha256(digests.sha256, sizeof digests.sha256, m->composed->packed_key);
     hex_encode(resumed ? digests.md5 : digests.sha256, resumed ? 16 : 32, hex);
     snprintf(m->composed->etag, sizeof m->composed->etag, "\"%s\"", hex);
     if (resumed)
@@ -393,19 +138,18 @@ static void compose_run(struct work *work)
 
     for (unsigned i = 0; i < m->count; i++)
         read += source_size(&m->parts[i]);
-    if (!m->composed->in_memory && read >= SPOOL_SOURCES)
+    if (m->composed->place != PLACE_MEMORY && read >= SPOOL_SOURCES)
         m->fd = spool_file_open(m->worker->config->cache_dir);
     m->err = compose_these(m, m->parts, m->count);
     if (m->err == ERR_UPSTREAM && m->may_omit && m->count > 1)
         m->err = compose_readable(m);
     if (!m->err)
         m->err = name_result(m);
-    if (m->fd >= 0 && (m->err || !m->spool.size)) {
+    if (!m->err)
+        composed_take_bytes(m->composed, &m->spool, &m->out, m->worker->config->cache_dir);
+    if (m->fd >= 0 && (m->err || !m->spool.size))
         close(m->fd);
-        m->fd = -1;
-    }
-    if (m->fd >= 0)
-        buf_free(&m->out);
+    buf_free(&m->out);
     if (read >= TRIM_FROM)
         malloc_trim(0);
 }
@@ -419,8 +163,7 @@ static void take_answer(struct composed *c, struct composing *m)
 {
     signer_free(c->signer);
     c->signer = NULL;
-    c->err = m->err;
-    c->why = m->why;
+    composed_set_error(c, m->err, &m->why);
     if (m->omitted.length)
         c->partial = arena_printf(&c->arena, "%s%s%s", c->partial ? c->partial : "", c->partial ? ", " : "",
                                   m->omitted.text);
@@ -438,11 +181,6 @@ static void take_answer(struct composed *c, struct composing *m)
     for (unsigned i = 0; i < sizeof m->answer.headers / sizeof *m->answer.headers; i++)
         for (unsigned j = 0; j < 2; j++)
             c->answer.headers[i][j] = kept(c, m->answer.headers[i][j]);
-    c->fd = m->fd;
-    if (c->fd >= 0)
-        c->size = m->spool.size;
-    else if (!m->err)
-        c->data = buf_detach(&m->out, &c->size);
 }
 
 static void composing_free(struct composing *m)
@@ -459,10 +197,7 @@ static void on_composed(struct work *work)
     struct composing *m = container_of(work, struct composing, work);
 
     take_answer(m->composed, m);
-    uv_mutex_lock(&lock);
-    cache.made++;
-    uv_mutex_unlock(&lock);
-    finish(m->composed);
+    composed_finish(m->composed);
     composing_free(m);
 }
 
@@ -492,10 +227,8 @@ void composed_make(struct composed *c, struct worker *w, const unsigned char key
     struct composing *m = calloc(1, sizeof *m);
 
     check(m != NULL);
-    uv_mutex_lock(&lock);
-    if (c->kept && memcmp(c->key, key, 32) != 0)
-        evict(c);
-    uv_mutex_unlock(&lock);
+    if (memcmp(c->key, key, 32) != 0)
+        composed_forget(c);
     arena_init(&m->arena);
     buf_init(&m->out, DOCUMENT_MOST);
     m->fd = -1;

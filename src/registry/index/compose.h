@@ -2,13 +2,14 @@
 /* A cache of composed documents, shared by all workers. A document is made
  * once for the same sources and kept while there is room. Its key is a digest of its sources. A
  * changed source gives a new key, so entries need no invalidation. They expire when a block ends.
- * Large documents are files without a name in the cache folder, so the system frees them after a crash.
- * Threads: any worker's loop; a result is immutable once it is `ready`. */
+ * All but the smallest are kept on the node's disk (result_file.h), and sent from there.
+ * Threads: any worker's loop; a result is immutable once it is finished. */
 #ifndef REGISTRY_COMPOSE_H
 #define REGISTRY_COMPOSE_H
 
 #include <stdatomic.h>
 
+#include "src/registry/index/result_file.h"
 #include "src/registry/index/source.h"
 
 struct composed_file {
@@ -17,29 +18,29 @@ struct composed_file {
 };
 
 struct composed {
-    struct composed *next; /* in its bucket */
-    struct composed *newer, *older;
+    struct cache_entry cached;
+    struct composed *next_in_file, **link_in_file, *next_suite;
     atomic_uint refs;
-    unsigned char key[32];
-    bool ready, kept;
     enum err err;
-    struct why why;
+    const struct why *why;
+    unsigned char key[32], packed_key[32];
     char *data;
-    int fd; /* has the bytes instead of `data`; or -1 */
-    size_t size;
+    struct result_file *file; /* has the bytes at `offset`, instead of `data`; or NULL */
+    size_t offset, size;
     uint64_t subject; /* a hash of the request: a newer document with the same one replaces this */
     char etag[67];
-    const char *digest; /* Repr-Digest; NULL: the kind is not `resumed` */
-    struct arena arena;
-    struct document_answer answer; /* strings are the arena's */
-    struct composed_file *files;   /* answer.files */
-    const struct document_kind *kind;
-    int64_t repo_id;       /* of the request's URL; set by the maker, like the next three */
-    bool in_memory;        /* its readers need `data` */
-    const char *partial;   /* names of unreadable members, or NULL */
-    struct signer *signer; /* for the maker; NULL: the document is not signed */
-    int64_t made_ms;
+    /* Where its readers can take the bytes from. The maker sets this and the next three. */
+    enum { PLACE_ANY, PLACE_MEMORY_OR_OWN_FILE, PLACE_MEMORY } place;
+    int64_t repo_id;                  /* of the request's URL */
+    const char *partial;              /* names of unreadable members, or NULL */
+    struct signer *signer;            /* for the maker; NULL: the document is not signed */
+    const char *digest;               /* Repr-Digest; NULL: the kind is not `resumed` */
+    struct document_answer answer;    /* strings are the arena's */
+    struct composed_file *files;      /* answer.files */
+    const struct document_kind *kind; /* NULL: no format has composed it */
     struct compose_wait *waiting;
+    struct arena arena;
+    ARENA_ROOM(room, 192);
 };
 struct compose_wait {
     struct compose_wait *next;
@@ -50,8 +51,9 @@ struct compose_wait {
 };
 
 /* Each registry opens and closes the cache once. The last close frees all entries. */
-void composed_open(void);
+void composed_open(uint64_t disk_limit);
 void composed_close(void);
+void composed_trim(bool disk_is_low); /* every second */
 /* The finished document of that key, with a reference. NULL: wait->done runs later on `home`. If
  * *ret_make is set, the caller must call composed_make or composed_fail once. */
 struct composed *composed_join(const unsigned char key[32], struct compose_wait *wait, struct loop *home,
@@ -73,5 +75,16 @@ struct composed_figures {
     size_t bytes, file_bytes;
 };
 struct composed_figures composed_figures(void);
+
+/* packed.c: the document in gzip, as composed_join gives it. */
+bool composed_is_packable(const struct composed *c);
+struct composed *composed_packed(struct composed *text, struct worker *w, struct compose_wait *wait);
+
+/* --- for makers --- */
+void composed_set_error(struct composed *c, enum err e, const struct why *why); /* also OK */
+/* Takes the finished text. If it takes the spool's file, spool->fd becomes -1. Blocks. */
+void composed_take_bytes(struct composed *c, struct spool *spool, struct buf *out, const char *folder);
+void composed_forget(struct composed *c); /* only the waiting requests get it */
+void composed_finish(struct composed *c); /* wakes them, and drops the maker's reference */
 
 #endif

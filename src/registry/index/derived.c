@@ -41,11 +41,11 @@ static void on_made(struct compose_wait *wait, struct composed *c)
     x->result = c;
     s->read = true;
     s->err = c->err;
-    s->why = c->why;
+    s->why = *c->why;
     s->pub.data = c->data ? c->data : "";
     s->pub.size = c->size;
-    s->pub.in_file = c->fd >= 0;
-    s->pub.fd = c->fd;
+    s->pub.in_file = c->file != NULL;
+    s->pub.fd = c->file ? c->file->fd : -1;
     x->done(s, x->arg);
 }
 
@@ -58,7 +58,7 @@ static void on_stored(struct source *s, void *arg)
         return;
     }
     derived_key(x); /* again: the bytes may have changed */
-    x->making->in_memory = !s->document->kind->streamed;
+    x->making->place = s->document->kind->streamed ? PLACE_MEMORY_OR_OWN_FILE : PLACE_MEMORY;
     composed_make(x->making, s->worker, x->key, s->document, s->pub.repo, "", false, &s, 1);
 }
 

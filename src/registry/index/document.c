@@ -47,12 +47,16 @@ struct gather {
     enum err sign_err;
     struct why sign_why;
     struct compose_wait wait;
+    struct composed *text, *packed; /* while and after the document is compressed */
+    ARENA_ROOM(room, 512);
 };
 
 static void gather_free(struct gather *g)
 {
     for (unsigned i = 0; i < g->count; i++)
         source_free(g->sources[i]);
+    if (g->packed)
+        composed_release(g->packed);
     signer_free(g->signer);
     buf_free(&g->left_out);
     arena_release(&g->arena);
@@ -103,8 +107,9 @@ static void send_part(struct http_request *req, struct composed *c, const struct
                      (int64_t)size);
     if (req->method == HTTP_M_HEAD || !size)
         http_reply_end(req);
-    else if (c->fd >= 0)
-        http_reply_file(req, c->fd, (int64_t)file->from + part.first, (int64_t)size, on_sent, NULL);
+    else if (c->file)
+        http_reply_file(req, c->file->fd, (int64_t)(c->offset + file->from) + part.first, (int64_t)size,
+                        on_sent, NULL);
     else
         http_reply_write(req, c->data + file->from + part.first, size, on_sent, NULL);
 }
@@ -119,32 +124,60 @@ static void partial_warn(struct http_request *req, const struct composed *c, con
                                      c->partial ? c->partial : ""));
 }
 
-static void answer(struct http_request *req, struct composed *c, const struct composed_file *one,
-                   registry_fail_cb *failed)
+/* Bundler takes the tag of a `resumed` document for the MD5 of its text, and strips the mark of a weak
+ * tag. */
+static const char *packed_etag(struct arena *a, const struct composed *c)
 {
-    const struct document_file all = { .content_type = c->answer.content_type, .size = c->size };
-    const char *range = http_header(req, "range"), *etag = one ? one->etag : c->etag;
-    int verdict = http_conditions(req, etag, 0, &range);
+    if (c->digest)
+        return arena_printf(a, "W/%s", c->etag);
+    return arena_printf(a, "%.*s-gzip\"", (int)strlen(c->etag) - 1, c->etag);
+}
+
+static void format_headers_set(struct http_request *req, const struct composed *c)
+{
+    const char *vary = composed_is_packable(c) ? "Accept-Encoding" : NULL;
+
+    for (unsigned i = 0; i < sizeof c->answer.headers / sizeof *c->answer.headers; i++) {
+        const char *name = c->answer.headers[i][0], *value = c->answer.headers[i][1];
+        if (name && value && vary && strcmp(name, "Vary") == 0)
+            vary = arena_printf(&req->arena, "%s, %s", value, vary);
+        else if (name && value)
+            http_set_header(req, name, value);
+    }
+    if (vary)
+        http_set_header(req, "Vary", vary);
+}
+
+/* Sends the whole document, or its file `one`, or `packed` in its place. */
+static void answer(struct http_request *req, struct composed *c, const struct composed_file *one,
+                   struct composed *packed, registry_fail_cb *failed)
+{
+    struct composed *sent = packed ? packed : c;
+    const struct document_file all = { .content_type = c->answer.content_type, .size = sent->size };
+    const char *range = http_header(req, "range"), *text_etag = one ? one->etag : c->etag;
+    const char *etag = packed ? packed_etag(&req->arena, c) : text_etag;
+    int verdict = http_conditions(req, strchr(etag, '"'), 0, &range);
 
     if (!verdict && c->kind->dated)
-        verdict = date_conditions(req, etag);
+        verdict = date_conditions(req, text_etag);
     if (verdict == 412) {
         failed(req, ERR_PRECONDITION, NULL);
         return;
     }
     http_set_header(req, "ETag", etag);
     http_set_header(req, "Cache-Control", "no-cache");
-    if (c->digest) {
-        http_set_header(req, "Repr-Digest", c->digest);
+    if (sent->digest) {
+        http_set_header(req, "Repr-Digest", sent->digest);
         http_set_header(req, "Accept-Ranges", "bytes");
     }
-    for (unsigned i = 0; i < sizeof c->answer.headers / sizeof *c->answer.headers; i++)
-        if (c->answer.headers[i][0] && c->answer.headers[i][1])
-            http_set_header(req, c->answer.headers[i][0], c->answer.headers[i][1]);
-    if (verdict == 304)
+    format_headers_set(req, c);
+    if (verdict == 304) {
         http_reply(req, 304, NULL, NULL, 0);
-    else
-        send_part(req, c, one ? &one->pub : &all, range, failed);
+        return;
+    }
+    if (packed)
+        http_set_header(req, "Content-Encoding", "gzip");
+    send_part(req, sent, one ? &one->pub : &all, range, failed);
 }
 
 static void gather_fail(struct gather *g, enum err e, const struct why *why)
@@ -170,13 +203,13 @@ static void answer_file(struct gather *g, struct composed *c)
     if (!older && !composed_file(c, name))
         g->failed(g->req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", name), &why);
     else
-        answer(g->req, older ? older : c, composed_file(older ? older : c, name), g->failed);
+        answer(g->req, older ? older : c, composed_file(older ? older : c, name), NULL, g->failed);
     if (older)
         composed_release(older);
 }
 
 /* Takes the reference to `c`. */
-static void gather_end(struct gather *g, struct composed *c)
+static void gather_answer(struct gather *g, struct composed *c)
 {
     struct http_request *req = g->req;
 
@@ -186,19 +219,46 @@ static void gather_end(struct gather *g, struct composed *c)
             strlen(c->answer.held) < HELD_BYTES && !(c->kind->catalog && c->kind->undated);
     }
     if (c->err || !cluster_current(g->worker->cluster)) {
-        gather_fail(g, c->err ? c->err : ERR_NOT_CURRENT, &c->why);
+        gather_fail(g, c->err ? c->err : ERR_NOT_CURRENT, c->why);
     } else {
         if (req)
             partial_warn(req, c, &g->left_out);
         if (req && g->done)
-            g->done(req, OK, &c->why, c->data ? c->data : "", c->size, g->arg);
+            g->done(req, OK, c->why, c->data ? c->data : "", c->size, g->arg);
         else if (req && g->document.file)
             answer_file(g, c);
         else if (req)
-            answer(req, c, NULL, g->failed);
+            answer(req, c, NULL, g->packed, g->failed);
         gather_free(g);
     }
     composed_release(c);
+}
+
+/* After an error the client gets the text. */
+static void on_packed(struct compose_wait *wait, struct composed *packed)
+{
+    struct gather *g = container_of(wait, struct gather, wait);
+
+    if (packed->err)
+        composed_release(packed);
+    else
+        g->packed = packed;
+    gather_answer(g, g->text);
+}
+
+/* Takes the reference to `c`. Ranges count the bytes of the text. */
+static void gather_end(struct gather *g, struct composed *c)
+{
+    if (!g->req || g->done || c->err || !composed_is_packable(c) || !http_accepts_gzip(g->req) ||
+        (c->digest && http_header(g->req, "range"))) {
+        gather_answer(g, c);
+        return;
+    }
+    g->text = c;
+    g->wait.done = on_packed;
+    struct composed *packed = composed_packed(c, g->worker, &g->wait);
+    if (packed)
+        on_packed(&g->wait, packed);
 }
 
 /* --- MAKE --- */
@@ -208,24 +268,32 @@ static void on_made(struct compose_wait *wait, struct composed *c)
     gather_end(container_of(wait, struct gather, wait), c);
 }
 
+static void key_add(struct buf *b, const char *text)
+{
+    (void)buf_add(b, text ? text : "", text ? strlen(text) + 1 : 1);
+}
+
 /* A digest of all that the answer depends on. */
 static void gather_key(struct gather *g)
 {
     const struct document *d = &g->document;
+    const char *const names[] = { d->kind->name, g->repo_name, d->path, d->package, d->variant, g->base };
     struct buf b;
 
-    buf_init(&b, (1 << 20) + (d->variant ? strlen(d->variant) : 0));
-    (void)buf_printf(&b, "%s\n%s\n%s\n%s\n%s\n%s\n%d %d\n", d->kind->name, g->repo_name, d->path,
-                     d->package ? d->package : "", d->variant ? d->variant : "", g->base, g->strict,
-                     g->done != NULL);
+    buf_init(&b, MIB(256));
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        key_add(&b, names[i]);
+    buf_u8(&b, g->strict);
+    buf_u8(&b, g->done != NULL);
     for (unsigned i = 0; i < g->count; i++) {
         const struct source *s = g->sources[i];
-        (void)buf_printf(&b, "%s %d %s %lld\n", s->pub.repo, s->pub.proxied, s->pub.url ? s->pub.url : "",
-                         (long long)s->repo.id);
+        key_add(&b, s->pub.repo);
+        key_add(&b, s->pub.url);
+        buf_u64(&b, (uint64_t)s->repo.id);
+        buf_u64(&b, (uint64_t)s->pub.modified_ms);
+        (void)buf_add(&b, s->sha256, 32);
         if (s->policy)
             (void)buf_add(&b, s->policy->content, sizeof s->policy->content);
-        (void)buf_add(&b, s->sha256, 32);
-        (void)buf_add(&b, &s->pub.modified_ms, sizeof s->pub.modified_ms);
     }
     for (const char *const *pattern = d->reach ? d->reach->patterns : NULL; pattern && *pattern; pattern++) {
         unsigned char digest[32];
@@ -302,7 +370,7 @@ static void gather_make(struct gather *g)
         composed_fail(making, e, g->sign_err ? &g->sign_why : &why);
     } else {
         making->repo_id = g->repo_id;
-        making->in_memory = g->done != NULL;
+        making->place = g->done ? PLACE_MEMORY : PLACE_ANY;
         making->signer = g->signer;
         g->signer = NULL;
         making->partial = lost.length ? arena_strdup(&making->arena, lost.data) : NULL;
@@ -416,6 +484,7 @@ static void gather_open(struct gather *g, const struct repo *repo)
         gather_fail(g, reach_refusal(g->req->reach, g->req, subject, &why), &why);
         return;
     }
+    registry_read_begin(r);
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
     members_explain(g->req, repo, &members, g->document.package);
     g->group = repository_kind(repo) == REPO_GROUP;
@@ -430,6 +499,7 @@ static void gather_open(struct gather *g, const struct repo *repo)
         g->sources[n++] = source_open(g->worker, member, &g->document, on_opened, g);
     }
     g->count = n;
+    registry_read_end(r);
     on_opened(NULL, g);
 }
 
@@ -485,7 +555,7 @@ static struct gather *gather_new(struct http_request *req, const struct repo *re
     struct arena *a;
 
     a = &g->arena;
-    arena_init(a);
+    arena_init_in(a, g->room, sizeof g->room);
     g->worker = worker_of(req);
     tether_tie(g, req, &g->req);
     g->repo_id = repo->id;

@@ -1,23 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A table in which each key has one place, so a new entry may push out another one. */
+/* The digests of indexes that are made from rows, in one cache for the process. */
 #include "src/registry/index/memo.h"
 
 #include <pthread.h>
 #include <string.h>
 
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/gen.h"
 
-enum { PLACES = 4096 };
-
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct memo {
-    unsigned char key[32], sha256[32];
-} memos[PLACES];
+static struct cache memos;
 
-static struct memo *place_of(const unsigned char key[32])
+static void memos_lock(void)
 {
-    return &memos[(key[0] | (unsigned)key[1] << 8) % cache_limit(PLACES)];
+    pthread_mutex_lock(&lock);
+    if (!memos.buckets)
+        cache_open(&memos, CACHE_ROW_INDEXES, NULL);
 }
 
 void memo_key(struct arena *a, const struct repo *repo, const struct document *d, unsigned char ret[32])
@@ -31,22 +29,17 @@ void memo_key(struct arena *a, const struct repo *repo, const struct document *d
 
 bool memo_get(const unsigned char key[32], unsigned char ret_sha256[32])
 {
-    const struct memo *m = place_of(key);
-
-    pthread_mutex_lock(&lock);
-    bool found = memcmp(m->key, key, sizeof m->key) == 0;
+    memos_lock();
+    const unsigned char *found = cache_value(cache_find(&memos, cache_key_of(0, key, 32)));
     if (found)
-        memcpy(ret_sha256, m->sha256, sizeof m->sha256);
+        memcpy(ret_sha256, found, 32);
     pthread_mutex_unlock(&lock);
-    return found;
+    return found != NULL;
 }
 
 void memo_put(const unsigned char key[32], const unsigned char sha256[32])
 {
-    struct memo *m = place_of(key);
-
-    pthread_mutex_lock(&lock);
-    memcpy(m->key, key, sizeof m->key);
-    memcpy(m->sha256, sha256, sizeof m->sha256);
+    memos_lock();
+    memcpy(cache_value_add(&memos, cache_key_of(0, key, 32), 32), sha256, 32);
     pthread_mutex_unlock(&lock);
 }

@@ -210,7 +210,6 @@ static enum err open_artifact(struct source *s, const struct repo *repo, struct 
     if (s->pub.proxied) {
         if (repo_entry_of(repo)->rules.has_quota)
             downloads_note_index(s->worker->registry->downloads, entry);
-        entry_upstream(s->worker->registry, entry);
         s->pub.url = entry->url ? arena_strdup(&s->arena, entry->url) : NULL;
         s->pub.modified_ms = entry->released_ms;
         s->remote = entry->remote ? arena_strdup(&s->arena, entry->remote) : NULL;
@@ -503,7 +502,7 @@ static struct source *source_new(struct worker *w, const struct repo *repo, cons
     struct source *s = calloc(1, sizeof *s);
 
     check(s != NULL);
-    arena_init(&s->arena);
+    arena_init_in(&s->arena, s->room, sizeof s->room);
     s->worker = w;
     s->repo = repo_ref_of(repo);
     s->document = d;
@@ -587,11 +586,13 @@ static struct source *source_begin(struct source *s, const struct repo *repo)
         open_proxy(s, repo);
         return s;
     }
-    open_policy(s, repo);
+    enum err e = d->kind->source ? OK : open_artifact(s, repo, &why);
+    if (e == OK)
+        open_policy(s, repo);
     if (d->kind->source)
         open_given(s, repo);
     else
-        source_done(s, open_artifact(s, repo, &why), &why);
+        source_done(s, e, &why);
     return s;
 }
 

@@ -43,6 +43,7 @@ struct source {
     struct source *next, **prev; /* in registry->refreshes */
     source_cb *done;
     void *arg;
+    ARENA_ROOM(room, 256);
 };
 
 /* `repo` is local or a proxy, not a group. `done` runs once, maybe inside the call; then err and

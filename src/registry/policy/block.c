@@ -39,20 +39,18 @@ static void on_block(const struct block *b, void *arg)
         s->err = fail(s->why, ERR_FORBIDDEN, "%.80s is blocked: %.130s", b->package, b->reason);
 }
 
-static enum err digest_judge(struct registry *r, int64_t repo_id, const char *hex, struct why *why)
-{
-    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .why = why };
-
-    blocks_of(r->worker->reader, BLOCK_DIGEST, hex, on_block, &s);
-    return s.err;
-}
-
 enum err digests_judge(struct registry *r, int64_t repo_id, const struct digest_values *d, struct why *why)
 {
+    uint64_t stamp = gen_get(GEN_BLOCK, gen_block_hash(BLOCK_DIGEST, "")) + 1; /* 0: never read */
+    struct search s = { .repo_id = repo_id, .now_ms = clock_wall_ms(), .why = why };
     char hex[65];
 
+    if (!(d->kinds & DIGEST_SHA256) || r->all_digests == stamp)
+        return OK;
+    r->all_digests = blocks_exist(r->worker->reader, BLOCK_DIGEST) ? 0 : stamp;
     hex_encode(d->sha256, 32, hex);
-    return d->kinds & DIGEST_SHA256 ? digest_judge(r, repo_id, hex, why) : OK;
+    blocks_of(r->worker->reader, BLOCK_DIGEST, hex, on_block, &s);
+    return s.err;
 }
 
 enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, struct why *why)
@@ -82,12 +80,23 @@ static struct written subject_of(struct arena *a, const struct repo *repo, const
     return parent.name ? parent : (struct written){ e->row.name, e->row.version };
 }
 
-/* Changes with everything that entry_judge depends on. */
-static uint64_t stamp_of(const struct warm_entry *e)
+/* Changes with everything that entry_judge depends on. Never 0. */
+static uint64_t stamp_of(const struct repo *repo, struct warm_entry *e)
 {
-    return gen_get(GEN_BLOCK, e->block_hash) + gen_get(GEN_BLOCK, e->digest_hash) +
-           gen_get(GEN_BLOCK, gen_block_hash(BLOCK_UPSTREAM, "")) + gen_get(GEN_COOLDOWN, e->decided_hash) +
-           1;
+    if (!e->judged_by[0]) {
+        ARENA_ROOM(room, 512);
+        struct arena a;
+        char hex[65];
+        arena_init_in(&a, room, sizeof room);
+        const char *key = package_key(&a, repo->type, subject_of(&a, repo, e).name);
+        hex_encode(e->row.digests.sha256, 32, hex);
+        e->judged_by[0] = gen_number(GEN_BLOCK, blocks_hash(&a, repo->type, key));
+        e->judged_by[1] = gen_number(GEN_BLOCK, gen_block_hash(BLOCK_DIGEST, hex));
+        e->judged_by[2] = gen_number(GEN_BLOCK, gen_block_hash(BLOCK_UPSTREAM, ""));
+        e->judged_by[3] = gen_number(GEN_COOLDOWN, gen_artifact_hash(repo->id, key));
+        arena_release(&a);
+    }
+    return gen_sum(e->judged_by, sizeof e->judged_by / sizeof *e->judged_by) + 1;
 }
 
 /* `path` is as for policy_path_block_verdict. */
@@ -109,7 +118,6 @@ static enum err judge(struct registry *r, const struct repo *repo, struct warm_e
     policy_view_release(v);
     arena_release(&a);
     if (!err && repository_kind(repo) == REPO_PROXY) {
-        entry_upstream(r, e);
         err = upstream_judge(r, repo->id, e->remote, why);
         err = err ? err : upstream_judge(r, repo->id, e->url, why);
     }
@@ -119,24 +127,32 @@ static enum err judge(struct registry *r, const struct repo *repo, struct warm_e
 enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_entry *e, struct why *why,
                      int64_t *ret_until_ms)
 {
-    uint64_t stamp;
-    char hex[65];
+    uint64_t stamp = stamp_of(repo, e); /* before the rows are read */
 
-    if (e->allowed_stamp && e->allowed_stamp == stamp_of(e))
+    if (e->allowed_stamp == stamp)
         return OK;
-    hex_encode(e->row.digests.sha256, 32, hex);
-    if (!e->block_hash) {
-        struct arena a;
-        arena_init(&a);
-        const char *key = package_key(&a, repo->type, subject_of(&a, repo, e).name);
-        e->block_hash = blocks_hash(&a, repo->type, key);
-        e->digest_hash = gen_block_hash(BLOCK_DIGEST, hex);
-        e->decided_hash = gen_artifact_hash(repo->id, key);
-        arena_release(&a);
-    }
-    stamp = stamp_of(e); /* before the rows are read */
     enum err err = judge(r, repo, e, NULL, why, ret_until_ms);
     e->allowed_stamp = err ? 0 : stamp;
+    return err;
+}
+
+/* A version only gets older, so the verdict lasts, unless an exemption ends. It is remembered only if the row
+ * has all its facts. */
+enum err entry_enforce(struct registry *r, const struct repo *proxy, struct warm_entry *e,
+                       const struct policy_download *d, struct why *why, int64_t *ret_until_ms)
+{
+    uint64_t stamp = stamp_of(proxy, e) + gen_get(GEN_POLICY, 0);
+    bool is_as_stored = d->released_ms == e->released_ms && e->row.name && e->row.version &&
+                        strcmp(d->package, e->row.name) == 0 && strcmp(d->version, e->row.version) == 0;
+
+    if (is_as_stored && e->ripe_stamp == stamp)
+        return OK;
+    enum err err = policy_enforce(r->worker, proxy, d, why, ret_until_ms);
+    struct policy_view *v = policy_view_get(r, proxy, d->package);
+    if (err == OK && is_as_stored && !v->exemption_count &&
+        e->judged_by[3] == gen_number(GEN_COOLDOWN, v->hash))
+        e->ripe_stamp = stamp;
+    policy_view_release(v);
     return err;
 }
 

@@ -132,7 +132,6 @@ static void copy_compare(struct learning *l, struct warm_entry *entry, const str
 {
     bool rename = l->named_by_index && !same_name(&entry->row, &l->facts);
 
-    entry_upstream(l->worker->registry, entry);
     int64_t released_ms = identity_date(l->named_by_index, l->facts.released_ms, entry->released_ms);
     if (l->index_decides && !same_bytes(&entry->row, &l->facts)) {
         log_warn("registry", "'%s' of '%s' differs from upstream's index and is fetched again", l->path,

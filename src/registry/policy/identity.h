@@ -16,7 +16,7 @@ void identity_learn(struct worker *w, const struct repo *proxy, const struct fil
 
 /* True if identity_learn has compared this copy with an index that is still current. */
 bool identity_confirmed(const struct repo *proxy, const struct warm_entry *entry);
-/* True if the stored index has changed since the copy was fetched or compared. Needs entry_upstream. */
+/* True if the stored index has changed since the copy was fetched or compared. */
 bool identity_index_is_newer(struct registry *r, const struct warm_entry *copy, const struct document *index);
 /* The release date of a copy whose bytes the index lists. Tools rewrite the dates of unchanged files, so the
  * earlier date counts, unless only the index can tell what the file is. */

@@ -14,16 +14,65 @@
 #include "pantera/meta/policy/cooldown.h"
 #include "src/registry/members.h"
 
+/* --- what a decision depends on --- */
+
+enum { TRACE_MOST = 2048 };
+
+struct ownership_trace {
+    uint64_t sum;
+    unsigned count; /* above TRACE_MOST, the decision is not kept */
+    uint16_t counters[TRACE_MOST];
+};
+
+struct ownership { /* in registry.owners, by group and package */
+    package_owns *owns;
+    uint64_t sum;
+    bool is_hosted;
+    uint16_t count, counters[];
+};
+
+static void trace_add(struct ownership_trace *trace, enum gen_kind kind, uint64_t hash)
+{
+    if (!trace || trace->count++ >= TRACE_MOST)
+        return;
+    trace->counters[trace->count - 1] = gen_number(kind, hash);
+    trace->sum += gen_get(kind, hash);
+}
+
+void ownership_depends_on(struct registry *r, int64_t repo_id, const char *folder)
+{
+    if (*folder)
+        trace_add(r->trace, GEN_FOLDER, gen_artifact_hash(repo_id, folder));
+    else
+        trace_add(r->trace, GEN_PACKAGE, gen_package_hash(repo_id, ""));
+}
+
+/* --- the decision --- */
+
 static bool has_folder(struct registry *r, struct arena *a, const struct repo *repo, const char *package)
 {
-    struct artifact_child *rows;
     struct artifact_row row;
-    unsigned n;
-    bool more;
 
-    if (!artifact_get(r->worker->reader, a, repo->id, package, &row))
+    ownership_depends_on(r, repo->id, package);
+    trace_add(r->trace, GEN_ARTIFACT, gen_artifact_hash(repo->id, package));
+    return artifact_get(r->worker->reader, a, repo->id, package, &row) == OK ||
+           artifact_has_folder(r->worker->reader, repo->id, package);
+}
+
+static bool member_hosts(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                         const char *name, package_owns *owns)
+{
+    trace_add(r->trace, GEN_FOLDER, gen_artifact_hash(repo->id, name));
+    if (artifact_retired(r->worker->reader, repo->id, name))
         return true;
-    return *package && !artifact_children(r->worker->reader, a, repo->id, package, NULL, 1, &rows, &n, &more);
+    if (!owns)
+        return has_folder(r, a, repo, package) ||
+               artifact_retired_folder(r->worker->reader, a, repo->id, package);
+    unsigned traced = r->trace ? r->trace->count : 0;
+    bool is_owned = owns(r, a, repo, package);
+    if (r->trace && r->trace->count == traced) /* it has read no folder, so its sources are unknown */
+        r->trace->count = TRACE_MOST + 1;
+    return is_owned;
 }
 
 static bool is_hosted(struct registry *r, struct arena *a, const struct members *m, const char *package,
@@ -31,15 +80,36 @@ static bool is_hosted(struct registry *r, struct arena *a, const struct members 
 {
     for (unsigned i = 0; i < m->count; i++) {
         const struct repo *repo = m->list[i].proxy ? NULL : member_repo(r, &m->list[i]);
-        if (!repo)
-            continue;
-        if (artifact_retired(r->worker->reader, repo->id, name) ||
-            (owns ? owns(r, a, repo, package)
-                  : has_folder(r, a, repo, package) ||
-                        artifact_retired_folder(r->worker->reader, a, repo->id, package)))
+        if (repo && member_hosts(r, a, repo, package, name, owns))
             return true;
     }
     return false;
+}
+
+static bool group_hosts(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                        const char *name, package_owns *owns)
+{
+    const struct group *group = registry_group(repo);
+    const struct members all = { .list = group->members, .count = group->member_count };
+    struct cache_key key = cache_key_of_text(repo->id, package);
+    struct ownership *known = cache_value(cache_find(&r->owners, key));
+    struct ownership_trace trace;
+
+    trace.count = 0;
+    trace.sum = repo_entry_of(repo)->stamp;
+    if (known && known->owns == owns && known->sum == trace.sum + gen_sum(known->counters, known->count))
+        return known->is_hosted;
+    r->trace = &trace;
+    bool hosts = is_hosted(r, a, &all, package, name, owns);
+    r->trace = NULL;
+    if (trace.count > 0 && trace.count <= TRACE_MOST) {
+        known = cache_value_add(&r->owners, key, sizeof *known + trace.count * sizeof *trace.counters);
+        *known = (struct ownership){
+            .owns = owns, .sum = trace.sum, .is_hosted = hosts, .count = (uint16_t)trace.count
+        };
+        memcpy(known->counters, trace.counters, trace.count * sizeof *trace.counters);
+    }
+    return hosts;
 }
 
 bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
@@ -47,12 +117,11 @@ bool registry_asks_upstream(struct registry *r, struct arena *a, const struct re
 {
     if (!package || repository_kind(repo) != REPO_GROUP)
         return true;
-    const struct group *group = registry_group(repo);
-    const struct members all = { .list = group->members, .count = group->member_count };
     const char *name = package_key(a, repo->type, package);
-    enum name_rule rule = group_name_rule(group, name);
+    enum name_rule rule = group_name_rule(registry_group(repo), name);
 
-    return rule == NAME_OPEN || (rule == NAME_OURS_IF_HOSTED && !is_hosted(r, a, &all, package, name, owns));
+    return rule == NAME_OPEN ||
+           (rule == NAME_OURS_IF_HOSTED && !group_hosts(r, a, repo, package, name, owns));
 }
 
 /* --- lists of packages that a client uses: may upstream learn of them? --- */

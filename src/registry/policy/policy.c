@@ -468,7 +468,6 @@ enum err registry_allowed(struct registry *r, const struct repo *repo, const cha
                  "get",
                  path);
     } else if (entry->row.name && entry->row.version && *entry->row.version) {
-        entry_upstream(r, entry);
         const struct policy_download download = { .package = entry->row.name,
                                                   .version = entry->row.version,
                                                   .released_ms = entry->released_ms,

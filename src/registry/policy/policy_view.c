@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/meta/artifacts/upstream.h"
@@ -14,16 +14,16 @@
 #include "pantera/meta/setting.h"
 #include "src/registry/policy/policy_view.h"
 
-enum { VIEWS = 1024, UNSEEN_MOST = 1000, QUIET_MS = 5000 };
+enum { UNSEEN_MOST = 1000, QUIET_MS = 5000 };
 
 struct policy_cache {
-    struct policy_view *views[VIEWS];
+    struct cache rules, views;
 };
 
 /* Has a lock, because `compose` adds versions on the pool while the worker sends them. */
 struct policy_unseen {
     uv_mutex_t lock;
-    char *versions[UNSEEN_MOST];
+    char **versions;
     unsigned count;
     uint64_t quiet_until_ms;
 };
@@ -42,6 +42,7 @@ static void unseen_free(struct policy_unseen *u)
         return;
     while (u->count)
         free(u->versions[--u->count]);
+    free(u->versions);
     uv_mutex_destroy(&u->lock);
     free(u);
 }
@@ -102,11 +103,12 @@ static void exemptions_load(struct policy_view *v, struct meta_reader *r, const 
 
     arena_init(&a);
     cooldown_exemptions(r, &a, v->repo_id, &list, &count);
-    v->exemptions = arena_alloc(&v->arena, (count + 1) * sizeof *v->exemptions);
     for (unsigned i = 0; i < count; i++) {
-        if (!*key || exemption_names(&a, v->type, &list[i], key))
-            v->exemptions[v->exemption_count++] =
-                (struct policy_exemption){ exempted_read(&v->arena, v->type, &list[i]), list[i].until_ms };
+        if (*key && !exemption_names(&a, v->type, &list[i], key))
+            continue;
+        v->exemptions = arena_grow(&v->arena, v->exemptions, v->exemption_count, sizeof *v->exemptions);
+        v->exemptions[v->exemption_count++] =
+            (struct policy_exemption){ exempted_read(&v->arena, v->type, &list[i]), list[i].until_ms };
     }
     arena_release(&a);
 }
@@ -199,7 +201,7 @@ struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *r
     struct policy_view *v = calloc(1, sizeof *v);
 
     check(v != NULL);
-    arena_init(&v->arena);
+    arena_init_in(&v->arena, v->room, sizeof v->room);
     v->refs = 1;
     v->scope = scope;
     v->repo_id = repo->id;
@@ -250,13 +252,19 @@ void policy_view_release(struct policy_view *v)
 static struct policy_view *view_get(struct registry *r, const struct repo *repo, const char *package,
                                     enum policy_scope scope)
 {
-    uint64_t hash = gen_artifact_hash(repo->id, package) + scope;
-    struct policy_view **place = &r->policies->views[hash % cache_limit(VIEWS)], *v = *place;
+    struct cache *cache = scope == POLICY_RULES ? &r->policies->rules : &r->policies->views;
+    struct cache_key key = cache_key_of_text(2 * repo->id + (scope == POLICY_FILES), package);
+    struct cache_entry *cached = cache_find(cache, key);
+    struct policy_view *v = cached ? container_of(cached, struct policy_view, cached) : NULL;
 
-    if (!v || v->repo_id != repo->id || v->scope != scope || strcmp(v->package, package) != 0 ||
-        strcmp(v->type, repo->type) != 0 || v->stamp != view_stamp(v)) {
-        policy_view_release(v);
-        v = *place = policy_view_load(r->worker->reader, repo, package, scope);
+    if (!v || v->stamp != view_stamp(v) || v->repo_stamp != repo_entry_of(repo)->stamp) {
+        v = policy_view_load(r->worker->reader, repo, package, scope);
+        v->repo_stamp = repo_entry_of(repo)->stamp;
+        v->cached.key = key;
+        v->cached.key.data = v->package;
+        cache_add(cache, &v->cached,
+                  sizeof *v + arena_size(&v->arena) + v->capacity * sizeof *v->rows +
+                      v->block_capacity * sizeof *v->blocks);
     }
     atomic_fetch_add(&v->refs, 1);
     return v;
@@ -312,6 +320,8 @@ void policy_view_note(const struct policy_view *v, const char *version)
         return;
     uv_mutex_lock(&u->lock);
     if (u->count < UNSEEN_MOST && clock_mono_ms() >= u->quiet_until_ms) {
+        u->versions = realloc(u->versions, (u->count + 1) * sizeof *u->versions);
+        check(u->versions != NULL);
         u->versions[u->count] = strdup(version);
         check(u->versions[u->count] != NULL);
         u->count++;
@@ -435,17 +445,31 @@ void policy_notes_parcel(struct parcel *p, const struct policy_view *v)
     }
 }
 
+/* --- a worker's cache --- */
+
+static void on_dropped(struct cache_entry *cached)
+{
+    policy_view_release(container_of(cached, struct policy_view, cached));
+}
+
 struct policy_cache *policies_new(void)
 {
     struct policy_cache *c = calloc(1, sizeof *c);
 
     check(c != NULL);
+    cache_open(&c->rules, CACHE_RULES, on_dropped);
+    cache_open(&c->views, CACHE_POLICIES, on_dropped);
     return c;
+}
+
+void policies_trim(struct policy_cache *c)
+{
+    cache_trim(&c->views);
 }
 
 void policies_free(struct policy_cache *c)
 {
-    for (unsigned i = 0; i < VIEWS; i++)
-        policy_view_release(c->views[i]);
+    cache_close(&c->rules);
+    cache_close(&c->views);
     free(c);
 }

@@ -35,6 +35,8 @@ enum policy_scope {
 };
 struct policy_unseen;
 struct policy_view {
+    struct cache_entry cached;
+    uint64_t repo_stamp; /* of the configuration that it was read with */
     _Atomic unsigned refs;
     int64_t repo_id;
     const char *package, *type;
@@ -56,6 +58,7 @@ struct policy_view {
     const char *contact;          /* whom users ask for a release; NULL: not configured */
     struct policy_unseen *unseen; /* new undated versions, see policy_view_note; has a lock */
     struct arena arena;
+    ARENA_ROOM(room, 256);
 };
 
 /* The current view, with a reference. Any thread may judge by it and release it. `package` "": all packages
@@ -81,6 +84,7 @@ void policy_view_flush(struct worker *w, const struct policy_view *v);
 void policy_view_parcel(struct parcel *p, const struct policy_view **v);
 void policy_notes_parcel(struct parcel *p, const struct policy_view *v);
 struct policy_cache *policies_new(void);
+void policies_trim(struct policy_cache *c);
 void policies_free(struct policy_cache *c);
 
 /* policy_files.c. `listed`: the digests that an index gives for the file; NULL: any file of the version. */

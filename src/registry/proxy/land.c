@@ -60,7 +60,7 @@ static void on_landed(struct proposal *p)
         f->stage = NULL;
         flight_claim_ended(f);
         unstored_drop(f->repo.id, f->order.path);
-        if (!f->order.date)
+        if (f->order.document || f->order.refresh)
             fresh_note(f->repo.id, f->order.path);
         flight_end(f, OK, NULL);
     }

@@ -1,61 +1,55 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Notes about upstream that only this process keeps: paths that upstream
  * does not have, when a document was last known to be current, and documents that are served
- * stale. The tables have a fixed size, so a note may replace that of another path. */
-#include <stdlib.h>
-#include <string.h>
+ * stale. A forgotten note costs one more question. */
+#include <pthread.h>
 
-#include "pantera/base/cache_size.h"
+#include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unstored.h"
 
-enum { PLACES = 16384, STALE_PAUSE_MS = 15000 };
+enum { STALE_PAUSE_MS = 15000 };
+enum note_kind { NOTE_MISSING, NOTE_UNLISTED, NOTE_FRESH, NOTE_STALE, NOTE_KINDS };
 
 struct note {
-    int64_t repo_id, ms;
+    int64_t ms;
     uint64_t stamp;
-    char *path;
 };
-struct notes {
-    struct note places[PLACES];
-};
-static uv_once_t once = UV_ONCE_INIT;
-static uv_mutex_t lock;
-static struct notes missing, unlisted, fresh, stale;
 
-static void init(void)
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct cache paths; /* each with a note of each kind */
+
+static void paths_lock(void)
 {
-    check(uv_mutex_init(&lock) == 0);
+    pthread_mutex_lock(&lock);
+    if (!paths.buckets)
+        cache_open(&paths, CACHE_UPSTREAM, NULL);
 }
 
-static void note_put(struct notes *notes, int64_t repo_id, const char *path, int64_t ms, uint64_t stamp)
+static void note_put(enum note_kind kind, int64_t repo_id, const char *path, int64_t ms, uint64_t stamp)
 {
-    struct note *n = &notes->places[gen_artifact_hash(repo_id, path) % cache_limit(PLACES)];
-    char *copy = strdup(path), *old;
+    struct cache_key key = cache_key_of_text(repo_id, path);
 
-    check(copy != NULL);
-    uv_once(&once, init);
-    uv_mutex_lock(&lock);
-    old = n->path;
-    *n = (struct note){ repo_id, ms, stamp, copy };
-    uv_mutex_unlock(&lock);
-    free(old);
+    paths_lock();
+    struct note *notes = cache_value(cache_find(&paths, key));
+    if (!notes)
+        notes = cache_value_add(&paths, key, NOTE_KINDS * sizeof *notes);
+    notes[kind] = (struct note){ ms, stamp };
+    pthread_mutex_unlock(&lock);
 }
 
 /* 0: there is no note. */
-static int64_t note_get(struct notes *notes, int64_t repo_id, const char *path, uint64_t stamp)
+static int64_t note_get(enum note_kind kind, int64_t repo_id, const char *path, uint64_t stamp)
 {
-    struct note *n = &notes->places[gen_artifact_hash(repo_id, path) % cache_limit(PLACES)];
-    int64_t ms = 0;
+    struct cache_key key = cache_key_of_text(repo_id, path);
 
-    uv_once(&once, init);
-    uv_mutex_lock(&lock);
-    if (n->path && n->repo_id == repo_id && n->stamp == stamp && strcmp(n->path, path) == 0)
-        ms = n->ms;
-    uv_mutex_unlock(&lock);
+    paths_lock();
+    const struct note *notes = cache_value(cache_find(&paths, key));
+    int64_t ms = notes && notes[kind].stamp == stamp ? notes[kind].ms : 0;
+    pthread_mutex_unlock(&lock);
     return ms;
 }
 
@@ -68,7 +62,7 @@ uint64_t missing_stamp(int64_t repo_id)
 
 bool missing_known(int64_t repo_id, const char *path)
 {
-    int64_t until = note_get(&missing, repo_id, path, missing_stamp(repo_id));
+    int64_t until = note_get(NOTE_MISSING, repo_id, path, missing_stamp(repo_id));
 
     return until > (int64_t)clock_mono_ms();
 }
@@ -76,12 +70,12 @@ bool missing_known(int64_t repo_id, const char *path)
 void missing_note(int64_t repo_id, const char *path, int64_t ttl_ms, uint64_t stamp)
 {
     if (ttl_ms > 0)
-        note_put(&missing, repo_id, path, (int64_t)clock_mono_ms() + ttl_ms, stamp);
+        note_put(NOTE_MISSING, repo_id, path, (int64_t)clock_mono_ms() + ttl_ms, stamp);
 }
 
 bool unlisted_known(int64_t repo_id, const char *path, uint64_t index_stamp)
 {
-    return note_get(&unlisted, repo_id, path, missing_stamp(repo_id) + index_stamp) >
+    return note_get(NOTE_UNLISTED, repo_id, path, missing_stamp(repo_id) + index_stamp) >
            (int64_t)clock_mono_ms();
 }
 
@@ -89,18 +83,18 @@ void unlisted_note(const struct repo *proxy, const char *path, uint64_t index_st
 {
     int64_t until = (int64_t)clock_mono_ms() + repo_entry_of(proxy)->rules.document_ttl_ms;
 
-    note_put(&unlisted, proxy->id, path, until, missing_stamp(proxy->id) + index_stamp);
+    note_put(NOTE_UNLISTED, proxy->id, path, until, missing_stamp(proxy->id) + index_stamp);
 }
 
 /* Wall clock; 0: not known here. */
 static int64_t fresh_ms(int64_t repo_id, const char *path)
 {
-    return note_get(&fresh, repo_id, path, missing_stamp(repo_id));
+    return note_get(NOTE_FRESH, repo_id, path, missing_stamp(repo_id));
 }
 
 static void fresh_note_at(int64_t repo_id, const char *path, int64_t wall_ms)
 {
-    note_put(&fresh, repo_id, path, wall_ms, missing_stamp(repo_id));
+    note_put(NOTE_FRESH, repo_id, path, wall_ms, missing_stamp(repo_id));
 }
 
 void fresh_note(int64_t repo_id, const char *path)
@@ -112,13 +106,13 @@ void stale_note(const struct repo *proxy, const char *path)
 {
     int64_t now = clock_wall_ms(), ttl = repo_entry_of(proxy)->rules.document_ttl_ms;
 
-    note_put(&stale, proxy->id, path, now, missing_stamp(proxy->id));
+    note_put(NOTE_STALE, proxy->id, path, now, missing_stamp(proxy->id));
     fresh_note_at(proxy->id, path, now - (ttl > STALE_PAUSE_MS ? ttl - STALE_PAUSE_MS : 0));
 }
 
 bool stale_known(int64_t repo_id, const char *path)
 {
-    int64_t ms = note_get(&stale, repo_id, path, missing_stamp(repo_id));
+    int64_t ms = note_get(NOTE_STALE, repo_id, path, missing_stamp(repo_id));
 
     return ms && ms >= fresh_ms(repo_id, path);
 }

@@ -457,5 +457,8 @@ void registry_file(struct http_request *req, const struct repo *repo, const stru
         req->explanation->package = want->package ? arena_strdup(&req->arena, want->package) : NULL;
         req->explanation->version = want->version ? arena_strdup(&req->arena, want->version) : NULL;
     }
+    struct registry *r = worker_of(req)->registry;
+    registry_read_begin(r);
     serve_members(serve_new(req, repo, want, failed));
+    registry_read_end(r);
 }

@@ -196,7 +196,7 @@ static enum stored copy_judge(struct serve *s, const struct repo *proxy, struct 
         serve_ask_index(s, false, resume);
         return STORED_WAITS;
     }
-    if (policy_enforce(s->worker, proxy, &download, &why, &until_ms) != OK)
+    if (entry_enforce(s->worker->registry, proxy, entry, &download, &why, &until_ms) != OK)
         return refusal_note(s, &why, until_ms);
     explain(s->req, "policy", proxy->name, EXPLAIN_PASSED, "allows %.100s %.60s", want->package,
             want->version);
@@ -225,7 +225,6 @@ static bool keeps_promise(const struct serve *s, const struct warm_entry *entry)
 static enum stored stored_check(struct serve *s, const struct repo *member, struct warm_entry *entry)
 {
     if (repository_kind(member) == REPO_PROXY) {
-        entry_upstream(s->worker->registry, entry);
         enum stored state =
             s->want.named_by_index ? copy_identify(s, member, entry) : copy_compare(s, member, entry);
         if (state == STORED_GOOD && !s->want.named_by_index)
@@ -294,7 +293,6 @@ void serve_landed(struct serve *s)
     chase_end(s);
     if (proxy && entry_get(s->worker->registry, proxy->id, s->want.path, &entry) == OK) {
         int64_t size = entry->row.size;
-        entry_upstream(s->worker->registry, entry);
         enum stored state = keeps_promise(s, entry) ? copy_judge(s, proxy, entry, serve_landed) : STORED_NONE;
         warm_release(entry);
         if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, proxy, size, true)))

@@ -12,14 +12,13 @@
 #include "src/registry/internal.h"
 
 enum { REPORT_MS = 2000, TALLIES_MOST = 20000 };
-enum { TALLY_COUNT = 2, REPORTED = -1 }; /* a tally is [repository, path, count or REPORTED] */
 
 struct downloads {
     struct worker *worker;
     uv_timer_t timer;
     int64_t day;
-    json_t *files;   /* [repository, path, count] */
-    json_t *tallies; /* oldest first; shared with their warm entries */
+    json_t *files;        /* [repository, path, count] */
+    struct cache tallies; /* counts by repository and path */
     struct copy_reading *readings;
     uint64_t held_ms; /* when readings_hold last looked at them (monotonic) */
 };
@@ -85,7 +84,7 @@ static void readings_hold(struct downloads *d)
     d->held_ms = clock_mono_ms();
     json_t *keys = json_array();
     for (const struct copy_reading *r = d->readings; r; r = r->next)
-        if (gen_get(GEN_ARTIFACT, r->entry->hash) != r->entry->stamp)
+        if (!entry_is_current(r->entry))
             json_array_append_new(keys, json_string(r->entry->row.key));
     if (json_array_size(keys)) {
         struct proposal *p = calloc(1, sizeof *p);
@@ -107,11 +106,11 @@ static void on_timer(uv_timer_t *timer)
      * worker has ended. */
     if (!cluster_current(d->worker->cluster))
         return;
-    while (json_array_size(d->tallies) && json_array_size(d->files) < DOWNLOAD_NOTES) {
-        json_t *tally = json_array_get(d->tallies, 0);
-        json_array_append_new(d->files, json_deep_copy(tally));
-        json_integer_set(json_array_get(tally, TALLY_COUNT), REPORTED);
-        json_array_remove(d->tallies, 0);
+    while (d->tallies.oldest && json_array_size(d->files) < DOWNLOAD_NOTES) {
+        struct cache_entry *tally = d->tallies.oldest;
+        json_array_append_new(d->files, json_pack("[I, s, I]", (json_int_t)tally->key.number, tally->key.data,
+                                                  *(json_int_t *)cache_value(tally)));
+        cache_remove(&d->tallies, tally);
     }
     if (json_array_size(d->files))
         report(d);
@@ -121,16 +120,12 @@ static void on_timer(uv_timer_t *timer)
 
 static void tally_add(struct downloads *d, struct warm_entry *e, int downloads)
 {
-    if (!e->tally)
-        e->tally = json_in(&e->arena, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, REPORTED));
-    json_t *count = json_array_get(e->tally, TALLY_COUNT);
-    if (json_integer_value(count) == REPORTED) {
-        if (json_array_size(d->tallies) >= TALLIES_MOST)
-            return;
-        json_array_append(d->tallies, e->tally);
-        json_integer_set(count, 0);
-    }
-    json_integer_set(count, json_integer_value(count) + downloads);
+    json_int_t *count = cache_value(cache_peek(&d->tallies, e->cached.key));
+
+    if (!count && d->tallies.count < TALLIES_MOST)
+        count = cache_value_add(&d->tallies, e->cached.key, sizeof *count);
+    if (count)
+        *count += downloads;
 }
 
 void downloads_note_index(struct downloads *d, struct warm_entry *e)
@@ -143,9 +138,10 @@ void downloads_note(struct downloads *d, struct warm_entry *e, bool counts)
 {
     if (*e->path == '.')
         return;
+    if (e->downloaded != d->day) /* otherwise each miss of the cache would cause a write */
+        e->downloaded = download_day(d->worker->reader, e->repo_id, e->path);
     if (e->downloaded == d->day) {
-        if (counts)
-            tally_add(d, e, 1);
+        tally_add(d, e, counts);
         return;
     }
     e->downloaded = d->day;
@@ -160,7 +156,7 @@ struct downloads *downloads_new(struct worker *w)
 
     check(d != NULL);
     d->worker = w;
-    d->tallies = json_array();
+    cache_open(&d->tallies, CACHE_UNLIMITED, NULL);
     d->files = json_array();
     d->day = clock_wall_ms() / DAY_MS;
     check(uv_timer_init(&w->loop.uv, &d->timer) == 0);
@@ -174,7 +170,7 @@ static void on_closed(uv_handle_t *handle)
     struct downloads *d = handle->data;
 
     json_decref(d->files);
-    json_decref(d->tallies);
+    cache_close(&d->tallies);
     free(d);
 }
 

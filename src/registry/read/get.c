@@ -45,7 +45,7 @@ struct get {
     int64_t copy_of;                /* the proxy's id, if this is a proxy's copy; or 0 */
     struct get_otherwise otherwise; /* `lost` may be NULL */
     bool begun;
-    char boundary[33];
+    char etag[ENTRY_ETAG_BYTES], boundary[33];
     char part_head[256];
 };
 
@@ -266,7 +266,7 @@ static void set_headers(struct get *g, bool with_body)
     const struct digest_values *d = &e->row.digests;
     char hex[65], date[32];
 
-    http_set_header(g->req, "ETag", e->etag);
+    http_set_header(g->req, "ETag", g->etag);
     http_set_header(g->req, "Last-Modified", clock_http_date(http_modified(e->modified_ms), date));
     http_set_header(g->req, "Accept-Ranges", "bytes");
     if (!with_body)
@@ -378,7 +378,7 @@ static void get_full(struct get *g)
     const char *range = http_header(req, "range");
     int verdict;
 
-    verdict = http_conditions(req, entry->etag, entry->modified_ms, &range);
+    verdict = http_conditions(req, g->etag, entry->modified_ms, &range);
     if (verdict == 304) {
         set_headers(g, false);
         http_reply(req, 304, NULL, NULL, 0);
@@ -470,18 +470,19 @@ static void on_descriptor_checked(void *arg)
 /* True: the reply is sent, and has taken the entry. */
 static bool get_prepared(struct http_request *req, struct warm_entry *entry)
 {
-    if (entry->fd < 0 || !request_is_plain(req) || http_modified(entry->modified_ms) != entry->modified_ms)
+    char head[ENTRY_HEAD_BYTES];
+
+    if (!request_is_plain(req))
         return false;
-    if (!entry->head)
-        entry_prepare(entry);
-    if (!entry->head)
+    entry_open(worker_of(req)->registry, entry);
+    if (entry->fd < 0)
         return false;
+    size_t head_size = entry_head(entry, head);
     http_on_end(req, release_entry, entry);
     if (entry->bytes)
-        http_reply_prepared_bytes(req, 200, entry->head, entry->head_size, entry->bytes,
-                                  (size_t)entry->row.size);
+        http_reply_prepared_bytes(req, 200, head, head_size, entry->bytes, (size_t)entry->row.size);
     else
-        http_reply_prepared(req, 200, entry->head, entry->head_size, entry->fd, 0, entry->row.size);
+        http_reply_prepared(req, 200, head, head_size, entry->fd, 0, entry->row.size);
     return true;
 }
 
@@ -494,11 +495,12 @@ static struct get *get_new(struct http_request *req, const struct repo *repo, st
     *g = (struct get){ .req = req,
                        .registry = worker_of(req)->registry,
                        .failed = failed,
-                       .content_type = entry->content_type,
+                       .content_type = entry_content_type(entry),
                        .entry = entry,
                        .path = arena_strdup(&req->arena, entry->path),
                        .fd = -1,
                        .copy_of = repository_kind(repo) == REPO_PROXY ? repo->id : 0 };
+    entry_etag(entry, g->etag);
     if (as) {
         g->content_type = arena_strdup(&req->arena, as->content_type);
         g->disposition = arena_strdup_or_null(&req->arena, as->disposition);

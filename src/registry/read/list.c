@@ -15,8 +15,9 @@ static enum err list_one(struct registry *r, struct arena *a, int64_t repo_id, c
     struct artifact_child *rows;
     struct registry_entry *entries;
     unsigned n;
-    enum err e = artifact_children(r->worker->reader, a, repo_id, folder, after, limit, &rows, &n, ret_more);
 
+    ownership_depends_on(r, repo_id, folder);
+    enum err e = artifact_children(r->worker->reader, a, repo_id, folder, after, limit, &rows, &n, ret_more);
     if (e)
         return e;
     entries = arena_alloc(a, (n + 1) * sizeof *entries);
@@ -95,6 +96,7 @@ enum err registry_list(struct registry *r, struct arena *a, const struct repo *r
 
 bool registry_has_releases(struct registry *r, struct arena *a, const struct repo *repo, const char *folder)
 {
+    ownership_depends_on(r, repo->id, folder);
     return artifact_has_releases(r->worker->reader, a, repo->id, folder) ||
            artifact_retired_releases(r->worker->reader, a, repo->id, folder);
 }

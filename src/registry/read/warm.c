@@ -1,43 +1,36 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A worker's cache of recent answers: repository and path → row, prepared
- * head, open descriptor. An entry is valid while its stamps match (gen.h). Entries and
- * descriptors are limited. Evicted entries live until released. A timer closes descriptors of
- * stale entries, because a deleted file takes disk space while it is open. */
+/* A worker's cache of rows: repository and path → the rows of a file, or that there is no such file. An entry
+ * is valid while its generations stay the same (gen.h), and lives until its last user releases it.
+ *
+ * The files that were opened last keep their descriptors, in a ring. A timer closes those of stale entries,
+ * because a deleted file takes disk space while it is open. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "pantera/base/cache_size.h"
-#include "pantera/base/gen.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/internal.h"
 #include "src/registry/proxy/unstored.h"
 
-enum { WARM_BUCKETS = 4096, WARM_ENTRIES = 4096, WARM_DESCRIPTORS = 1024, WARM_SWEEP_MS = 1000 };
+enum { DESCRIPTORS_MOST = 1024 };
 
 struct warm {
-    struct warm_entry *buckets[WARM_BUCKETS];
-    struct warm_entry *newest, *oldest;
-    unsigned count, descriptors, descriptors_most;
-    uv_timer_t sweep;
+    struct cache files, absent;
+    struct arena scratch;
+    unsigned ring_size, ring_next;
+    struct warm_entry *ring[]; /* each with a reference; or NULL */
 };
 
-struct warm_entry *warm_entry_new(int64_t repo_id, const char *path)
+static void entry_close(struct warm_entry *e)
 {
-    struct warm_entry *e = calloc(1, sizeof *e);
-
-    check(e != NULL);
-    arena_init(&e->arena);
-    e->repo_id = repo_id;
-    e->path = arena_strdup(&e->arena, path);
-    e->hash = gen_artifact_hash(repo_id, path);
+    if (e->fd >= 0)
+        close(e->fd);
+    free(e->bytes);
     e->fd = -1;
-    e->refs = 1;
-    /* Stamps first, then the row: a change in between makes the entry stale, never wrong. */
-    e->stamp = gen_get(GEN_ARTIFACT, e->hash);
-    e->repo_stamp = gen_get(GEN_REPO, 0);
-    e->blob_stamp = gen_get(GEN_BLOB, 0);
-    return e;
+    e->bytes = NULL;
 }
 
 void warm_release(struct warm_entry *e)
@@ -45,141 +38,218 @@ void warm_release(struct warm_entry *e)
     check(e->refs > 0);
     if (--e->refs > 0)
         return;
-    if (e->fd >= 0)
-        close(e->fd);
-    arena_release(&e->arena);
+    entry_close(e);
     free(e);
 }
 
-static void order_remove(struct warm *w, struct warm_entry *e)
+static void on_dropped(struct cache_entry *cached)
 {
-    *(e->newer ? &e->newer->older : &w->newest) = e->older;
-    *(e->older ? &e->older->newer : &w->oldest) = e->newer;
-    e->newer = e->older = NULL;
+    warm_release(container_of(cached, struct warm_entry, cached));
 }
 
-static void order_front(struct warm *w, struct warm_entry *e)
+/* All generations only grow, so each change gives a new sum. */
+static uint64_t path_stamp(uint64_t hash)
 {
-    e->older = w->newest;
-    e->newer = NULL;
-    *(w->newest ? &w->newest->newer : &w->oldest) = e;
-    w->newest = e;
+    return gen_get(GEN_ARTIFACT, hash) + gen_get(GEN_UPSTREAM, hash) + gen_get(GEN_REPO, 0) +
+           gen_get(GEN_BLOB, 0);
 }
 
-static void evict(struct warm *w, struct warm_entry *e)
+bool entry_is_current(const struct warm_entry *e)
 {
-    struct warm_entry **at = &w->buckets[e->hash % WARM_BUCKETS];
-
-    while (*at != e)
-        at = &(*at)->next;
-    *at = e->next;
-    order_remove(w, e);
-    w->count--;
-    if (e->fd >= 0)
-        w->descriptors--;
-    warm_release(e);
+    return e->stamp == path_stamp(e->hash);
 }
+
+/* --- descriptors --- */
 
 /* A descriptor of a deleted or changed file must not hide that the object or its cached copy is lost. */
 static bool is_intact(const struct warm_entry *e)
 {
     struct stat st;
 
-    return e->fd < 0 ||
-           (fstat(e->fd, &st) == 0 && st.st_nlink > 0 && st.st_size == e->row.size &&
-            st.st_mtim.tv_sec == e->file_modified.tv_sec && st.st_mtim.tv_nsec == e->file_modified.tv_nsec);
+    return fstat(e->fd, &st) == 0 && st.st_nlink > 0 && st.st_size == e->row.size &&
+           st.st_mtim.tv_sec == e->file_modified.tv_sec && st.st_mtim.tv_nsec == e->file_modified.tv_nsec;
 }
 
-static bool is_current(const struct warm_entry *e)
+static void ring_clear(struct warm *w, unsigned place)
 {
-    return e->stamp == gen_get(GEN_ARTIFACT, e->hash) && e->repo_stamp == gen_get(GEN_REPO, 0) &&
-           e->blob_stamp == gen_get(GEN_BLOB, 0) && is_intact(e);
-}
+    struct warm_entry *e = w->ring[place];
 
-static void on_sweep(uv_timer_t *timer)
-{
-    struct warm *w = container_of(timer, struct warm, sweep);
-
-    unstored_sweep();
-    for (struct warm_entry *e = w->oldest, *newer; e && w->descriptors; e = newer) {
-        newer = e->newer;
-        if (e->fd >= 0 && !is_current(e))
-            evict(w, e);
-    }
-}
-
-struct warm *warm_new(struct loop *loop, unsigned descriptors)
-{
-    struct warm *w = calloc(1, sizeof *w);
-
-    check(w != NULL);
-    w->descriptors_most = (unsigned)cache_limit(WARM_DESCRIPTORS);
-    if (descriptors && descriptors < w->descriptors_most)
-        w->descriptors_most = descriptors;
-    check(uv_timer_init(&loop->uv, &w->sweep) == 0);
-    check(uv_timer_start(&w->sweep, on_sweep, WARM_SWEEP_MS, WARM_SWEEP_MS) == 0);
-    return w;
-}
-
-static void on_closed(uv_handle_t *handle)
-{
-    free(container_of(handle, struct warm, sweep));
-}
-
-void warm_free(struct warm *w)
-{
-    while (w->oldest)
-        evict(w, w->oldest);
-    uv_close((uv_handle_t *)&w->sweep, on_closed);
-}
-
-struct warm_entry *warm_find(struct warm *w, int64_t repo_id, const char *path)
-{
-    uint64_t hash = gen_artifact_hash(repo_id, path);
-    struct warm_entry *e = w->buckets[hash % WARM_BUCKETS];
-
-    while (e && (e->hash != hash || e->repo_id != repo_id || strcmp(e->path, path) != 0))
-        e = e->next;
     if (!e)
+        return;
+    w->ring[place] = NULL;
+    bool is_being_sent = e->refs > 2; /* the ring has a reference, and so has the cache */
+    if (is_being_sent)
+        cache_remove(&w->files, &e->cached);
+    else if (e->cached.bytes)
+        entry_close(e);
+    warm_release(e);
+}
+
+/* A reply from memory saves a system call. The size of the ring also limits this memory. */
+static void bytes_keep(struct warm_entry *e)
+{
+    size_t size = (size_t)e->row.size;
+    char *bytes = size <= KIB(4) ? malloc(size) : NULL;
+
+    if (bytes && pread(e->fd, bytes, size, 0) == (ssize_t)size)
+        e->bytes = bytes;
+    else
+        free(bytes);
+}
+
+void entry_open(struct registry *r, struct warm_entry *e)
+{
+    struct warm *w = r->warm;
+    struct store *s;
+    struct stat st;
+
+    if (e->fd >= 0 || e->row.size == 0 || store_ref(r, e->row.store, &s, NULL) != OK)
+        return;
+    e->fd = blob_open_now(s->blobs, e->row.key);
+    store_unref(r, s);
+    if (e->fd < 0 || fstat(e->fd, &st) != 0 || st.st_size != e->row.size) {
+        entry_close(e); /* blob_get_open fetches the object, or reports the damage */
+        return;
+    }
+    e->file_modified = st.st_mtim;
+    bytes_keep(e);
+    ring_clear(w, w->ring_next);
+    w->ring[w->ring_next] = e;
+    w->ring_next = (w->ring_next + 1) % w->ring_size;
+    e->refs++;
+}
+
+/* --- entries --- */
+
+/* Copies the entry and its texts into one allocation, of *ret_size bytes. */
+static struct warm_entry *entry_pack(struct warm_entry *loaded, size_t *ret_size)
+{
+    struct artifact_row *row = &loaded->row;
+    const char **const texts[] = { &loaded->path,      &loaded->url, &loaded->remote,
+                                   &row->content_type, &row->owner,  &row->name,
+                                   &row->version,      &row->store,  &row->key };
+    const size_t count = sizeof texts / sizeof *texts;
+
+    *ret_size = sizeof *loaded;
+    for (size_t i = 0; i < count; i++)
+        *ret_size += *texts[i] ? strlen(*texts[i]) + 1 : 0;
+    struct warm_entry *e = malloc(*ret_size);
+    check(e != NULL);
+    char *next = (char *)(e + 1);
+    for (size_t i = 0; i < count; i++) {
+        const char *text = *texts[i];
+        if (text) {
+            *texts[i] = next;
+            next = stpcpy(next, text) + 1;
+        }
+    }
+    *e = *loaded;
+    e->cached.key.data = e->path;
+    return e;
+}
+
+/* Fills what the rows say. The texts are the arena's. */
+static enum err entry_load(struct meta_reader *reader, struct arena *a, struct warm_entry *e)
+{
+    struct upstream_row origin = { 0 };
+
+    if (served_row_get(reader, a, e->repo_id, e->path, &e->row, &e->fd) != OK)
+        return ERR_NOT_FOUND;
+    e->unstored = e->fd >= 0;
+    if (!unstored_origin(a, e->repo_id, e->path, &origin))
+        (void)upstream_row_get(reader, a, e->repo_id, e->path, &origin);
+    e->url = origin.url;
+    e->remote = origin.remote;
+    e->released_ms = origin.released_ms;
+    e->checked_ms = origin.checked_ms;
+    if (!origin.last_modified || e->row.hidden ||
+        !clock_parse_http_date(origin.last_modified, &e->modified_ms))
+        e->modified_ms = e->row.modified_ms;
+    return OK;
+}
+
+/* One check of the descriptor is enough for all lookups of one read. */
+static struct warm_entry *entry_find(struct registry *r, struct cache_key key)
+{
+    struct cache_entry *cached = cache_find(&r->warm->files, key);
+
+    if (!cached)
         return NULL;
-    if (!is_current(e)) {
-        evict(w, e);
+    struct warm_entry *e = container_of(cached, struct warm_entry, cached);
+    bool is_checked = e->fd < 0 || (r->read_depth && e->read_number == r->read_number);
+    if (!entry_is_current(e) || !(is_checked || is_intact(e))) {
+        cache_remove(&r->warm->files, cached);
         return NULL;
     }
-    if (w->newest != e) {
-        order_remove(w, e);
-        order_front(w, e);
-    }
+    e->read_number = r->read_number;
     e->refs++;
     return e;
 }
 
-void warm_add(struct warm *w, struct warm_entry *e)
+enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct warm_entry **ret)
 {
-    struct warm_entry **bucket = &w->buckets[e->hash % WARM_BUCKETS];
+    struct warm *w = r->warm;
+    struct cache_key key = cache_key_of_text(repo_id, path);
+    size_t size;
 
-    /* warm_find has already evicted a stale entry of this path. */
-    e->refs++;
-    e->next = *bucket;
-    *bucket = e;
-    order_front(w, e);
-    w->count++;
-    if (e->fd >= 0)
-        w->descriptors++;
-    while (w->count > cache_limit(WARM_ENTRIES))
-        evict(w, w->oldest);
-    for (struct warm_entry *old = w->oldest, *newer; old && w->descriptors > w->descriptors_most;
-         old = newer) {
-        newer = old->newer;
-        if (old->fd >= 0 && old != e)
-            evict(w, old);
+    if ((*ret = entry_find(r, key)))
+        return OK;
+    /* The stamp first, then the rows: a change in between makes the entry stale, never wrong. */
+    uint64_t hash = gen_artifact_hash(repo_id, path), stamp = path_stamp(hash);
+    uint64_t *absent_at = cache_value(cache_find(&w->absent, key));
+    if (absent_at && *absent_at == stamp)
+        return ERR_NOT_FOUND;
+
+    struct warm_entry loaded = {
+        .cached.key = key, .refs = 1, .repo_id = repo_id, .path = path, .hash = hash, .stamp = stamp, .fd = -1
+    };
+    arena_reset(&w->scratch);
+    if (entry_load(r->worker->reader, &w->scratch, &loaded) != OK) {
+        absent_at = cache_value_add(&w->absent, key, sizeof stamp);
+        *absent_at = stamp;
+        return ERR_NOT_FOUND;
     }
+    *ret = entry_pack(&loaded, &size);
+    if (!loaded.unstored) {
+        (*ret)->refs++;
+        cache_add(&w->files, &(*ret)->cached, size);
+    }
+    return OK;
 }
 
-void warm_set_fd(struct warm *w, struct warm_entry *e, int fd)
+/* --- the cache --- */
+
+struct warm *warm_new(unsigned descriptors)
 {
-    check(e->fd < 0);
-    e->fd = fd;
-    if (w->newest == e || e->newer) /* still in the cache */
-        w->descriptors++;
+    unsigned ring_size = (unsigned)cache_limit(DESCRIPTORS_MOST);
+
+    if (descriptors && descriptors < ring_size)
+        ring_size = descriptors;
+    struct warm *w = calloc(1, sizeof *w + ring_size * sizeof(struct warm_entry *));
+    check(w != NULL);
+    w->ring_size = ring_size;
+    arena_init(&w->scratch);
+    cache_open(&w->files, CACHE_FILES, on_dropped);
+    cache_open(&w->absent, CACHE_ABSENT, NULL);
+    return w;
+}
+
+void warm_sweep(struct warm *w)
+{
+    unstored_sweep();
+    cache_trim(&w->files);
+    cache_trim(&w->absent);
+    for (unsigned i = 0; i < w->ring_size; i++)
+        if (w->ring[i] && !(entry_is_current(w->ring[i]) && is_intact(w->ring[i])))
+            ring_clear(w, i);
+}
+
+void warm_free(struct warm *w)
+{
+    for (unsigned i = 0; i < w->ring_size; i++)
+        ring_clear(w, i);
+    cache_close(&w->files);
+    cache_close(&w->absent);
+    arena_release(&w->scratch);
+    free(w);
 }

@@ -151,8 +151,21 @@ enum err artifact_children(struct meta_reader *r, struct arena *a, int64_t repo_
 
 enum { SUBFOLDERS_MOST = 1000 }; /* a millisecond */
 
+bool artifact_has_folder(struct meta_reader *r, int64_t repo_id, const char *folder)
+{
+    struct sql *q = sql_read(
+        r, "SELECT 1 FROM artifact WHERE repo_id = ?1 AND path >= ?2 || '/' AND path < ?2 || '0' LIMIT 1");
+
+    sql_bind(q, "is", repo_id, folder);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
 bool artifact_has_releases(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *folder)
 {
+    if (!artifact_has_folder(r, repo_id, folder)) /* the usual answer, and much cheaper */
+        return false;
     struct sql *q =
         sql_read(r, "WITH RECURSIVE child (path) AS (SELECT " FIRST_PATH(
                         "?2") " UNION ALL "

@@ -382,6 +382,16 @@ void retention_drop(struct txn *t, int64_t repo_id)
         check(!sql_do(t, "DELETE FROM retention WHERE repo_id = ?", "i", repo_id));
 }
 
+int64_t download_day(struct meta_reader *r, int64_t repo_id, const char *path)
+{
+    struct sql *q = sql_read(r, "SELECT day FROM download WHERE repo_id = ? AND path = ?");
+
+    sql_bind(q, "is", repo_id, path);
+    int64_t day = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return day;
+}
+
 enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const json_t *files = json_object_get(args, "files"), *file;

@@ -132,11 +132,11 @@ void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id
     *ret = NULL;
     if (!reader_has(r, "cooldown_exemption"))
         return;
-    *ret = arena_alloc(a, COOLDOWN_EXEMPTIONS * sizeof **ret);
     q = sql_read(r, repo_id ? COLUMNS "WHERE e.repo_id IN (0, ?) ORDER BY e.id" : COLUMNS "ORDER BY e.id");
     if (repo_id)
         sql_bind(q, "i", repo_id);
-    while (n < COOLDOWN_EXEMPTIONS && sql_row(q))
+    while (n < COOLDOWN_EXEMPTIONS && sql_row(q)) {
+        *ret = arena_grow(a, *ret, n, sizeof **ret);
         (*ret)[n++] = (struct cooldown_exemption){
             .id = sql_int(q, 0),
             .repo_id = sql_int(q, 1),
@@ -148,6 +148,7 @@ void cooldown_exemptions(struct meta_reader *r, struct arena *a, int64_t repo_id
             .created_ms = sql_int(q, 7),
             .until_ms = sql_int(q, 8),
         };
+    }
     sql_end(q);
     *ret_count = n;
 }

@@ -33,6 +33,8 @@ struct artifact_row {
 enum err artifact_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                       struct artifact_row *ret);
 
+bool artifact_has_folder(struct meta_reader *r, int64_t repo_id, const char *folder);
+
 /* How the repository spells a package whose name differs from `name` at most in the case of ASCII letters;
  * `name` itself comes first. NULL: it has no such package. */
 const char *artifact_spelling(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name);

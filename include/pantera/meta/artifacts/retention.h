@@ -52,6 +52,9 @@ struct retention_facts {
     int64_t changed_ms, downloaded_ms;
 };
 
+/* The day of the last noted download; 0: none. */
+int64_t download_day(struct meta_reader *r, int64_t repo_id, const char *path);
+
 /* Checks `retention` in a repository's configuration. BAD_REQUEST. */
 enum err retention_check(const json_t *rules, struct why *why);
 void retention_needs(const json_t *rules, struct version_need *need); /* the marks of their keys */

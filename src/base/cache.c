@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Each cache evicts only its own entries, so caches of different threads share nothing but a few counters. */
+#include "pantera/base/cache.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/limits.h"
+#include "pantera/base/resources.h"
+#include "pantera/base/text.h"
+
+#define USUAL_BUDGET MIB(144)
+enum { FIRST_BUCKETS = 64, ENTRY_OVERHEAD = 24 }; /* of malloc, and of the entry's bucket */
+
+static struct {
+    const char *name;
+    unsigned share, most;
+    atomic_uint caches;
+    _Atomic uint64_t bytes;
+} kinds[CACHE_KINDS] = {
+#define CACHE(kind, its_name, its_share, its_most)                                                           \
+    [kind] = { .name = (its_name), .share = (its_share), .most = (its_most) },
+#include "pantera/base/caches.def"
+#undef CACHE
+};
+
+static uint64_t budget = USUAL_BUDGET;
+static unsigned configured_percent = 100;
+static _Atomic uint64_t spent;
+
+static pthread_mutex_t list_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct cache *open_caches;
+
+/* --- the budget --- */
+
+void cache_configure(uint64_t bytes, unsigned percent)
+{
+    uint64_t eighth = resources_get().memory_bytes / 8;
+
+    check(percent <= 100); /* the fixed tables have no room for more */
+    configured_percent = percent;
+    if (!bytes)
+        bytes = eighth < USUAL_BUDGET ? eighth : USUAL_BUDGET;
+    budget = cache_limit(bytes);
+}
+
+uint64_t cache_limit(uint64_t full)
+{
+    uint64_t limit = full * configured_percent / 100;
+
+    return limit > 0 ? limit : 1;
+}
+
+unsigned cache_ways(unsigned ways)
+{
+    return configured_percent > 0 ? ways : 1;
+}
+
+/* The workers divide the share of a kind among themselves. */
+static bool exceeds(const struct cache *c, unsigned percent)
+{
+    return c->bytes * kinds[c->kind].caches > budget / 100 * percent;
+}
+
+static bool is_too_large(const struct cache *c)
+{
+    if (c->kind == CACHE_UNLIMITED)
+        return false;
+    return exceeds(c, spent > budget ? kinds[c->kind].share : kinds[c->kind].most);
+}
+
+static void bytes_add(struct cache *c, int64_t bytes)
+{
+    c->bytes += (size_t)bytes;
+    if (c->kind == CACHE_UNLIMITED)
+        return;
+    kinds[c->kind].bytes += (uint64_t)bytes;
+    spent += (uint64_t)bytes;
+}
+
+/* Only the cache's thread writes, so the increment needs no locked instruction. */
+static void counter_add(_Atomic uint64_t *counter)
+{
+    atomic_store_explicit(counter, atomic_load_explicit(counter, memory_order_relaxed) + 1,
+                          memory_order_relaxed);
+}
+
+/* --- the table --- */
+
+struct cache_key cache_key_of(int64_t number, const void *data, size_t size)
+{
+    uint64_t hash = (hash_bytes(data, size) + (uint64_t)number) * 0x9e3779b97f4a7c15u;
+
+    return (struct cache_key){ number, data, (uint32_t)size, (uint32_t)(hash >> 32) };
+}
+
+struct cache_key cache_key_of_text(int64_t number, const char *text)
+{
+    return cache_key_of(number, text, strlen(text) + 1);
+}
+
+static bool keys_equal(const struct cache_key *a, const struct cache_key *b)
+{
+    return a->hash == b->hash && a->number == b->number && a->size == b->size &&
+           memcmp(a->data, b->data, a->size) == 0;
+}
+
+/* The link to the entry with that key, or the end of its bucket. */
+static struct cache_entry **link_find(const struct cache *c, const struct cache_key *key)
+{
+    struct cache_entry **link = &c->buckets[key->hash & (c->bucket_count - 1)];
+
+    while (*link && !keys_equal(&(*link)->key, key))
+        link = &(*link)->next;
+    return link;
+}
+
+static void buckets_resize(struct cache *c, size_t count)
+{
+    free(c->buckets);
+    c->buckets = calloc(count, sizeof(struct cache_entry *));
+    check(c->buckets != NULL);
+    c->bucket_count = count;
+    for (struct cache_entry *e = c->oldest; e; e = e->newer) {
+        struct cache_entry **bucket = &c->buckets[e->key.hash & (count - 1)];
+        e->next = *bucket;
+        *bucket = e;
+    }
+}
+
+static void order_remove(struct cache *c, const struct cache_entry *e)
+{
+    *(e->newer ? &e->newer->older : &c->newest) = e->older;
+    *(e->older ? &e->older->newer : &c->oldest) = e->newer;
+}
+
+static void order_add(struct cache *c, struct cache_entry *e)
+{
+    e->older = c->newest;
+    e->newer = NULL;
+    *(c->newest ? &c->newest->newer : &c->oldest) = e;
+    c->newest = e;
+}
+
+struct cache_entry *cache_peek(const struct cache *c, struct cache_key key)
+{
+    return *link_find(c, &key);
+}
+
+struct cache_entry *cache_find(struct cache *c, struct cache_key key)
+{
+    struct cache_entry *e = cache_peek(c, key);
+
+    if (!e)
+        return NULL;
+    counter_add(&c->hits);
+    if (e != c->newest) {
+        order_remove(c, e);
+        order_add(c, e);
+    }
+    return e;
+}
+
+void cache_remove(struct cache *c, struct cache_entry *e)
+{
+    if (!e->bytes)
+        return;
+    *link_find(c, &e->key) = e->next;
+    order_remove(c, e);
+    c->count--;
+    bytes_add(c, -(int64_t)e->bytes);
+    e->bytes = 0;
+    c->drop(e);
+}
+
+static void oldest_evict(struct cache *c)
+{
+    counter_add(&c->evictions);
+    cache_remove(c, c->oldest);
+}
+
+void cache_add(struct cache *c, struct cache_entry *e, size_t bytes)
+{
+    struct cache_entry *replaced = *link_find(c, &e->key);
+
+    if (replaced)
+        cache_remove(c, replaced);
+    if (c->count == c->bucket_count)
+        buckets_resize(c, 2 * c->bucket_count);
+    e->next = NULL;
+    e->bytes = bytes + ENTRY_OVERHEAD;
+    *link_find(c, &e->key) = e;
+    order_add(c, e);
+    c->count++;
+    bytes_add(c, (int64_t)e->bytes);
+    counter_add(&c->loads);
+    while (c->oldest != e && is_too_large(c))
+        oldest_evict(c);
+}
+
+/* A cache that is in use takes the room again, so in time it passes from idle caches to busy ones. */
+void cache_trim(struct cache *c)
+{
+    size_t goal = c->bytes - c->bytes / 50;
+
+    if (spent < budget - budget / 50)
+        return;
+    while (c->count > 1 && (is_too_large(c) || (c->bytes > goal && exceeds(c, kinds[c->kind].share))))
+        oldest_evict(c);
+}
+
+static void value_drop(struct cache_entry *e)
+{
+    free(e);
+}
+
+void *cache_value(struct cache_entry *e)
+{
+    return e ? e + 1 : NULL;
+}
+
+void *cache_value_add(struct cache *c, struct cache_key key, size_t size)
+{
+    struct cache_entry *e = malloc(sizeof *e + size + key.size);
+
+    check(e != NULL);
+    char *value = memset(e + 1, 0, size);
+    e->key = key;
+    e->key.data = memcpy(value + size, key.data, key.size);
+    cache_add(c, e, sizeof *e + size + key.size);
+    return value;
+}
+
+void cache_open(struct cache *c, enum cache_kind kind, void (*drop)(struct cache_entry *entry))
+{
+    *c = (struct cache){ .kind = kind, .drop = drop ? drop : value_drop };
+    buckets_resize(c, FIRST_BUCKETS);
+    if (kind == CACHE_UNLIMITED)
+        return;
+    kinds[kind].caches++;
+    pthread_mutex_lock(&list_lock);
+    c->next = open_caches;
+    open_caches = c;
+    pthread_mutex_unlock(&list_lock);
+}
+
+void cache_close(struct cache *c)
+{
+    struct cache **link = &open_caches;
+
+    while (c->oldest)
+        cache_remove(c, c->oldest);
+    free(c->buckets);
+    if (c->kind == CACHE_UNLIMITED)
+        return;
+    kinds[c->kind].caches--;
+    pthread_mutex_lock(&list_lock);
+    while (*link != c)
+        link = &(*link)->next;
+    *link = c->next;
+    pthread_mutex_unlock(&list_lock);
+}
+
+/* --- metrics --- */
+
+static void metric_write(struct buf *b, const char *name, const char *type, const char *help,
+                         const uint64_t values[CACHE_KINDS])
+{
+    (void)buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+    for (unsigned kind = 0; kind < CACHE_KINDS; kind++)
+        (void)buf_printf(b, "%s{cache=\"%s\"} %llu\n", name, kinds[kind].name,
+                         (unsigned long long)values[kind]);
+}
+
+void cache_metrics(struct buf *b)
+{
+    uint64_t bytes[CACHE_KINDS] = { 0 }, hits[CACHE_KINDS] = { 0 }, loads[CACHE_KINDS] = { 0 },
+             evictions[CACHE_KINDS] = { 0 };
+
+    pthread_mutex_lock(&list_lock);
+    for (const struct cache *c = open_caches; c; c = c->next) {
+        bytes[c->kind] = kinds[c->kind].bytes;
+        hits[c->kind] += c->hits;
+        loads[c->kind] += c->loads;
+        evictions[c->kind] += c->evictions;
+    }
+    pthread_mutex_unlock(&list_lock);
+    (void)buf_printf(b,
+                     "# HELP pantera_memory_cache_limit_bytes The budget of all caches in memory.\n"
+                     "# TYPE pantera_memory_cache_limit_bytes gauge\npantera_memory_cache_limit_bytes %llu\n",
+                     (unsigned long long)budget);
+    metric_write(b, "pantera_memory_cache_bytes", "gauge", "Memory that a cache uses.", bytes);
+    metric_write(b, "pantera_memory_cache_hits_total", "counter", "Lookups that found an entry.", hits);
+    metric_write(b, "pantera_memory_cache_loads_total", "counter",
+                 "Entries that were added after a miss or a change.", loads);
+    metric_write(b, "pantera_memory_cache_evictions_total", "counter", "Entries that were dropped for room.",
+                 evictions);
+}

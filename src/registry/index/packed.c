@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Compresses a composed document when the first client accepts that. The result is a document of the same
+ * cache, whose key is the digest of the text. So an index that is composed again with equal bytes is not
+ * compressed again. */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <zlib.h>
+
+#include "pantera/base/work.h"
+#include "src/registry/index/compose.h"
+
+enum { GZIP_WINDOW = 15 + 16, MEMORY_LEVEL = 8, STEP = 64 << 10 };
+#define PACKED_FROM KIB(1)
+#define HURRY_FROM MIB(32) /* clients wait for the first result, so a huge text gets a faster level */
+
+struct packing {
+    struct work work;
+    struct composed *text, *packed;
+    const char *folder;
+    struct spool spool;
+    struct buf out;
+    z_stream z;
+    char in[STEP];
+};
+
+/* Clients of a kind with a digest_header compare digest and length with the bytes as they arrive. */
+bool composed_is_packable(const struct composed *c)
+{
+    const char *type = c->answer.content_type;
+
+    if (c->size < PACKED_FROM || !type || c->answer.file_count || c->kind->digest_header)
+        return false;
+    return strncmp(type, "text/", 5) == 0 || strstr(type, "json") || strstr(type, "xml") ||
+           strstr(type, "yaml") || strstr(type, "html");
+}
+
+static enum err piece_pack(struct packing *p, size_t from, size_t size)
+{
+    const struct composed *text = p->text;
+    char *room;
+
+    if (text->file && pread(text->file->fd, p->in, size, (off_t)(text->offset + from)) != (ssize_t)size)
+        return ERR_IO;
+    p->z.next_in = (Bytef *)(text->file ? p->in : text->data + from);
+    p->z.avail_in = (uInt)size;
+    do {
+        if (buf_reserve(&p->out, STEP, &room) != OK)
+            return ERR_TOO_BIG;
+        p->z.next_out = (Bytef *)room;
+        p->z.avail_out = STEP;
+        check(deflate(&p->z, from + size == text->size ? Z_FINISH : Z_NO_FLUSH) != Z_STREAM_ERROR);
+        buf_advance(&p->out, STEP - p->z.avail_out);
+    } while (p->z.avail_out == 0);
+    spool_drain(&p->spool, &p->out);
+    return p->spool.err;
+}
+
+static void pack_run(struct work *work)
+{
+    struct packing *p = container_of(work, struct packing, work);
+    size_t size = p->text->size;
+    int level = size < HURRY_FROM ? Z_DEFAULT_COMPRESSION : Z_BEST_SPEED;
+    enum err e = OK;
+
+    buf_init(&p->out, MIB(64));
+    p->spool.fd = size >= SPOOL_FROM ? spool_file_open(p->folder) : -1;
+    check(deflateInit2(&p->z, level, Z_DEFLATED, GZIP_WINDOW, MEMORY_LEVEL, Z_DEFAULT_STRATEGY) == Z_OK);
+    for (size_t from = 0; from < size && e == OK; from += STEP)
+        e = piece_pack(p, from, size - from < STEP ? size - from : STEP);
+    deflateEnd(&p->z);
+    spool_finish(&p->spool, &p->out);
+    composed_set_error(p->packed, e ? e : p->spool.err, &(struct why){ "" });
+    if (p->packed->err == OK)
+        composed_take_bytes(p->packed, &p->spool, &p->out, p->folder);
+    if (p->spool.fd >= 0)
+        close(p->spool.fd);
+    buf_free(&p->out);
+}
+
+static void on_packed(struct work *work)
+{
+    struct packing *p = container_of(work, struct packing, work);
+
+    composed_finish(p->packed);
+    composed_release(p->text);
+    free(p);
+}
+
+struct composed *composed_packed(struct composed *text, struct worker *w, struct compose_wait *wait)
+{
+    struct composed *making, *ready = composed_join(text->packed_key, wait, &w->loop, &making);
+
+    if (!making)
+        return ready;
+    struct packing *p = calloc(1, sizeof *p);
+    check(p != NULL);
+    text->refs++;
+    making->subject = ~text->subject;
+    p->text = text;
+    p->packed = making;
+    p->folder = w->config->cache_dir;
+    work_submit_index((struct work_input){ .streamed = text->size }, &p->work, &w->loop, pack_run, on_packed);
+    return NULL;
+}
