@@ -29,17 +29,18 @@ class Connection(asyncio.Protocol):
             self.transport.write(b"".join((HEAD, path, memoryview(FILLER)[len(path):])))
 
 
-async def serve(listener):
-    server = await asyncio.get_running_loop().create_server(Connection, sock=listener, backlog=1024)
+async def serve(listener, protocol):
+    server = await asyncio.get_running_loop().create_server(protocol, sock=listener, backlog=1024)
     await server.serve_forever()
 
 
 @contextlib.contextmanager
-def origin():
+def origin(protocol=Connection):
     """Runs the upstream in another process; gives its port."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        process = multiprocessing.get_context("fork").Process(target=lambda: asyncio.run(serve(listener)))
+        process = multiprocessing.get_context("fork").Process(
+            target=lambda: asyncio.run(serve(listener, protocol)))
         process.start()
         try:
             yield listener.getsockname()[1]
