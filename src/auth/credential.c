@@ -36,15 +36,18 @@ void credential_unref(struct credential *c)
 }
 
 /* Hashing the token takes a seventh of a small download's time on a processor without SHA instructions.
- * Clients repeat their tokens, so each worker remembers the hashes of recent ones. A character of the
+ * Clients repeat their tokens, so each worker remembers the hashes of recent ones. The end of the
  * signature selects the slot. */
 void credential_key(struct auth *a, const char *token, size_t length, unsigned char ret[32])
 {
-    if (length < 2 || length > RECENT_TOKEN_BYTES) {
+    enum { SLOT_CHARACTERS = 4 };
+
+    if (length < SLOT_CHARACTERS || length > RECENT_TOKEN_BYTES) {
         sha256(token, length, ret);
         return;
     }
-    struct recent_token *r = &a->recent[(unsigned char)token[length - 2] % cache_limit(RECENT_TOKENS)];
+    struct recent_token *r = &a->recent[hash_bytes(token + length - SLOT_CHARACTERS, SLOT_CHARACTERS) %
+                                        cache_limit(RECENT_TOKENS)];
     if (r->length != length || !equal_constant_time(r->text, token, length)) {
         r->length = length;
         memcpy(r->text, token, length);

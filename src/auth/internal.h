@@ -165,7 +165,7 @@ struct credential *credential_new(const char *user, const char *context, const c
                                   const char *scope);
 void credential_unref(struct credential *c);
 enum { CREDENTIAL_SETS = 2048, CREDENTIAL_WAYS = 4, IDENTITY_SETS = 1024, IDENTITY_WAYS = 4 };
-enum { RECENT_TOKENS = 32, RECENT_TOKEN_BYTES = 1024 };
+enum { RECENT_TOKENS = 512, RECENT_TOKEN_BYTES = 1024 };
 struct recent_token {
     size_t length; /* an empty slot has the length 0 */
     unsigned char key[32];

@@ -179,21 +179,47 @@ char *arena_strdup(struct arena *a, const char *s)
     return arena_strndup(a, s, strlen(s));
 }
 
+/* Most formats only join texts, and vsnprintf takes several times as long for that. -1: the format has
+ * another conversion, or the result needs more room. */
+static int texts_join(char *ret, size_t room, const char *fmt, va_list args)
+{
+    size_t length = 0;
+
+    for (; *fmt && length < room; fmt++) {
+        if (*fmt != '%') {
+            ret[length++] = *fmt;
+            continue;
+        }
+        const char *text = *++fmt == 's' ? va_arg(args, const char *) : NULL;
+        if (!text)
+            return -1;
+        size_t size = strnlen(text, room - length);
+        memcpy(ret + length, text, size);
+        length += size;
+    }
+    return length < room ? (int)length : -1;
+}
+
 char *arena_printf(struct arena *a, const char *fmt, ...)
 {
-    va_list args, again;
-    va_start(args, fmt);
-    va_copy(again, args);
     char first[256]; /* most texts fit, and are formatted only once */
-    int length = vsnprintf(first, sizeof first, fmt, args);
+    va_list args;
+
+    va_start(args, fmt);
+    int length = texts_join(first, sizeof first, fmt, args);
     va_end(args);
+    if (length < 0) {
+        va_start(args, fmt);
+        length = vsnprintf(first, sizeof first, fmt, args);
+        va_end(args);
+    }
     check(length >= 0);
-    char *p = arena_alloc(a, (size_t)length + 1);
     if ((size_t)length < sizeof first)
-        memcpy(p, first, (size_t)length);
-    else
-        vsnprintf(p, (size_t)length + 1, fmt, again);
-    va_end(again);
+        return arena_strndup(a, first, (size_t)length);
+    char *p = arena_alloc(a, (size_t)length + 1);
+    va_start(args, fmt);
+    vsnprintf(p, (size_t)length + 1, fmt, args);
+    va_end(args);
     return p;
 }
 

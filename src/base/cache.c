@@ -12,7 +12,14 @@
 #include "pantera/base/text.h"
 
 #define USUAL_BUDGET MIB(144)
-enum { FIRST_BUCKETS = 64, ENTRY_OVERHEAD = 24 }; /* of malloc, and of the entry's bucket */
+enum { FIRST_SLOTS = 64, SECOND_CHANCES_MOST = 64 };
+enum { ENTRY_OVERHEAD = 48 }; /* of malloc, and of two slots */
+
+struct cache_slot {
+    struct cache_entry *entry; /* NULL: the slot is free */
+    uint32_t hash;
+    bool was_used;
+};
 
 static struct {
     const char *name;
@@ -103,31 +110,49 @@ struct cache_key cache_key_of_text(int64_t number, const char *text)
 
 static bool keys_equal(const struct cache_key *a, const struct cache_key *b)
 {
-    return a->hash == b->hash && a->number == b->number && a->size == b->size &&
-           memcmp(a->data, b->data, a->size) == 0;
+    return a->number == b->number && a->size == b->size && memcmp(a->data, b->data, a->size) == 0;
 }
 
-/* The link to the entry with that key, or the end of its bucket. */
-static struct cache_entry **link_find(const struct cache *c, const struct cache_key *key)
+/* The slot of the entry with that key, or the free one where it belongs. A slot has the hash, so a search
+ * reads no other entry: in a large cache each of them would be a miss of the processor's cache. */
+static struct cache_slot *slot_find(const struct cache *c, const struct cache_key *key)
 {
-    struct cache_entry **link = &c->buckets[key->hash & (c->bucket_count - 1)];
-
-    while (*link && !keys_equal(&(*link)->key, key))
-        link = &(*link)->next;
-    return link;
-}
-
-static void buckets_resize(struct cache *c, size_t count)
-{
-    free(c->buckets);
-    c->buckets = calloc(count, sizeof(struct cache_entry *));
-    check(c->buckets != NULL);
-    c->bucket_count = count;
-    for (struct cache_entry *e = c->oldest; e; e = e->newer) {
-        struct cache_entry **bucket = &c->buckets[e->key.hash & (count - 1)];
-        e->next = *bucket;
-        *bucket = e;
+    for (size_t i = key->hash;; i++) {
+        struct cache_slot *slot = &c->slots[i & (c->slot_count - 1)];
+        if (!slot->entry || (slot->hash == key->hash && keys_equal(&slot->entry->key, key)))
+            return slot;
     }
+}
+
+/* Moves later entries into the gap, unless that would put them before the slot where their search begins. */
+static void slot_clear(struct cache *c, const struct cache_slot *slot)
+{
+    size_t mask = c->slot_count - 1, gap = (size_t)(slot - c->slots);
+
+    for (size_t i = (gap + 1) & mask; c->slots[i].entry; i = (i + 1) & mask)
+        if (((i - c->slots[i].hash) & mask) >= ((i - gap) & mask)) {
+            c->slots[gap] = c->slots[i];
+            gap = i;
+        }
+    c->slots[gap].entry = NULL;
+}
+
+static void slots_resize(struct cache *c, size_t count)
+{
+    struct cache_slot *slots = calloc(count, sizeof *slots);
+
+    check(slots != NULL);
+    for (size_t from = 0; from < c->slot_count; from++) {
+        size_t to = c->slots[from].hash;
+        if (!c->slots[from].entry)
+            continue;
+        while (slots[to & (count - 1)].entry)
+            to++;
+        slots[to & (count - 1)] = c->slots[from];
+    }
+    free(c->slots);
+    c->slots = slots;
+    c->slot_count = count;
 }
 
 static void order_remove(struct cache *c, const struct cache_entry *e)
@@ -146,28 +171,25 @@ static void order_add(struct cache *c, struct cache_entry *e)
 
 struct cache_entry *cache_peek(const struct cache *c, struct cache_key key)
 {
-    return *link_find(c, &key);
+    return slot_find(c, &key)->entry;
 }
 
 struct cache_entry *cache_find(struct cache *c, struct cache_key key)
 {
-    struct cache_entry *e = cache_peek(c, key);
+    struct cache_slot *slot = slot_find(c, &key);
 
-    if (!e)
-        return NULL;
-    counter_add(&c->hits);
-    if (e != c->newest) {
-        order_remove(c, e);
-        order_add(c, e);
+    if (slot->entry) {
+        counter_add(&c->hits);
+        slot->was_used = true;
     }
-    return e;
+    return slot->entry;
 }
 
 void cache_remove(struct cache *c, struct cache_entry *e)
 {
     if (!e->bytes)
         return;
-    *link_find(c, &e->key) = e->next;
+    slot_clear(c, slot_find(c, &e->key));
     order_remove(c, e);
     c->count--;
     bytes_add(c, -(int64_t)e->bytes);
@@ -175,29 +197,38 @@ void cache_remove(struct cache *c, struct cache_entry *e)
     c->drop(e);
 }
 
-static void oldest_evict(struct cache *c)
+/* An entry that was used since its last turn becomes the newest instead, so a hit need not change the
+ * order. */
+static void oldest_evict(struct cache *c, const struct cache_entry *spared)
 {
+    for (unsigned turns = 0; turns < SECOND_CHANCES_MOST || c->oldest == spared; turns++) {
+        struct cache_slot *slot = slot_find(c, &c->oldest->key);
+        if (!slot->was_used && slot->entry != spared)
+            break;
+        slot->was_used = false;
+        order_remove(c, slot->entry);
+        order_add(c, slot->entry);
+    }
     counter_add(&c->evictions);
     cache_remove(c, c->oldest);
 }
 
 void cache_add(struct cache *c, struct cache_entry *e, size_t bytes)
 {
-    struct cache_entry *replaced = *link_find(c, &e->key);
+    struct cache_entry *replaced = cache_peek(c, e->key);
 
     if (replaced)
         cache_remove(c, replaced);
-    if (c->count == c->bucket_count)
-        buckets_resize(c, 2 * c->bucket_count);
-    e->next = NULL;
+    if (c->count >= c->slot_count / 4 * 3)
+        slots_resize(c, 2 * c->slot_count);
     e->bytes = bytes + ENTRY_OVERHEAD;
-    *link_find(c, &e->key) = e;
+    *slot_find(c, &e->key) = (struct cache_slot){ .entry = e, .hash = e->key.hash };
     order_add(c, e);
     c->count++;
     bytes_add(c, (int64_t)e->bytes);
     counter_add(&c->loads);
-    while (c->oldest != e && is_too_large(c))
-        oldest_evict(c);
+    while (c->count > 1 && is_too_large(c))
+        oldest_evict(c, e);
 }
 
 /* A cache that is in use takes the room again, so in time it passes from idle caches to busy ones. */
@@ -208,7 +239,7 @@ void cache_trim(struct cache *c)
     if (spent < budget - budget / 50)
         return;
     while (c->count > 1 && (is_too_large(c) || (c->bytes > goal && exceeds(c, kinds[c->kind].share))))
-        oldest_evict(c);
+        oldest_evict(c, NULL);
 }
 
 static void value_drop(struct cache_entry *e)
@@ -236,7 +267,7 @@ void *cache_value_add(struct cache *c, struct cache_key key, size_t size)
 void cache_open(struct cache *c, enum cache_kind kind, void (*drop)(struct cache_entry *entry))
 {
     *c = (struct cache){ .kind = kind, .drop = drop ? drop : value_drop };
-    buckets_resize(c, FIRST_BUCKETS);
+    slots_resize(c, FIRST_SLOTS);
     if (kind == CACHE_UNLIMITED)
         return;
     kinds[kind].caches++;
@@ -252,7 +283,7 @@ void cache_close(struct cache *c)
 
     while (c->oldest)
         cache_remove(c, c->oldest);
-    free(c->buckets);
+    free(c->slots);
     if (c->kind == CACHE_UNLIMITED)
         return;
     kinds[c->kind].caches--;

@@ -59,15 +59,25 @@ static const char days[7][4] = { "Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"
 static const char months[12][4] = { "Jan", "Feb", "Mar", "Apr", "May", "Jun",
                                     "Jul", "Aug", "Sep", "Oct", "Nov", "Dec" };
 
+static void digits_put(char *at, unsigned count, int value)
+{
+    for (unsigned rest = (unsigned)value; count > 0; rest /= 10)
+        at[--count] = (char)('0' + rest % 10);
+}
+
 char *clock_http_date(int64_t wall_ms, char ret_text[32])
 {
     time_t seconds = (time_t)(wall_ms / 1000);
     struct tm tm;
     gmtime_r(&seconds, &tm);
-    char text[64]; /* larger than needed, because gcc warns about years with more digits */
-    snprintf(text, sizeof text, "%s, %02d %s %04d %02d:%02d:%02d GMT", days[tm.tm_wday % 7], tm.tm_mday,
-             months[tm.tm_mon % 12], tm.tm_year + 1900, tm.tm_hour, tm.tm_min, tm.tm_sec);
-    snprintf(ret_text, 32, "%.29s", text);
+    memcpy(ret_text, "DAY, 00 MON 0000 00:00:00 GMT", 30); /* each download has one, and printf is slow */
+    memcpy(ret_text, days[tm.tm_wday % 7], 3);
+    digits_put(ret_text + 5, 2, tm.tm_mday);
+    memcpy(ret_text + 8, months[tm.tm_mon % 12], 3);
+    digits_put(ret_text + 12, 4, tm.tm_year + 1900);
+    digits_put(ret_text + 17, 2, tm.tm_hour);
+    digits_put(ret_text + 20, 2, tm.tm_min);
+    digits_put(ret_text + 23, 2, tm.tm_sec);
     return ret_text;
 }
 

@@ -126,7 +126,13 @@ void *base64_decode(struct arena *a, const char *text, size_t length, size_t *re
 
 bool equal_constant_time(const void *a, const void *b, size_t size)
 {
-    return CRYPTO_memcmp(a, b, size) == 0;
+    enum { BLOCK = 16 }; /* OpenSSL compares this size in one step, and any other byte by byte */
+    int differs = 0;
+
+    for (size_t at = 0; at < size; at += BLOCK)
+        differs |=
+            CRYPTO_memcmp((const char *)a + at, (const char *)b + at, size - at < BLOCK ? size - at : BLOCK);
+    return differs == 0;
 }
 
 /* Unicode 15 §3.9, table 3-7: well-formed UTF-8 byte sequences. */

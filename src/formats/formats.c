@@ -30,7 +30,7 @@ enum { FORMATS = sizeof formats / sizeof *formats, KINDS = sizeof kinds / sizeof
 const struct format *format_find(const char *name)
 {
     for (size_t i = 0; i < FORMATS; i++)
-        if (strcmp(formats[i]->name, name) == 0)
+        if (*formats[i]->name == *name && strcmp(formats[i]->name, name) == 0)
             return formats[i];
     return NULL;
 }
@@ -69,6 +69,8 @@ const struct suite_kind *format_suite(const char *name)
 const struct format *format_of_type(const char *type, enum format_caps *ret_cap)
 {
     for (size_t i = 0; i < FORMATS; i++) {
+        if (*formats[i]->name != *type) /* a download asks several times */
+            continue;
         size_t n = strlen(formats[i]->name);
         if (strncmp(type, formats[i]->name, n) != 0)
             continue;

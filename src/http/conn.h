@@ -25,7 +25,7 @@ enum {
     HEAD_BYTES = 40 << 10,     /* a reply's head: EXTRA_BYTES and the server's own headers */
     EXTRA_BYTES = 16 << 10,    /* headers set by handlers */
     PREPARED_BYTES = 16 << 10, /* head given to http_reply_prepared */
-    SMALL_FILE = 32 << 10,     /* read and sent with the head in one call, instead of sendfile */
+    SMALL_FILE = 8 << 10,      /* read and sent with the head in one call, instead of sendfile */
     DISCARD_BYTES = 256 << 10, /* of an unread body, skipped to keep the connection */
     LINGER_BYTES = 64 << 20,   /* skipped after the last reply, for clients that read last */
     LINGER_MS = 5000,

@@ -157,7 +157,10 @@ struct warm_entry {
     int64_t
         /* for Last-Modified: upstream's, if the file is a copy, because tools read it as a date */
         modified_ms;
-    bool unstored; /* proxy/unstored.h; such an entry is not cached */
+    unsigned open_number; /* how many files the worker had opened when it last opened this one */
+    bool never_expires;   /* serve_stored.c has found that out */
+    bool inspected;       /* registry_note_inspected */
+    bool unstored;        /* proxy/unstored.h; such an entry is not cached */
     enum { DESCRIPTOR_UNREAD, DESCRIPTOR_OF_LIBRARY, DESCRIPTOR_IS_PACKAGE } descriptor;
     struct timespec file_modified; /* when `fd` was opened */
     struct artifact_row row;

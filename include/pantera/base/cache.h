@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Caches in memory, within one budget of bytes for the whole node (docs/adr/0024).
- * What:      a hash table that drops the entries that were used least recently. caches.def lists the kinds.
+ * What:      a hash table that drops the entries that were not used lately. caches.def lists the kinds.
  * Not here:  whether an entry is still true (gen.h).
  * Ownership: the user embeds a cache_entry in its struct, and gets it back through `drop`.
  * Threads:   one thread at a time for each cache. Call cache_configure before other threads start. */
@@ -30,15 +30,16 @@ struct cache_key cache_key_of_text(int64_t number, const char *text);
 
 struct cache_entry {
     struct cache_key key; /* set by the user; its bytes live as long as the entry */
-    struct cache_entry *next, *newer, *older;
+    struct cache_entry *newer, *older;
     size_t bytes; /* 0: it is not in a cache */
 };
 
 struct cache {
     enum cache_kind kind;
     void (*drop)(struct cache_entry *entry);
-    struct cache_entry **buckets, *newest, *oldest;
-    size_t bucket_count, count, bytes;
+    struct cache_slot *slots;
+    struct cache_entry *newest, *oldest;
+    size_t slot_count, count, bytes;
     _Atomic uint64_t hits, loads, evictions;
     struct cache *next; /* of all open caches */
 };
@@ -46,9 +47,9 @@ struct cache {
 /* `drop` NULL: the cache has only values of cache_value_add. */
 void cache_open(struct cache *c, enum cache_kind kind, void (*drop)(struct cache_entry *entry));
 void cache_close(struct cache *c);
-/* The entry, which becomes the newest; or NULL. */
+/* The entry, which counts as used; or NULL. */
 struct cache_entry *cache_find(struct cache *c, struct cache_key key);
-struct cache_entry *cache_peek(const struct cache *c, struct cache_key key); /* leaves the order as it is */
+struct cache_entry *cache_peek(const struct cache *c, struct cache_key key); /* is no use of the entry */
 /* Replaces an entry with the same key, and makes room. The new entry stays, however large it is. */
 void cache_add(struct cache *c, struct cache_entry *entry, size_t bytes);
 void cache_remove(struct cache *c, struct cache_entry *entry); /* fine for an entry that has left the cache */

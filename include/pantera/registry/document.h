@@ -389,7 +389,10 @@ struct file_want {
      * deleted, so the search for it goes on. */
     bool (*here)(struct http_request *req, const struct repo *repo);
     int64_t here_most;
+    bool here_once; /* `here` only inspects the bytes, and is skipped after registry_note_inspected */
 };
+/* For file_want.here_once: the file, whose path names its bytes, may be sent. */
+void registry_note_inspected(struct registry *r, const struct repo *repo, const char *path);
 /* Answers `req` with the file, as registry_get does, or calls `failed`. FORBIDDEN: the version
  * is blocked. `why` then has the reason, the remaining time and whom to ask for a release. The
  * answer gets a Retry-After header if the end of the block is known. */

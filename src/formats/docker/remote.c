@@ -94,6 +94,8 @@ static void on_inspected(struct work *work)
     task_free(&i->task);
     if (!req)
         return;
+    if (!e && repo && !manifest)
+        registry_note_inspected(worker_of(req)->registry, repo, path);
     if (!e && repo && manifest)
         registry_purge(req, repo, path, false, on_forgotten);
     else if (!repo || (e && e != ERR_NOT_FOUND))
@@ -156,6 +158,7 @@ void remote_blob(struct oci_call *c, const struct repo *repo, const struct oci_d
     c->req->context = c;
     if (remote_judges(c, repo)) {
         want.here = on_blob_here;
+        want.here_once = true;
         want.here_most = (int64_t)MANIFEST_LIMIT;
     }
     registry_file(c->req, repo, &want, on_blob_missed);

@@ -14,7 +14,7 @@ static struct cache memos;
 static void memos_lock(void)
 {
     pthread_mutex_lock(&lock);
-    if (!memos.buckets)
+    if (!memos.slots)
         cache_open(&memos, CACHE_ROW_INDEXES, NULL);
 }
 

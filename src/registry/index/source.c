@@ -223,7 +223,7 @@ static void open_policy(struct source *s, const struct repo *repo)
 {
     const struct document *d = s->document;
 
-    if (!d->package && !d->kind->catalog)
+    if ((!d->package && !d->kind->catalog) || s->is_unjudged)
         return;
     s->policy = policy_view_with_files(s->worker->registry, repo, d->kind->catalog ? "" : d->package,
                                        !d->kind->catalog || d->kind->rewrites_dates);
@@ -610,6 +610,7 @@ struct source *source_open_at(struct worker *w, const struct repo *repo, const s
 {
     struct source *s = source_new(w, repo, d, done, arg);
 
+    s->is_unjudged = true;
     if (remote && repo_entry_of(repo)->rules.remote_count > 1)
         s->only_remote = arena_strdup(&s->arena, remote);
     return source_begin(s, repo);

@@ -35,6 +35,7 @@ struct source {
     const char *path;            /* of a proxy's copy */
     const char *only_remote;     /* the URL of the one remote to ask; NULL: all */
     struct remote_urls *urls;    /* NULL: each remote has the document at its url_path */
+    bool is_unjudged;            /* no client gets it, so it needs no view of the policy */
     bool takes_expired;          /* a copy within its grace period will do */
     bool background;             /* it only refreshes the copy */
     bool reading;                /* source_read_stored has been called */

@@ -25,6 +25,12 @@ enum { DEPTH_MOST = 4, VERSION_MOST = 255, PARTS_MOST = 1000 };
 #define NEVER_MS (INT64_MAX / 2) /* a date that is too new: allowed only by a person */
 #define ALWAYS_MS 1              /* a date that is old enough: blocked only by a list */
 
+/* Each request for an image is judged, so it takes the view that the image's manifests keep in the cache. */
+static struct policy_view *image_view(struct registry *r, const struct repo *repo, const char *package)
+{
+    return policy_view_with_files(r, repo, package, *package != 0);
+}
+
 static bool by_people(const struct policy_view *v, const char *name, int64_t now)
 {
     return name && policy_verdict_of(v, name, NEVER_MS, NULL, now).allowed;
@@ -124,7 +130,7 @@ bool registry_judges(struct worker *w, const struct repo *repo, const char *pack
     members_of(w->registry, &a, repo, package, owns, &members);
     for (unsigned i = 0; i < members.count && !some; i++) {
         const struct repo *member = member_repo(w->registry, &members.list[i]);
-        struct policy_view *v = member ? policy_view_get(w->registry, member, package ? package : "") : NULL;
+        struct policy_view *v = member ? image_view(w->registry, member, package ? package : "") : NULL;
         some = v && !policy_view_idle(v);
         policy_view_release(v);
     }
@@ -135,7 +141,7 @@ bool registry_judges(struct worker *w, const struct repo *repo, const char *pack
 enum err registry_judge(struct worker *w, const struct repo *member, const struct policy_named *n,
                         struct why *why, int64_t *ret_until_ms)
 {
-    struct policy_view *v = policy_view_get(w->registry, member, n->package);
+    struct policy_view *v = image_view(w->registry, member, n->package);
     struct cooldown_verdict verdict = policy_named_verdict(v, n, clock_wall_ms());
     const char *name = n->alias ? n->alias : n->version;
     enum err e = OK;
@@ -190,7 +196,7 @@ void registry_parts(struct http_request *req, const struct repo *proxy, const st
                     void *arg)
 {
     struct worker *w = worker_of(req);
-    struct policy_view *v = policy_view_get(w->registry, proxy, n->package);
+    struct policy_view *v = image_view(w->registry, proxy, n->package);
     int64_t now = clock_wall_ms();
     json_t *news = json_array();
     struct telling *t;

@@ -25,7 +25,7 @@ static struct cache paths; /* each with a note of each kind */
 static void paths_lock(void)
 {
     pthread_mutex_lock(&lock);
-    if (!paths.buckets)
+    if (!paths.slots)
         cache_open(&paths, CACHE_UPSTREAM, NULL);
 }
 

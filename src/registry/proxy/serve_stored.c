@@ -112,12 +112,12 @@ static bool path_expires(struct arena *a, const struct repo *proxy, const char *
 }
 
 /* A file that changes under its name expires as an index does. */
-static enum stored copy_refresh(struct serve *s, const struct repo *proxy)
+static enum stored copy_refresh(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
 {
     struct candidate *c = &s->candidates[s->at];
 
-    if (c->refreshed || s->peeks || s->want.expected.kinds ||
-        !path_expires(&s->req->arena, proxy, s->want.path) ||
+    entry->never_expires = entry->never_expires || !path_expires(&s->req->arena, proxy, s->want.path);
+    if (c->refreshed || s->peeks || s->want.expected.kinds || entry->never_expires ||
         copy_is_younger(s->worker, proxy->id, s->want.path, repo_entry_of(proxy)->rules.document_ttl_ms))
         return STORED_GOOD;
     c->refreshed = s->refreshing = true;
@@ -228,7 +228,7 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
         enum stored state =
             s->want.named_by_index ? copy_identify(s, member, entry) : copy_compare(s, member, entry);
         if (state == STORED_GOOD && !s->want.named_by_index)
-            state = copy_refresh(s, member);
+            state = copy_refresh(s, member, entry);
         if (state == STORED_GOOD)
             state = copy_judge(s, member, entry, serve_members);
         if (state != STORED_GOOD)
@@ -263,6 +263,16 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
     return sent;
 }
 
+void registry_note_inspected(struct registry *r, const struct repo *repo, const char *path)
+{
+    struct warm_entry *entry;
+
+    if (entry_get(r, repo->id, path, &entry) != OK)
+        return;
+    entry->inspected = true;
+    warm_release(entry);
+}
+
 bool serve_stored(struct serve *s, const struct repo *member)
 {
     struct candidate *c = &s->candidates[s->at];
@@ -271,6 +281,10 @@ bool serve_stored(struct serve *s, const struct repo *member)
 
     if (entry_get(s->worker->registry, member->id, s->want.path, &entry) == OK) {
         int64_t size = entry->row.size;
+        if (s->want.here_once && entry->inspected) {
+            s->want.here = NULL;
+            s->want.here_most = 0;
+        }
         state = stored_check(s, member, entry);
         warm_release(entry);
         if (state == STORED_WAITS || (state == STORED_GOOD && stored_send(s, member, size, false)))

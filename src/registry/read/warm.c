@@ -2,8 +2,8 @@
 /* A worker's cache of rows: repository and path → the rows of a file, or that there is no such file. An entry
  * is valid while its generations stay the same (gen.h), and lives until its last user releases it.
  *
- * The files that were opened last keep their descriptors, in a ring. A timer closes those of stale entries,
- * because a deleted file takes disk space while it is open. */
+ * A file is open while it is being sent. One that is soon opened again stays open, in a ring. A timer closes
+ * those of stale entries, because a deleted file takes disk space while it is open. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -15,12 +15,12 @@
 #include "src/registry/internal.h"
 #include "src/registry/proxy/unstored.h"
 
-enum { DESCRIPTORS_MOST = 1024 };
+enum { DESCRIPTORS_MOST = 1024, CACHE_LINE = 64 };
 
 struct warm {
     struct cache files, absent;
     struct arena scratch;
-    unsigned ring_size, ring_next;
+    unsigned opens, ring_size, ring_next;
     struct warm_entry *ring[]; /* each with a reference; or NULL */
 };
 
@@ -36,10 +36,11 @@ static void entry_close(struct warm_entry *e)
 void warm_release(struct warm_entry *e)
 {
     check(e->refs > 0);
-    if (--e->refs > 0)
-        return;
-    entry_close(e);
-    free(e);
+    unsigned of_cache = e->cached.bytes ? 1 : 0;
+    if (--e->refs == of_cache)
+        entry_close(e);
+    if (e->refs == 0)
+        free(e);
 }
 
 static void on_dropped(struct cache_entry *cached)
@@ -77,11 +78,6 @@ static void ring_clear(struct warm *w, unsigned place)
     if (!e)
         return;
     w->ring[place] = NULL;
-    bool is_being_sent = e->refs > 2; /* the ring has a reference, and so has the cache */
-    if (is_being_sent)
-        cache_remove(&w->files, &e->cached);
-    else if (e->cached.bytes)
-        entry_close(e);
     warm_release(e);
 }
 
@@ -112,6 +108,10 @@ void entry_open(struct registry *r, struct warm_entry *e)
         return;
     }
     e->file_modified = st.st_mtim;
+    bool is_popular = e->open_number && w->opens - e->open_number < w->ring_size;
+    e->open_number = ++w->opens;
+    if (!is_popular)
+        return;
     bytes_keep(e);
     ring_clear(w, w->ring_next);
     w->ring[w->ring_next] = e;
@@ -176,6 +176,8 @@ static struct warm_entry *entry_find(struct registry *r, struct cache_key key)
     if (!cached)
         return NULL;
     struct warm_entry *e = container_of(cached, struct warm_entry, cached);
+    for (size_t at = 0; at < cached->bytes; at += CACHE_LINE) /* a download reads nearly all of it */
+        __builtin_prefetch((const char *)e + at);
     bool is_checked = e->fd < 0 || (r->read_depth && e->read_number == r->read_number);
     if (!entry_is_current(e) || !(is_checked || is_intact(e))) {
         cache_remove(&r->warm->files, cached);
