@@ -10,7 +10,7 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/log.h"
 
-enum { FIRST_BLOCK = 4096 - 64, ALIGNMENT = 16 };
+enum { FIRST_BLOCK = 4096 - 64, SMALL_BLOCK = 256, ALIGNMENT = 16 };
 
 /* AddressSanitizer knows only the blocks. With a poisoned gap after each allocation, it also sees an overflow
  * inside a block. */
@@ -114,6 +114,8 @@ void arena_reset(struct arena *a)
 static void add_block(struct arena *a, size_t least)
 {
     size_t size = a->head ? a->head->size * 2 : FIRST_BLOCK;
+    if (!a->head && a->next) /* the room of arena_init_in was a little too small */
+        size = SMALL_BLOCK;
     if (size > 65536)
         size = 65536;
     if (size < least)

@@ -12,13 +12,14 @@
 #include "pantera/base/text.h"
 
 #define USUAL_BUDGET MIB(144)
-enum { FIRST_SLOTS = 64, SECOND_CHANCES_MOST = 64 };
+enum { FIRST_SLOTS = 64, SECOND_CHANCES_MOST = 64, LINE_BYTES = 64, LINES_MOST = 12 };
 enum { ENTRY_OVERHEAD = 48 }; /* of malloc, and of two slots */
 
 struct cache_slot {
     struct cache_entry *entry; /* NULL: the slot is free */
     uint32_t hash;
     bool was_used;
+    uint8_t lines; /* of the processor's cache that the entry covers; they are fetched together */
 };
 
 static struct {
@@ -119,7 +120,13 @@ static struct cache_slot *slot_find(const struct cache *c, const struct cache_ke
 {
     for (size_t i = key->hash;; i++) {
         struct cache_slot *slot = &c->slots[i & (c->slot_count - 1)];
-        if (!slot->entry || (slot->hash == key->hash && keys_equal(&slot->entry->key, key)))
+        if (!slot->entry)
+            return slot;
+        if (slot->hash != key->hash)
+            continue;
+        for (size_t line = 1; line < slot->lines; line++)
+            __builtin_prefetch((const char *)slot->entry + line * LINE_BYTES);
+        if (keys_equal(&slot->entry->key, key))
             return slot;
     }
 }
@@ -222,7 +229,10 @@ void cache_add(struct cache *c, struct cache_entry *e, size_t bytes)
     if (c->count >= c->slot_count / 4 * 3)
         slots_resize(c, 2 * c->slot_count);
     e->bytes = bytes + ENTRY_OVERHEAD;
-    *slot_find(c, &e->key) = (struct cache_slot){ .entry = e, .hash = e->key.hash };
+    size_t lines = bytes / LINE_BYTES + 2;
+    *slot_find(c, &e->key) = (struct cache_slot){ .entry = e,
+                                                  .hash = e->key.hash,
+                                                  .lines = lines < LINES_MOST ? (uint8_t)lines : LINES_MOST };
     order_add(c, e);
     c->count++;
     bytes_add(c, (int64_t)e->bytes);
@@ -250,6 +260,11 @@ static void value_drop(struct cache_entry *e)
 void *cache_value(struct cache_entry *e)
 {
     return e ? e + 1 : NULL;
+}
+
+size_t cache_value_size(const struct cache_entry *e)
+{
+    return (size_t)((const char *)e->key.data - (const char *)(e + 1));
 }
 
 void *cache_value_add(struct cache *c, struct cache_key key, size_t size)

@@ -80,8 +80,7 @@ struct registry {
     struct policy_cache *policies;
     uint64_t all_upstreams;        /* block.c: no upstream is blocked while GEN_BLOCK is this */
     uint64_t all_digests;          /* the same for digests */
-    struct cache owners;           /* ownership.c */
-    struct ownership_trace *trace; /* while it decides; or NULL */
+    struct ownership_trace *trace; /* while ownership.c decides; or NULL */
     uv_timer_t *sweep_timer;
     unsigned read_depth;
     uint64_t read_number;
@@ -148,6 +147,7 @@ struct warm_entry {
     int64_t repo_id;
     const char *path;
     uint64_t hash, stamp; /* for its generations, and their sum */
+    uint64_t recorded;    /* warm.c: how much its shared record knows; 0: it has none */
     uint64_t read_number; /* of the read that last checked `fd` */
     char *bytes;          /* all of a small object, from `fd`; or NULL */
     /* block.c: the counters of what can refuse the file, and their sums when no block did, and no cooldown */

@@ -8,6 +8,7 @@
 #include "pantera/base/gen.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/shared_cache.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/repository.h"
@@ -23,7 +24,7 @@ static void on_sweep(uv_timer_t *timer)
     struct registry *r = timer->data;
 
     warm_sweep(r->warm);
-    cache_trim(&r->owners);
+    shared_caches_trim();
     policies_trim(r->policies);
     composed_trim(cluster_disk(r->worker->cluster) != DISK_OK);
 }
@@ -59,7 +60,6 @@ struct registry *registry_new(struct worker *w)
     keys_ref(w->cluster);
     r->policies = policies_new();
     composed_open(w->config->cache_index_bytes);
-    cache_open(&r->owners, CACHE_OWNERS, NULL);
     r->sweep_timer = calloc(1, sizeof *r->sweep_timer);
     check(r->sweep_timer && uv_timer_init(&w->loop.uv, r->sweep_timer) == 0);
     r->sweep_timer->data = r;
@@ -129,7 +129,6 @@ void registry_free(struct registry *r)
     stores_close(r);
     blob_cache_close(r->disk_cache);
     uv_close((uv_handle_t *)r->sweep_timer, on_sweep_closed);
-    cache_close(&r->owners);
     warm_free(r->warm);
     downloads_free(r->downloads);
     composed_close();

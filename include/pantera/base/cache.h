@@ -60,6 +60,7 @@ void cache_trim(struct cache *c);
  * the cache. A new value is zeroed. */
 void *cache_value_add(struct cache *c, struct cache_key key, size_t size);
 void *cache_value(struct cache_entry *entry); /* NULL gives NULL */
+size_t cache_value_size(const struct cache_entry *entry);
 
 /* `bytes` 0: a part of the node's memory (resources.h). `percent` shrinks that budget, and the tables
  * below. */

@@ -2,21 +2,10 @@
 /* The digests of indexes that are made from rows, in one cache for the process. */
 #include "src/registry/index/memo.h"
 
-#include <pthread.h>
 #include <string.h>
 
-#include "pantera/base/cache.h"
+#include "pantera/base/shared_cache.h"
 #include "pantera/base/gen.h"
-
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct cache memos;
-
-static void memos_lock(void)
-{
-    pthread_mutex_lock(&lock);
-    if (!memos.slots)
-        cache_open(&memos, CACHE_ROW_INDEXES, NULL);
-}
 
 void memo_key(struct arena *a, const struct repo *repo, const struct document *d, unsigned char ret[32])
 {
@@ -29,17 +18,10 @@ void memo_key(struct arena *a, const struct repo *repo, const struct document *d
 
 bool memo_get(const unsigned char key[32], unsigned char ret_sha256[32])
 {
-    memos_lock();
-    const unsigned char *found = cache_value(cache_find(&memos, cache_key_of(0, key, 32)));
-    if (found)
-        memcpy(ret_sha256, found, 32);
-    pthread_mutex_unlock(&lock);
-    return found != NULL;
+    return shared_cache_get(CACHE_ROW_INDEXES, cache_key_of(0, key, 32), ret_sha256, 32) > 0;
 }
 
 void memo_put(const unsigned char key[32], const unsigned char sha256[32])
 {
-    memos_lock();
-    memcpy(cache_value_add(&memos, cache_key_of(0, key, 32), 32), sha256, 32);
-    pthread_mutex_unlock(&lock);
+    shared_cache_put(CACHE_ROW_INDEXES, cache_key_of(0, key, 32), sha256, 32);
 }

@@ -149,7 +149,8 @@ enum err entry_enforce(struct registry *r, const struct repo *proxy, struct warm
         return OK;
     enum err err = policy_enforce(r->worker, proxy, d, why, ret_until_ms);
     struct policy_view *v = policy_view_get(r, proxy, d->package);
-    if (err == OK && is_as_stored && !v->exemption_count &&
+    bool has_current_rule = repo_entry_of(proxy)->stamp == gen_get(GEN_REPO, 0);
+    if (err == OK && is_as_stored && has_current_rule && !v->exemption_count &&
         e->judged_by[3] == gen_number(GEN_COOLDOWN, v->hash))
         e->ripe_stamp = stamp;
     policy_view_release(v);

@@ -11,6 +11,7 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/shared_cache.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "src/registry/members.h"
 
@@ -18,17 +19,12 @@
 
 enum { TRACE_MOST = 2048 };
 
-struct ownership_trace {
-    uint64_t sum;
-    unsigned count; /* above TRACE_MOST, the decision is not kept */
-    uint16_t counters[TRACE_MOST];
-};
-
-struct ownership { /* in registry.owners, by group and package */
+struct ownership_trace { /* also the value in the cache, by group and package */
     package_owns *owns;
-    uint64_t sum;
+    uint64_t group_stamp, sum;
+    unsigned count; /* above TRACE_MOST, the decision is not kept */
     bool is_hosted;
-    uint16_t count, counters[];
+    uint16_t counters[TRACE_MOST];
 };
 
 static void trace_add(struct ownership_trace *trace, enum gen_kind kind, uint64_t hash)
@@ -92,24 +88,23 @@ static bool group_hosts(struct registry *r, struct arena *a, const struct repo *
     const struct group *group = registry_group(repo);
     const struct members all = { .list = group->members, .count = group->member_count };
     struct cache_key key = cache_key_of_text(repo->id, package);
-    struct ownership *known = cache_value(cache_find(&r->owners, key));
+    uint64_t group_stamp = repo_entry_of(repo)->stamp;
     struct ownership_trace trace;
 
+    if (shared_cache_get(CACHE_OWNERS, key, &trace, sizeof trace) && trace.owns == owns &&
+        trace.group_stamp == group_stamp && trace.sum == gen_sum(trace.counters, trace.count))
+        return trace.is_hosted;
+    trace.owns = owns;
+    trace.group_stamp = group_stamp;
+    trace.sum = 0;
     trace.count = 0;
-    trace.sum = repo_entry_of(repo)->stamp;
-    if (known && known->owns == owns && known->sum == trace.sum + gen_sum(known->counters, known->count))
-        return known->is_hosted;
     r->trace = &trace;
-    bool hosts = is_hosted(r, a, &all, package, name, owns);
+    trace.is_hosted = is_hosted(r, a, &all, package, name, owns);
     r->trace = NULL;
-    if (trace.count > 0 && trace.count <= TRACE_MOST) {
-        known = cache_value_add(&r->owners, key, sizeof *known + trace.count * sizeof *trace.counters);
-        *known = (struct ownership){
-            .owns = owns, .sum = trace.sum, .is_hosted = hosts, .count = (uint16_t)trace.count
-        };
-        memcpy(known->counters, trace.counters, trace.count * sizeof *trace.counters);
-    }
-    return hosts;
+    if (trace.count > 0 && trace.count <= TRACE_MOST)
+        shared_cache_put(CACHE_OWNERS, key, &trace,
+                         offsetof(struct ownership_trace, counters) + trace.count * sizeof *trace.counters);
+    return trace.is_hosted;
 }
 
 bool registry_asks_upstream(struct registry *r, struct arena *a, const struct repo *repo, const char *package,

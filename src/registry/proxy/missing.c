@@ -2,9 +2,7 @@
 /* Notes about upstream that only this process keeps: paths that upstream
  * does not have, when a document was last known to be current, and documents that are served
  * stale. A forgotten note costs one more question. */
-#include <pthread.h>
-
-#include "pantera/base/cache.h"
+#include "pantera/base/shared_cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/meta/artifacts/upstream.h"
@@ -19,38 +17,25 @@ struct note {
     uint64_t stamp;
 };
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct cache paths; /* each with a note of each kind */
-
-static void paths_lock(void)
+static struct cache_key note_key(enum note_kind kind, int64_t repo_id, const char *path)
 {
-    pthread_mutex_lock(&lock);
-    if (!paths.slots)
-        cache_open(&paths, CACHE_UPSTREAM, NULL);
+    return cache_key_of_text(repo_id * NOTE_KINDS + kind, path);
 }
 
 static void note_put(enum note_kind kind, int64_t repo_id, const char *path, int64_t ms, uint64_t stamp)
 {
-    struct cache_key key = cache_key_of_text(repo_id, path);
+    const struct note note = { ms, stamp };
 
-    paths_lock();
-    struct note *notes = cache_value(cache_find(&paths, key));
-    if (!notes)
-        notes = cache_value_add(&paths, key, NOTE_KINDS * sizeof *notes);
-    notes[kind] = (struct note){ ms, stamp };
-    pthread_mutex_unlock(&lock);
+    shared_cache_put(CACHE_UPSTREAM, note_key(kind, repo_id, path), &note, sizeof note);
 }
 
 /* 0: there is no note. */
 static int64_t note_get(enum note_kind kind, int64_t repo_id, const char *path, uint64_t stamp)
 {
-    struct cache_key key = cache_key_of_text(repo_id, path);
+    struct note note;
+    bool found = shared_cache_get(CACHE_UPSTREAM, note_key(kind, repo_id, path), &note, sizeof note) > 0;
 
-    paths_lock();
-    const struct note *notes = cache_value(cache_find(&paths, key));
-    int64_t ms = notes && notes[kind].stamp == stamp ? notes[kind].ms : 0;
-    pthread_mutex_unlock(&lock);
-    return ms;
+    return found && note.stamp == stamp ? note.ms : 0;
 }
 
 /* Both only grow, so every change gives a new sum. GEN_REPO: a new configuration may have other

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A worker's cache of rows: repository and path → the rows of a file, or that there is no such file. An entry
- * is valid while its generations stay the same (gen.h), and lives until its last user releases it.
+/* The cache of rows: repository and path → the rows of a file, or that there is no such file. An entry
+ * is valid while its generations stay the same (gen.h), and lives until its last user releases it. A worker
+ * has the entries that it has just used; the others are records that all workers share.
  *
  * A file is open while it is being sent. One that is soon opened again stays open, in a ring. A timer closes
  * those of stale entries, because a deleted file takes disk space while it is open. */
@@ -11,14 +12,16 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
+#include "pantera/base/shared_cache.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/internal.h"
 #include "src/registry/proxy/unstored.h"
+#include "src/registry/read/warm_record.h"
 
-enum { DESCRIPTORS_MOST = 1024, CACHE_LINE = 64 };
+enum { DESCRIPTORS_MOST = 1024 };
 
 struct warm {
-    struct cache files, absent;
+    struct cache files;
     struct arena scratch;
     unsigned opens, ring_size, ring_next;
     struct warm_entry *ring[]; /* each with a reference; or NULL */
@@ -43,9 +46,22 @@ void warm_release(struct warm_entry *e)
         free(e);
 }
 
+/* Grows whenever something is learned about the file. Never 0. */
+static uint64_t entry_progress(const struct warm_entry *e)
+{
+    return 1 + e->allowed_stamp + e->ripe_stamp + e->confirmed_ms + (uint64_t)e->downloaded +
+           e->never_expires + e->inspected + e->descriptor;
+}
+
 static void on_dropped(struct cache_entry *cached)
 {
-    warm_release(container_of(cached, struct warm_entry, cached));
+    struct warm_entry *e = container_of(cached, struct warm_entry, cached);
+    char record[RECORD_MOST];
+    size_t size = e->recorded != entry_progress(e) && entry_is_current(e) ? record_write(e, record) : 0;
+
+    if (size)
+        shared_cache_put(CACHE_FILES, cached->key, record, size);
+    warm_release(e);
 }
 
 /* All generations only grow, so each change gives a new sum. */
@@ -176,8 +192,6 @@ static struct warm_entry *entry_find(struct registry *r, struct cache_key key)
     if (!cached)
         return NULL;
     struct warm_entry *e = container_of(cached, struct warm_entry, cached);
-    for (size_t at = 0; at < cached->bytes; at += CACHE_LINE) /* a download reads nearly all of it */
-        __builtin_prefetch((const char *)e + at);
     bool is_checked = e->fd < 0 || (r->read_depth && e->read_number == r->read_number);
     if (!entry_is_current(e) || !(is_checked || is_intact(e))) {
         cache_remove(&r->warm->files, cached);
@@ -192,23 +206,26 @@ enum err entry_get(struct registry *r, int64_t repo_id, const char *path, struct
 {
     struct warm *w = r->warm;
     struct cache_key key = cache_key_of_text(repo_id, path);
-    size_t size;
 
     if ((*ret = entry_find(r, key)))
         return OK;
     /* The stamp first, then the rows: a change in between makes the entry stale, never wrong. */
     uint64_t hash = gen_artifact_hash(repo_id, path), stamp = path_stamp(hash);
-    uint64_t *absent_at = cache_value(cache_find(&w->absent, key));
-    if (absent_at && *absent_at == stamp)
-        return ERR_NOT_FOUND;
-
     struct warm_entry loaded = {
         .cached.key = key, .refs = 1, .repo_id = repo_id, .path = path, .hash = hash, .stamp = stamp, .fd = -1
     };
+    char record[RECORD_MOST];
+    size_t size = shared_cache_get(CACHE_FILES, key, record, sizeof record);
+    bool is_recorded = size && memcmp(record, &stamp, sizeof stamp) == 0;
+
+    if (is_recorded && size == sizeof stamp)
+        return ERR_NOT_FOUND;
     arena_reset(&w->scratch);
-    if (entry_load(r->worker->reader, &w->scratch, &loaded) != OK) {
-        absent_at = cache_value_add(&w->absent, key, sizeof stamp);
-        *absent_at = stamp;
+    if (is_recorded) {
+        record_read(record, &w->scratch, &loaded);
+        loaded.recorded = entry_progress(&loaded);
+    } else if (entry_load(r->worker->reader, &w->scratch, &loaded) != OK) {
+        shared_cache_put(CACHE_FILES, key, &stamp, sizeof stamp);
         return ERR_NOT_FOUND;
     }
     *ret = entry_pack(&loaded, &size);
@@ -231,16 +248,13 @@ struct warm *warm_new(unsigned descriptors)
     check(w != NULL);
     w->ring_size = ring_size;
     arena_init(&w->scratch);
-    cache_open(&w->files, CACHE_FILES, on_dropped);
-    cache_open(&w->absent, CACHE_ABSENT, NULL);
+    cache_open(&w->files, CACHE_HOT_FILES, on_dropped);
     return w;
 }
 
 void warm_sweep(struct warm *w)
 {
     unstored_sweep();
-    cache_trim(&w->files);
-    cache_trim(&w->absent);
     for (unsigned i = 0; i < w->ring_size; i++)
         if (w->ring[i] && !(entry_is_current(w->ring[i]) && is_intact(w->ring[i])))
             ring_clear(w, i);
@@ -251,7 +265,6 @@ void warm_free(struct warm *w)
     for (unsigned i = 0; i < w->ring_size; i++)
         ring_clear(w, i);
     cache_close(&w->files);
-    cache_close(&w->absent);
     arena_release(&w->scratch);
     free(w);
 }
