@@ -204,7 +204,7 @@ static enum err element_check(const char *element, size_t length, bool file, str
 
 static enum err path_check(const char *path, bool file, struct why *why)
 {
-    if (strstr(path, ".."))
+    if (!file && strstr(path, ".."))
         return fail(why, ERR_BAD_REQUEST, "two dots in a row");
     for (;;) {
         size_t n = strcspn(path, "/");

@@ -85,11 +85,11 @@ static void modules_fit_their_versions(void **state)
 
 static void files_have_names_for_every_system(void **state)
 {
-    static const char *const good[] = { "a.go",    ".gitignore", "a/b c/d", "\xc3\xa9.go",
-                                        "con1.go", "a@b#$%",     "com" };
+    static const char *const good[] = { "a.go",   ".gitignore", "a/b c/d", "\xc3\xa9.go", "con1.go",
+                                        "a@b#$%", "com",        "a..b",    "..a/b...c" };
     static const char *const bad[] = { "",       "/a", "a/",    "a//b",         ".",      "..",
                                        "a/../b", "a.", "con",   "CoN.txt",      "lpt9.x", "a:b",
-                                       "a\\b",   "a*", "a\x01", "\xe2\x82\xac", "\xff",   "a..b" };
+                                       "a\\b",   "a*", "a\x01", "\xe2\x82\xac", "\xff",   "a.." };
 
     (void)state;
     for (size_t i = 0; i < sizeof good / sizeof *good; i++)
