@@ -40,13 +40,17 @@ static void names_read(struct upload *u)
 static enum err zip_inspect(struct upload *u, int fd, struct why *why)
 {
     char time[32];
+    struct upload_file zip = { .content_type = "application/zip" };
     struct buf mod;
+    bool *has_folders = upload_format(u, sizeof *has_folders);
 
     names_read(u);
     buf_init(&mod, GO_MOD_BYTES);
-    enum err e = go_zip_check(fd, u->package, u->release.version, &mod, why);
+    enum err e = go_zip_check(fd, u->package, u->release.version, &mod, has_folders, why);
+    if (!e && *has_folders && !u->imported) /* clients of the other registry remember its checksum */
+        e = go_zip_without_folders(fd, (size_t)u->file_size, &u->arena, &zip.data, &zip.size, why);
     if (!e) {
-        file_put(u, ".zip", (struct upload_file){ .content_type = "application/zip" });
+        file_put(u, ".zip", zip);
         text_put(u, ".mod", TEXT, arena_strdup(&u->arena, mod.data), FILE_FINAL);
         text_put(u, ".info", "application/json",
                  arena_printf(&u->arena, "{\"Version\":\"%s\",\"Time\":\"%s\"}", u->release.version,
@@ -57,14 +61,28 @@ static enum err zip_inspect(struct upload *u, int fd, struct why *why)
     return e;
 }
 
+static void zip_from_inspect(struct parcel *p, struct upload *u)
+{
+    parcel_bool(p, upload_format(u, sizeof(bool)));
+}
+
+/* Imports and releases up to 0.3.0 have stored zip files with their folders. */
+static enum err zip_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
+{
+    struct registry_stat stored;
+
+    u->already = !u->imported && registry_stat(w->registry, &u->arena, repo, u->path, &stored) == OK &&
+                 !digests_differ(&stored.digests, u->digests) && *(const bool *)u->format;
+    return OK;
+}
+
 static enum err mod_inspect(struct upload *u, int fd, struct why *why)
 {
     const char *text = upload_text(u, ""), *module = go_mod_module(&u->arena, text);
 
     names_read(u);
-    if (!module || strcmp(module, u->package) != 0)
-        return fail(why, ERR_BAD_REQUEST, "go.mod says 'module %.150s', not '%.150s'", module ? module : "",
-                    u->package);
+    if (!module)
+        return fail(why, ERR_BAD_REQUEST, "go.mod needs a line such as 'module %.150s'", u->package);
     text_put(u, ".mod", TEXT, text, FILE_FINAL);
     return OK;
 }
@@ -91,9 +109,12 @@ static enum err info_inspect(struct upload *u, int fd, struct why *why)
 
 const struct publish *go_publish(enum go_kind kind)
 {
-    static const struct publish zip = {
-        .body = PUBLISH_FILE, .file_limit = (int64_t)GO_ZIP_BYTES, .inspect = zip_inspect, .fail = reply_fail
-    };
+    static const struct publish zip = { .body = PUBLISH_FILE,
+                                        .file_limit = (int64_t)GO_ZIP_BYTES,
+                                        .inspect = zip_inspect,
+                                        .compare = zip_compare,
+                                        .from_inspect = zip_from_inspect,
+                                        .fail = reply_fail };
     static const struct publish mod = {
         .body = PUBLISH_TEXT, .text_limit = MIB(1), .inspect = mod_inspect, .fail = reply_fail
     };

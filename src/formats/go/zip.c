@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/go/zip.c: validates a module's zip file by the rules of golang.org/x/mod/zip: every
  * file is below "module@version/", every system can store the paths, no two paths differ only in
- * case, sizes are limited, and the only go.mod is at the top and names this module. */
+ * case, sizes are limited, and the only go.mod is at the top. It may name another module, as a fork for
+ * `replace` does. */
 #include "src/formats/go/zip.h"
 
 #include <stdlib.h>
@@ -27,7 +28,7 @@ struct zip {
     const char *last; /* the previous path, whose folders are in `names` */
     int64_t bytes;
     struct buf *mod;
-    bool has_mod;
+    bool has_mod, has_folders;
     enum err err;
     struct why *why;
 };
@@ -68,6 +69,7 @@ static enum err member_check(struct zip *z, const struct archive_member *m, cons
     if (strncmp(m->path, z->prefix, n) != 0)
         return fail(z->why, ERR_BAD_REQUEST, "'%.150s' is not below '%.150s'", m->path, z->prefix);
     *ret_name = name = arena_strdup(&z->arena, m->path + n);
+    z->has_folders = z->has_folders || folder;
     if (folder && *name)
         name[strlen(name) - 1] = 0;
     if (!*name)
@@ -146,13 +148,13 @@ static enum err mod_check(struct zip *z, const char *version)
     if (strstr(version, "+incompatible"))
         return fail(z->why, ERR_BAD_REQUEST, "a module with a go.mod has no +incompatible versions");
     said = strlen(z->mod->data) == z->mod->length ? go_mod_module(&z->arena, z->mod->data) : NULL;
-    if (!said || strcmp(said, z->module) != 0)
-        return fail(z->why, ERR_BAD_REQUEST, "go.mod says 'module %.150s', not '%.150s'", said ? said : "",
-                    z->module);
+    if (!said)
+        return fail(z->why, ERR_BAD_REQUEST, "go.mod needs a line such as 'module %.150s'", z->module);
     return OK;
 }
 
-enum err go_zip_check(int fd, const char *module, const char *version, struct buf *ret_mod, struct why *why)
+enum err go_zip_check(int fd, const char *module, const char *version, struct buf *ret_mod,
+                      bool *ret_has_folders, struct why *why)
 {
     struct archive_limits limits = { .unpacked_bytes = (int64_t)GO_ZIP_BYTES };
     struct zip z = { .module = module, .mod = ret_mod, .why = why };
@@ -170,6 +172,7 @@ enum err go_zip_check(int fd, const char *module, const char *version, struct bu
         e = collisions_check(&z);
     if (!e)
         e = mod_check(&z, version);
+    *ret_has_folders = z.has_folders;
     free(z.names);
     arena_release(&z.arena);
     return e;

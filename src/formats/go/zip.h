@@ -12,6 +12,10 @@
 
 /* BAD_REQUEST: `why` names the wrong file; TOO_BIG. `ret_mod` gets the go.mod, or if there is none
  * a line that names the module. */
-enum err go_zip_check(int fd, const char *module, const char *version, struct buf *ret_mod, struct why *why);
+enum err go_zip_check(int fd, const char *module, const char *version, struct buf *ret_mod,
+                      bool *ret_has_folders, struct why *why);
+/* The zip file without its entries for folders, in the arena. BAD_REQUEST: it is too large for that. */
+enum err go_zip_without_folders(int fd, size_t size, struct arena *a, const char **ret, size_t *ret_size,
+                                struct why *why);
 
 #endif
