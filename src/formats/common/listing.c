@@ -13,6 +13,7 @@
 #include "pantera/http/tether.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/stage.h"
 #include "pantera/reply.h"
 #include "src/formats/common/listing.h"
 
@@ -139,9 +140,18 @@ static const char *choose(const char *accept)
     return "text/plain; charset=utf-8";
 }
 
+/* These clients read the versions of an Ivy module from its folder. They take only HTML, but do not say
+ * so. */
+static bool is_resolver(const struct http_request *req)
+{
+    const char *agent = http_header(req, "user-agent");
+
+    return agent && (strstr(agent, "Gradle/") || strstr(agent, "Apache Ivy") || strstr(agent, "Coursier/"));
+}
+
 static void listing_reply(const struct listing *l)
 {
-    const char *type = choose(http_header(l->req, "accept"));
+    const char *type = choose(is_resolver(l->req) ? "text/html" : http_header(l->req, "accept"));
     struct buf b;
 
     buf_init(&b, LISTING_BYTES);
@@ -151,7 +161,7 @@ static void listing_reply(const struct listing *l)
         put_json(l, &b);
     else
         put_text(l, &b);
-    http_set_header(l->req, "Vary", "Accept");
+    http_set_header(l->req, "Vary", is_resolver(l->req) ? "Accept, User-Agent" : "Accept");
     http_set_header(l->req, "Content-Security-Policy", HTTP_POLICY_LINKS);
     if (l->after)
         http_set_header(l->req, "Link",
@@ -164,16 +174,51 @@ static void listing_reply(const struct listing *l)
     buf_free(&b);
 }
 
-/* Removes generated documents, whose names begin with a dot. In a file repository such names belong
- * to users. */
+/* A resolver takes each folder for a version that it may choose. */
+static bool member_offers(const struct listing *l, const struct repo *member,
+                          const struct registry_entry *entry)
+{
+    struct worker *w = worker_of(l->req);
+    struct arena *a = &l->req->arena;
+    const char *path = child_path(l, entry);
+    struct cooldown_verdict verdict = { .allowed = true };
+    struct registry_stat stored;
+
+    if (!entry->directory)
+        return registry_stat(w->registry, a, member, path, &stored) == OK;
+    struct file_identity inside = file_identify(a, member->type, arena_printf(a, "%s/ivy.xml", path));
+    if (is_resolver(l->req) && inside.package && inside.version)
+        cooldown_decide(w->registry, a, member, inside.package, inside.version, 0, &verdict);
+    return verdict.allowed && artifact_has_folder(w->reader, member->id, path);
+}
+
+/* Names that begin with a dot are generated documents. A group shows only what its hosted members have: a
+ * proxy knows few of upstream's versions, and a build must not depend on what is cached. */
+static bool is_shown(const struct listing *l, const struct repo *const *hosted,
+                     const struct registry_entry *entry)
+{
+    enum repo_kind kind = repository_kind(l->repo);
+
+    if (!*l->folder && entry->name[0] == '.')
+        return false;
+    if (kind == REPO_PROXY || (kind == REPO_LOCAL && !is_resolver(l->req)))
+        return true;
+    while (*hosted && !member_offers(l, *hosted, entry))
+        hosted++;
+    return *hosted != NULL;
+}
+
+/* In a file repository, all names belong to users. */
 static void hide(struct listing *l)
 {
+    const struct repo **hosted =
+        registry_members(worker_of(l->req)->registry, &l->req->arena, l->repo, REPO_LOCAL);
     unsigned kept = 0;
 
-    if (*l->folder || strcmp(l->repo->format, "file") == 0)
+    if (strcmp(l->repo->format, "file") == 0)
         return;
     for (unsigned i = 0; i < l->count; i++)
-        if (l->entries[i].name[0] != '.')
+        if (is_shown(l, hosted, &l->entries[i]))
             l->entries[kept++] = l->entries[i];
     l->count = kept;
 }
@@ -210,6 +255,8 @@ bool format_listing(struct http_request *req, const struct repo *repo, const cha
         l.after = last->directory ? arena_printf(&req->arena, "%s/", last->name) : last->name;
     }
     hide(&l);
+    if (!l.count && !l.more && !after && *l.folder && repository_kind(repo) == REPO_GROUP)
+        return false;
     listing_reply(&l);
     return true;
 }

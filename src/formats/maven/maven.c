@@ -50,11 +50,7 @@ static void maven_get(struct http_request *req, const struct repo *repo, const c
     size_t n = strlen(path);
 
     if (n == 0 || path[n - 1] == '/') {
-        /* Upstream's folders are unknown here: a proxy lists only cached files, a group nothing. */
-        if (repository_kind(repo) == REPO_GROUP)
-            reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
-        else
-            format_folder_get(req, repo, path);
+        format_folder_get(req, repo, path);
         return;
     }
     maven_path_parse(&req->arena, path, &p);
@@ -94,6 +90,11 @@ static void maven_put(struct http_request *req, const struct repo *repo, const c
     struct maven_path p;
 
     maven_path_parse(&req->arena, path, &p);
+    /* The plugins of a group share its metadata, so the upload checks each entry. Checksums of it are not
+     * stored. */
+    if (p.kind == MAVEN_METADATA && !maven_version_is_snapshot(path_file_name(p.folder)) &&
+        reach_shows_folder(req->reach, worker_of(req), repo, p.folder))
+        reach_lift(req);
     if (reach_admits(req, p.checksum ? p.file : path, NULL, reply_fail)) /* before the body arrives */
         package_publish(req, repo, path, maven_publish(&p));
 }

@@ -43,6 +43,10 @@ uint64_t maven_rows_generation(struct arena *a, const struct repo *repo, const c
 bool maven_owns(struct registry *r, struct arena *a, const struct repo *repo, const char *package);
 /* The path of the document about a group's plugins. */
 const char *maven_plugins_path(struct arena *a, const char *folder);
+/* The document that names the last build of a snapshot whose client has sent its metadata:
+ * "TIMESTAMP-NUMBER". */
+const char *maven_finished_path(struct arena *a, const char *folder);
+int maven_builds_compare(const char *a, const char *b);
 #define MAVEN_METADATA_LIMIT MIB(8)
 
 struct copy_plan;

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "pantera/base/gen.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/stage.h"
@@ -25,6 +26,10 @@ struct rows {
     const char *folder;
     const char *artifact; /* last segment of `folder`; for a snapshot, of its parent */
     bool snapshot;        /* `folder` belongs to one snapshot version */
+    /* Of a snapshot: the last build that a client has finished, as "TIMESTAMP-NUMBER", or NULL; the set of
+     * its kinds of files; and for each later build, the names of its files by their kinds. */
+    const char *finished;
+    json_t *finished_kinds, *later_builds;
     struct maven_metadata m;
     maven_give *give;
     void *arg;
@@ -33,6 +38,11 @@ struct rows {
 const char *maven_plugins_path(struct arena *a, const char *folder)
 {
     return arena_printf(a, ".maven/plugins/%s.xml", folder);
+}
+
+const char *maven_finished_path(struct arena *a, const char *folder)
+{
+    return arena_printf(a, ".maven/finished/%s.txt", folder);
 }
 
 static void rows_end(struct rows *r, enum err e, const struct why *why)
@@ -55,6 +65,13 @@ static void rows_end(struct rows *r, enum err e, const struct why *why)
 }
 
 /* --- a snapshot's files --- */
+
+int maven_builds_compare(const char *a, const char *b)
+{
+    int order = strncmp(a, b, strlen("20260102.030405"));
+
+    return order ? order : strverscmp(a, b);
+}
 
 static void keep_newest(struct rows *r, const struct maven_path *p, const char *updated)
 {
@@ -106,6 +123,44 @@ static void add_file(struct rows *r, struct arena *step, const struct registry_e
     if (p.timestamp && (!m->timestamp || strcmp(p.timestamp, m->timestamp) >= 0))
         maven_metadata_add_build(m, arena_strdup(&r->arena, p.timestamp), p.build);
     keep_newest(r, &p, updated);
+}
+
+/* A deploy sends one file after the other, and may break off. So a build after the finished one waits until
+ * it has the same kinds of files. True: the file waits. */
+static bool file_waits(struct rows *r, struct arena *step, const char *name)
+{
+    struct maven_path p;
+
+    maven_path_parse(step, arena_printf(step, "%s/%s", r->folder, name), &p);
+    if (p.kind != MAVEN_ARTIFACT || p.checksum || !p.timestamp)
+        return false;
+    const char *build = arena_printf(step, "%s-%u", p.timestamp, p.build);
+    const char *kind = arena_printf(step, "%s/%s", p.classifier ? p.classifier : "", p.extension);
+    int order = maven_builds_compare(build, r->finished);
+    if (order == 0)
+        json_object_set_new(r->finished_kinds, kind, json_true());
+    if (order <= 0)
+        return false;
+    if (!json_object_get(r->later_builds, build))
+        json_object_set_new(r->later_builds, build, json_object());
+    json_object_set_new(json_object_get(r->later_builds, build), kind, json_string(name));
+    return true;
+}
+
+static void whole_builds_add(struct rows *r)
+{
+    const char *build, *kind;
+    json_t *files, *name;
+
+    json_object_foreach (r->later_builds, build, files) {
+        size_t found = 0;
+        json_object_foreach (files, kind, name)
+            found += json_object_get(r->finished_kinds, kind) != NULL;
+        if (found < json_object_size(r->finished_kinds))
+            continue;
+        json_object_foreach (files, kind, name)
+            add_file(r, &r->arena, &(struct registry_entry){ .name = json_string_value(name) });
+    }
 }
 
 /* --- an artifact's versions --- */
@@ -191,7 +246,8 @@ static void on_each(const struct repo *repo, const struct registry_entry *entrie
     for (unsigned i = 0; i < count; i++) {
         if (entries[i].directory && !r->snapshot)
             add_folder(r, step, repo, &entries[i]);
-        else if (!entries[i].directory && r->snapshot)
+        else if (!entries[i].directory && r->snapshot &&
+                 !(r->finished && file_waits(r, step, entries[i].name)))
             add_file(r, step, &entries[i]);
     }
 }
@@ -205,6 +261,7 @@ static void on_listed(const struct repo *repo, enum err e, void *arg)
         rows_end(r, ERR_NOT_FOUND, NULL);
         return;
     }
+    whole_builds_add(r);
     drop_plugins(r, repo);
     name_it(r);
     rows_end(r, OK, NULL);
@@ -227,6 +284,18 @@ static void on_plugins(enum err e, const struct why *why, const char *data, size
         registry_list_all(r->worker, repo, r->folder, on_each, on_listed, r);
 }
 
+/* Without that note, every build counts. */
+static void on_finished(enum err e, const struct why *why, const char *data, size_t size,
+                        const struct digest_values *digests, void *arg)
+{
+    struct rows *r = arg;
+
+    r->finished = e == OK ? arena_strndup(&r->arena, data, size) : NULL;
+    r->finished_kinds = json_in(&r->arena, json_object());
+    r->later_builds = json_in(&r->arena, json_object());
+    on_plugins(ERR_NOT_FOUND, why, NULL, 0, NULL, r);
+}
+
 void maven_rows(struct worker *w, const struct repo *repo, const char *path, const char *package,
                 maven_give *give, void *arg)
 {
@@ -245,8 +314,12 @@ void maven_rows(struct worker *w, const struct repo *repo, const char *path, con
     r->folder = p.folder;
     r->artifact = path_file_name(p.folder);
     r->snapshot = maven_version_is_snapshot(r->artifact);
-    if (r->snapshot)
+    if (r->snapshot) {
         r->artifact = path_file_name(maven_parent(&r->arena, p.folder));
+        registry_load(w, repo, maven_finished_path(&r->arena, p.folder), MAVEN_METADATA_LIMIT, on_finished,
+                      r);
+        return;
+    }
     registry_load(w, repo, maven_plugins_path(&r->arena, p.folder), MAVEN_METADATA_LIMIT, on_plugins, r);
 }
 
@@ -256,5 +329,6 @@ uint64_t maven_rows_generation(struct arena *a, const struct repo *repo, const c
 
     maven_path_parse(a, arena_strdup(a, path), &p);
     return gen_get(GEN_FOLDER, gen_artifact_hash(repo->id, p.folder)) +
+           gen_get(GEN_ARTIFACT, gen_artifact_hash(repo->id, maven_finished_path(a, p.folder))) +
            gen_get(GEN_ARTIFACT, gen_artifact_hash(repo->id, maven_plugins_path(a, p.folder)));
 }

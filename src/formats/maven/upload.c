@@ -12,6 +12,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reach.h"
 #include "pantera/registry/write_policy.h"
 #include "pantera/reply.h"
 #include "src/formats/maven/maven.h"
@@ -29,6 +30,8 @@ struct contents { /* of an upload */
     bool wrong;                   /* a wrong checksum, which this repository accepts */
     struct maven_plugin *plugins; /* of metadata */
     unsigned plugin_count;
+    const char *build;         /* that the metadata of a snapshot names, or NULL */
+    const struct reach *reach; /* of a caller who may add only some plugins to the metadata of a group */
 };
 
 static bool is_word(const json_t *config, const char *key, const char *word)
@@ -65,10 +68,10 @@ enum err maven_judge(const json_t *config, const char *repo, const char *path, c
 
 static enum err contents_of(struct upload *u, struct contents **ret, struct why *why)
 {
-    struct contents *c = arena_alloc(&u->arena, sizeof *c);
+    struct contents *c = upload_format(u, sizeof *c);
 
     maven_path_parse(&u->arena, u->path, &c->path);
-    u->format = *ret = c;
+    *ret = c;
     return maven_judge(u->config, u->repo, u->path, &c->path, why);
 }
 
@@ -208,6 +211,31 @@ static void checksum_answer(struct http_request *req, const struct upload *u)
 
 /* --- metadata --- */
 
+static void metadata_begin(struct upload *u, struct http_request *req, const struct repo *repo)
+{
+    struct contents *c = upload_format(u, sizeof *c);
+    const struct reach *reach =
+        req ? reach_of(&u->arena, req->principal, repo->name, repo->type, REPO_WRITE) : NULL;
+
+    c->reach = reach_has(reach, u->path, NULL) ? NULL : reach_copy(&u->arena, reach);
+}
+
+/* Keeps the plugins that the caller may deploy. Clients send those of others back as they have read them. */
+static enum err metadata_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
+{
+    struct contents *c = u->format;
+    const char *group = maven_parent(&u->arena, u->path);
+    unsigned kept = 0;
+
+    for (unsigned i = 0; i < c->plugin_count; i++)
+        if (reach_has(c->reach,
+                      arena_printf(&u->arena, "%s/%s/maven-metadata.xml", group, c->plugins[i].artifact_id),
+                      NULL))
+            c->plugins[kept++] = c->plugins[i];
+    c->plugin_count = kept;
+    return c->reach && !kept ? reach_refusal(c->reach, NULL, u->path, why) : OK;
+}
+
 static enum err metadata_inspect(struct upload *u, int fd, struct why *why)
 {
     struct contents *c;
@@ -241,6 +269,19 @@ void maven_plugin_parcel(struct parcel *p, struct maven_plugin *plugin)
     parcel_text(p, &plugin->artifact_id);
 }
 
+/* Whoever takes a prefix decides what `mvn PREFIX:goal` runs. */
+static enum err prefixes_check(const struct maven_metadata *stored, const struct contents *given,
+                               struct why *why)
+{
+    for (const struct maven_plugin *p = given->plugins; p < given->plugins + given->plugin_count; p++)
+        for (unsigned i = 0; i < stored->plugin_count; i++)
+            if (strcmp(stored->plugins[i].prefix, p->prefix) == 0 &&
+                strcmp(stored->plugins[i].artifact_id, p->artifact_id) != 0)
+                return fail(why, ERR_FORBIDDEN,
+                            "another plugin has the prefix '%.100s': choose another goalPrefix", p->prefix);
+    return OK;
+}
+
 /* Merges the stored plugins with the client's. */
 static enum err plugins_change(struct upload *u, const char *data, size_t size, struct buf *ret,
                                struct why *why)
@@ -252,6 +293,8 @@ static enum err plugins_change(struct upload *u, const char *data, size_t size, 
     arena_init(&a);
     maven_metadata_init(&m, &a);
     enum err e = data ? maven_metadata_read(&m, data, size, why) : OK;
+    if (!e && given->reach)
+        e = prefixes_check(&m, given, why);
     if (!e) {
         m.version_count = 0;
         for (unsigned i = 0; i < given->plugin_count; i++)
@@ -262,6 +305,40 @@ static enum err plugins_change(struct upload *u, const char *data, size_t size, 
     }
     arena_release(&a);
     return e;
+}
+
+/* A client sends the metadata of a snapshot after the last file of a build. */
+static enum err snapshot_inspect(struct upload *u, int fd, struct why *why)
+{
+    struct contents *c;
+    enum err e = contents_of(u, &c, why);
+    const char *text = upload_text(u, "");
+    struct maven_metadata given;
+
+    maven_metadata_init(&given, &u->arena);
+    if (e || maven_metadata_read(&given, text, strlen(text), NULL) != OK || !given.timestamp)
+        return e;
+    c->build = arena_printf(&u->arena, "%.15s-%u", given.timestamp, given.build);
+    u->document = maven_finished_path(&u->arena, c->path.folder);
+    return OK;
+}
+
+static void snapshot_from_inspect(struct parcel *p, struct upload *u)
+{
+    struct contents *c = upload_format(u, sizeof *c);
+
+    parcel_line(p, &c->build);
+    parcel_require(p, c->build || !u->document);
+}
+
+static enum err finished_change(struct upload *u, const char *data, size_t size, struct buf *ret,
+                                struct why *why)
+{
+    const struct contents *given = u->format;
+
+    if (data && maven_builds_compare(given->build, data) <= 0)
+        return ERR_AGAIN;
+    return buf_puts(ret, given->build);
 }
 
 /* --- all kinds --- */
@@ -286,10 +363,23 @@ const struct publish *maven_publish(const struct maven_path *p)
                                              .fail = reply_fail };
     static const struct publish metadata = { .body = PUBLISH_TEXT,
                                              .text_limit = MAVEN_METADATA_LIMIT,
+                                             .begin = metadata_begin,
                                              .inspect = metadata_inspect,
+                                             .compare = metadata_compare,
                                              .from_inspect = metadata_from_inspect,
                                              .document = &plugins,
                                              .fail = reply_fail };
+    static const struct package_document finished = { "text/plain", MAVEN_METADATA_LIMIT, finished_change };
+    static const struct publish snapshot = { .body = PUBLISH_TEXT,
+                                             .text_limit = MAVEN_METADATA_LIMIT,
+                                             .inspect = snapshot_inspect,
+                                             .from_inspect = snapshot_from_inspect,
+                                             .document = &finished,
+                                             .fail = reply_fail };
 
-    return p->checksum ? &checksum : p->kind == MAVEN_METADATA ? &metadata : &file;
+    if (p->checksum)
+        return &checksum;
+    if (p->kind != MAVEN_METADATA)
+        return &file;
+    return maven_version_is_snapshot(path_file_name(p->folder)) ? &snapshot : &metadata;
 }
