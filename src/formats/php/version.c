@@ -136,6 +136,14 @@ static int stability(const char *s)
     return found;
 }
 
+/* After the stability: "beta2-dev" < "beta2" < "beta2.0". */
+static int part_rank(const char *part)
+{
+    if (isdigit((unsigned char)*part))
+        return 1;
+    return *part ? -1 : 0;
+}
+
 int php_version_compare(const char *left, const char *right)
 {
     struct arena arena;
@@ -157,9 +165,16 @@ int php_version_compare(const char *left, const char *right)
     a += *a == '-';
     b += *b == '-';
     order = order ? order : stability(a) - stability(b);
-    a += strcspn(a, "0123456789");
-    b += strcspn(b, "0123456789");
-    order = order ? order : semver_digits_compare(&a, end_a, &b, end_b);
+    a += strcspn(a, "0123456789-");
+    b += strcspn(b, "0123456789-");
+    while (!order && (*a || *b)) {
+        a += strspn(a, ".-");
+        b += strspn(b, ".-");
+        order = part_rank(a) - part_rank(b);
+        if (order || !isdigit((unsigned char)*a))
+            break;
+        order = semver_digits_compare(&a, end_a, &b, end_b);
+    }
     arena_release(&arena);
     return order;
 }

@@ -14,32 +14,33 @@ static const struct {
     const char *name, *header; /* header: name in core metadata; NULL: only in forms */
     bool list;
     unsigned limit;
+    enum { REFUSED, SHORTENED } beyond; /* no installer needs the fields that only describe a package */
 } known[] = {
-    { ":action", NULL, false, 64 },
-    { "protocol_version", NULL, false, 16 },
-    { "filetype", NULL, false, 64 },
-    { "pyversion", NULL, false, 64 },
-    { "md5_digest", NULL, false, 128 },
-    { "sha256_digest", NULL, false, 128 },
-    { "blake2_256_digest", NULL, false, 128 },
-    { "attestations", NULL, false, KIB(256) },
-    { "metadata_version", "Metadata-Version", false, 16 },
-    { "name", "Name", false, 256 },
-    { "version", "Version", false, 256 },
-    { "summary", "Summary", false, 1024 },
-    { "keywords", "Keywords", false, KIB(64) },
-    { "home_page", "Home-page", false, 2048 },
-    { "author", "Author", false, 1024 },
-    { "author_email", "Author-email", false, 2048 },
-    { "maintainer", "Maintainer", false, 1024 },
-    { "maintainer_email", "Maintainer-email", false, 2048 },
-    { "license", "License", false, KIB(64) },
-    { "license_expression", "License-Expression", false, 1024 },
-    { "requires_python", "Requires-Python", false, 256 },
-    { "requires_dist", "Requires-Dist", true, 2048 },
-    { "provides_extra", "Provides-Extra", true, 256 },
-    { "project_urls", "Project-URL", true, 2048 },
-    { "classifiers", "Classifier", true, 512 },
+    { ":action", NULL, false, 64, REFUSED },
+    { "protocol_version", NULL, false, 16, REFUSED },
+    { "filetype", NULL, false, 64, REFUSED },
+    { "pyversion", NULL, false, 64, REFUSED },
+    { "md5_digest", NULL, false, 128, REFUSED },
+    { "sha256_digest", NULL, false, 128, REFUSED },
+    { "blake2_256_digest", NULL, false, 128, REFUSED },
+    { "attestations", NULL, false, KIB(256), REFUSED },
+    { "metadata_version", "Metadata-Version", false, 16, REFUSED },
+    { "name", "Name", false, 256, REFUSED },
+    { "version", "Version", false, 256, REFUSED },
+    { "summary", "Summary", false, 1024, SHORTENED },
+    { "keywords", "Keywords", false, KIB(64), SHORTENED },
+    { "home_page", "Home-page", false, 2048, SHORTENED },
+    { "author", "Author", false, 1024, SHORTENED },
+    { "author_email", "Author-email", false, 2048, SHORTENED },
+    { "maintainer", "Maintainer", false, 1024, SHORTENED },
+    { "maintainer_email", "Maintainer-email", false, 2048, SHORTENED },
+    { "license", "License", false, KIB(64), SHORTENED },
+    { "license_expression", "License-Expression", false, 1024, SHORTENED },
+    { "requires_python", "Requires-Python", false, 256, REFUSED },
+    { "requires_dist", "Requires-Dist", true, 2048, REFUSED },
+    { "provides_extra", "Provides-Extra", true, 256, REFUSED },
+    { "project_urls", "Project-URL", true, 2048, SHORTENED },
+    { "classifiers", "Classifier", true, 512, SHORTENED },
 };
 enum { KNOWN = sizeof known / sizeof *known };
 
@@ -52,9 +53,9 @@ enum err fields_add(json_t *fields, const char *name, const char *value, size_t 
         i++;
     if (i == KNOWN)
         return OK;
-    if (size > known[i].limit)
+    if (size > known[i].limit && known[i].beyond == REFUSED)
         return fail(why, ERR_BAD_REQUEST, "'%s' is longer than %u bytes", name, known[i].limit);
-    json_t *text = json_text_foreign(value, size);
+    json_t *text = json_text_foreign(value, size < known[i].limit ? size : known[i].limit);
     if (!known[i].list && list && !json_equal(list, text)) { /* ambiguous */
         json_decref(text);
         return fail(why, ERR_BAD_REQUEST, "'%s' comes twice", name);

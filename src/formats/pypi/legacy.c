@@ -54,10 +54,27 @@ static json_t *url_of(const json_t *file, const char *base, struct arena *a)
     copy(url, "md5_digest", json_object_get(hashes, "md5"));
     copy(url, "size", json_object_get(file, "size"));
     copy(url, "upload_time_iso_8601", json_object_get(file, "upload-time"));
+    const char *time = json_string_value(json_object_get(file, "upload-time"));
+    json_object_set_new(url, "upload_time", time ? json_sprintf("%.19s", time) : json_null());
     copy(url, "requires_python", json_object_get(file, "requires-python"));
     json_object_set_new(url, "yanked", json_boolean(yanked));
     json_object_set_new(url, "yanked_reason", reason ? json_string(reason) : json_null());
     return url;
+}
+
+/* The metadata has lines "Source, https://…". */
+static json_t *project_urls_of(const json_t *lines)
+{
+    json_t *urls = json_object(), *line;
+    size_t i;
+
+    json_array_foreach (lines, i, line) {
+        const char *text = json_string_value(line), *comma = text ? strchr(text, ',') : NULL;
+        if (comma)
+            json_object_setn_new(urls, text, (size_t)(comma - text),
+                                 json_string(comma + 1 + strspn(comma + 1, " ")));
+    }
+    return urls;
 }
 
 enum err page_write_legacy(const json_t *page, const char *base, const char *version, struct arena *a,
@@ -78,6 +95,8 @@ enum err page_write_legacy(const json_t *page, const char *base, const char *ver
         e = fail(why, ERR_NOT_FOUND, "there is no such version");
     } else {
         json_object_update(info, json_object_get(json_object_get(page, "releases"), of));
+        if (json_is_array(json_object_get(info, "project_urls")))
+            json_object_set_new(info, "project_urls", project_urls_of(json_object_get(info, "project_urls")));
         json_object_set(info, "name", json_object_get(page, "name"));
         json_object_set_new(info, "version", json_string(of));
         out = json_pack("{s:O, s:O, s:O}", "info", info, "urls", json_object_get(releases, of), "releases",
