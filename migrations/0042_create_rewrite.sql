@@ -9,3 +9,9 @@ CREATE TABLE rewrite (
     after TEXT,                             -- the key of the last visited row; NULL: none yet
     visited INTEGER NOT NULL DEFAULT 0
 );
+
+-- Records of feeds that have no blocks any more, so that an older copy does not bring them back.
+CREATE TABLE withdrawn_record (
+    id TEXT PRIMARY KEY,
+    modified_ms INTEGER NOT NULL
+) WITHOUT ROWID;

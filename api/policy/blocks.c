@@ -316,8 +316,8 @@ static void imported(struct http_request *req, json_t *result)
     reply_done(req, 200, json_incref(result));
 }
 
-/* Other records than "MAL-" describe vulnerabilities of legitimate packages. Blocking those would stop most
- * builds. A withdrawn record has no blocks. */
+/* Other records than those of malware describe vulnerabilities of legitimate packages. Blocking those would
+ * stop most builds. A withdrawn record has no blocks. */
 static void import_body(struct http_request *req, json_t *body)
 {
     struct arena *a = &req->arena;
@@ -330,10 +330,14 @@ static void import_body(struct http_request *req, json_t *body)
         const char *id = json_string_value(json_object_get(record, "id"));
         bool withdrawn = json_is_string(json_object_get(record, "withdrawn"));
         good = good && id;
-        if (id && strncmp(id, "MAL-", 4) == 0 && name_valid(id))
+        if (id && format_osv_is_malware(record) && name_valid(id))
             json_array_append_new(
-                records, json_pack("{s:s, s:s+, s:o}", "id", id, "reason", "MALICIOUS: see ", id, "blocks",
-                                   withdrawn ? json_array() : format_osv_subjects(a, record)));
+                records,
+                json_pack("{s:s, s:I, s:s+, s:o}", "id", id, "modified_ms",
+                          (json_int_t)rfc3339_ms(json_get_text(
+                              record, json_object_get(record, "modified") ? "modified" : "withdrawn")),
+                          "reason", "MALICIOUS: see ", id, "blocks",
+                          withdrawn ? json_array() : format_osv_subjects(a, record)));
     }
     if (good)
         api_propose(req, "block.feed", json_pack("{s:O}", "records", records), imported);

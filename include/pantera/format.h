@@ -199,5 +199,6 @@ enum err format_name_check(const char *format, const char *name, bool is_literal
 /* The subjects that an OSV record lists as affected: a new array. An entry that gives no subject, as for an
  * unknown ecosystem, is an empty object, which block.feed counts as invalid. */
 json_t *format_osv_subjects(struct arena *a, const json_t *record);
+bool format_osv_is_malware(const json_t *record);
 
 #endif

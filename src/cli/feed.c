@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera block import`: finds the files MAL-*.json in an archive or a folder, and sends these OSV records
+/* `pantera block import`: finds the OSV records of malware in an archive or a folder, and sends them
  * to the server in batches. An import that is repeated changes only what is new. */
 #include <errno.h>
 #include <fts.h>
@@ -12,6 +12,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/format.h"
 #include "src/cli/cli.h"
 
 /* Other writes wait while the leader stores a batch, so it is small. */
@@ -23,6 +24,7 @@ struct feed {
     json_t *batch;
     size_t batch_bytes;
     json_int_t records, added, removed, invalid;
+    bool is_one_file;
     int code;
 };
 
@@ -30,11 +32,6 @@ static bool is_json(const char *path)
 {
     const char *dot = strrchr(path, '.');
     return dot && strcasecmp(dot, ".json") == 0;
-}
-
-static bool is_record(const char *path)
-{
-    return strncmp(path_file_name(path), "MAL-", 4) == 0 && is_json(path);
 }
 
 static void batch_send(struct feed *f)
@@ -61,7 +58,18 @@ static void not_a_record(struct feed *f, const char *path, const json_error_t *e
     f->invalid++;
 }
 
-/* Adds the record in f->file. Most of a record is prose, which the server does not need. */
+/* Most of a record is prose, which the server does not need. */
+static void prose_remove(json_t *holder, const char *needed)
+{
+    json_t *kept = json_object_get(json_object_get(holder, "database_specific"), needed);
+
+    if (kept)
+        json_object_set_new(holder, "database_specific", json_pack("{s:O}", needed, kept));
+    else
+        json_object_del(holder, "database_specific");
+}
+
+/* Adds the record in f->file. Feeds also have records of vulnerabilities, and other JSON files. */
 static void record_add(struct feed *f, const char *path)
 {
     const char *text = f->file.length ? (const char *)f->file.data : "";
@@ -69,12 +77,20 @@ static void record_add(struct feed *f, const char *path)
     json_error_t error = { 0 };
     json_t *record = json_read_foreign(text + mark, f->file.length - mark, 0, &error);
     buf_clear(&f->file);
+    if (!f->is_one_file && strncmp(path_file_name(path), "MAL-", 4) != 0 && !format_osv_is_malware(record)) {
+        json_decref(record);
+        return;
+    }
     json_t *affected = json_object_get(record, "affected"), *item;
     size_t i;
     json_array_foreach (affected, i, item)
-        json_object_del(item, "database_specific");
-    json_t *needed = json_pack("{s:s, s:O*, s:O*}", "id", json_string_value(json_object_get(record, "id")),
-                               "withdrawn", json_object_get(record, "withdrawn"), "affected", affected);
+        prose_remove(item, "categories");
+    prose_remove(record, "cwe_ids");
+    json_t *needed = json_pack(
+        "{s:s, s:O*, s:O*, s:O*, s:O*, s:O*}", "id", json_string_value(json_object_get(record, "id")),
+        "withdrawn", json_object_get(record, "withdrawn"), "affected", affected, "modified",
+        json_object_get(record, "modified"), "aliases", json_object_get(record, "aliases"),
+        "database_specific", json_object_get(record, "database_specific"));
     json_decref(record);
     if (!needed) {
         not_a_record(f, path, &error);
@@ -91,7 +107,7 @@ static void record_add(struct feed *f, const char *path)
 static enum archive_step on_member(const struct archive_member *m, void *arg)
 {
     const struct feed *f = arg;
-    return f->code ? ARCHIVE_STOP : m->file && is_record(m->path) ? ARCHIVE_READ : ARCHIVE_SKIP;
+    return f->code ? ARCHIVE_STOP : m->file && is_json(m->path) ? ARCHIVE_READ : ARCHIVE_SKIP;
 }
 
 static enum err on_data(const struct archive_member *m, const void *data, size_t size, void *arg,
@@ -149,7 +165,7 @@ static void folder_import(struct feed *f, char *folder)
     FTS *tree = fts_open((char *[]){ folder, NULL }, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     check(tree != NULL);
     for (const FTSENT *entry; !f->code && (entry = fts_read(tree));) {
-        if (entry->fts_info == FTS_F && is_record(entry->fts_name)) {
+        if (entry->fts_info == FTS_F && is_json(entry->fts_name)) {
             file_import(f, entry->fts_path);
         } else if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS) {
             cli_say("%s: %s", entry->fts_path, strerror(entry->fts_errno));
@@ -165,9 +181,10 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
     struct stat st;
     buf_init(&f.file, MIB(16));
     bool exists = stat(argv[0], &st) == 0;
+    f.is_one_file = exists && !S_ISDIR(st.st_mode) && is_json(argv[0]);
     if (exists && S_ISDIR(st.st_mode))
         folder_import(&f, argv[0]);
-    else if (exists && is_json(argv[0]))
+    else if (f.is_one_file)
         file_import(&f, argv[0]);
     else
         archive_import(&f, argv[0]);
@@ -176,7 +193,7 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
     if (f.code)
         return f.code;
     if (!f.records) {
-        cli_say("%s has no records of malicious packages (MAL-*.json)", argv[0]);
+        cli_say("%s has no records of malicious packages, such as MAL-*.json", argv[0]);
         return CLI_FAILED;
     }
     if (f.invalid)

@@ -191,8 +191,10 @@ static const char *limit_of(const struct affected *f, const json_t *events)
 }
 
 /* The condition for the first event that ends the interval from `first` on (NULL: from the beginning), or
- * NULL. The schema does not demand that events are sorted. */
-static const char *interval_end(const struct affected *f, const json_t *events, const char *first)
+ * NULL. The schema does not demand that events are sorted. A `fixed` that equals `first` ends the interval
+ * only if it follows the event at `position`; otherwise it ends the interval before. */
+static const char *interval_end(const struct affected *f, const json_t *events, size_t position,
+                                const char *first)
 {
     const char *end = limit_of(f, events), *sign = "<";
     const json_t *event;
@@ -204,7 +206,7 @@ static const char *interval_end(const struct affected *f, const json_t *events, 
         if (!version || (end && compare(f, version, end) >= 0))
             continue;
         int order = first ? compare(f, version, first) : 1;
-        if (order > 0 || (order == 0 && !fixed)) {
+        if (order > 0 || (order == 0 && (!fixed || i > position))) {
             end = version;
             sign = fixed ? "<" : "<=";
         }
@@ -224,7 +226,7 @@ static bool events_read(struct affected *f, const json_t *events)
         if (!is_one_version(introduced) || i >= EVENTS_MOST)
             continue;
         const char *first = strcmp(introduced, "0") == 0 ? NULL : osv_version(f, introduced);
-        const char *end = interval_end(f, events, first);
+        const char *end = interval_end(f, events, i, first);
         if (!first && !end)
             return true;
         alternative_add(f, first ? arena_printf(f->arena, ">=%s%s%s", first, end ? " " : "", end ? end : "")
@@ -272,8 +274,38 @@ json_t *format_osv_subjects(struct arena *a, const json_t *record)
         size_t before = json_array_size(subjects);
         if (f.format && f.package && rules_of(&f)->version_compare)
             affected_read(&f, affected);
+        const char *registry = osv ? strstr(osv, ":http") : NULL;
+        for (size_t k = before; registry && k < json_array_size(subjects); k++)
+            json_object_set_new(json_array_get(subjects, k), "registry", json_string(registry + 1));
         if (json_array_size(subjects) == before)
             json_array_append_new(subjects, json_object());
     }
     return subjects;
+}
+
+static bool list_has_prefix(const json_t *list, const char *prefix)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (list, i, item)
+        if (json_is_string(item) && strncmp(json_string_value(item), prefix, strlen(prefix)) == 0)
+            return true;
+    return false;
+}
+
+/* RustSec has a category for malware, and GitHub the weakness "embedded malicious code". */
+bool format_osv_is_malware(const json_t *record)
+{
+    const json_t *affected;
+    size_t i;
+
+    json_array_foreach (json_object_get(record, "affected"), i, affected)
+        if (list_has_prefix(json_object_get(json_object_get(affected, "database_specific"), "categories"),
+                            "malicious"))
+            return true;
+    return strncmp(json_get_text(record, "id"), "MAL-", 4) == 0 ||
+           list_has_prefix(json_object_get(record, "aliases"), "MAL-") ||
+           list_has_prefix(json_object_get(json_object_get(record, "database_specific"), "cwe_ids"),
+                           "CWE-506");
 }

@@ -205,8 +205,8 @@ static enum err named_read(struct arena *a, const json_t *args, bool plain, stru
         return fail(why, ERR_BAD_REQUEST, "'versions' is longer than %d bytes", RANGE_MOST);
     if (!plain && (e = package_read(a, format, package, versions, &w, why)))
         return e;
-    *ret =
-        (struct block_subject){ type_family(a, format), package_key(a, format, w.name), w.name, w.versions };
+    *ret = (struct block_subject){ type_family(a, format), package_key(a, format, w.name), w.name, w.versions,
+                                   NULL };
     return OK;
 }
 
@@ -379,9 +379,9 @@ void blocks_replace(struct txn *t, const char *source, const char *reason,
                 !sql_do(t, "UPDATE block SET reason = ?1 WHERE id = ?2 AND reason <> ?1", "si", reason, id));
         } else {
             id = counter_next(t, "block");
-            check(!sql_do(t, "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, '', ?, ?, ?)",
-                          "isssssiis", id, s->kind, s->key, s->package, s->versions, reason,
-                          (int64_t)COOLDOWN_FOREVER_MS, txn_now(t), source));
+            check(!sql_do(t, "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                          "issssssiis", id, s->kind, s->key, s->package, s->versions, reason,
+                          s->exempt ? s->exempt : "", (int64_t)COOLDOWN_FOREVER_MS, txn_now(t), source));
             changes->added++;
         }
         json_array_append_new(kept, json_integer(id));
@@ -389,6 +389,45 @@ void blocks_replace(struct txn *t, const char *source, const char *reason,
     check(!sql_do(t, "DELETE FROM block WHERE created_by = ? AND id NOT IN (SELECT value FROM json_each(?))",
                   "ss", source, json_text(txn_arena(t), kept)));
     changes->removed += (int)sql_changes(t);
+}
+
+/* Notes a record without blocks. False: a later copy of the record has had none. */
+static bool record_is_current(struct txn *t, const char *id, int64_t modified_ms, bool has_blocks)
+{
+    if (!txn_has(t, "withdrawn_record") || modified_ms <= 0)
+        return true;
+    if (!has_blocks) {
+        check(!sql_do(t,
+                      "INSERT INTO withdrawn_record (id, modified_ms) VALUES (?1, ?2) "
+                      "ON CONFLICT DO UPDATE SET modified_ms = ?2 WHERE modified_ms < ?2",
+                      "si", id, modified_ms));
+        return true;
+    }
+    struct sql *q = sql_txn(t, "SELECT 1 FROM withdrawn_record WHERE id = ? AND modified_ms > ?");
+    sql_bind(q, "si", id, modified_ms);
+    bool is_outdated = sql_row(q);
+    sql_end(q);
+    return !is_outdated;
+}
+
+/* For a block about one registry: the proxies of its format that have no remote on that host. */
+static const char *other_proxies(struct txn *t, const char *format, const char *registry)
+{
+    struct arena *a = txn_arena(t);
+    struct strbuf ids = strbuf_in(a);
+    const char *host = registry ? strstr(registry, "//") : NULL;
+
+    if (!host)
+        return NULL;
+    struct sql *q =
+        sql_txn(t, "SELECT r.id, r.type FROM repository r WHERE NOT EXISTS (SELECT 1 FROM "
+                   "json_each(r.config, '$.repo.remotes') j WHERE instr(lower(j.value), lower(?)))");
+    sql_bind(q, "s", arena_strndup(a, host, 2 + strcspn(host + 2, "/")));
+    while (sql_row(q))
+        if (type_is_proxy(sql_str(q, 1, NULL)) && types_fit(format, sql_str(q, 1, NULL)))
+            strbuf_printf(&ids, "%s%lld,", ids.length ? "" : ",", (long long)sql_int(q, 0));
+    sql_end(q);
+    return ids.text;
 }
 
 enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -406,9 +445,14 @@ enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, s
         size_t count = 0;
         if (!id || reason_check(reason, NULL))
             return fail(why, ERR_BAD_REQUEST, "block.feed: each record needs an id and a reason");
-        json_array_foreach (blocks, k, block)
-            if (named_read(a, block, true, &subjects[count], NULL) == OK)
-                block_subject_to_store(t, &subjects[count++]);
+        if (!record_is_current(t, id, arg_int(record, "modified_ms", 0), json_array_size(blocks) > 0))
+            continue;
+        json_array_foreach (blocks, k, block) {
+            if (named_read(a, block, true, &subjects[count], NULL) != OK)
+                continue;
+            subjects[count].exempt = other_proxies(t, arg_text(block, "format"), arg_text(block, "registry"));
+            block_subject_to_store(t, &subjects[count++]);
+        }
         invalid += (int)(json_array_size(blocks) - count);
         blocks_replace(t, arena_printf(a, FEED "%s", id), reason, subjects, count, &changes);
     }

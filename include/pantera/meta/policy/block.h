@@ -6,7 +6,8 @@
  *            are read by package_read (meta/policy/notation.h). until_ms 0: until somebody removes the block.
  *          block.change {id, reason?, until_ms?, exempt?}: changes what is given. NOT_FOUND.
  *          block.remove {id}. NOT_FOUND.
- *          block.feed {records: [{id, reason, blocks: [{format, package, versions}]}]}
+ *          block.feed {records: [{id, reason, modified_ms?, blocks: [{format, package, versions,
+ * registry?}]}]}
  *            → {added, removed, invalid}: afterwards each record has exactly these blocks, whose ranges
  *            are plain. It skips and counts invalid ones, because one mistake in a public feed must not
  *            stop the rest.
@@ -50,6 +51,7 @@ bool block_applies(const struct block *b, int64_t repo_id, const char *type);
 /* What a block is about. */
 struct block_subject {
     const char *kind, *key, *package, *versions;
+    const char *exempt; /* as in struct block, for a new block of a feed; or NULL */
 };
 /* Reads it from arguments like those of block.add. The strings belong to `a` or `args`. BAD_REQUEST. */
 enum err block_subject_read(struct arena *a, const json_t *args, struct block_subject *ret, struct why *why);
