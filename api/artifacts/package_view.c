@@ -207,9 +207,9 @@ static void files_add(struct http_request *req, const struct repo *asked, const 
         if (!v->version)
             continue;
         if (f->owner && !json_object_get(item, "origin"))
-            json_object_set(
-                item, "origin",
-                trust_origin_of(worker_of(req)->reader, &req->arena, f->owner, f->digests.sha256));
+            json_object_set(item, "origin",
+                            trust_origin_of(worker_of(req)->reader, &req->arena, f->owner, v->member.name,
+                                            f->path, f->digests.sha256));
         if (!list) {
             json_object_set_new(item, "files", list = json_array());
             json_object_set_new(item, "install", artifacts_install(req, asked, f->path, NULL, NULL));

@@ -32,9 +32,10 @@ enum { DELETED = -1 };
 struct event {
     int64_t seq;
     enum permission need;
-    char *repo;     /* of IN_REPOSITORY: the name that the repository had then */
-    bool ends_name; /* the repository was renamed or deleted by this event */
-    char *subject;  /* what it is about within the repository, or NULL */
+    char *repo;          /* of IN_REPOSITORY: the name that the repository had then */
+    bool ends_name;      /* the repository was renamed or deleted by this event */
+    bool has_many_files; /* which can belong to several teams */
+    char *subject;       /* what it is about within the repository, or NULL */
     enum { ABOUT_FILE, ABOUT_FOLDER, ABOUT_PACKAGE } about;
     char *repo_now;  /* its name when somebody last asked; NULL: nobody has asked, or it is deleted */
     int64_t repo_id; /* with repo_now; DELETED if it is deleted */
@@ -163,6 +164,14 @@ static void subject_note(struct event *e, const struct audit_row *row)
 }
 
 /* HTML, §9.2.5: the fields `id`, `event` and `data`, and an empty line. */
+static void event_write(struct buf *b, int64_t seq, const json_t *json)
+{
+    (void)buf_printf(b, "id: %lld\nevent: %s\ndata: ", (long long)seq,
+                     json_string_value(json_object_get(json, "type")));
+    (void)json_write(b, json, 0);
+    (void)buf_puts(b, "\n\n");
+}
+
 static struct event event_make(const struct audit_row *row)
 {
     struct event e = { .seq = row->seq };
@@ -172,11 +181,9 @@ static struct event event_make(const struct audit_row *row)
     if (!json)
         return e;
     const char *repo = json_string_value(json_object_get(json_object_get(json, "data"), "repository"));
+    e.has_many_files = json_object_size(json_object_get(json_object_get(json, "data"), "files")) > 1;
     buf_init(&b, WRITE_MOST);
-    (void)buf_printf(&b, "id: %lld\nevent: %s\ndata: ", (long long)row->seq,
-                     json_string_value(json_object_get(json, "type")));
-    (void)json_write(&b, json, 0);
-    (void)buf_puts(&b, "\n\n");
+    event_write(&b, row->seq, json);
     if (!buf_err(&b))
         e.text = buf_detach(&b, &e.size);
     buf_free(&b);
@@ -234,9 +241,39 @@ static bool is_within_reach(struct http_request *req, const struct event *e, con
     return within;
 }
 
+/* The event with only the files that the caller may read. NULL: there are none. */
+static json_t *event_part(struct http_request *req, const struct event *e, const char *name)
+{
+    struct worker *w = worker_of(req);
+    const struct repo *repo = registry_repo(w->registry, name);
+    const char *path;
+    struct arena a;
+    void *next;
+
+    if (!repo)
+        return NULL;
+    arena_init(&a);
+    const struct reach *reach = reach_of(&a, req->principal, name, repo->type, REPO_READ);
+    const char *text = memchr(e->text, '{', e->size);
+    json_t *event = json_loadb(text, e->size - (size_t)(text - e->text), 0, NULL), *file;
+    json_t *data = json_object_get(event, "data"), *files = json_object_get(data, "files");
+    json_object_foreach_safe (files, next, path, file)
+        if (!reach_had_file(reach, w, repo, path))
+            json_object_del(files, path);
+    arena_release(&a);
+    if (e->subject && is_within_reach(req, e, name))
+        return event;
+    if (!json_object_size(files)) {
+        json_decref(event);
+        return NULL;
+    }
+    json_object_set_new(data, "path", json_string(json_object_iter_key(json_object_iter(files))));
+    return event;
+}
+
 /* Roles grant rights on names, and a name can pass to another repository. So an event is for the readers of
  * its own repository, whatever that is called today. Readers of the old name only hear that it has ended. */
-static bool may_hear_of_repository(struct http_request *req, struct event *e)
+static bool may_hear_of_repository(struct http_request *req, struct event *e, json_t **ret_part)
 {
     const struct principal *p = req->principal;
 
@@ -245,17 +282,23 @@ static bool may_hear_of_repository(struct http_request *req, struct event *e)
     const char *name = repository_now(worker_of(req), e);
     if (!name || !may_part(p, name, REPO_READ))
         return false;
-    return !e->subject || may_repo(p, name, REPO_READ) || is_within_reach(req, e, name);
+    if (may_repo(p, name, REPO_READ))
+        return true;
+    if (e->has_many_files && (*ret_part = event_part(req, e, name)))
+        return true;
+    return !e->has_many_files && (!e->subject || is_within_reach(req, e, name));
 }
 
-static bool may_hear(struct http_request *req, struct event *e)
+/* *ret_part: a new object that the caller hears in the place of the whole event, or NULL. */
+static bool may_hear(struct http_request *req, struct event *e, json_t **ret_part)
 {
+    *ret_part = NULL;
     if (!e->text)
         return false;
     if (e->need == OWN)
         return e->actor && strcmp(e->actor, principal_of(req)->name) == 0;
     if (e->need == IN_REPOSITORY)
-        return e->repo && may_hear_of_repository(req, e);
+        return e->repo && may_hear_of_repository(req, e, ret_part);
     return may(req->principal, e->need);
 }
 
@@ -297,8 +340,14 @@ static void leave(void *arg)
 
 static void add(struct listener *l, struct event *e)
 {
-    if (may_hear(l->req, e))
+    json_t *part;
+    bool hears = may_hear(l->req, e, &part);
+
+    if (part)
+        event_write(&l->out, e->seq, part);
+    else if (hears)
         (void)buf_add(&l->out, e->text, e->size);
+    json_decref(part);
     l->seq = e->seq;
 }
 
@@ -444,8 +493,9 @@ static void list(struct http_request *req, int64_t seq)
     for (unsigned i = 0; i < count; i++) {
         struct event e = event_make(&rows[i]);
         enum permission need;
-        if (may_hear(req, &e))
-            json_array_append_new(items, event_json(&rows[i], &need));
+        json_t *part;
+        if (may_hear(req, &e, &part))
+            json_array_append_new(items, part ? part : event_json(&rows[i], &need));
         seq = rows[i].seq;
         event_free(&e);
     }

@@ -9,11 +9,6 @@
 #include "pantera/packages/package.h"
 #include "pantera/registry/reach.h"
 
-static const struct package_index *index_of(const struct document_kind *kind)
-{
-    return container_of(kind, struct package_index, document);
-}
-
 const char *package_hosted(struct arena *a, const char *path, const char *package)
 {
     return releases_path(a, package);
@@ -25,7 +20,7 @@ static enum err source_read(const struct document_source *s, const struct docume
                             struct releases *ret, struct why *why)
 {
     releases_init(ret, q->arena);
-    return s->proxied ? index_of(q->kind)->parse(s, q, ret, why) : releases_read(ret, s->data, s->size, why);
+    return s->proxied ? q->kind->parse(s, q, ret, why) : releases_read(ret, s->data, s->size, why);
 }
 
 struct refusal { /* of the last release that the policy left out */
@@ -81,7 +76,7 @@ enum err package_compose(const struct document_request *q, const struct document
                     last.version, last.reason);
     if (!all.count)
         return fail(why, ERR_NOT_FOUND, "no release of '%.150s' is available", q->package);
-    return index_of(q->kind)->render(q, &all, ret, answer, why);
+    return q->kind->render(q, &all, ret, answer, why);
 }
 
 void package_left_out(const struct document_request *q, struct document_answer *answer, const char *version)

@@ -33,6 +33,17 @@ struct deploy {
 
 /* --- after the file is stored --- */
 
+/* Some formats store an upload by the name in its content, so the path of the URL can be another team's
+ * file. */
+static bool may_write_stored(const struct deploy *d)
+{
+    struct http_request *req = d->req;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &d->repo);
+
+    return repo && reach_has_stored(reach_of(&req->arena, req->principal, repo->name, repo->type, REPO_WRITE),
+                                    worker_of(req), repo, d->path);
+}
+
 static void answer(struct deploy *d)
 {
     struct http_request *req = d->req;
@@ -43,7 +54,8 @@ static void answer(struct deploy *d)
                    strlen(d->body));
         return;
     }
-    bool found = !artifact_get(worker_of(req)->reader, &req->arena, d->repo.id, d->path, &row) && !row.hidden;
+    bool found = !artifact_get(worker_of(req)->reader, &req->arena, d->repo.id, d->path, &row) &&
+                 !row.hidden && may_write_stored(d);
     json_t *item = artifactory_item_json(req, d->asked_repo, d->path, found ? &row : NULL);
     http_set_header(req, "Location", json_string_value(json_object_get(item, "downloadUri")));
     reply_done(req, d->status, item);
@@ -64,12 +76,15 @@ static void properties_set(struct deploy *d)
 {
     struct http_request *req = d->req;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &d->repo);
+    const char *asked = d->path;
 
-    if (repo && !layout_has(req, repo, d->path))
-        d->path = layout_translate(req, repo, d->path);
+    if (repo && !layout_has(req, repo, asked))
+        d->path = layout_translate(req, repo, asked);
+    if (!may_write_stored(d))
+        d->path = asked;
     if (!json_object_size(d->properties)) {
         answer(d);
-    } else if (repo && layout_has(req, repo, d->path)) {
+    } else if (repo && layout_has(req, repo, d->path) && may_write_stored(d)) {
         auth_propose(req, "property.change",
                      json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)repo->id, "path", d->path, "set",
                                d->properties),

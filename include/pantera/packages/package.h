@@ -2,7 +2,7 @@
 /* Packages, their releases and files: what all package formats have in common.
  * What:      a format describes its protocol with constant structs and plain functions: how an upload is
  *            divided and inspected (struct publish), and how an index is read and written (struct
- *            package_index). The engine does the rest: it streams and stores bytes, commits, answers,
+ *            document_kind). The engine does the rest: it streams and stores bytes, commits, answers,
  *            merges the members of a group, applies the cooldown, and protects hosted names.
  * Not here:  URLs and permissions (each format), bytes and names of files (stage.h), fetching from
  *            upstream (document.h).
@@ -183,7 +183,11 @@ void upload_delete(struct upload *u, const char *path, bool may_miss);
 /* For publish.compare, whose decision can depend on other files: if such a file has changed when the upload
  * is committed, `compare` runs again. `sha256` NULL: any bytes. */
 void upload_expect(struct upload *u, const char *path, bool exists, const unsigned char *sha256);
-/* The same for a file that the upload uses up. It is deleted, also if `compare` refuses the upload. */
+/* For publish.compare: the file could also be taken for one of `package`. FORBIDDEN: the caller may not write
+ * that. */
+enum err upload_claim_name(struct upload *u, const char *package, struct why *why);
+/* As upload_expect, for a file that the upload uses up. It is deleted, also if `compare` refuses the
+ * upload. */
 void upload_take(struct upload *u, const char *path, const unsigned char sha256[32]);
 
 /* A document that a format maintains itself, instead of the list of releases. It changes in the same commit
@@ -296,18 +300,8 @@ void package_about(struct http_request *req, const struct repo *repo, const char
 
 /* --- indexes --- */
 
-/* One kind of index of one package, static const. Use it as the `kind` of a document (document.h) whose
- * `package` is the folder's name. */
-struct package_index {
-    struct document_kind document; /* { PACKAGE_INDEX(name, limit) } */
-    /* Reads upstream's index. UPSTREAM: it can't be read. */
-    enum err (*parse)(const struct document_source *s, const struct document_request *q, struct releases *ret,
-                      struct why *why);
-    /* Writes the index of the releases that are left: merged, without the blocked ones. */
-    enum err (*render)(const struct document_request *q, const struct releases *all, struct buf *ret,
-                       struct document_answer *answer, struct why *why);
-};
-/* The members of `document` that are the same for all formats. */
+/* The first members of a document_kind for the index of one package. The kind adds `parse` and `render`, and
+ * its documents have the folder's name as `package`. */
 #define PACKAGE_INDEX(its_name, its_limit)                                                                   \
     .name = (its_name), .limit = (its_limit), .hosted = package_hosted, .compose = package_compose
 /* Functions of PACKAGE_INDEX. */

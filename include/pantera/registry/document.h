@@ -204,6 +204,7 @@ struct document_answer {
 };
 
 struct document;
+struct releases;
 struct document_kind { /* static const; one for each kind of index */
     const char *name;
     size_t limit; /* bytes of one source; TOO_BIG beyond */
@@ -248,6 +249,13 @@ struct document_kind { /* static const; one for each kind of index */
      * `partial_indexes` the registry finds that source, warns, and calls again without it. */
     enum err (*compose)(const struct document_request *q, const struct document_source *sources,
                         unsigned count, struct buf *ret, struct document_answer *answer, struct why *why);
+    /* The two halves of a `compose` that the packages engine supplies (PACKAGE_INDEX). `parse` reads
+     * upstream's index; UPSTREAM: it can't be read. `render` writes the releases that are left: merged,
+     * without blocked ones. */
+    enum err (*parse)(const struct document_source *s, const struct document_request *q, struct releases *ret,
+                      struct why *why);
+    enum err (*render)(const struct document_request *q, const struct releases *all, struct buf *ret,
+                       struct document_answer *answer, struct why *why);
     /* For indexes without release dates: writes the versions whose dates compose needs to `ret`,
      * at most `room`, each with one of its files. The registry gets the dates from the remote
      * with HEAD, stores them for the whole cluster, and calls `undated` again until it returns

@@ -30,8 +30,8 @@ static void cargo_error(struct http_request *req, struct reply_error *e)
 
 /* --- the index --- */
 
-static const struct package_index crate_index = {
-    .document = { PACKAGE_INDEX("cargo-index", MIB(32)) },
+static const struct document_kind crate_index = {
+    PACKAGE_INDEX("cargo-index", MIB(32)),
     .parse = crate_lines_parse,
     .render = crate_lines_render,
 };
@@ -72,7 +72,7 @@ static struct document index_document(struct arena *a, const char *name)
 {
     const char *path = crate_index_path(a, name);
 
-    return (struct document){ .kind = &crate_index.document,
+    return (struct document){ .kind = &crate_index,
                               .path = arena_printf(a, ".index/%s", path),
                               .package = crate_key(a, name),
                               .url_path = path };

@@ -191,19 +191,19 @@ static const char *revisions_hosted(struct arena *a, const char *path, const cha
     return releases_path(a, text_without_suffix(a, path + strlen(INDEX_HEAD), INDEX_TAIL));
 }
 
-static const struct package_index revisions_index = {
-    .document = { .name = "conan-revisions",
-                  .limit = MIB(4),
-                  .hosted = revisions_hosted,
-                  .compose = package_compose },
+static const struct document_kind revisions_index = {
+    .name = "conan-revisions",
+    .limit = MIB(4),
+    .hosted = revisions_hosted,
+    .compose = package_compose,
     .parse = revisions_parse,
     .render = revisions_render,
 };
-static const struct package_index latest_index = {
-    .document = { .name = "conan-latest",
-                  .limit = MIB(4),
-                  .hosted = revisions_hosted,
-                  .compose = latest_compose },
+static const struct document_kind latest_index = {
+    .name = "conan-latest",
+    .limit = MIB(4),
+    .hosted = revisions_hosted,
+    .compose = latest_compose,
     .parse = revisions_parse,
     .render = latest_render,
 };
@@ -214,7 +214,7 @@ struct document conan_revisions_document(struct arena *a, const struct conan_pat
                                                    p->recipe, p->recipe_revision, p->package_id)
                                     : arena_printf(a, CONANS "%s/revisions", p->recipe);
 
-    return (struct document){ .kind = latest ? &latest_index.document : &revisions_index.document,
+    return (struct document){ .kind = latest ? &latest_index : &revisions_index,
                               .path = arena_printf(a, INDEX_HEAD "%s" INDEX_TAIL, p->package),
                               .package = p->recipe,
                               .variant = p->package_id ? p->recipe_revision : NULL,

@@ -29,20 +29,20 @@ static enum err info_compose(const struct document_request *q, const struct docu
     return package_compose(q, sources, count, ret, answer, why);
 }
 
-static const struct package_index info = {
-    .document = { .name = "gem-info",
-                  .limit = GEM_INFO_MOST,
-                  .resumed = true,
-                  .hosted = package_hosted,
-                  .compose = info_compose,
-                  .instead = gem_info_instead },
+static const struct document_kind info = {
+    .name = "gem-info",
+    .limit = GEM_INFO_MOST,
+    .resumed = true,
+    .hosted = package_hosted,
+    .compose = info_compose,
+    .instead = gem_info_instead,
     .parse = gem_info_parse,
     .render = gem_info_render,
 };
 
 static void info_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
-    struct document d = gem_info_document(&req->arena, &info.document, values[0]);
+    struct document d = gem_info_document(&req->arena, &info, values[0]);
 
     if (gem_name_valid(values[0]))
         registry_document(req, repo, &d, reply_fail);
@@ -147,7 +147,7 @@ static void file_send(struct http_request *req, const struct repo *repo, const c
     size_t n = strlen(file), tail = strlen(suffix);
     bool good = n > tail && strcmp(file + n - tail, suffix) == 0;
     struct gem_name name = good ? name_of(req, repo, file, n - tail) : (struct gem_name){ "", "" };
-    struct document index = gem_info_document(a, &info.document, name.name);
+    struct document index = gem_info_document(a, &info, name.name);
     struct file_want want = { .path = arena_printf(a, "%s/%s/%s", name.name, name.version, file),
                               .package = name.name,
                               .version = name.version,

@@ -107,15 +107,31 @@ static void from_inspect(struct parcel *p, struct upload *u)
                           : !u->document);
 }
 
+/* The file of the chart billing v2-1.0.0 is also the one that billing-v2 1.0.0 would need. */
+static enum err file_name_claim(struct upload *u, struct why *why)
+{
+    const char *version = u->release.version;
+    enum err e = OK;
+
+    for (const char *dash = strchr(version, '-'); !e && dash; dash = strchr(dash + 1, '-')) {
+        size_t length = (size_t)(dash - version);
+        if (!memchr(version, '.', length) && helm_version_good(dash + 1))
+            e = upload_claim_name(u, arena_printf(&u->arena, "%s-%.*s", u->package, (int)length, version),
+                                  why);
+    }
+    return e;
+}
+
 /* Checks that the provenance is of the chart's bytes. An import can bring the provenance first. */
 static enum err prov_compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
 {
     const struct contents *c = u->format;
     struct registry_stat stat;
     char hex[65];
+    enum err e = c->entry ? file_name_claim(u, why) : OK;
 
-    if (!c->sha256)
-        return OK;
+    if (e || !c->sha256)
+        return e;
     if (c->entry)
         stat.digests = *u->digests;
     else if (registry_stat(w->registry, &u->arena, repo, c->chart, &stat))

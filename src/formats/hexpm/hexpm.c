@@ -88,12 +88,12 @@ static void passed_get(struct http_request *req, const struct repo *repo, const 
     registry_document(req, repo, &(struct document){ .kind = &kind, .path = path }, reply_fail);
 }
 
-static struct document document_of(struct http_request *req, const struct package_index *kind,
+static struct document document_of(struct http_request *req, const struct document_kind *kind,
                                    const char *name, const char *variant)
 {
     const char *path = arena_printf(&req->arena, "packages/%s", name);
 
-    return (struct document){ .kind = &kind->document, .path = path, .package = name, .variant = variant };
+    return (struct document){ .kind = kind, .path = path, .package = name, .variant = variant };
 }
 
 static bool name_check(struct http_request *req, const char *name)

@@ -12,8 +12,8 @@ bool hexpm_requirement_valid(const char *requirement);
 enum err hexpm_inspect(struct upload *u, int fd, struct why *why);
 
 /* --- registry.c: what clients read about one package --- */
-extern const struct package_index hexpm_registry; /* signed; `variant`: the repository's name for clients */
-extern const struct package_index hexpm_info;     /* for people; `variant` HEXPM_TERMS or NULL: JSON */
+extern const struct document_kind hexpm_registry; /* signed; `variant`: the repository's name for clients */
+extern const struct document_kind hexpm_info;     /* for people; `variant` HEXPM_TERMS or NULL: JSON */
 #define HEXPM_TERMS "terms"
 /* NULL: it has no release. */
 json_t *hexpm_describe(const char *package, const struct releases *all);

@@ -246,8 +246,9 @@ static enum err registry_render(const struct document_request *q, const struct r
     return e;
 }
 
-const struct package_index hexpm_registry = {
-    .document = { PACKAGE_INDEX("hexpm-registry", MIB(16)), .is_signed = true },
+const struct document_kind hexpm_registry = {
+    PACKAGE_INDEX("hexpm-registry", MIB(16)),
+    .is_signed = true,
     .parse = registry_parse,
     .render = registry_render,
 };
@@ -299,8 +300,8 @@ static enum err info_render(const struct document_request *q, const struct relea
     return e;
 }
 
-const struct package_index hexpm_info = {
-    .document = { PACKAGE_INDEX("hexpm-info", MIB(16)) },
+const struct document_kind hexpm_info = {
+    PACKAGE_INDEX("hexpm-info", MIB(16)),
     .parse = registry_parse,
     .render = info_render,
 };

@@ -21,7 +21,7 @@ static void missing(struct http_request *req, const char *path)
 
 /* --- indexes and files of a package --- */
 
-static void index_get(struct http_request *req, const struct repo *repo, const struct package_index *kind,
+static void index_get(struct http_request *req, const struct repo *repo, const struct document_kind *kind,
                       const char *id, const char *variant)
 {
     struct document d = nuget_document(&req->arena, kind, id, variant);
@@ -34,7 +34,7 @@ static void file_get(struct http_request *req, const struct repo *repo, const ch
 {
     struct arena *a = &req->arena;
     const char *slash = strchr(rest, '/');
-    struct document index = nuget_document(a, &nuget_registration, id, NULL);
+    struct document index = nuget_document(a, &nuget_versions, id, NULL);
     struct file_want want = { .path = arena_printf(a, "%s/%s", id, rest),
                               .package = id,
                               .version = slash ? arena_strndup(a, rest, (size_t)(slash - rest)) : NULL,

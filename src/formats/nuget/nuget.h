@@ -56,10 +56,10 @@ void nuget_search(struct http_request *req, const struct repo *repo);
 void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo, const char *path);
 
 /* --- registration.c: the indexes of one package --- */
-extern const struct package_index nuget_registration; /* everything about its versions */
-extern const struct package_index nuget_leaf;         /* one version; the variant is its key */
-extern const struct package_index nuget_versions;     /* a list of its versions */
-struct document nuget_document(struct arena *a, const struct package_index *kind, const char *lower_id,
+extern const struct document_kind nuget_registration; /* everything about its versions */
+extern const struct document_kind nuget_leaf;         /* one version; the variant is its key */
+extern const struct document_kind nuget_versions;     /* a list of its versions */
+struct document nuget_document(struct arena *a, const struct document_kind *kind, const char *lower_id,
                                const char *variant);
 enum err nuget_amend(struct release *r, struct arena *a, struct why *why);
 

@@ -29,18 +29,49 @@ static const char *registration_find(const struct document_source *root, const s
 
 static const struct document_link registration_link = { &nuget_upstream_service, registration_find };
 
-struct document nuget_document(struct arena *a, const struct package_index *kind, const char *lower_id,
+struct document nuget_document(struct arena *a, const struct document_kind *kind, const char *lower_id,
                                const char *variant)
 {
     const char *path = arena_printf(a, ".index/%s.json", lower_id);
 
     if (strcmp(path, nuget_upstream_service.path) == 0) /* a package with the id "Service" */
         path = arena_printf(a, ".index/%s/index.json", lower_id);
-    return (struct document){ .kind = &kind->document,
-                              .path = path,
-                              .package = lower_id,
-                              .link = &registration_link,
-                              .variant = variant };
+    return (struct document){
+        .kind = kind, .path = path, .package = lower_id, .link = &registration_link, .variant = variant
+    };
+}
+
+static const char *content_find(const struct document_source *root, const struct document *d, struct arena *a)
+{
+    static const char *const types[] = { "PackageBaseAddress/3.0.0", NULL };
+    const char *base = nuget_resource(root, types, a);
+
+    return base
+               ? arena_printf(a, "%s%s%s/index.json", base, text_has_suffix(base, "/") ? "" : "/", d->package)
+               : NULL;
+}
+
+/* The last form of a document is the one that cache.keep_vanished keeps. */
+static bool registration_instead(const struct document *d, struct arena *a, struct document *ret)
+{
+    *ret = nuget_document(a, &nuget_registration, d->package, d->variant);
+    return true;
+}
+
+static const struct document_kind content_kind = { .name = "nuget-content",
+                                                   .limit = MIB(32),
+                                                   .instead = registration_instead };
+
+/* A restore needs only the list of the "package content" resource, and some upstreams have no more. */
+static bool content_instead(const struct document *d, struct arena *a, struct document *ret)
+{
+    static const struct document_link content_link = { &nuget_upstream_service, content_find };
+
+    *ret = (struct document){ .kind = &content_kind,
+                              .path = arena_printf(a, ".index/%s/versions.json", d->package),
+                              .package = d->package,
+                              .link = &content_link };
+    return true;
 }
 
 /* --- reading upstream's --- */
@@ -107,6 +138,25 @@ static void page_parse(struct releases *ret, const char *lower_id, const json_t 
         item_parse(ret, lower_id, item);
 }
 
+static void content_parse(struct releases *ret, const char *lower_id, const char *url, const json_t *versions)
+{
+    struct arena *a = ret->arena;
+    const json_t *version;
+    size_t i;
+
+    json_array_foreach (versions, i, version) {
+        const char *key = json_is_string(version) && !budget_spent()
+                              ? nuget_version_key(a, json_string_value(version))
+                              : NULL;
+        if (!key)
+            continue;
+        const char *file = url_resolve(a, url, arena_printf(a, "%s/%s.%s.nupkg", key, lower_id, key));
+        json_t *item = json_pack("{s:s, s:{s:s}}", "packageContent", file, "catalogEntry", "version", key);
+        item_parse(ret, lower_id, item);
+        json_decref(item);
+    }
+}
+
 static enum err registration_parse(const struct document_source *s, const struct document_request *q,
                                    struct releases *ret, struct why *why)
 {
@@ -114,7 +164,9 @@ static enum err registration_parse(const struct document_source *s, const struct
     const json_t *pages = json_object_get(json, "items"), *page;
     size_t i;
 
-    if (!json_is_array(pages)) {
+    if (s->kind == &content_kind && json_is_array(json_object_get(json, "versions"))) {
+        content_parse(ret, q->package, s->url, json_object_get(json, "versions"));
+    } else if (!json_is_array(pages)) {
         json_decref(json);
         return fail(why, ERR_UPSTREAM, "what '%.60s' gives for '%.100s' is not a registration index", s->repo,
                     q->package);
@@ -274,20 +326,24 @@ static enum err versions_render(const struct document_request *q, const struct r
     return document_json(json_pack("{s:o}", "versions", versions), ret, answer);
 }
 
-const struct package_index nuget_registration = {
-    .document = { PACKAGE_INDEX("nuget-registration", MIB(32)), .parts = registration_parts },
+const struct document_kind nuget_registration = {
+    PACKAGE_INDEX("nuget-registration", MIB(32)),
+    .parts = registration_parts,
     .parse = registration_parse,
     .render = registration_render,
 };
-const struct package_index nuget_leaf = {
-    .document = { PACKAGE_INDEX("nuget-leaf", MIB(32)), .parts = registration_parts },
+const struct document_kind nuget_leaf = {
+    PACKAGE_INDEX("nuget-leaf", MIB(32)),
+    .parts = registration_parts,
     .parse = registration_parse,
     .render = leaf_render,
 };
-const struct package_index nuget_versions = {
-    .document = { PACKAGE_INDEX("nuget-versions", MIB(32)), .parts = registration_parts },
+const struct document_kind nuget_versions = {
+    PACKAGE_INDEX("nuget-versions", MIB(32)),
+    .parts = registration_parts,
     .parse = registration_parse,
     .render = versions_render,
+    .instead = content_instead,
 };
 
 enum err nuget_amend(struct release *r, struct arena *a, struct why *why)

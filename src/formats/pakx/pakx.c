@@ -383,15 +383,15 @@ static void deprecate(struct http_request *req, const struct repo *repo, const c
 
 /* --- the index of a package --- */
 
-static const struct package_index bundle_index = {
-    .document = { PACKAGE_INDEX("pakx-index", MIB(32)) },
+static const struct document_kind bundle_index = {
+    PACKAGE_INDEX("pakx-index", MIB(32)),
     .parse = pakx_parse,
     .render = pakx_render,
 };
 
 static struct document index_document(struct arena *a, const char *package)
 {
-    return (struct document){ .kind = &bundle_index.document,
+    return (struct document){ .kind = &bundle_index,
                               .path = arena_printf(a, ".index/%s", package),
                               .package = package,
                               .url_path = arena_printf(a, API "packages/%s", package) };

@@ -20,13 +20,13 @@ static void php_error(struct http_request *req, struct reply_error *e)
 
 /* --- metadata --- */
 
-static const struct package_index metadata = {
-    .document = { .name = "php-metadata",
-                  .limit = MIB(64),
-                  .hosted = package_hosted,
-                  .compose = php_metadata_compose,
-                  .dated = true,
-                  .parts = php_parts },
+static const struct document_kind metadata = {
+    .name = "php-metadata",
+    .limit = MIB(64),
+    .hosted = package_hosted,
+    .compose = php_metadata_compose,
+    .dated = true,
+    .parts = php_parts,
     .parse = php_parse,
     .render = php_render,
 };
@@ -34,7 +34,7 @@ static const struct package_index metadata = {
 /* Development versions have a document of their own. */
 static struct document metadata_of(struct arena *a, const char *package, bool dev)
 {
-    return (struct document){ .kind = &metadata.document,
+    return (struct document){ .kind = &metadata,
                               .path = arena_printf(a, ".index/%s%s.json", package, dev ? "~dev" : ""),
                               .package = package,
                               .variant = dev ? "dev" : NULL,

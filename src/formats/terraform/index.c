@@ -332,25 +332,24 @@ static enum err sums_render(const struct document_request *q, const struct relea
 }
 
 #define INDEX(name) PACKAGE_INDEX("terraform-" name, MIB(32))
-const struct package_index terraform_versions = { { INDEX("versions") }, list_parse, versions_render };
-const struct package_index terraform_mirror_versions = { { INDEX("mirror") }, list_parse, mirror_render };
-const struct package_index terraform_archives = { { INDEX("archives"), .parts = list_parts },
-                                                  list_parse,
-                                                  archives_render };
-const struct package_index terraform_signed_archives = {
-    { INDEX("signed"), .parts = list_parts, .is_signed = true }, list_parse, archives_render
-};
-const struct package_index terraform_sums = { { INDEX("sums"), .parts = list_parts },
-                                              list_parse,
-                                              sums_render };
-const struct package_index terraform_signature = {
-    { INDEX("signature"), .parts = list_parts, .is_signed = true }, list_parse, sums_render
-};
+const struct document_kind terraform_versions = { INDEX("versions"), .parse = list_parse,
+                                                  .render = versions_render };
+const struct document_kind terraform_mirror_versions = { INDEX("mirror"), .parse = list_parse,
+                                                         .render = mirror_render };
+const struct document_kind terraform_archives = { INDEX("archives"), .parts = list_parts, .parse = list_parse,
+                                                  .render = archives_render };
+const struct document_kind terraform_signed_archives = { INDEX("signed"), .parts = list_parts,
+                                                         .is_signed = true, .parse = list_parse,
+                                                         .render = archives_render };
+const struct document_kind terraform_sums = { INDEX("sums"), .parts = list_parts, .parse = list_parse,
+                                              .render = sums_render };
+const struct document_kind terraform_signature = { INDEX("signature"), .parts = list_parts, .is_signed = true,
+                                                   .parse = list_parse, .render = sums_render };
 
-struct document terraform_document(struct arena *a, const struct package_index *kind, const char *package,
+struct document terraform_document(struct arena *a, const struct document_kind *kind, const char *package,
                                    const char *variant)
 {
-    return (struct document){ .kind = &kind->document,
+    return (struct document){ .kind = kind,
                               .path = arena_printf(a, ".index/%s/versions.json", package),
                               .package = package,
                               .variant = variant,

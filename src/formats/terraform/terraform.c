@@ -237,7 +237,7 @@ static void module_answer(struct http_request *req, const struct repo *repo, con
 
 /* --- the registry protocols: "PACKAGE/versions", "PACKAGE/VERSION/download/…" --- */
 
-static void document_get(struct http_request *req, const struct repo *repo, const struct package_index *kind,
+static void document_get(struct http_request *req, const struct repo *repo, const struct document_kind *kind,
                          const char *package, const char *variant)
 {
     struct document d = terraform_document(&req->arena, kind, package, variant);

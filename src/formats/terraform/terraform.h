@@ -38,16 +38,16 @@ struct module_location terraform_location(struct arena *a, const char *base, con
 /* --- index.c: indexes, ours and those of upstream --- */
 
 /* The answer to a request for the versions of a package. */
-extern const struct package_index terraform_versions, terraform_mirror_versions;
+extern const struct document_kind terraform_versions, terraform_mirror_versions;
 /* All archives of a version. For this server only, because it has no URLs that clients may use:
  *     {"archives": {"linux_amd64": {"path", "protocols", "shasum", "size", "hashes": ["zh:...", "h1:..."]}},
  *      "key": "the repository's public keys, armoured"}
  * A module has one archive, "", with "path", or with the "location" of sources elsewhere. */
-extern const struct package_index terraform_archives, terraform_signed_archives;
+extern const struct document_kind terraform_archives, terraform_signed_archives;
 /* SHA256SUMS and its signature, for the platforms in the variant: "1.0.0/linux_amd64,darwin_arm64". */
-extern const struct package_index terraform_sums, terraform_signature;
+extern const struct document_kind terraform_sums, terraform_signature;
 /* `variant`: for all but the lists of versions, the version. */
-struct document terraform_document(struct arena *a, const struct package_index *kind, const char *package,
+struct document terraform_document(struct arena *a, const struct document_kind *kind, const char *package,
                                    const char *variant);
 /* For file_want.locate, with terraform_archives as index. */
 enum err terraform_locate(const struct document_source *index, const struct file_want *want, struct arena *a,

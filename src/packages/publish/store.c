@@ -170,6 +170,25 @@ static enum err reach_check(struct publication *p)
                : reach_refusal(p->reach, NULL, package ? package : u->path, &p->why);
 }
 
+/* Two packages can have one file name, as the charts billing v2-1.0.0 and billing-v2 1.0.0 do. So the right
+ * on the upload's package is not enough for a file that exists. */
+static enum err replacement_check(struct publication *p, const struct repo *repo, const char *path)
+{
+    struct artifact_row row;
+
+    if (!p->reach || artifact_get(p->worker->reader, &p->upload.arena, repo->id, path, &row) != OK ||
+        row.hidden || reach_has_stored(p->reach, p->worker, repo, path))
+        return OK;
+    return reach_refusal(p->reach, NULL, path, &p->why);
+}
+
+enum err upload_claim_name(struct upload *u, const char *package, struct why *why)
+{
+    const struct reach *reach = container_of(u, struct publication, upload)->reach;
+
+    return reach_has(reach, NULL, package) ? OK : reach_refusal(reach, NULL, package, why);
+}
+
 void compare_enter(struct publication *p)
 {
     const struct repo *repo = publication_repo(p);
@@ -191,7 +210,9 @@ void compare_enter(struct publication *p)
     }
     bool held = !p->deleted_count && !p->taking;
     for (unsigned i = 0; !e && !u->already && i < p->name_count; i++) {
-        e = file_compare(p, repo, &p->names[i], &p->why);
+        e = replacement_check(p, repo, p->names[i].file.path);
+        if (!e)
+            e = file_compare(p, repo, &p->names[i], &p->why);
         if (!e && p->names[i].from && !p->names[i].held)
             e = adopted_find(p, repo, &p->names[i], &p->why);
         held = held && p->names[i].held;

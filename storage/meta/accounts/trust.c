@@ -43,21 +43,30 @@ unsigned trust_rule_list(struct meta_reader *r, struct arena *a, const char *nam
     return count;
 }
 
-json_t *trust_origin_of(struct meta_reader *r, struct arena *a, const char *account,
-                        const unsigned char sha256[32])
+json_t *trust_origin_of(struct meta_reader *r, struct arena *a, const char *account, const char *repo,
+                        const char *path, const unsigned char sha256[32])
 {
+    enum { PUBLICATIONS_MOST = 200 };
     struct audit_row *row;
     unsigned count;
     int64_t total;
     char hex[65];
 
     hex_encode(sha256, 32, hex);
-    struct audit_query query = {
-        .actor = account, .action = PUBLISHED, .resource = arena_printf(a, "sha256:%s", hex), .limit = 1
-    };
+    struct audit_query query = { .actor = account,
+                                 .action = PUBLISHED,
+                                 .resource = arena_printf(a, "sha256:%s", hex),
+                                 .limit = PUBLICATIONS_MOST };
     audit_list(r, a, &query, &row, &count, &total);
-    return count && row->after ? json_object_get(json_in(a, json_loads(row->after, 0, NULL)), "origin")
-                               : NULL;
+    /* Newest first. A file that was promoted or renamed goes back to the first upload of its bytes. */
+    json_t *publication = NULL;
+    for (unsigned i = 0; i < count; i++) {
+        publication = json_in(a, json_loads(row[i].after ? row[i].after : "{}", 0, NULL));
+        if (strcmp(json_get_text(publication, "repository"), repo) == 0 &&
+            strcmp(json_get_text(publication, "path"), path) == 0)
+            break;
+    }
+    return json_object_get(publication, "origin");
 }
 
 /* --- rules --- */

@@ -3,10 +3,13 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "pantera/base/text.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/artifacts/objects.h"
 
-static bool is_excepted(struct txn *t, const struct written_file *f)
+/* A pattern without a slash is about versions, so that "dev-*" frees no release of the package dev-portal.
+ * Plain files have only paths. */
+static bool is_excepted(struct txn *t, bool has_package, const struct written_file *f)
 {
     struct sql *q = sql_txn(t, "SELECT j.value FROM repository r, "
                                "json_each(r.config, '$.repo.write_policy_except') j WHERE r.id = ?");
@@ -15,7 +18,11 @@ static bool is_excepted(struct txn *t, const struct written_file *f)
     sql_bind(q, "i", f->repo_id);
     while (!found && sql_row(q)) {
         const char *pattern = sql_str(q, 0, NULL);
-        found = fnmatch(pattern, f->path, 0) == 0 || (*f->version && fnmatch(pattern, f->version, 0) == 0);
+        bool names_paths =
+            !has_package || strchr(pattern, '/') || (*pattern == '*' && !text_has_suffix(pattern, "*"));
+        const char *subject = strchr(pattern, '/') || !has_package ? f->path : path_file_name(f->path);
+        found = (names_paths && fnmatch(pattern, subject, 0) == 0) ||
+                (*f->version && fnmatch(pattern, f->version, 0) == 0);
     }
     sql_end(q);
     return found;
@@ -23,7 +30,9 @@ static bool is_excepted(struct txn *t, const struct written_file *f)
 
 static bool may_change(struct txn *t, const char *type, const struct written_file *f)
 {
-    return file_identify(txn_arena(t), type, f->path).is_replaceable || is_excepted(t, f);
+    struct file_identity file = file_identify(txn_arena(t), type, f->path);
+
+    return file.is_replaceable || is_excepted(t, file.package != NULL, f);
 }
 
 enum err write_policy_refuses(struct txn *t, const struct written_file *f, struct why *why)

@@ -113,13 +113,12 @@ static enum err lines_render(const struct document_request *q, const struct rele
     return buf_err(ret);
 }
 
-static const struct package_index lines = { .document = { PACKAGE_INDEX("lines", 1000) },
-                                            .parse = lines_parse,
+static const struct document_kind lines = { PACKAGE_INDEX("lines", 1000), .parse = lines_parse,
                                             .render = lines_render };
 
 static enum err compose(const struct document_source *sources, unsigned count, const char *expected)
 {
-    struct document_request q = { .kind = &lines.document, .package = "lib", .arena = &arena };
+    struct document_request q = { .kind = &lines, .package = "lib", .arena = &arena };
     struct document_answer answer = { 0 };
     struct why why;
     struct buf out;

@@ -29,7 +29,7 @@ struct trust_rule {
 unsigned trust_rule_list(struct meta_reader *r, struct arena *a, const char *name, const char *issuer,
                          struct trust_rule **ret);
 /* The origin of the job that has published these bytes as `account`, from the audit log; or NULL. */
-json_t *trust_origin_of(struct meta_reader *r, struct arena *a, const char *account,
-                        const unsigned char sha256[32]);
+json_t *trust_origin_of(struct meta_reader *r, struct arena *a, const char *account, const char *repo,
+                        const char *path, const unsigned char sha256[32]);
 
 #endif
