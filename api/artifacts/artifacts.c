@@ -15,6 +15,7 @@
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 
 enum { TREE_LIMIT = 1000 };
@@ -88,16 +89,6 @@ const char *artifacts_query_path(struct http_request *req, enum artifacts_path_k
     return artifacts_path(req, !text && kind == PATH_ROOT_TOO ? "" : text, kind);
 }
 
-static bool is_asked(struct http_request *req, const struct repo *group, const struct repo *member,
-                     const char *package)
-{
-    const struct repo **m = registry_package_members(worker_of(req)->registry, &req->arena, group, package);
-
-    while (*m && (*m)->id != member->id)
-        m++;
-    return *m != NULL;
-}
-
 const struct repo *artifacts_holder(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct worker *w = worker_of(req);
@@ -105,10 +96,11 @@ const struct repo *artifacts_holder(struct http_request *req, const struct repo 
 
     if (repository_kind(repo) != REPO_GROUP)
         return repo;
+    struct offers *offers = offers_new(&req->arena, repo->name);
     for (const struct repo **m = registry_members(w->registry, &req->arena, repo, REPO_GROUP); *m; m++)
         if (!artifact_get(w->reader, &req->arena, (*m)->id, path, &row) && !row.hidden &&
-            (repository_kind(*m) == REPO_LOCAL ||
-             is_asked(req, repo, *m, row.name && format_rules(repo->type)->notation ? row.name : path)))
+            offers_name(offers, w->reader, (*m)->id,
+                        &(struct artifact_label){ .path = path, .name = row.name }))
             return *m;
     return repo;
 }

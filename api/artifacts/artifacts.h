@@ -49,6 +49,19 @@ struct search_job;
 enum err search_query_read(struct http_request *req, struct search_job *j, const char *text);
 /* The entry under whose name the caller sees a hit. NULL: its repository has been deleted. */
 struct search_hit;
-const struct search_repo *search_repo_of(const struct search_job *j, const struct search_hit *hit);
+const struct search_repo *search_repo_of(const struct search_job *j, struct meta_reader *r,
+                                         const struct search_hit *hit);
+
+/* package_merge.c: as in downloads, the first member with the highest claim has a version of a page. */
+enum version_claim { CLAIM_BLOCKED, CLAIM_UNLISTED, CLAIM_SERVED };
+#define VERSION_UNLISTED                                                                                     \
+    "unlisted" /* marks a version that the member's index lacks, until the page is sent */
+enum version_claim version_claim_of(const json_t *item);
+
+/* package_list.c: whether `a` has a later `latest` than `b`. */
+struct meta_format;
+struct package_row;
+bool package_row_is_later(const struct meta_format *rules, const struct package_row *a,
+                          const struct package_row *b);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Joins the pages that the members of a group have of one package. As in the group's indexes, the first
- * member that has a version or a tag wins. */
+ * member that has a tag, or a version that it may serve, wins. */
 #include "api/artifacts/artifacts.h"
 #include "pantera/base/json.h"
 
@@ -41,6 +41,13 @@ static void images_merge(json_t *page, const json_t *later)
     }
 }
 
+enum version_claim version_claim_of(const json_t *item)
+{
+    if (json_object_get(item, "blocked"))
+        return CLAIM_BLOCKED;
+    return json_object_get(item, VERSION_UNLISTED) ? CLAIM_UNLISTED : CLAIM_SERVED;
+}
+
 static void versions_merge(json_t *page, const json_t *later)
 {
     json_t *versions = json_object_get(page, "versions"), *taken = json_object(), *item;
@@ -49,9 +56,14 @@ static void versions_merge(json_t *page, const json_t *later)
     json_object_foreach (versions, version, item)
         tags_note(taken, item);
     json_object_foreach (json_object_get(later, "versions"), version, item) {
-        if (json_object_get(versions, version))
+        const json_t *earlier = json_object_get(versions, version);
+        if (earlier && version_claim_of(earlier) >= version_claim_of(item))
             continue;
         tags_drop(item, taken);
+        if (json_object_get(earlier, "tags")) {
+            json_array_extend(json_object_get(earlier, "tags"), json_object_get(item, "tags"));
+            json_object_set(item, "tags", json_object_get(earlier, "tags"));
+        }
         json_object_set(item, "repository", json_object_get(later, "repository"));
         json_object_set(versions, version, item);
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Shows the packages of a repository, in one form for all formats. The metadata has the files of a package,
+/* Shows one package of a repository, in one form for all formats. The metadata has the files of a package,
  * the packages engine what its publisher says (package_about), and the policy which versions are blocked.
  *
  * A package's name can contain slashes, and proxies in front of this server change encoded ones. So the name
@@ -27,7 +27,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 
-enum { LIST_MOST = 1000, FILES_MOST = 1000, LONG_AGO_MS = 1 };
+enum { FILES_MOST = 1000, LONG_AGO_MS = 1 };
 #define OPENED_MOST MIB(16) /* larger files are not unpacked for a page */
 
 static void set_date(json_t *object, const char *name, int64_t ms)
@@ -49,94 +49,10 @@ static void add_number(json_t *object, const char *name, int64_t n)
     json_object_set_new(object, name, json_integer(json_integer_value(json_object_get(object, name)) + n));
 }
 
-/* --- GET /packages --- */
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct package_row *)a)->name, ((const struct package_row *)b)->name);
-}
-
-/* A page of each member, merged: a name counts once, with the latest version and date of all members. */
-static json_t *list_merge(struct arena *a, const struct repo *repo, struct package_row *rows, unsigned count,
-                          unsigned limit, bool *ret_more)
-{
-    const struct meta_format *rules = format_rules(repo->type);
-    json_t *items = json_array();
-    unsigned i = 0;
-
-    qsort(rows, count, sizeof *rows, by_name);
-    while (i < count && json_array_size(items) < limit) {
-        struct package_row row = rows[i];
-        for (i++; i < count && strcmp(rows[i].name, row.name) == 0; i++) {
-            if (rules->version_compare ? version_latest_compare(rules, rows[i].latest, row.latest) > 0
-                                       : rows[i].updated_ms > row.updated_ms)
-                row.latest = rows[i].latest;
-            row.updated_ms = rows[i].updated_ms > row.updated_ms ? rows[i].updated_ms : row.updated_ms;
-        }
-        json_t *item = json_pack("{s:s}", "name", row.name);
-        set_text(item, "title", package_title(a, repo->type, row.name, row.path));
-        set_text(item, "latest", row.latest);
-        set_date(item, "updated", row.updated_ms);
-        json_array_append_new(items, item);
-    }
-    *ret_more = i < count;
-    return items;
-}
-
-/* As package_list, without the packages that the caller may not read. */
-static unsigned list_within_reach(struct http_request *req, const struct repo *member, const char *prefix,
-                                  const char *after, unsigned limit, struct package_row *ret)
-{
-    enum { BATCH = 500, BATCHES = 40 }; /* bounds the time on the loop */
-    struct meta_reader *r = worker_of(req)->reader;
-    struct arena *a = &req->arena;
-    unsigned kept = 0, count = BATCH;
-
-    if (!req->reach)
-        return package_list(r, a, member->id, prefix, after, limit, ret);
-    struct package_row *rows = arena_alloc(a, BATCH * sizeof *rows);
-    for (unsigned round = 0; round < BATCHES && count == BATCH && kept < limit; round++) {
-        count = package_list(r, a, member->id, prefix, after, BATCH, rows);
-        for (unsigned i = 0; i < count && kept < limit; i++) {
-            after = rows[i].name;
-            if (reach_has(req->reach, rows[i].path, after))
-                ret[kept++] = rows[i];
-        }
-    }
-    return kept;
-}
-
-void packages_list(struct http_request *req)
-{
-    struct arena *a = &req->arena;
-    const struct repo *repo = artifacts_part(req, REPO_READ);
-    const char *prefix = query_get(a, req->query, "prefix"), *after = query_get(a, req->query, "after");
-    const char *size = query_get(a, req->query, "limit");
-    long limit = size ? strtol(size, NULL, 10) : 0;
-    unsigned members = 0, count = 0;
-    bool more;
-
-    if (!repo)
-        return;
-    if (limit < 1 || limit > LIST_MOST)
-        limit = LIST_MOST / 10;
-    const struct repo **member = registry_members(worker_of(req)->registry, a, repo, REPO_GROUP);
-    while (member[members])
-        members++;
-    /* One more of each member tells whether there is another page. */
-    struct package_row *rows = arena_alloc(a, (members * ((size_t)limit + 1) + 1) * sizeof *rows);
-    for (; *member; member++)
-        count += list_within_reach(req, *member, prefix ? prefix : "", after && *after ? after : NULL,
-                                   (unsigned)limit + 1, rows + count);
-    json_t *items = list_merge(a, repo, rows, count, (unsigned)limit, &more);
-    reply_json(req, 200, json_pack("{s:o, s:b}", "items", items, "hasMore", more));
-}
-
-/* --- GET /packages/NAME --- */
-
 struct view {
     struct repo_ref asked, member; /* a group, and its member that is being read */
     struct repo_ref *rest, *end;   /* the members after that one */
+    struct repo_ref holder;        /* the member that `page` names */
     struct written wanted;         /* as the caller has spelled it */
     json_t *page;                  /* of the members that have been read, or NULL */
     const char *package, *version; /* version NULL: all */
@@ -253,11 +169,18 @@ static void images_add(struct http_request *req, const struct repo *asked, const
 static void releases_show(struct http_request *req, const struct repo *asked, const struct view *v,
                           const struct releases *all)
 {
+    const char *version;
+    json_t *item;
+
+    json_object_foreach (v->versions, version, item)
+        if (all->proxied && all->count)
+            json_object_set_new(item, VERSION_UNLISTED, json_true());
     for (unsigned i = 0; i < all->count; i++) {
         const struct release *r = &all->list[i];
-        json_t *item = version_of(v, r->version);
+        item = version_of(v, r->version);
         if (!item)
             continue;
+        json_object_del(item, VERSION_UNLISTED);
         released_set(v, r->version, r->released_ms);
         set_text(item, "state", r->state == RELEASE_LISTED ? NULL : release_state_name(r->state));
         set_text(item, "reason", r->state == RELEASE_LISTED ? NULL : r->reason);
@@ -271,8 +194,10 @@ static void decided_add(const struct cooldown_row_of *row, void *arg)
 {
     json_t *item = version_of(arg, row->version);
 
-    if (item && !json_object_get(item, "published"))
+    if (item && !json_object_get(item, "published")) {
         set_date(item, "published", row->released_ms);
+        json_object_set_new(item, VERSION_UNLISTED, json_true());
+    }
 }
 
 /* Adds what the policy decides now, also about versions that are not cached. */
@@ -282,8 +207,6 @@ static void blocks_add(struct http_request *req, const struct repo *member, cons
     const char *version;
     json_t *item;
 
-    cooldown_rows(w->reader, member->id, package_key(&req->arena, member->type, v->package), decided_add,
-                  (void *)(uintptr_t)v);
     json_object_foreach (v->versions, version, item) {
         int64_t released_ms = json_integer_value(json_object_get(v->released, version));
         struct cooldown_verdict verdict;
@@ -324,8 +247,10 @@ static json_t *versions_sort(struct arena *a, const struct meta_format *rules, j
     size_t n = 0;
 
     sorted = arena_alloc(a, (json_object_size(versions) + 1) * sizeof(json_t *));
-    json_object_foreach (versions, name, item)
+    json_object_foreach (versions, name, item) {
+        json_object_del(item, VERSION_UNLISTED);
         sorted[n++] = item;
+    }
     qsort_r(sorted, n, sizeof(json_t *), newest_first, (void *)(uintptr_t)rules);
     for (size_t i = 0; i < n; i++)
         json_array_append(list, sorted[i]);
@@ -345,10 +270,20 @@ static void tags_add(const struct view *v, json_t *tags)
     }
 }
 
-/* The version that a client gets if it names no version. `sorted` is not empty. */
-static const char *latest_of(const struct meta_format *rules, const json_t *sorted, const json_t *tags)
+static bool has_latest_tag(const json_t *item)
 {
-    const char *tagged = json_string_value(json_object_get(tags, "latest"));
+    const json_t *tag;
+    size_t i;
+
+    json_array_foreach (json_object_get(item, "tags"), i, tag)
+        if (strcmp(json_string_value(tag), "latest") == 0)
+            return true;
+    return false;
+}
+
+/* The version that a client gets if it names no version. `sorted` is not empty. */
+static const char *latest_of(const struct meta_format *rules, const json_t *sorted)
+{
     struct latest_claim best = { 0 };
     json_t *item;
     size_t i;
@@ -359,7 +294,7 @@ static const char *latest_of(const struct meta_format *rules, const json_t *sort
             .version = version,
             .is_blocked = json_object_get(item, "blocked") != NULL,
             .is_yanked = strcmp(json_get_text(item, "state"), release_state_name(RELEASE_YANKED)) == 0,
-            .is_tagged = tagged && strcmp(tagged, version) == 0,
+            .is_tagged = has_latest_tag(item),
         };
         if (!best.version || latest_claim_compare(rules, &claim, &best) > 0)
             best = claim;
@@ -468,6 +403,8 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     files_add(req, asked, v);
     images_add(req, asked, v);
     upstream_dates_add(req, member, v);
+    cooldown_rows(worker_of(req)->reader, member->id, package_key(a, member->type, v->package), decided_add,
+                  v);
     releases_show(req, asked, v, about);
     tags_add(v, about->tags);
     blocks_add(req, member, v);
@@ -485,6 +422,13 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     return page;
 }
 
+/* Of a page that has one version. */
+static enum version_claim page_claim(const json_t *page)
+{
+    return version_claim_of(json_object_iter_value(json_object_iter(json_object_get(page, "versions"))));
+}
+
+static bool member_knows(struct http_request *req, const struct repo *member, struct view *v);
 static bool member_next(struct http_request *req, struct view *v);
 
 static void on_about(struct http_request *req, const struct releases *about, void *arg)
@@ -498,20 +442,26 @@ static void on_about(struct http_request *req, const struct releases *about, voi
         return;
     }
     json_t *page = page_make(req, asked, member, v, about);
-    if (!v->page)
+    bool is_served = v->version && page && page_claim(page) == CLAIM_SERVED;
+    if (page && (!v->page || (v->version && page_claim(page) > page_claim(v->page)))) {
         v->page = page;
-    else if (page)
+        v->holder = v->member;
+    } else if (page && !v->version) {
         package_page_merge(v->page, page);
-    bool is_complete = v->page && (v->version || v->brief);
+    }
+    bool is_complete = v->version ? is_served : v->page && v->brief;
     if (!is_complete && member_next(req, v))
         return;
-    if (!v->page) {
+    member = v->page ? repo_ref_get(r, &v->holder) : NULL;
+    if (!member) {
         artifacts_missing(req, v->package);
         return;
     }
+    if (v->version && !is_served) /* the view has moved on to the files of later members */
+        (void)member_knows(req, member, v);
     json_t *sorted = versions_sort(&req->arena, v->rules, json_object_get(v->page, "versions"));
     json_object_set_new(v->page, "versions", sorted);
-    set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted, about->tags));
+    set_text(v->page, "latest", v->version ? NULL : latest_of(v->rules, sorted));
     reply_with_contents(req, member, v, json_incref(v->page));
 }
 
@@ -575,7 +525,9 @@ static bool member_next(struct http_request *req, struct view *v)
 {
     while (v->rest < v->end) {
         const struct repo *member = repo_ref_get(worker_of(req)->registry, v->rest++);
-        if (member && member_knows(req, member, v)) {
+        /* A proxy without files of the package may have its index, and then answers before later members. */
+        if (member && (member_knows(req, member, v) ||
+                       (repository_kind(member) == REPO_PROXY && reach_has(req->reach, NULL, v->package)))) {
             v->member = repo_ref_of(member);
             format_images(req, member, v->package, v->version, on_images, v);
             return true;
@@ -595,10 +547,12 @@ static bool members_begin(struct http_request *req, const struct repo *repo, str
         v->rest = arena_grow(&req->arena, v->rest, count, sizeof *v->rest);
         v->rest[count] = repo_ref_of(members[count]);
     }
+    v->wanted = wanted;
+    while (count && !member_knows(req, members[count - 1], v))
+        count--;
     if (!count)
         return false;
     v->end = v->rest + count;
-    v->wanted = wanted;
     return member_next(req, v);
 }
 

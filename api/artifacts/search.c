@@ -13,6 +13,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/search_job.h"
 
@@ -124,10 +125,11 @@ static const struct search_node *with_spellings(struct search_job *j, const stru
     return root;
 }
 
-const struct search_repo *search_repo_of(const struct search_job *j, const struct search_hit *hit)
+const struct search_repo *search_repo_of(const struct search_job *j, struct meta_reader *r,
+                                         const struct search_hit *hit)
 {
     for (const struct search_repo *repo = j->repos; repo < j->repos + j->repo_count; repo++)
-        if (repo->id == hit->repo_id && j->query.within(repo->reach, hit->path, hit->name))
+        if (repo->id == hit->repo_id && j->query.within(r, repo, hit->path, hit->name))
             return repo;
     return NULL;
 }
@@ -171,7 +173,7 @@ static void search_done(struct search_job *j)
 
     for (unsigned i = 0; i < j->result.count; i++) {
         /* NULL: the repository was deleted in the meantime. */
-        const struct search_repo *repo = search_repo_of(j, &j->result.hits[i]);
+        const struct search_repo *repo = search_repo_of(j, worker_of(j->req)->reader, &j->result.hits[i]);
         if (repo)
             json_array_append_new(items, hit_json(repo, &j->result.hits[i]));
     }
@@ -208,9 +210,11 @@ static void members_add(struct http_request *req, struct search_job *j)
         const struct repo *repo = registry_repo(registry, own->name);
         if (!repo || repository_kind(repo) != REPO_GROUP)
             continue;
+        struct offers *offers = offers_new(&j->arena, own->name);
         for (const struct repo **m = registry_members(registry, &req->arena, repo, REPO_GROUP); *m; m++) {
             all = arena_grow(&j->arena, all, count, sizeof *all);
-            all[count++] = (struct search_repo){ (*m)->id, own->name, own->type, own->reach };
+            all[count++] = (struct search_repo){ (*m)->id, own->name, own->type, own->reach,
+                                                 repository_kind(*m) == REPO_PROXY ? offers : NULL };
         }
     }
     j->repos = all;
@@ -221,7 +225,8 @@ enum { SHOWS_ALL = 1, IS_NAMED = 2, IS_TAKEN = 4 };
 
 static int entry_rank(const struct search_job *j, const struct search_repo *entry)
 {
-    return (mentions_repo(j->query.root, entry->name) ? IS_NAMED : 0) | (entry->reach ? 0 : SHOWS_ALL);
+    return (mentions_repo(j->query.root, entry->name) ? IS_NAMED : 0) |
+           (entry->reach || entry->group ? 0 : SHOWS_ALL);
 }
 
 /* Of the entries for one repository, those that the query names win. Among them, the first one that shows all
@@ -306,6 +311,13 @@ static void locate_job(struct search_job *j, struct meta_reader *r)
     const struct locating *l = j->arg;
 
     search_locate(r, l->path, j->repos, j->repo_count, l->found);
+    for (unsigned i = 0; i < j->repo_count; i++) {
+        const struct search_repo *repo = &j->repos[i];
+        struct artifact_row row;
+        if (l->found[i] && repo->group && artifact_get(r, &j->arena, repo->id, l->path, &row) == OK)
+            l->found[i] = offers_name(repo->group, r, repo->id,
+                                      &(struct artifact_label){ .path = l->path, .name = row.name });
+    }
 }
 
 static bool is_readable(struct search_job *j, const struct search_repo *found, const char *path)

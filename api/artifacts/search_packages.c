@@ -11,6 +11,7 @@
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/registry/offer.h"
 #include "pantera/registry/search_job.h"
 
 enum { FILES_GROUPED = 5000 };
@@ -34,6 +35,7 @@ struct grouping {
     struct page page;
     struct found *list;
     size_t count;
+    struct offers **offers; /* for each of the job's repositories, once it is needed */
     json_t *items, *repo_counts, *type_counts;
 };
 
@@ -60,11 +62,12 @@ static struct found found_new(struct search_job *j, const struct search_repo *re
     };
 }
 
-static void hit_add(struct search_job *j, json_t *positions, const struct search_hit *hit)
+static void hit_add(struct search_job *j, struct meta_reader *r, json_t *positions,
+                    const struct search_hit *hit)
 {
     struct grouping *g = j->arg;
     struct arena *a = &j->arena;
-    const struct search_repo *repo = search_repo_of(j, hit);
+    const struct search_repo *repo = search_repo_of(j, r, hit);
 
     if (!repo || !hit->name || !format_rules(repo->type))
         return;
@@ -98,8 +101,10 @@ static int closest_first(const void *left, const void *right)
 }
 
 /* The latest version is that of the whole package, also if only older versions match. */
-static json_t *found_describe(struct arena *a, struct meta_reader *r, const struct found *f)
+static json_t *found_describe(struct search_job *j, struct meta_reader *r, const struct found *f)
 {
+    const struct grouping *g = j->arg;
+    struct arena *a = &j->arena;
     const struct place *best = NULL;
     struct package_row latest = { 0 }, row;
     json_t *repositories = json_array();
@@ -110,10 +115,13 @@ static json_t *found_describe(struct arena *a, struct meta_reader *r, const stru
         if (!package_list(r, a, p->repo->id, p->hit->name, NULL, 1, &row) ||
             strcmp(row.name, p->hit->name) != 0)
             row = (struct package_row){ p->hit->name, "", p->hit->created_ms, p->hit->path };
+        struct offers **of_repo = &g->offers[p->repo - j->repos];
+        if (!*of_repo)
+            *of_repo = offers_new(a, p->repo->name);
+        row.latest = offers_latest(*of_repo, r, p->repo->id, &row);
         if (!p->repeats)
             json_array_append_new(repositories, json_string(p->repo->name));
-        if (!best ||
-            (rules->version_compare && version_latest_compare(rules, row.latest, latest.latest) > 0)) {
+        if (!best || package_row_is_later(rules, &row, &latest)) {
             best = p;
             latest = row;
         }
@@ -137,11 +145,11 @@ static void packages_find(struct search_job *j, struct meta_reader *r)
         return;
     g->list = arena_alloc(&j->arena, (j->result.count + 1) * sizeof *g->list);
     for (unsigned i = 0; i < j->result.count; i++)
-        hit_add(j, positions, &j->result.hits[i]);
+        hit_add(j, r, positions, &j->result.hits[i]);
     qsort(g->list, g->count, sizeof *g->list, closest_first);
     size_t first = (size_t)(g->page.page * g->page.size);
     for (size_t i = first; i < g->count && i < first + (size_t)g->page.size; i++)
-        json_array_append_new(g->items, found_describe(&j->arena, r, &g->list[i]));
+        json_array_append_new(g->items, found_describe(j, r, &g->list[i]));
 }
 
 static void packages_found(struct search_job *j)
@@ -174,6 +182,7 @@ void search_packages_get(struct http_request *req)
     }
     struct grouping *g = j->arg = arena_alloc(&j->arena, sizeof *g);
     g->page = page;
+    g->offers = arena_alloc(&j->arena, (j->repo_count + 1) * sizeof(struct offers *));
     g->page.q = arena_strdup(&j->arena, page.q);
     g->items = json_in(&j->arena, json_array());
     g->repo_counts = json_in(&j->arena, json_object());

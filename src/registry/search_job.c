@@ -9,6 +9,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/offer.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
 #include "pantera/worker.h"
@@ -95,9 +96,12 @@ static bool named(const char *const *names, const char *name)
     return *names != NULL;
 }
 
-static bool within(const struct reach *reach, const char *path, const char *name)
+static bool within(struct meta_reader *r, const struct search_repo *repo, const char *path, const char *name)
 {
-    return reach_has_file(reach, &(struct artifact_label){ .path = path, .name = name });
+    const struct artifact_label file = { .path = path, .name = name };
+
+    return reach_has_file(repo->reach, &file) &&
+           (!repo->group || offers_name(repo->group, r, repo->id, &file));
 }
 
 static struct search_job *job_new(struct http_request *req, const char *const *only,

@@ -20,6 +20,7 @@ struct hit {
     const char *key, *type;
     const char *place; /* of its last file: the token of a page that ends here */
     unsigned number;   /* in the order of the walk */
+    bool is_refused;   /* by the policy. A download leads there only if nothing else matches */
 };
 
 struct search {
@@ -69,7 +70,11 @@ static bool on_asset(const struct catalog_item *item, void *arg)
 
     if (!nexus_filter_matches(&s->filter, &asset))
         return true;
-    return hit_add(s, hit_of(s, &asset),
+    const struct artifact_label file = { item->path, item->row->name, item->row->version, false };
+    struct hit hit = hit_of(s, &asset);
+    hit.is_refused = s->wanted == DOWNLOAD && !offers_version(item->shelf->offers, c->reader,
+                                                              item->shelf->members[item->member], &file);
+    return hit_add(s, hit,
                    s->wanted == DOWNLOAD ? arena_strdup(c->arena, asset_url(c, &asset))
                                          : json_text(c->arena, asset_json(c, &asset)));
 }
@@ -139,6 +144,8 @@ static int hit_compare(const void *left, const void *right, void *arg)
     int (*compare)(const char *, const char *) = strcmp;
     int order = 0;
 
+    if (x->is_refused != y->is_refused)
+        return x->is_refused ? 1 : -1;
     if (f->by_version) {
         const struct format *of_x = format_of_type(x->type, NULL), *of_y = format_of_type(y->type, NULL);
         order = strcmp(nexus_format(of_x->name), nexus_format(of_y->name));

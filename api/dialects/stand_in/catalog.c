@@ -31,6 +31,7 @@ static void shelf_add(struct catalog *c, const struct search_repo *found)
                          .type = found->type,
                          .format = arena_strdup(c->arena, repo->format),
                          .reach = found->reach,
+                         .offers = offers_new(c->arena, found->name),
                          .is_group = repository_kind(repo) == REPO_GROUP };
     for (const struct repo **m = registry_members(registry, &c->req->arena, repo, REPO_GROUP); *m; m++) {
         s->members = arena_grow(c->arena, s->members, s->member_count, sizeof *s->members);
@@ -157,7 +158,9 @@ static bool earlier_member_has(const struct walk *w)
         return is_given;
     }
     for (unsigned i = 0; i < item->member; i++)
-        if (!artifact_get(w->reader, item->scratch, item->shelf->members[i], item->path, &row))
+        if (artifact_get(w->reader, item->scratch, item->shelf->members[i], item->path, &row) == OK &&
+            offers_name(item->shelf->offers, w->reader, item->shelf->members[i],
+                        &(struct artifact_label){ .path = item->path, .name = row.name }))
             return true;
     return false;
 }
@@ -190,7 +193,8 @@ static bool on_row(const char *path, const struct artifact_row *row, void *arg)
         w->stopped = true;
         return false;
     }
-    if (row->hidden || !reach_has_file(w->item.shelf->reach, &label))
+    if (row->hidden || !reach_has_file(w->item.shelf->reach, &label) ||
+        !offers_name(w->item.shelf->offers, w->reader, w->item.shelf->members[w->item.member], &label))
         return true;
     arena_reset(w->item.scratch);
     w->item.row = row;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists and searches of the dialects: walks through the files that a caller may read.
  * What:      a catalog is a search job (registry/search_job.h) that knows the members of groups and the
- *            caller's rights on names. It never shows a hidden file, or a file beyond those rights.
+ *            caller's rights on names. It never shows a hidden file, a file beyond those rights, or a
+ *            proxy's file under a name that the group owns.
  * Threads:   `run` and catalog_walk run on the thread pool, and may only use the catalog's arena. The other
  *            functions run on the worker's loop.
  * Limits:    `run` has a budget (budget.h) of about four seconds of processor time, and its answer has at
@@ -16,11 +17,13 @@
 #include "pantera/base/buf.h"
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/registry.h"
+#include "pantera/registry/offer.h"
 
 /* A repository of which the caller may read at least a part. */
 struct shelf {
     const char *name, *type, *format;
     const struct reach *reach;
+    struct offers *offers;
     bool is_group;
     int64_t *members; /* the ids of the repositories that have its files: its own, or those of its members */
     unsigned member_count;

@@ -26,37 +26,55 @@ static const struct meta_format *rules_of(struct meta_reader *r, int64_t repo_id
     return rules;
 }
 
-/* Reads on from the newest file of a package, because that file can be a fix of an old version. */
-static void latest_find(struct sql *q, struct arena *a, const struct meta_format *rules,
-                        struct package_row *row)
-{
-    const char *previous = row->latest;
-    unsigned versions = 0;
-
-    while (versions < LATEST_VERSIONS && sql_row(q) && strcmp(sql_str(q, 0, NULL), row->name) == 0) {
-        if (strcmp(sql_str(q, 1, NULL), previous) == 0 || !*sql_str(q, 1, NULL))
-            continue;
-        previous = sql_str(q, 1, a);
-        versions++;
-        if (!*row->latest || version_latest_compare(rules, previous, row->latest) > 0)
-            row->latest = previous;
-    }
-}
-
 /* A tag that people chose, unlike the digest of a manifest and cosign's "sha256-DIGEST.sig". */
 static bool is_tag(struct sql *q, const struct meta_format *rules)
 {
     return strstr(sql_str(q, 3, NULL), rules->versions) && strncmp(sql_str(q, 1, NULL), "sha256-", 7) != 0;
 }
 
-/* For formats whose versions are tags: the newest tag, or "". */
-static void tag_find(struct sql *q, struct arena *a, const struct meta_format *rules, struct package_row *row)
+/* Reads on from the newest file of a package, because that file can be a fix of an old version. `accepts`
+ * may be NULL. */
+static const char *latest_find(struct sql *q, struct arena *a, const struct meta_format *rules,
+                               const char *name, package_version_filter *accepts, void *arg)
 {
-    row->latest = "";
-    do
-        if (is_tag(q, rules))
-            row->latest = sql_str(q, 1, a);
-    while (!*row->latest && sql_row(q) && strcmp(sql_str(q, 0, NULL), row->name) == 0);
+    bool is_ordered = rules && rules->version_compare, has_tags = rules && !is_ordered && rules->versions;
+    const char *latest = "", *previous = "";
+    unsigned versions = 0;
+
+    do {
+        if (strcmp(sql_str(q, 1, NULL), previous) == 0 || !*sql_str(q, 1, NULL) ||
+            (has_tags && !is_tag(q, rules)))
+            continue;
+        previous = sql_str(q, 1, a);
+        versions++;
+        if ((!*latest || version_latest_compare(rules, previous, latest) > 0) &&
+            (!accepts || accepts(previous, sql_str(q, 3, NULL), arg)))
+            latest = previous;
+    } while ((is_ordered || !*latest) && versions <= LATEST_VERSIONS && sql_row(q) &&
+             strcmp(sql_str(q, 0, NULL), name) == 0);
+    return latest;
+}
+
+static struct sql *newest_files(struct meta_reader *r, int64_t repo_id, const char *from_name)
+{
+    struct sql *q =
+        sql_read(r, "SELECT name, version, created_ms, path" NAMED "WHERE repo_id = ? AND name >= ? "
+                    "AND doc IS NOT NULL ORDER BY name, created_ms DESC LIMIT ?");
+
+    sql_bind(q, "isi", repo_id, from_name, (int64_t)LATEST_ROWS);
+    return q;
+}
+
+const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                           package_version_filter *accepts, void *arg)
+{
+    const struct meta_format *rules = rules_of(r, repo_id);
+    struct sql *q = newest_files(r, repo_id, name);
+    bool found = sql_row(q) && strcmp(sql_str(q, 0, NULL), name) == 0;
+    const char *latest = found ? latest_find(q, a, rules, name, accepts, arg) : "";
+
+    sql_end(q);
+    return latest;
 }
 
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
@@ -68,18 +86,12 @@ unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, c
     sql_snapshot_begin(r);
     const struct meta_format *rules = rules_of(r, repo_id);
     while (n < limit) {
-        struct sql *q =
-            sql_read(r, "SELECT name, version, created_ms, path" NAMED "WHERE repo_id = ? AND name >= ? "
-                        "AND doc IS NOT NULL ORDER BY name, created_ms DESC LIMIT ?");
-        sql_bind(q, "isi", repo_id, from, (int64_t)LATEST_ROWS);
+        struct sql *q = newest_files(r, repo_id, from);
         bool found = sql_row(q);
-        if (found)
-            ret[n] =
-                (struct package_row){ sql_str(q, 0, a), sql_str(q, 1, a), sql_int(q, 2), sql_str(q, 3, a) };
-        if (found && rules && rules->version_compare)
-            latest_find(q, a, rules, &ret[n]);
-        else if (found && rules && rules->versions)
-            tag_find(q, a, rules, &ret[n]);
+        if (found) {
+            ret[n] = (struct package_row){ sql_str(q, 0, a), "", sql_int(q, 2), sql_str(q, 3, a) };
+            ret[n].latest = latest_find(q, a, rules, ret[n].name, NULL, NULL);
+        }
         sql_end(q);
         if (!found || strncmp(ret[n].name, prefix, strlen(prefix)) != 0)
             break;

@@ -71,7 +71,7 @@ static const struct search_repo *entry_within(const struct search_source *s, con
                                               const char *path, const char *name)
 {
     for (int64_t id = (*entry)->id; *entry && (*entry)->id == id; entry++)
-        if (s->query->within((*entry)->reach, path, name))
+        if (s->query->within(s->reader, *entry, path, name))
             return *entry;
     return NULL;
 }
@@ -262,7 +262,7 @@ bool search_scan_step(struct search_scan *scan)
                                      sql_str(q, 3, NULL), judged ? sql_str(q, 4, NULL) : NULL };
     bool matches = scan->row.repo && (!judged || row_matches(scan->source, &scan->row)) &&
                    search_properties_hold(scan->source->reader, &scan->source->properties, scan->row.doc);
-    if (matches && scan->row.repo->reach) {
+    if (matches && (scan->row.repo->reach || scan->row.repo->group)) {
         scan->row.repo = entry_within(scan->source, entries, sql_str(q, 4, NULL), scan->row.name);
         matches = scan->row.repo != NULL;
     }

@@ -51,9 +51,9 @@ static int setup(void **state)
         store(1, paths[i]);
     store(2, "pydantic/2.12/pydantic-2.12.tar.gz");
     store(3, "guava/secret.txt");
-    repos[0] = (struct search_repo){ 1, "files", "file", NULL };
-    repos[1] = (struct search_repo){ 2, "maven-local", "maven-proxy", NULL };
-    repos[2] = (struct search_repo){ 3, "secret", "file", NULL };
+    repos[0] = (struct search_repo){ 1, "files", "file", NULL, NULL };
+    repos[1] = (struct search_repo){ 2, "maven-local", "maven-proxy", NULL, NULL };
+    repos[2] = (struct search_repo){ 3, "secret", "file", NULL, NULL };
     return 0;
 }
 

@@ -21,6 +21,10 @@ struct package_row {
  * its 1000 newest rows of the index. Where versions have no order, the latest is the one stored last. */
 unsigned package_list(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *prefix,
                       const char *after, unsigned limit, struct package_row *ret);
+/* package_row.latest among the versions that `accepts` accepts. `path`: a file of the version. */
+typedef bool package_version_filter(const char *version, const char *path, void *arg);
+const char *package_latest(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,
+                           package_version_filter *accepts, void *arg);
 
 struct package_file_row {
     const char *path, *version, *owner; /* owner or NULL */

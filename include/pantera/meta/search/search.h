@@ -25,11 +25,13 @@ enum {
     SEARCH_RECENT = 100000, /* artifacts. If there are more, counting also ends after some milliseconds */
 };
 
+struct offers;
 struct reach;
 struct search_repo {
     int64_t id;
     const char *name, *type;
     const struct reach *reach; /* the caller may read only these packages; NULL: all */
+    struct offers *group;      /* of a proxy that is shown as a group, which hides some names; or NULL */
 };
 /* All repositories, by name. *ret_whole: the index has no documents of deleted repositories. */
 void search_repos(struct meta_reader *r, struct arena *a, struct search_repo **ret, unsigned *ret_count,
@@ -47,8 +49,8 @@ struct search_query {
      * belongs to the first entry that reaches it. */
     const struct search_repo *repos;
     unsigned repo_count;
-    /* Decides about each match in a repository that has a `reach`. */
-    bool (*within)(const struct reach *reach, const char *path, const char *name);
+    /* Decides about each match in a repository that has a `reach` or a `group`. */
+    bool (*within)(struct meta_reader *r, const struct search_repo *repo, const char *path, const char *name);
     bool everything; /* `repos` has all repositories, and ret_whole was true */
     bool facets;     /* compute ret->repo_counts */
     enum search_sort sort;

@@ -1,0 +1,202 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* GET /repositories/NAME/packages, on the thread pool. A group merges a page of each member. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/artifacts/artifacts.h"
+#include "api/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/policy/notation.h"
+#include "pantera/registry/document.h"
+#include "pantera/registry/offer.h"
+#include "pantera/registry/reach.h"
+#include "pantera/registry/search_job.h"
+
+enum { LIST_MOST = 1000, READ_MOST = 20000 }; /* packages of a page, and of a member that are read for it */
+
+struct member_row {
+    int64_t member_id;
+    struct package_row row;
+};
+
+struct package_listing {
+    struct arena *arena;
+    struct meta_reader *reader;
+    struct offers *offers;
+    const struct reach *reach;
+    const char *type, *prefix, *after;
+    int64_t *members;
+    struct member_row *rows;
+    unsigned member_count, count, limit;
+    json_t *items;
+    bool more;
+};
+
+bool package_row_is_later(const struct meta_format *rules, const struct package_row *a,
+                          const struct package_row *b)
+{
+    if (!*a->latest || !*b->latest)
+        return *a->latest;
+    if (rules->version_compare)
+        return version_latest_compare(rules, a->latest, b->latest) > 0;
+    return a->updated_ms > b->updated_ms;
+}
+
+static bool row_is_shown(const struct package_listing *l, const struct member_row *m)
+{
+    const struct artifact_label file = { .path = m->row.path, .name = m->row.name };
+
+    return reach_has(l->reach, file.path, file.name) &&
+           offers_name(l->offers, l->reader, m->member_id, &file);
+}
+
+/* The rows of other members that store a package under another spelling. */
+struct twins {
+    const struct package_listing *listing;
+    const struct member_row *of;
+    struct member_row *list;
+    unsigned count;
+};
+
+static void on_twin(const struct package_stored *stored, void *arg)
+{
+    struct twins *t = arg;
+    const struct package_listing *l = t->listing;
+
+    if (stored->repo_id == t->of->member_id || strcmp(stored->name, t->of->row.name) == 0 ||
+        strncmp(stored->name, l->prefix, strlen(l->prefix)) != 0)
+        return;
+    for (unsigned i = 0; i < t->count; i++)
+        if (t->list[i].member_id == stored->repo_id && strcmp(t->list[i].row.name, stored->name) == 0)
+            return;
+    t->list = arena_grow(l->arena, t->list, t->count, sizeof *t->list);
+    t->list[t->count++] =
+        (struct member_row){ stored->repo_id, { .name = arena_strdup(l->arena, stored->name) } };
+}
+
+static void row_add(struct package_listing *l, const struct member_row *m)
+{
+    l->rows = arena_grow(l->arena, l->rows, l->count, sizeof *l->rows);
+    l->rows[l->count++] = *m;
+}
+
+/* A package is listed under its first spelling in byte order, so that it is on one page only. */
+static struct twins twins_find(const struct package_listing *l, const struct member_row *of)
+{
+    struct twins t = { .listing = l, .of = of };
+    unsigned kept = 0;
+
+    if (l->member_count > 1)
+        package_find(l->reader, l->arena, l->type, of->row.name, on_twin, &t);
+    for (unsigned i = 0; i < t.count; i++) {
+        struct member_row m = t.list[i];
+        if (package_list(l->reader, l->arena, m.member_id, m.row.name, NULL, 1, &m.row) &&
+            row_is_shown(l, &m))
+            t.list[kept++] = m;
+    }
+    t.count = kept;
+    return t;
+}
+
+static bool is_first_spelling(const struct package_listing *l, const struct member_row *m)
+{
+    struct twins t = twins_find(l, m);
+
+    for (unsigned i = 0; i < t.count; i++)
+        if (strcmp(t.list[i].row.name, m->row.name) < 0)
+            return false;
+    return true;
+}
+
+/* One row more than the page has tells whether there is another page. */
+static void member_read(struct package_listing *l, int64_t member_id)
+{
+    struct member_row m = { member_id, { .name = l->after } };
+    unsigned end = l->count + l->limit + 1;
+
+    for (unsigned read = 0; read < READ_MOST && l->count < end; read++) {
+        if (!package_list(l->reader, l->arena, member_id, l->prefix, m.row.name, 1, &m.row))
+            return;
+        if (row_is_shown(l, &m) && is_first_spelling(l, &m))
+            row_add(l, &m);
+    }
+}
+
+static int rows_compare(const void *a, const void *b)
+{
+    return strcmp(((const struct member_row *)a)->row.name, ((const struct member_row *)b)->row.name);
+}
+
+static void row_merge(const struct package_listing *l, struct package_row *all, struct member_row m)
+{
+    m.row.latest = offers_latest(l->offers, l->reader, m.member_id, &m.row);
+    if (package_row_is_later(type_rules(l->type), &m.row, all))
+        all->latest = m.row.latest;
+    if (m.row.updated_ms > all->updated_ms)
+        all->updated_ms = m.row.updated_ms;
+}
+
+static void listing_run(struct search_job *j, struct meta_reader *r)
+{
+    struct package_listing *l = j->arg;
+    unsigned at = 0;
+    char time[32];
+
+    l->reader = r;
+    for (unsigned i = 0; i < l->member_count; i++)
+        member_read(l, l->members[i]);
+    if (l->count)
+        qsort(l->rows, l->count, sizeof *l->rows, rows_compare);
+    while (at < l->count && json_array_size(l->items) < l->limit) {
+        struct twins twins = twins_find(l, &l->rows[at]);
+        struct package_row all = l->rows[at].row;
+        all.latest = "";
+        while (at < l->count && strcmp(l->rows[at].row.name, all.name) == 0)
+            row_merge(l, &all, l->rows[at++]);
+        for (unsigned i = 0; i < twins.count; i++)
+            row_merge(l, &all, twins.list[i]);
+        json_array_append_new(l->items, json_pack("{s:s, s:s, s:s*, s:s}", "name", all.name, "title",
+                                                  package_title(l->arena, l->type, all.name, all.path),
+                                                  "latest", *all.latest ? all.latest : NULL, "updated",
+                                                  clock_rfc3339(all.updated_ms, time)));
+    }
+    l->more = at < l->count;
+}
+
+static void listing_done(struct search_job *j)
+{
+    const struct package_listing *l = j->arg;
+
+    reply_json(j->req, 200, json_pack("{s:O, s:b}", "items", l->items, "hasMore", l->more));
+}
+
+void packages_list(struct http_request *req)
+{
+    const struct repo *repo = artifacts_part(req, REPO_READ);
+    struct search_job *j = repo ? search_job_new(req, (const char *const[]){ NULL }) : NULL;
+
+    if (!j)
+        return;
+    struct arena *a = &j->arena;
+    const struct group *group = registry_group(repo);
+    const char *prefix = query_get(a, req->query, "prefix"), *after = query_get(a, req->query, "after");
+    const char *size = query_get(a, req->query, "limit");
+    long limit = size ? strtol(size, NULL, 10) : 0;
+    struct package_listing *l = j->arg = arena_alloc(a, sizeof *l);
+    *l = (struct package_listing){
+        .arena = a,
+        .offers = offers_new(a, repo->name),
+        .reach = reach_copy(a, req->reach),
+        .type = arena_strdup(a, repo->type),
+        .prefix = prefix ? prefix : "",
+        .after = after && *after ? after : NULL,
+        .members = arena_alloc(a, (group->member_count + 1) * sizeof *l->members),
+        .limit = limit < 1 || limit > LIST_MOST ? LIST_MOST / 10 : (unsigned)limit,
+        .items = json_in(a, json_array()),
+    };
+    for (; l->member_count < group->member_count; l->member_count++)
+        l->members[l->member_count] = group->members[l->member_count].id;
+    search_job_start(j, req, listing_run, listing_done);
+}

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells lists and searches whether a repository offers a file that it or one of its members has stored. The
+ * rules are those of downloads: the group's own names, and the member's policy.
+ * Threads:   any, one at a time, with that thread's reader.
+ * Ownership: the arena's. Answers are remembered, so use one for a single request. */
+#ifndef PANTERA_OFFER_H
+#define PANTERA_OFFER_H
+
+#include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/package.h"
+
+struct offers;
+/* Of the repository with that name. It reads nothing before the first question. */
+struct offers *offers_new(struct arena *a, const char *repo);
+
+/* False: the member is a proxy and the file's package is ours, so the file must not be shown. */
+bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
+                 const struct artifact_label *file);
+/* offers_name, and the policy allows the file's version. A refused version is shown, but is not "latest". */
+bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
+                    const struct artifact_label *file);
+/* The latest of the member's stored versions that offers_version accepts, or "". */
+const char *offers_latest(struct offers *o, struct meta_reader *r, int64_t member_id,
+                          const struct package_row *package);
+
+#endif

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Judges stored rows with a reader alone, because lists and searches run on the thread pool. */
+#include "pantera/registry/offer.h"
+
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/repository.h"
+#include "src/registry/policy/policy_view.h"
+
+struct offers {
+    struct arena *arena, scratch;
+    struct repo repo;
+    struct group group;       /* any other repository is its own only member */
+    struct repo *members;     /* NULL: nothing is read yet. Each is read when its policy is needed */
+    json_t *ours;             /* {package: true or false} */
+    struct policy_view *view; /* of the last question */
+};
+
+struct offers *offers_new(struct arena *a, const char *repo)
+{
+    struct offers *o = arena_alloc(a, sizeof *o);
+
+    o->arena = a;
+    o->repo.name = arena_strdup(a, repo);
+    return o;
+}
+
+static void offers_release(void *arg)
+{
+    struct offers *o = arg;
+
+    policy_view_release(o->view);
+    arena_release(&o->scratch);
+}
+
+static bool repo_read(struct meta_reader *r, struct arena *a, const char *name, struct repo *ret)
+{
+    struct repository_row row;
+
+    if (repository_get(r, a, name, &row) != OK)
+        return false;
+    *ret = (struct repo){
+        .id = row.id, .name = name, .type = row.type, .config = json_in(a, json_loads(row.config, 0, NULL))
+    };
+    return true;
+}
+
+static void offers_load(struct offers *o, struct meta_reader *r)
+{
+    struct arena *a = o->arena;
+    bool exists = repo_read(r, a, o->repo.name, &o->repo);
+
+    if (exists && repo_kind_of(o->repo.type) == REPO_GROUP) {
+        o->group = group_resolve(r, a, o->repo.type, o->repo.config);
+    } else if (exists) {
+        struct group_member self = { o->repo.id, o->repo.name, type_is_proxy(o->repo.type) };
+        o->group = (struct group){ .members = arena_memdup(a, &self, sizeof self), .member_count = 1 };
+    }
+    o->members = arena_alloc(a, (o->group.member_count + 1) * sizeof *o->members);
+    o->ours = json_in(a, json_object());
+    arena_init(&o->scratch);
+    arena_on_release(a, offers_release, o);
+}
+
+/* NULL: it has left the group. */
+static const struct group_member *offers_member(struct offers *o, struct meta_reader *r, int64_t id)
+{
+    if (!o->members)
+        offers_load(o, r);
+    for (unsigned i = 0; i < o->group.member_count; i++)
+        if (o->group.members[i].id == id)
+            return &o->group.members[i];
+    return NULL;
+}
+
+/* Generic files have no notation. A group owns their folders, and blocks name their paths. */
+static bool is_generic(const struct offers *o)
+{
+    return !type_rules(o->repo.type) || !type_rules(o->repo.type)->notation;
+}
+
+static struct written file_subject(struct offers *o, const struct artifact_label *file)
+{
+    const char *name = file->name ? file->name : file->path;
+    struct written parent = package_parent(&o->scratch, o->repo.type, name);
+
+    if (parent.name)
+        return parent;
+    return (struct written){ package_title(&o->scratch, o->repo.type, name, file->path), file->version };
+}
+
+static bool on_any_file(const struct artifact_label *file, void *found)
+{
+    *(bool *)found = true;
+    return false;
+}
+
+static bool hosted_has(struct offers *o, struct meta_reader *r, int64_t id, const char *package)
+{
+    struct arena *a = &o->scratch;
+    struct package_file_row file;
+    struct artifact_row row;
+    const char *version = NULL;
+    bool has_folder = false;
+
+    if (!is_generic(o))
+        return package_files(r, a, id, o->repo.type, &package, &version, 1, &file) > 0;
+    artifact_labels(r, id, package, false, on_any_file, &has_folder);
+    return has_folder || artifact_get(r, a, id, package, &row) == OK ||
+           artifact_retired_folder(r, a, id, package);
+}
+
+static bool name_is_ours(struct offers *o, struct meta_reader *r, const char *package)
+{
+    const char *key = package_key(&o->scratch, o->repo.type, package);
+    enum name_rule rule = group_name_rule(&o->group, key);
+
+    for (unsigned i = 0; rule == NAME_OURS_IF_HOSTED && i < o->group.member_count; i++) {
+        const struct group_member *m = &o->group.members[i];
+        if (!m->proxy && (artifact_retired(r, m->id, key) || hosted_has(o, r, m->id, package)))
+            return true;
+    }
+    return rule == NAME_OURS;
+}
+
+bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
+                 const struct artifact_label *file)
+{
+    const struct group_member *member = offers_member(o, r, member_id);
+    const char *package = file->path, *slash = strrchr(file->path, '/');
+
+    arena_reset(&o->scratch);
+    if (!member || !member->proxy || member_id == o->repo.id)
+        return member != NULL;
+    if (!is_generic(o))
+        package = file_subject(o, file).name;
+    else if (slash)
+        package = arena_strndup(&o->scratch, package, (size_t)(slash - package));
+    if (!json_object_get(o->ours, package))
+        json_object_set_new_nocheck(o->ours, package, json_boolean(name_is_ours(o, r, package)));
+    return json_is_false(json_object_get(o->ours, package));
+}
+
+bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
+                    const struct artifact_label *file)
+{
+    if (!offers_name(o, r, member_id, file))
+        return false;
+    const struct group_member *member = offers_member(o, r, member_id);
+    struct repo *repo = &o->members[member - o->group.members];
+    if (!repo->id && !repo_read(r, o->arena, member->name, repo))
+        return false;
+    struct written subject = file_subject(o, file);
+    if (!subject.versions || !*subject.versions)
+        subject = (struct written){ file->path, "" };
+    if (!o->view || o->view->repo_id != member_id || strcmp(o->view->package, subject.name) != 0) {
+        policy_view_release(o->view);
+        o->view = policy_view_load(r, repo, subject.name, POLICY_FILES);
+    }
+    if (is_generic(o) || !*subject.versions) /* no age applies */
+        return policy_block_verdict(o->view, subject.versions, clock_wall_ms()).allowed;
+    return policy_verdict_of(o->view, subject.versions, 0, NULL, clock_wall_ms()).allowed;
+}
+
+struct latest_question {
+    struct offers *offers;
+    struct meta_reader *reader;
+    int64_t member_id;
+    const char *name;
+};
+
+static bool version_is_offered(const char *version, const char *path, void *arg)
+{
+    const struct latest_question *q = arg;
+
+    return offers_version(q->offers, q->reader, q->member_id,
+                          &(struct artifact_label){ .path = path, .name = q->name, .version = version });
+}
+
+const char *offers_latest(struct offers *o, struct meta_reader *r, int64_t member_id,
+                          const struct package_row *package)
+{
+    struct latest_question q = { o, r, member_id, package->name };
+
+    if (!*package->latest || version_is_offered(package->latest, package->path, &q))
+        return package->latest;
+    return package_latest(r, o->arena, member_id, package->name, version_is_offered, &q);
+}
