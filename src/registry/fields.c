@@ -62,6 +62,8 @@ static const struct repo_field common[] = {
               "was fresh, at most 10m" },
     { "cache.keep_vanished", FIELD_SWITCH, IN_PROXY, .since = V0_3, .standard = "false",
       .help = "Keep and serve files and indexes that upstream no longer has, even if the cache is full" },
+    { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_4,
+      .help = "Files whose checksums upstream has wrong: their paths with the right SHA-256" },
     { "cache.negative.enabled", FIELD_SWITCH, IN_PROXY, .since = V0_1, .standard = "true",
       .help = "Remember what upstream does not have" },
     { "cache.negative.ttl", FIELD_DURATION, IN_PROXY, .since = V0_1, .standard = "10m",
@@ -99,13 +101,13 @@ static struct checking checking_of(const char *type, const struct repo_field *mo
         struct checking){ type ? type : "?", { common, more }, 1u << repo_kind_of(type ? type : ""), why };
 }
 
-/* The row of a key. *ret_inner: there is none, but rows of the key's members. */
+/* The row of a key; the format's wins. *ret_inner: there is none, but rows of the key's members. */
 static const struct repo_field *field_find(const struct checking *c, const char *key, bool *ret_inner)
 {
     size_t n = strlen(key);
 
     *ret_inner = false;
-    for (unsigned t = 0; t < 2; t++)
+    for (unsigned t = 2; t-- > 0;)
         for (const struct repo_field *f = c->tables[t]; f && f->name; f++) {
             if (!(f->kinds & c->kind) || strncmp(f->name, key, n) != 0)
                 continue;
@@ -278,6 +280,18 @@ static enum err required_check(const struct checking *c, const json_t *repo)
     return OK;
 }
 
+static enum err accepted_check(json_t *files, struct why *why)
+{
+    const char *path;
+    json_t *hex;
+
+    json_object_foreach (files, path, hex)
+        if (json_string_length(hex) != 64 || !digests_of_sha256(json_string_value(hex)).kinds)
+            return fail(why, ERR_BAD_REQUEST, "'accept_files': '%.150s' must have a SHA-256 of 64 hex digits",
+                        path);
+    return OK;
+}
+
 enum err repository_check(const json_t *repo, const struct repo_field *more, struct why *why)
 {
     struct checking c = checking_of(json_string_value(json_object_get(repo, "type")), more, why);
@@ -297,16 +311,19 @@ enum err repository_check(const json_t *repo, const struct repo_field *more, str
     if (json_is_false(cached))
         return fail(why, ERR_BAD_REQUEST, "'cache.enabled' can only be true: a proxy caches");
     e = upstream_check(repo, why);
+    if (!e)
+        e = accepted_check(json_object_get(repo, "accept_files"), why);
     return e ? e : cooldown_own_check(json_object_get(repo, "cooldown"), why);
 }
 
 void repository_needs(const json_t *repo, const struct repo_field *more, struct version_need *need)
 {
+    bool inner;
     struct checking c = checking_of(json_string_value(json_object_get(repo, "type")), more, NULL);
 
     for (unsigned t = 0; t < 2; t++)
         for (const struct repo_field *f = c.tables[t]; f && f->name; f++)
-            if (f->kinds & c.kind && json_get_nested(repo, f->name))
+            if (json_get_nested(repo, f->name) && field_find(&c, f->name, &inner) == f)
                 version_need_note(need, f->since, "the key '%s'", f->name);
     upstream_needs(repo, need);
     retention_needs(json_object_get(repo, "retention"), need);

@@ -34,6 +34,16 @@ const struct group *registry_group(const struct repo *repo)
     return &repo_entry_of(repo)->rules.group;
 }
 
+bool members_may_conceal(const struct repo *repo)
+{
+    const struct repo_rules *rules = &repo_entry_of(repo)->rules;
+
+    for (unsigned i = 0; i < rules->remote_count; i++)
+        if (rules->remotes[i].refuses_unknown)
+            return true;
+    return rules->kind == REPO_GROUP;
+}
+
 void members_explain(struct http_request *req, const struct repo *repo, const struct members *m,
                      const char *package)
 {

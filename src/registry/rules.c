@@ -82,6 +82,11 @@ enum repo_kind repository_kind(const struct repo *repo)
     return repo_entry_of(repo)->rules.kind;
 }
 
+struct digest_values registry_accepted(const struct repo *proxy, const char *path)
+{
+    return digests_of_sha256(json_get_text(json_get_nested(proxy->config, "repo.accept_files"), path));
+}
+
 void rules_load(struct registry *r, struct repo_entry *e)
 {
     const json_t *repo = json_object_get(e->config, "repo");

@@ -36,7 +36,7 @@ REPOSITORY_VALUES = {
     "accept_files": {"a/b/1/b-1.jar": "0" * 64}, "depth": 1, "host": "modules.example", "upload_to": "files",
     "deny_upstream": ["corp-*"], "cache.metadata.grace": "1m", "cache.keep_vanished": True, "quota": 10**9,
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
-    "write_policy_except": ["latest"],
+    "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
 }
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True}
 RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5}

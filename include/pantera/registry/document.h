@@ -118,6 +118,9 @@ enum repo_kind repository_kind(const struct repo *repo); /* only REPO_LOCAL acce
 const struct repo **registry_members(struct registry *r, struct arena *a, const struct repo *repo,
                                      enum repo_kind kind);
 
+/* The digest that `accept_files` of a proxy gives for `path`, in the place of upstream's. Kinds 0: none. */
+struct digest_values registry_accepted(const struct repo *proxy, const char *path);
+
 /* The resolved group (meta/repositories/group.h), valid as long as `repo`. */
 const struct group *registry_group(const struct repo *repo);
 
@@ -243,6 +246,10 @@ struct document_kind { /* static const; one for each kind of index */
     /* For a costly `source`: a sum of generations (gen.h) that grows when its result changes. While the sum
      * stays, a cached document needs no call of `source`. On the loop; or NULL. */
     uint64_t (*generation)(struct arena *a, const struct repo *repo, const char *path);
+    /* For indexes that are costly to parse: `compose` gets each source as that kind composes it, which is
+     * cached until the source changes. That kind must not ask the policy, and repeats `limit`, `catalog` and
+     * `rewrites_dates`. Its `streamed` only lets the result stay in a file. Or NULL. */
+    const struct document_kind *prepared;
     /* Merges the sources (at least one) without blocked versions into `ret`. NOT_FOUND: nothing is left.
      * ERR_UPSTREAM: a source cannot be parsed. Never leave it out silently: for a group with
      * `partial_indexes` the registry finds that source, warns, and calls again without it. */

@@ -41,8 +41,6 @@ void helm_index_put(json_t *index, json_t *entry);
 /* Sorts the versions of each chart, highest first. */
 void helm_index_sort(json_t *index);
 enum err helm_index_write(json_t *index, struct buf *ret);
-/* "generated" is the date of the newest chart, so that every node composes the same bytes and ETag. */
-enum err helm_index_write_composed(json_t *index, struct buf *ret);
 #define HELM_INDEX_LIMIT MIB(64)
 
 /* --- places.c: the URLs of an index's charts --- */

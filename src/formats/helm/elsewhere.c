@@ -5,16 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "pantera/base/budget.h"
-#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
 #include "pantera/reply.h"
 #include "src/formats/helm/helm.h"
-
-/* The largest public indexes have about 50 MB. */
-#define UPSTREAM_INDEX_LIMIT MIB(128)
 
 /* --- names --- */
 
@@ -55,118 +50,6 @@ static bool owns_chart(struct registry *r, struct arena *a, const struct repo *r
 
 /* --- the index --- */
 
-struct merge {
-    const struct document_request *q;
-    const struct document_source *source;
-    json_t *all;
-    json_t *owned; /* names of hosted members' charts */
-    json_t *seen;  /* keys: versions of the current chart; the first source wins */
-    struct document_answer *answer;
-};
-
-/* The variant is registry_name_rules. */
-static bool from_upstream(const struct merge *m, const char *name)
-{
-    return name_rules_allow(m->q->variant, name, json_object_get(m->owned, name) != NULL);
-}
-
-static void take_entry(struct merge *m, json_t *list, const char *name, json_t *entry)
-{
-    const char *version = json_get_text(entry, "version");
-    struct digest_values digests = digests_of_sha256(json_get_text(entry, "digest"));
-    const struct listed_version listed = { name, version, rfc3339_ms(json_get_text(entry, "created")),
-                                           &digests, .dates_download = true };
-
-    if (budget_spent() || !helm_version_good(version) || json_object_get(m->seen, version) ||
-        !package_allowed(m->source, &listed, m->answer))
-        return;
-    json_object_set_new(m->seen, version, json_true());
-    entry = helm_entry_read(entry);
-    json_object_set_new(entry, "name", json_string(name));
-    json_object_set_new(entry, "urls", json_pack("[s]", helm_chart_path(m->q->arena, name, version)));
-    json_array_append_new(list, entry);
-}
-
-/* Returns the merged list of a chart's versions and notes in `seen` which it has. */
-static json_t *begin_chart(struct merge *m, const char *name)
-{
-    json_t *entries = json_object_get(m->all, "entries"), *list = json_object_get(entries, name), *entry;
-    size_t i;
-
-    json_object_clear(m->seen);
-    if (!list)
-        json_object_set_new(entries, name, list = json_array());
-    json_array_foreach (list, i, entry)
-        json_object_set_new(m->seen, json_get_text(entry, "version"), json_true());
-    return list;
-}
-
-static void take_index(struct merge *m, json_t *index)
-{
-    const char *name;
-    json_t *list, *entry, *into;
-    size_t i;
-
-    json_object_foreach (json_object_get(index, "entries"), name, list) {
-        if (!helm_name_good(name) || (m->source->proxied && !from_upstream(m, name)))
-            continue;
-        into = begin_chart(m, name);
-        json_array_foreach (list, i, entry)
-            take_entry(m, into, name, entry);
-        json_array_clear(list); /* so that a large index is not in memory twice */
-        if (!json_array_size(into))
-            json_object_del(json_object_get(m->all, "entries"), name);
-    }
-}
-
-static enum err member_index_read(const struct document_source *s, json_t **ret, struct why *why)
-{
-    if (helm_index_read(s->data, s->size, ret, why) != OK)
-        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts", s->repo);
-    return OK;
-}
-
-static enum err index_compose(const struct document_request *q, const struct document_source *sources,
-                              unsigned count, struct buf *ret, struct document_answer *answer,
-                              struct why *why)
-{
-    struct merge m = { .q = q, .owned = json_object(), .seen = json_object(), .answer = answer };
-    enum err e = helm_index_read(NULL, 0, &m.all, why);
-
-    (void)buf_puts(ret, "");
-    /* The names of hosted members exclude upstream's charts, in any order of the members. */
-    json_t **indexes = arena_alloc(q->arena, count * sizeof(json_t *));
-    for (unsigned i = 0; !e && i < count; i++)
-        if (!sources[i].proxied && (e = member_index_read(&sources[i], &indexes[i], why)) == OK)
-            json_object_update(m.owned, json_object_get(indexes[i], "entries"));
-    for (unsigned i = 0; i < count; i++) {
-        m.source = &sources[i];
-        if (!e && sources[i].proxied)
-            e = member_index_read(&sources[i], &indexes[i], why);
-        if (!e)
-            take_index(&m, indexes[i]);
-        json_decref(indexes[i]);
-    }
-    if (!e) {
-        helm_index_sort(m.all);
-        e = helm_index_write_composed(m.all, ret);
-    }
-    answer->content_type = "application/x-yaml";
-    json_decref(m.owned);
-    json_decref(m.seen);
-    json_decref(m.all);
-    return e ? e : buf_err(ret);
-}
-
-static const struct document_kind index_kind = {
-    .name = "helm-index",
-    .limit = UPSTREAM_INDEX_LIMIT,
-    .catalog = true,
-    .rewrites_dates = true,
-    .audience = DOCUMENT_FILTERED,
-    .compose = index_compose,
-};
-
 static void on_failed(struct http_request *req, enum err e, const struct why *why)
 {
     static const char empty[] = "apiVersion: v1\nentries: {}\n";
@@ -181,7 +64,7 @@ static void on_failed(struct http_request *req, enum err e, const struct why *wh
 void helm_elsewhere_index(struct http_request *req, const struct repo *repo)
 {
     struct repo_ref ref = repo_ref_of(repo);
-    struct document d = { .kind = &index_kind,
+    struct document d = { .kind = &helm_index_kind,
                           .path = HELM_INDEX,
                           .url_path = "index.yaml",
                           .variant = registry_name_rules(worker_of(req)->registry, &req->arena, repo) };
@@ -208,7 +91,7 @@ static enum err places_compose(const struct document_request *q, const struct do
 
 static const struct document_kind places_kind = {
     .name = "helm-places",
-    .limit = UPSTREAM_INDEX_LIMIT,
+    .limit = HELM_UPSTREAM_INDEX_LIMIT,
     .compose = places_compose,
 };
 

@@ -21,6 +21,10 @@ void helm_charts_delete(struct http_request *req, const struct repo *repo, const
 void helm_elsewhere_index(struct http_request *req, const struct repo *repo);
 void helm_elsewhere_get(struct http_request *req, const struct repo *repo, const char *path);
 
+/* --- merge.c: their index.yaml. The variant of the document is registry_name_rules --- */
+#define HELM_UPSTREAM_INDEX_LIMIT MIB(128) /* the largest public indexes have about 50 MB */
+extern const struct document_kind helm_index_kind;
+
 /* --- oci.c: charts that an index links to in an OCI registry. Pure --- */
 extern const struct document_kind helm_oci_kind;
 /* The manifest for "oci://host/name:tag"; NULL: another kind of URL. `index_url`: of the index that

@@ -101,34 +101,12 @@ void helm_index_sort(json_t *index)
         list_sort(list);
 }
 
-static enum err index_write_dated(json_t *index, int64_t generated_ms, struct buf *ret)
+enum err helm_index_write(json_t *index, struct buf *ret)
 {
     char time[32];
 
-    json_object_set_new(index, "generated", json_string(clock_rfc3339(generated_ms, time)));
+    json_object_set_new(index, "generated", json_string(clock_rfc3339(clock_wall_ms(), time)));
     (void)json_write(ret, index, JSON_SORT_KEYS);
     (void)buf_puts(ret, "\n");
     return buf_err(ret);
-}
-
-enum err helm_index_write(json_t *index, struct buf *ret)
-{
-    return index_write_dated(index, clock_wall_ms(), ret);
-}
-
-enum err helm_index_write_composed(json_t *index, struct buf *ret)
-{
-    int64_t now_ms = clock_wall_ms(), newest_ms = 0;
-    const char *name;
-    json_t *list, *entry;
-    size_t i;
-
-    json_object_foreach (json_object_get(index, "entries"), name, list) {
-        json_array_foreach (list, i, entry) {
-            int64_t created_ms = rfc3339_ms(json_get_text(entry, "created"));
-            if (created_ms > newest_ms && created_ms <= now_ms)
-                newest_ms = created_ms;
-        }
-    }
-    return index_write_dated(index, newest_ms, ret);
 }

@@ -26,26 +26,17 @@ static bool is_signature(const char *name)
     return text_has_suffix(name, ".asc");
 }
 
-/* The digest that an administrator accepts for this file. It replaces upstream's checksum. */
-static bool is_accepted(struct http_request *req, const struct repo *repo, const char *file,
-                        struct digest_values *ret)
+static bool is_accepted(struct http_request *req, const struct repo *repo, const char *file)
 {
     const struct repo **proxy = registry_members(worker_of(req)->registry, &req->arena, repo, REPO_PROXY);
 
-    for (; *proxy; proxy++) {
-        const json_t *config = json_object_get((*proxy)->config, "repo");
-        const char *hex = json_string_value(json_object_get(json_object_get(config, "accept_files"), file));
-        if (hex && hex_decode(hex, 64, ret->sha256)) {
-            ret->kinds = DIGEST_SHA256;
-            return true;
-        }
-    }
-    return false;
+    while (*proxy && !registry_accepted(*proxy, file).kinds)
+        proxy++;
+    return *proxy != NULL;
 }
 
 /* Everything is in the request's memory. */
-static struct file_want file_want_of(struct http_request *req, const struct repo *repo,
-                                     const struct maven_path *p)
+static struct file_want file_want_of(struct http_request *req, const struct maven_path *p)
 {
     struct arena *a = &req->arena;
     struct document sha1 = { .kind = &maven_checksum_kind,
@@ -59,8 +50,6 @@ static struct file_want file_want_of(struct http_request *req, const struct repo
         .owns = maven_owns,
     };
 
-    if (is_accepted(req, repo, p->file, &want.expected))
-        return want;
     if (p->kind == MAVEN_ARTIFACT && !is_signature(p->name) && strlen(sha1.path) <= LIMIT_PATH) {
         want.index = arena_memdup(a, &sha1, sizeof sha1);
         want.index_optional = true;
@@ -71,7 +60,7 @@ static struct file_want file_want_of(struct http_request *req, const struct repo
 
 void maven_elsewhere_get(struct http_request *req, const struct repo *repo, const struct maven_path *p)
 {
-    struct file_want want = file_want_of(req, repo, p);
+    struct file_want want = file_want_of(req, p);
 
     registry_file(req, repo, &want, reply_fail);
 }
@@ -99,7 +88,7 @@ static void on_missing(struct http_request *req, enum err e, const struct why *w
         reply_fail(req, e ? e : ERR_NOT_FOUND, why);
         return;
     }
-    want = file_want_of(req, repo, &q->path);
+    want = file_want_of(req, &q->path);
     want.here = on_here;
     registry_file(req, repo, &want, reply_fail);
 }
@@ -130,7 +119,6 @@ static bool stored_checksum_reply(struct http_request *req, const struct repo *r
 void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo, const struct maven_path *p)
 {
     struct question *q = arena_alloc(&req->arena, sizeof *q);
-    struct digest_values accepted;
     struct document d = { .kind = &maven_checksum_kind,
                           .owns = maven_owns,
                           .path = arena_printf(&req->arena, "%s%s", p->file, maven_suffix(p->checksum)),
@@ -140,7 +128,7 @@ void maven_elsewhere_checksum(struct http_request *req, const struct repo *repo,
     req->context = q;
     if (stored_checksum_reply(req, repo, p))
         return;
-    if (is_accepted(req, repo, p->file, &accepted))
+    if (is_accepted(req, repo, p->file))
         on_missing(req, ERR_NOT_FOUND, NULL); /* upstream's checksum is wrong */
     else
         registry_document(req, repo, &d, on_missing);

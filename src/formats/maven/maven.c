@@ -24,23 +24,9 @@ static const struct repo_field maven_fields[] = {
       .help = "Whether a wrong checksum of a client is refused" },
     { "snapshots", FIELD_SWITCH, IN_LOCAL, .since = V0_1, .standard = "true", .help = "Accept snapshots" },
     { "releases", FIELD_SWITCH, IN_LOCAL, .since = V0_1, .standard = "true", .help = "Accept releases" },
-    { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_2,
-      .help = "Files whose checksums upstream has wrong: their paths with the right SHA-256" },
+    { "accept_files", FIELD_OBJECT, IN_PROXY, .since = V0_2 }, /* earlier than in other formats */
     { 0 },
 };
-
-static enum err maven_check(const json_t *repo_config, struct why *why)
-{
-    unsigned char digest[32];
-    const char *path, *hex;
-    json_t *value;
-
-    json_object_foreach (json_object_get(repo_config, "accept_files"), path, value)
-        if (!(hex = json_string_value(value)) || strlen(hex) != 64 || !hex_decode(hex, 64, digest))
-            return fail(why, ERR_BAD_REQUEST, "'accept_files': '%.150s' must have a SHA-256 of 64 hex digits",
-                        path);
-    return OK;
-}
 
 /* --- requests --- */
 
@@ -170,7 +156,7 @@ static int any_version_compare(const char *left, const char *right)
 /* mvn shows only the reason phrase of an error. */
 #define MAVEN_LAYOUT                                                                                         \
     .caps = FORMAT_LOCAL | FORMAT_PROXY | FORMAT_GROUP, .error = reply_error_reason, .handle = maven_handle, \
-    .fields = maven_fields, .check = maven_check, .importable = maven_importable, .import = maven_import,    \
+    .fields = maven_fields, .importable = maven_importable, .import = maven_import,                          \
     .import_digests = MAVEN_DIGESTS, .rules.is_its_files = true, .rules.family = "maven",                    \
     .rules.package_key = maven_package_key, .rules.version_compare = any_version_compare,                    \
     .rules.pattern_subject = PATTERNS_NAME_PATHS, .rules.pattern_key = maven_pattern,                        \

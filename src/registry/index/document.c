@@ -15,6 +15,7 @@
 #include "pantera/base/buf.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/gen.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
@@ -38,7 +39,7 @@ struct gather {
     void *arg;
     struct source **sources;
     unsigned count, pending;
-    bool group;
+    bool may_conceal;
     bool strict;         /* a group that allows no partial index */
     struct buf left_out; /* names of members that failed */
     unsigned char key[32];
@@ -224,6 +225,8 @@ static void gather_key(struct gather *g)
                          (long long)s->repo.id);
         if (s->policy)
             (void)buf_add(&b, s->policy->content, sizeof s->policy->content);
+        if (d->kind->parts) /* after a purge, the parts are gone and may come back changed */
+            (void)buf_add(&b, &(uint64_t){ gen_get(GEN_PURGE, (uint64_t)s->repo.id) }, sizeof(uint64_t));
         (void)buf_add(&b, s->sha256, 32);
         (void)buf_add(&b, &s->pub.modified_ms, sizeof s->pub.modified_ms);
     }
@@ -265,9 +268,8 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
             g->sources[n++] = s;
             continue;
         }
-        if (s->concealed && g->group) {
-            fail(&doubt, s->err, "; '%.40s', a member, does not say whether it has it: %s", s->pub.repo,
-                 s->why.text);
+        if (s->concealed && g->may_conceal) {
+            fail(&doubt, s->err, "; '%.40s' does not say whether it has it: %s", s->pub.repo, s->why.text);
         } else if (s->err != ERR_NOT_FOUND) {
             log_warn("registry", "'%s' has no '%s' to give: %s", s->pub.repo, g->document.path,
                      why_text(&s->why, s->err));
@@ -351,12 +353,12 @@ static void gather_read(struct gather *g)
 
 /* --- OPEN --- */
 
-static void source_explain(struct http_request *req, const struct source *s, bool group)
+static void source_explain(struct http_request *req, const struct source *s, bool may_conceal)
 {
     explain(req, "index", s->repo.name,
-            !s->err                                              ? EXPLAIN_PASSED
-            : s->err == ERR_NOT_FOUND || (s->concealed && group) ? EXPLAIN_SKIPPED
-                                                                 : EXPLAIN_REFUSED,
+            !s->err                                                    ? EXPLAIN_PASSED
+            : s->err == ERR_NOT_FOUND || (s->concealed && may_conceal) ? EXPLAIN_SKIPPED
+                                                                       : EXPLAIN_REFUSED,
             "%s",
             s->err     ? why_text(&s->why, s->err)
             : s->stale ? "is served from the cache, as upstream does not answer"
@@ -374,7 +376,7 @@ static void gather_opened(struct gather *g)
         return;
     }
     for (unsigned i = 0; g->req->explanation && i < g->count; i++)
-        source_explain(g->req, g->sources[i], g->group);
+        source_explain(g->req, g->sources[i], g->may_conceal);
     e = gather_sift(g, &g->left_out, &why);
     if (e) {
         gather_fail(g, e, &why);
@@ -418,8 +420,8 @@ static void gather_open(struct gather *g, const struct repo *repo)
     }
     members_of(r, &g->arena, repo, g->document.package, g->document.owns, &members);
     members_explain(g->req, repo, &members, g->document.package);
-    g->group = repository_kind(repo) == REPO_GROUP;
-    g->strict = g->group && !repo_entry_of(repo)->rules.partial;
+    g->may_conceal = members_may_conceal(repo);
+    g->strict = repository_kind(repo) == REPO_GROUP && !repo_entry_of(repo)->rules.partial;
     g->sources = arena_alloc(&g->arena, (members.count + 1) * sizeof *g->sources);
     g->pending = 1;
     for (unsigned i = 0; i < members.count; i++) {

@@ -173,6 +173,14 @@ void source_read_stored(struct source *s, source_cb *done, void *arg)
 
 void source_read(struct source *s, source_cb *done, void *arg)
 {
+    if (s->document->kind->prepared) {
+        struct document *d = arena_memdup(&s->arena, s->document, sizeof *d);
+        d->kind = d->kind->prepared;
+        d->variant = NULL;
+        d->reach = NULL;
+        d->composed = true;
+        s->document = d;
+    }
     if (s->document->composed && !s->err)
         derived_read(s, done, arg);
     else
@@ -321,20 +329,44 @@ static bool open_vanished(struct source *s, const struct repo *repo)
 }
 
 /* Upstream does not give the document: opens the next form of it, or fails with `e`. Object stores refuse a
- * file that they lack. */
+ * file that they lack. In an outage, only a stored form helps. */
 static void open_instead(struct source *s, const struct repo *repo, enum err e, const struct why *why)
 {
     const struct document *d = s->document;
     struct document other;
+    struct registry_stat row;
 
-    if ((e != ERR_NOT_FOUND && e != ERR_UPSTREAM_REFUSED) || !d->kind->instead ||
-        !d->kind->instead(d, &s->arena, &other)) {
+    if (!d->kind->instead || !d->kind->instead(d, &s->arena, &other) ||
+        (e != ERR_NOT_FOUND && e != ERR_UPSTREAM_REFUSED &&
+         registry_stat(s->worker->registry, &s->arena, repo, other.path, &row) != OK)) {
         source_done(s, e, why);
         return;
     }
     s->document = arena_memdup(&s->arena, &other, sizeof other);
     s->pub.kind = other.kind;
     open_proxy(s, repo);
+}
+
+static void on_vanished_forgotten(void *source)
+{
+    source_done(source, ERR_NOT_FOUND, NULL);
+}
+
+/* Deletes the index of a package that upstream has removed. Otherwise downloads on all nodes would go on
+ * trusting it. False: there is no such copy. */
+static bool vanished_forget(struct source *s, const struct why *why)
+{
+    struct warm_entry *entry;
+
+    if (!s->document->package || s->document->kind->instead || s->worker->registry->closing ||
+        entry_get(s->worker->registry, s->repo.id, s->path, &entry) != OK)
+        return false;
+    const char *key = arena_strdup_or_null(&s->arena, entry->unstored ? NULL : entry->row.key);
+    warm_release(entry);
+    s->why = *why;
+    if (key)
+        copy_forget(s->worker, s->repo.id, s->path, key, on_vanished_forgotten, s);
+    return key != NULL;
 }
 
 static void on_wake(struct follower *f)
@@ -354,8 +386,8 @@ static void on_wake(struct follower *f)
         open_cached(s, repo);
     } else if (s->unreachable) {
         source_done(s, ERR_STORE_DOWN, NULL);
-    } else if (v.err == ERR_NOT_FOUND && open_vanished(s, repo)) {
-        /* the copy is served */
+    } else if (v.err == ERR_NOT_FOUND && (open_vanished(s, repo) || vanished_forget(s, &v.why))) {
+        /* the copy is served, or deleted */
     } else if (v.err == ERR_NOT_FOUND || !is_cached(s)) {
         /* A 401 for an index of many packages says that the remote needs credentials. */
         s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);

@@ -168,10 +168,17 @@ static void on_facts(const struct located *found, void *arg)
     struct registry *r = l->worker->registry;
     struct warm_entry *entry;
 
+    /* Clients read that old index too, so the copy counts as unlisted, as it did before the outage. */
+    if (found->stale_lacks && !r->closing && entry_get(r, l->repo.id, l->path, &entry) == OK) {
+        warm_release(entry);
+        e = ERR_NOT_FOUND;
+    }
     if (!e && l->named_by_index && !(is_name(facts->package) && is_name(facts->version)))
         e = ERR_NOT_FOUND;
     if (!e)
         l->facts = file_facts_copy(&l->arena, facts);
+    else
+        l->facts.digests = facts->digests; /* an index may have given them before a further document failed */
     if (e || r->closing || entry_get(r, l->repo.id, l->path, &entry)) {
         learning_end(l, e, found->why);
         return;

@@ -161,7 +161,8 @@ void flight_locate(struct flight *f);
 struct located {
     enum err err;
     const struct why *why;
-    bool concealed; /* of an error: as in struct source */
+    bool concealed;   /* of an error: as in struct source */
+    bool stale_lacks; /* of an error: an index that cannot be refreshed does not name the file */
     const struct file_facts *facts;
     const struct index_trail *trail;
 };

@@ -79,8 +79,13 @@ static void land_propose(struct flight *f, const char *op, json_t *args)
 
 static enum err land_compare(struct flight *f, const struct digest_values *got, struct why *why)
 {
+    const struct repo *repo = f->order.document ? NULL : flight_repo(f);
+    struct digest_values accepted =
+        repo ? registry_accepted(repo, f->order.path) : (struct digest_values){ 0 };
     enum err e = announced_compare(&f->order.expected, got, why);
 
+    if (!e && accepted.kinds)
+        return announced_compare(&accepted, got, why);
     if (!e)
         e = announced_compare(&f->facts.digests, got, why);
     if (!e && f->facts.size > 0 && f->facts.size != f->scratched)

@@ -71,6 +71,7 @@ struct locating {
     const char *remote; /* source->remote */
     bool concealed;     /* source->concealed */
     bool stale;         /* upstream does not answer and may have a newer index */
+    bool stale_lacks;
     struct file_facts facts;
     enum err err, failure; /* of this document; of the search, if no other document names the file */
     struct why why, failure_why;
@@ -86,9 +87,18 @@ static void index_close(struct locating *l)
 
 static void locating_end(struct locating *l, enum err e, const struct why *why)
 {
+    const struct repo *repo = repo_ref_get(l->worker->registry, &l->repo);
+
+    if (repo && registry_accepted(repo, l->want.path).kinds) {
+        l->facts.digests = registry_accepted(repo, l->want.path);
+        l->facts.size = 0;
+        if (l->want.index_optional && !l->want.named_by_index)
+            e = OK;
+    }
     l->done(&(struct located){ .err = e,
                                .why = why,
                                .concealed = e && l->concealed && l->trail.count == 1,
+                               .stale_lacks = e && l->stale_lacks,
                                .facts = &l->facts,
                                .trail = &l->trail },
             l->arg);
@@ -102,6 +112,7 @@ static void locate_run(struct work *work)
     struct locating *l = container_of(work, struct locating, work);
 
     l->err = reader_locate(l->source, &l->want, &l->arena, &l->facts, &l->why);
+    l->stale_lacks |= l->err == ERR_NOT_FOUND && l->stale;
     if (l->err == ERR_NOT_FOUND && l->stale) /* a newer index may have the file */
         l->err = fail(&l->why, ERR_UPSTREAM,
                       "the index that is here knows no '%.150s', and upstream can't "

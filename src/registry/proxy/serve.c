@@ -102,6 +102,8 @@ static void on_index_answer(enum err e, const struct why *why, const struct file
         c->facts = arena_memdup(a, &copy, sizeof copy);
     } else if (e == ERR_NOT_FOUND) {
         serve_note_unlisted(s);
+    } else if (facts->digests.kinds && !s->promised && !s->want.named_by_index) {
+        s->promised = arena_memdup(a, &facts->digests, sizeof facts->digests);
     }
     q.resume(s);
 }
@@ -271,6 +273,15 @@ static bool has_later_members(const struct serve *s)
     return s->round != ROUND_DEFERRED && s->at + 1 < s->members.count;
 }
 
+/* Whether another member may answer if the current one fails. */
+static bool has_rivals(const struct serve *s)
+{
+    for (unsigned i = 0; i < s->at; i++)
+        if (s->candidates[i].deferred)
+            return true;
+    return has_later_members(s);
+}
+
 /* Lets the later members answer first. False: there are none. */
 bool serve_defer(struct serve *s)
 {
@@ -343,8 +354,7 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     if (has_later_members(s))
         patience_begin(s);
     /* A flight would read the index too, but in a cluster it begins with a write. */
-    bool reads_index =
-        want->named_by_index || (has_later_members(s) && want->locate && !want->index_optional);
+    bool reads_index = want->named_by_index || (has_rivals(s) && want->locate && !want->index_optional);
     s->index_stamp = index_stamp(s);
     if (reads_index && !c->asked)
         serve_ask_index(s, false, serve_members);

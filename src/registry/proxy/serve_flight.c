@@ -91,20 +91,20 @@ static void serve_begin(struct serve *s, const struct flight_view *v)
     http_reply_begin(s->req, 200, type ? type : content_type_of_name(s->want.path), v->length);
 }
 
-/* In a group, a member that may only lack the file counts as one that lacks it. Clients such as go and Gradle
+/* A member that may only lack the file counts as one that lacks it. Clients such as go and Gradle
  * try several paths, and give up at a 403. */
 static void serve_failed(struct serve *s, const struct flight_view *v)
 {
-    const struct repo *repo = serve_member(s);
+    const struct repo *repo = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
     struct why why;
 
     if (s->refreshing && repo && (v->err != ERR_NOT_FOUND || repo_entry_of(repo)->rules.keeps_vanished)) {
         chase_end(s);
         stale_note(repo, s->want.path);
         serve_members(s); /* sends the old copy */
-    } else if (v->concealed && s->members.list[s->at].id != s->repo.id) {
+    } else if (v->concealed && asked && members_may_conceal(asked)) {
         serve_note_unlisted(s);
-        fail(&why, ERR_NOT_FOUND, "'%.100s' not found; '%.40s', a member, does not say whether it has it: %s",
+        fail(&why, ERR_NOT_FOUND, "'%.100s' not found; '%.40s' does not say whether it has it: %s",
              s->want.path, s->members.list[s->at].name, v->why.text);
         serve_next(s, ERR_NOT_FOUND, &why, 0);
     } else {
@@ -154,6 +154,7 @@ static void on_wake(struct follower *f)
     struct flight_view v;
 
     flight_look(f, &v);
+    bool may_stream = !v.over || (v.err && v.good); /* also good bytes that were not stored */
     if (s->peeks) {
         if (v.over && v.err)
             serve_failed(s, &v);
@@ -161,18 +162,13 @@ static void on_wake(struct follower *f)
             serve_found(s);
     } else if (s->begun) {
         serve_pump(s, &v);
-    } else if (v.over && (!v.err || !v.good)) {
-        if (v.err)
-            serve_failed(s, &v);
-        else
-            serve_landed(s);
-    } else if (worth_beginning(s, &v) && judged_now(s, &v) && flight_commits(f, &v)) {
+    } else if (may_stream && worth_beginning(s, &v) && judged_now(s, &v) && flight_commits(f, &v)) {
         serve_begin(s, &v);
         serve_pump(s, &v);
-    } else if (v.over && v.err && f->late) { /* the file was not stored, so it needs its own flight */
+    } else if (may_stream && v.over && v.err && f->late) { /* not stored, so it needs its own flight */
         chase_end(s);
         serve_members(s);
-    } else if (v.over) { /* good bytes that were not stored, or the flight has just ended */
+    } else if (v.over) {
         if (v.err)
             serve_failed(s, &v);
         else

@@ -158,6 +158,16 @@ static enum stored copy_identify(struct serve *s, const struct repo *proxy, stru
     return STORED_GOOD;
 }
 
+/* Without a stored index, upstream may have removed the package. Then a later member must answer. */
+static bool may_have_vanished(struct serve *s, const struct repo *proxy)
+{
+    const struct document *index = s->want.index;
+    struct registry_stat row;
+
+    return s->at + 1 < s->members.count && index->package && !index->kind->instead &&
+           registry_stat(s->worker->registry, &s->req->arena, proxy, index->path, &row) != OK;
+}
+
 /* Clients get their digests from the stored index. So the copy is compared with that index whenever it has
  * changed, and upstream is not asked. */
 static enum stored copy_compare(struct serve *s, const struct repo *proxy, struct warm_entry *entry)
@@ -168,7 +178,8 @@ static enum stored copy_compare(struct serve *s, const struct repo *proxy, struc
         return STORED_GOOD;
     if (c->err == ERR_NOT_FOUND || serve_known_unlisted(s))
         return serve_defer(s) ? STORED_NONE : STORED_GOOD;
-    if (c->asked || !identity_index_is_newer(s->worker->registry, entry, s->want.index))
+    if (c->asked ||
+        !(identity_index_is_newer(s->worker->registry, entry, s->want.index) || may_have_vanished(s, proxy)))
         return STORED_GOOD;
     serve_ask_index(s, true, serve_members);
     return STORED_WAITS;

@@ -33,13 +33,13 @@ def explained(client, repo, package):
     return client.must("GET", f"/explain?repository={repo}&package={package}")
 
 
-@pytest.mark.parametrize(("cooldown", "verdict", "status"), [(True, "skipped", 403), (False, "passed", 200)])
-def test_a_version_of_unknown_age_passes_only_without_a_cooldown(client, cooldown, verdict, status):
+@pytest.mark.parametrize(("cooldown", "verdict", "status"), [(True, "refused", 403), (False, "passed", 200)])
+def test_a_version_that_nobody_has_fetched_passes_only_without_a_cooldown(client, cooldown, verdict, status):
     token = client.must("POST", "/auth/token/generate", {"label": verdict})["token"]
     remote = {"url": f"http://127.0.0.1:{client.node.port}/libs", "token": token}
     create(client, verdict, "npm-proxy", remotes=[remote], cooldown={"enabled": cooldown})
     step = explained(client, verdict, "pad@1.0.0")["steps"][-1]
-    assert (step["verdict"], "cooldown" in step["text"]) == (verdict, cooldown), step
+    assert (step["verdict"], "TOO_YOUNG" in step["text"]) == (verdict, cooldown), step
     assert client.repo("GET", f"/{verdict}/pad/-/pad-1.0.0.tgz").status == status
 
 

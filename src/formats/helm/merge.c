@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Makes index.yaml of a proxy or group in two steps, so that an upload or a new block parses no large index.
+ * Each member's index is prepared once, as a line for each entry; the merge only chooses among these lines.
+ *
+ *     NAME <tab> VERSION <tab> CREATED_MS <tab> SHA256 <tab> JSON */
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "src/formats/helm/helm.h"
+
+static void line_write(struct arena *a, const char *name, const json_t *theirs, struct buf *ret)
+{
+    const char *version = json_get_text(theirs, "version"), *digest = json_get_text(theirs, "digest");
+
+    if (budget_spent() || !helm_version_good(version))
+        return;
+    json_t *entry = helm_entry_read(theirs);
+    json_object_set_new(entry, "name", json_string(name));
+    json_object_set_new(entry, "urls", json_pack("[s]", helm_chart_path(a, name, version)));
+    (void)buf_printf(ret, "%s\t%s\t%lld\t%s\t", name, version,
+                     (long long)rfc3339_ms(json_get_text(theirs, "created")),
+                     strpbrk(digest, "\t\n") ? "" : digest);
+    (void)json_write(ret, entry, JSON_SORT_KEYS);
+    (void)buf_puts(ret, "\n");
+    json_decref(entry);
+}
+
+static enum err lines_compose(const struct document_request *q, const struct document_source *sources,
+                              unsigned count, struct buf *ret, struct document_answer *answer,
+                              struct why *why)
+{
+    json_t *index, *list, *entry;
+    const char *name;
+    size_t i;
+
+    if (helm_index_read(sources->data, sources->size, &index, why) != OK)
+        return fail(why, ERR_UPSTREAM, "what '%.60s' gives is no index of charts", sources->repo);
+    (void)buf_puts(ret, "");
+    json_object_foreach (json_object_get(index, "entries"), name, list) {
+        if (!helm_name_good(name))
+            continue;
+        json_array_foreach (list, i, entry)
+            line_write(q->arena, name, entry, ret);
+        spool_drain(q->spool, ret);
+    }
+    json_decref(index);
+    return buf_err(ret);
+}
+
+struct chart_line {
+    const struct document_source *source;
+    const char *name, *version, *digest, *json;
+    size_t json_size, position;
+    int64_t created_ms;
+};
+
+struct chart_merge {
+    const struct document_request *request;
+    struct chart_line *lines;
+    size_t count;
+    json_t *hosted; /* the set of the hosted members' names, which count in any order of the members */
+};
+
+static const char *line_field(struct arena *a, const char **at)
+{
+    size_t length = strcspn(*at, "\t\n");
+    const char *field = arena_strndup(a, *at, length);
+
+    *at += length + ((*at)[length] == '\t');
+    return field;
+}
+
+static void lines_read(struct chart_merge *m, const struct document_source *source)
+{
+    struct arena *a = m->request->arena;
+    const char *end = source->data + source->size;
+
+    for (const char *at = source->data, *stop; (stop = memchr(at, '\n', (size_t)(end - at))); at = stop + 1) {
+        struct chart_line line = { .source = source, .position = m->count };
+        line.name = line_field(a, &at);
+        line.version = line_field(a, &at);
+        line.created_ms = strtoll(line_field(a, &at), NULL, 10);
+        line.digest = line_field(a, &at);
+        line.json = at;
+        line.json_size = (size_t)(stop - at);
+        m->lines = arena_grow(a, m->lines, m->count, sizeof *m->lines);
+        m->lines[m->count++] = line;
+        if (!source->proxied)
+            json_object_set_new(m->hosted, line.name, json_true());
+    }
+}
+
+/* By name, then the highest version first, then in the order of the members. */
+static int lines_compare(const void *left, const void *right)
+{
+    const struct chart_line *a = left, *b = right;
+    int order = strcmp(a->name, b->name);
+
+    if (!order)
+        order = helm_version_compare(b->version, a->version);
+    return order ? order : (a->position > b->position) - (a->position < b->position);
+}
+
+/* Keeps the first allowed line of each version. */
+static void lines_choose(struct chart_merge *m, struct document_answer *answer)
+{
+    json_t *seen = json_in(m->request->arena, json_object());
+    const char *name = "";
+    bool asks_upstream = false;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < m->count && !budget_spent(); i++) {
+        const struct chart_line line = m->lines[i];
+        if (strcmp(line.name, name) != 0) {
+            name = line.name;
+            asks_upstream = name_rules_allow(m->request->variant, name, json_object_get(m->hosted, name));
+            json_object_clear(seen);
+        }
+        struct digest_values digests = digests_of_sha256(line.digest);
+        const struct listed_version listed = { name, line.version, line.created_ms, &digests,
+                                               .dates_download = true };
+        if ((line.source->proxied && !asks_upstream) || json_object_get(seen, line.version) ||
+            !package_allowed(line.source, &listed, answer))
+            continue;
+        json_object_set_new(seen, line.version, json_true());
+        m->lines[kept++] = line;
+    }
+    m->count = kept;
+}
+
+/* "generated" is the date of the newest chart, so that every node composes the same bytes and ETag. */
+static void merge_write(const struct chart_merge *m, struct buf *ret)
+{
+    int64_t now_ms = clock_wall_ms(), newest_ms = 0;
+    char time[32];
+
+    (void)buf_puts(ret, "{\"apiVersion\":\"v1\",\"entries\":{");
+    for (size_t i = 0; i < m->count; i++) {
+        const struct chart_line *line = &m->lines[i];
+        if (i > 0 && strcmp(line->name, line[-1].name) == 0)
+            (void)buf_puts(ret, ",");
+        else
+            (void)buf_printf(ret, "%s\"%s\":[", i > 0 ? "]," : "", line->name);
+        (void)buf_add(ret, line->json, line->json_size);
+        spool_drain(m->request->spool, ret);
+        if (line->created_ms > newest_ms && line->created_ms <= now_ms)
+            newest_ms = line->created_ms;
+    }
+    (void)buf_printf(ret, "%s},\"generated\":\"%s\"}\n", m->count ? "]" : "", clock_rfc3339(newest_ms, time));
+}
+
+static enum err index_compose(const struct document_request *q, const struct document_source *sources,
+                              unsigned count, struct buf *ret, struct document_answer *answer,
+                              struct why *why)
+{
+    struct chart_merge m = { .request = q, .hosted = json_in(q->arena, json_object()) };
+
+    for (unsigned i = 0; i < count; i++)
+        lines_read(&m, &sources[i]);
+    if (m.count)
+        qsort(m.lines, m.count, sizeof *m.lines, lines_compare);
+    lines_choose(&m, answer);
+    merge_write(&m, ret);
+    answer->content_type = "application/x-yaml";
+    return buf_err(ret);
+}
+
+static const struct document_kind lines_kind = {
+    .name = "helm-lines",
+    .limit = HELM_UPSTREAM_INDEX_LIMIT,
+    .streamed = true,
+    .catalog = true,
+    .rewrites_dates = true,
+    .compose = lines_compose,
+};
+
+const struct document_kind helm_index_kind = {
+    .name = "helm-index",
+    .limit = HELM_UPSTREAM_INDEX_LIMIT,
+    .catalog = true,
+    .rewrites_dates = true,
+    .audience = DOCUMENT_FILTERED,
+    .prepared = &lines_kind,
+    .compose = index_compose,
+};

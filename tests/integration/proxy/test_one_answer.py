@@ -1,0 +1,332 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Shapes of real upstreams and groups in which index, download, policy and search could disagree."""
+
+import hashlib
+import json
+import re
+import threading
+import time
+from urllib.parse import urlencode
+
+import pytest
+
+from drivers import sha256
+from format_bench import bench_fixture
+from go_kit import module_zip
+from helm_kit import chart
+from npm_kit import old_and_new, publish, tgz
+from pantera import Node, wait_until
+from stand_ins import BOTH
+
+__all__ = ["bench_fixture"]
+
+WEEK = {"duration": "P7D"}
+WHEEL = "lib-1.0-py3-none-any.whl"
+POM = """<project><modelVersion>4.0.0</modelVersion><groupId>org.example</groupId>
+<artifactId>lib</artifactId><version>1.0</version><packaging>{}</packaging></project>"""
+
+
+@pytest.fixture(scope="module", name="shared_node")
+def node_with_dialects(tmp_path_factory):
+    node = Node(str(tmp_path_factory.mktemp("node")), config=BOTH).start()
+    yield node, node.admin()
+    node.stop()
+
+
+def ago(days):
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - days * 86400))
+
+
+def maven(version, suffix="jar"):
+    return f"org/example/lib/{version}/lib-{version}.{suffix}"
+
+
+def status(bench, repo, path):
+    return bench.admin.repo("GET", f"/{repo}/{path}").status
+
+
+def fetch(bench, proxy, path):
+    """Also waits until the proxy has stored the file."""
+    got = bench.admin.get(f"/{proxy}/{path}")
+    bench.admin.must("GET", f"/repositories/{proxy}/tree")
+    return got
+
+
+def offer_chart(bench, data, days=0, digest=None):
+    entry = {"name": "lib", "version": "1.0.0", "created": ago(days), "urls": ["lib-1.0.0.tgz"]}
+    bench.offer("index.yaml", {"entries": {"lib": [{**entry, "digest": digest or sha256(data)}]}})
+    bench.up.files["lib-1.0.0.tgz"] = data
+
+
+def offer_wheel(bench, data, folder=""):
+    bench.up.files[f"{folder}lib/"] = f'<a href="{WHEEL}#sha256={sha256(data)}">{WHEEL}</a>'.encode()
+    bench.up.headers[f"{folder}lib/"] = {"Content-Type": "text/html"}
+    bench.up.add(f"{folder}lib/{WHEEL}", data, days=900)
+
+
+def offer_module(bench, version, days):
+    stem = f"pub.example/lib/@v/{version}"
+    for path in (f"{stem}.info", "pub.example/lib/@latest"):
+        bench.offer(path, {"Version": version, "Time": ago(days)})
+    bench.up.files[f"{stem}.mod"] = b"module pub.example/lib\n"
+    bench.up.files[f"{stem}.zip"] = module_zip("pub.example/lib", version)
+
+
+def refusals(bench, repo, package):
+    query = urlencode({"repository": repo, "package": package})
+    steps = bench.admin.must("GET", f"/explain?{query}")["steps"]
+    return " ".join(s["text"] for s in steps if (s["step"], s["verdict"]) == ("policy", "refused"))
+
+
+# --- members ---
+
+
+@pytest.mark.parametrize("shape", ["wide", "deep"])
+def test_a_large_group_keeps_its_last_member(bench, shape):
+    old_and_new(bench.up, "lib", {"1.0.0": ago(9)})
+    proxy, own, ours = bench.proxy("npm"), bench.repository("npm"), tgz("lib", "1.0.0", {"ours": ""})
+    publish(bench.admin, "lib", "1.0.0", repo=own, data=ours)
+    inner = bench.repository("npm-group", members=[proxy])
+    grown, members = bench.repository("npm-group", members=[proxy, inner]), [own]
+    if shape == "wide":
+        teams = [bench.repository("npm") for _ in range(256)]
+        members.insert(0, bench.repository("npm-group", members=teams))
+    for _ in range(40 if shape == "deep" else 0):
+        members = [bench.repository("npm-group", members=members)]
+    assert bench.admin.get(f"/{grown}/lib/-/lib-1.0.0.tgz").body != ours
+    bench.admin.must("PUT", f"/repositories/{inner}", {"repo": {"type": "npm-group", "members": members}})
+    for group in (grown, bench.repository("npm-group", members=[proxy, inner])):
+        dist = bench.admin.get(f"/{group}/lib").json()["versions"]["1.0.0"]["dist"]
+        assert (dist["shasum"], bench.follow(dist["tarball"]).body) == (hashlib.sha1(ours).hexdigest(), ours)
+
+
+@pytest.mark.parametrize("stored", [b"first", pytest.param(b"other", marks=pytest.mark.long)])
+def test_a_silent_upstream_is_passed_over_only_for_the_listed_bytes(bench, stored):
+    offer_wheel(bench, b"first", "a/")
+    offer_wheel(bench, stored, "b/")
+    members, ended, answered = [bench.proxy("pypi", "/a"), bench.proxy("pypi", "/b")], threading.Event(), []
+
+    def hesitate(request):
+        ended.wait(25 if stored == b"first" else 5)
+        answered.append(True)
+        request.answer(200, b"first")
+
+    bench.up.faults[f"a/lib/{WHEEL}"] = hesitate
+    fetch(bench, members[1], f"lib/1.0/{WHEEL}")
+    got = bench.admin.get(f"/{bench.repository('pypi-group', members=members)}/lib/1.0/{WHEEL}")
+    waited = bool(answered)
+    ended.set()
+    assert (got.body, waited) == (b"first", stored != b"first")
+
+
+def test_an_unpublished_name_hides_no_other_member(bench):
+    old_and_new(bench.up, "lib", {"1.0.0": ago(30)})
+    bench.offer("gone/lib", {"name": "lib", "time": {"unpublished": {"time": ago(8), "versions": ["9.0.0"]}}})
+    gone = bench.proxy("npm", "/gone")
+    group = bench.repository("npm-group", members=[gone, bench.proxy("npm")])
+    assert status(bench, gone, "lib") == 404
+    assert list(bench.admin.get(f"/{group}/lib").json()["versions"]) == ["1.0.0"]
+    assert status(bench, group, "lib/-/lib-1.0.0.tgz") == 200
+
+
+def test_an_upload_parses_no_index_of_an_upstream(bench):
+    def documents_made():
+        text = bench.admin.request(bench.node.metrics_port, "GET", "/metrics").body.decode()
+        return int(re.search(r"^pantera_documents_made_total (\d+)", text, re.M)[1])
+
+    offer_chart(bench, chart("lib", "1.0.0"))
+    (group, hosted), made = bench.group("helm"), []
+    for name in ("a", "z"):
+        bench.admin.put(f"/{hosted}/{name}-1.0.0.tgz", chart(name, "1.0.0"))
+        before, entries = documents_made(), bench.admin.get(f"/{group}/index.yaml").json()["entries"]
+        made.append(documents_made() - before)
+    assert list(entries) == ["a", "lib", "z"]
+    assert made == [3, 2]  # the lines of each changed member, and the merge
+
+
+# --- files that change, and upstreams that are wrong ---
+
+
+@pytest.mark.parametrize(
+    ("kind", "path", "fixed"),
+    [
+        ("maven", maven("1.0-SNAPSHOT"), maven("1.0")),
+        ("maven", "archetype-catalog.xml", "org/example/lib/1.0-SNAPSHOT/lib-1.0-20260101.000000-1.jar"),
+        ("file", "v3/main/x86_64/APKINDEX.tar.gz", "v3/main/x86_64/lib-1.0-r0.apk"),
+        ("file", "src/contrib/PACKAGES.gz", "other/PACKAGES.gz"),
+    ],
+)
+def test_a_file_that_changes_expires(bench, kind, path, fixed):
+    keys = {"expiring_paths": ["APKINDEX.tar.gz", "src/*/PACKAGES*"]} if kind == "file" else {}
+    proxy = bench.proxy(kind, **keys)
+    patient = bench.repository(f"{kind}-proxy", remotes=[{"url": bench.up.url}], **keys)
+    for data in (b"<first/>", b"<second/>"):
+        for name in (path, fixed):
+            bench.up.files |= {name: data, f"{name}.sha1": hashlib.sha1(data).hexdigest().encode()}
+        assert fetch(bench, proxy, path).body == data
+        assert fetch(bench, proxy, fixed).body == fetch(bench, patient, path).body == b"<first/>"
+        if kind == "maven":
+            assert fetch(bench, proxy, f"{path}.sha1").body[:40] == bench.up.files[f"{path}.sha1"]
+    bench.up.every = bench.up.status(500)
+    assert fetch(bench, proxy, path).body == b"<second/>"
+
+
+@pytest.mark.parametrize(("kind", "path"), [("helm", "charts/lib-1.0.0.tgz"), ("file", "lib-1.0.0.tgz")])
+def test_an_accepted_digest_replaces_a_wrong_one(bench, kind, path):
+    data = chart("lib", "1.0.0")
+    offer_chart(bench, data, digest="0" * 64)
+    bench.up.headers["lib-1.0.0.tgz"] = {"X-Checksum-Sha256": "0" * 64} if kind == "file" else {}
+    proxy = bench.proxy(kind, accept_files={path: sha256(data)})
+    assert fetch(bench, proxy, path).body == data
+    offer_chart(bench, data, days=1, digest="0" * 64)
+    fetch(bench, proxy, "index.yaml")
+    assert (fetch(bench, proxy, path).body, bench.up.count("lib-1.0.0.tgz")) == (data, 1)
+    for keys in ({}, {"accept_files": {path: "1" * 64}}):
+        assert status(bench, bench.proxy(kind, **keys), path) == 502
+
+
+@pytest.mark.parametrize("path", ["simple/lib/", f"lib/1.0/{WHEEL}"])
+def test_refuses_unknown_needs_no_group(bench, path):
+    bench.up.every = bench.up.status(403)
+    proxy = bench.repository("pypi-proxy", remotes=[{"url": bench.up.url, "refuses_unknown": True}])
+    assert [status(bench, repo, path) for repo in (proxy, bench.proxy("pypi"))] == [404, 403]
+
+
+@pytest.mark.parametrize("script", ["preinstall", "install", "postinstall", "test"])
+def test_the_abbreviated_document_tells_of_install_scripts(bench, script):
+    old_and_new(bench.up, "lib", {"1.0.0": ago(30)})
+    document = json.loads(bench.up.files["lib"])
+    document["versions"]["1.0.0"]["scripts"] = {script: "node setup.js"}
+    bench.offer("lib", document)
+    accept = {"Accept": "application/vnd.npm.install-v1+json"}
+    got = bench.admin.repo("GET", f"/{bench.proxy('npm')}/lib", headers=accept).json()
+    assert got["versions"]["1.0.0"].get("hasInstallScript", False) == (script != "test")
+
+
+# --- descriptors of blocked versions ---
+
+
+def repositories_with(bench, kind, paths):
+    """A hosted repository, a warm and a cold proxy, and groups. All have these files of upstream."""
+    hosted, warm = bench.repository(kind), bench.proxy(kind)
+    for path in paths:
+        bench.admin.put(f"/{hosted}/{path}", fetch(bench, warm, path).body)
+    groups = [bench.repository(f"{kind}-group", members=[m, warm]) for m in (hosted, bench.proxy(kind))]
+    return [hosted, warm, bench.proxy(kind), *groups]
+
+
+@pytest.mark.parametrize(
+    ("packaging", "by_digest", "expected"), [("jar", False, 200), ("pom", False, 403), ("jar", True, 403)]
+)
+def test_only_the_pom_of_a_blocked_library_is_readable(bench, packaging, by_digest, expected):
+    pom = POM.format(packaging).encode()
+    bench.up.files = {maven("1.0", "pom"): pom, maven("1.0"): b"code"}
+    repos = repositories_with(bench, "maven", bench.up.files)
+    bench.block(format="maven", package="org.example:lib", versions="[1.0,2.0)")
+    if by_digest:
+        bench.block(digest=f"sha256:{sha256(pom)}")
+    for repo in repos * 2:
+        assert [status(bench, repo, path) for path in bench.up.files] == [expected, 403], repo
+
+
+def test_only_the_go_mod_of_a_blocked_version_is_readable(bench):
+    stem = "pub.example/lib/@v/v0.3.0"
+    offer_module(bench, "v0.3.0", 900)
+    repos = repositories_with(bench, "go", [f"{stem}.zip"])
+    bench.block(format="go", package="pub.example/lib", versions="<0.3.8")
+    for repo in repos:
+        assert [status(bench, repo, stem + end) for end in (".mod", ".zip", ".info")] == [200, 403, 403], repo
+
+
+# --- dates ---
+
+
+def test_a_young_commit_is_no_latest_version(bench):
+    """go goes on after a 404, but stops at a 403."""
+    bench.up.files["pub.example/lib/@v/list"] = b""
+    offer_module(bench, "v0.0.0-20260101000000-bbcdefabcdef", 1)
+    assert status(bench, bench.proxy("go"), "pub.example/lib/@latest") == 200
+    assert status(bench, bench.proxy("go", cooldown=WEEK), "pub.example/lib/@latest") == 404
+
+
+def test_a_chart_keeps_its_age_until_its_bytes_change(bench):
+    proxy, path = bench.proxy("helm", cooldown=WEEK), "charts/lib-1.0.0.tgz"
+    for notes, days, allowed in (("a", 100, True), ("a", 0, True), ("b", 0, False)):
+        offer_chart(bench, chart("lib", "1.0.0", files={"notes": notes}), days)
+        assert ("lib" in fetch(bench, proxy, "index.yaml").json()["entries"]) == allowed
+        assert status(bench, proxy, path) == (200 if allowed else 403)
+        bench.admin.must("GET", f"/repositories/{proxy}/tree")
+
+
+def test_an_undated_index_lists_a_stored_file_that_is_old_enough(bench):
+    offer_wheel(bench, b"wheel")
+    proxy = bench.proxy("pypi", cooldown=WEEK)
+    assert WHEEL.encode() not in fetch(bench, proxy, "simple/lib/").body
+    fetch(bench, proxy, f"lib/1.0/{WHEEL}")
+    wait_until("the wheel is listed", lambda: WHEEL.encode() in fetch(bench, proxy, "simple/lib/").body)
+
+
+def test_a_copy_has_the_date_of_upstream(bench):
+    path, proxy = maven("1.0", "pom"), bench.proxy("maven")
+    bench.up.add(path, POM.format("jar").encode(), days=400)
+    for got in (fetch(bench, proxy, path), bench.admin.repo("HEAD", f"/{proxy}/{path}")):
+        assert got.headers["Last-Modified"] == bench.up.headers[path]["Last-Modified"]
+
+
+def test_explain_knows_why_the_index_lacks_a_version(bench):
+    old_and_new(bench.up, "lib", {"0.9.0": ago(40), "1.0.0": ago(30), "1.1.0": ago(1)})
+    proxy = bench.proxy("npm", cooldown=WEEK)
+    bench.block(digest="sha256:" + sha256(fetch(bench, proxy, "lib/-/lib-1.0.0.tgz").body))
+    assert list(fetch(bench, proxy, "lib").json()["versions"]) == ["0.9.0"]
+    assert "TOO_YOUNG" in refusals(bench, proxy, "lib@1.1.0")
+    assert "steals tokens" in refusals(bench, proxy, "lib@1.0.0")
+    assert refusals(bench, proxy, "lib@0.9.0") == refusals(bench, proxy, "lib@7.0.0") == ""
+    assert bench.admin.must("GET", f"/repositories/{proxy}/packages/lib")["latest"] == "0.9.0"
+
+
+# --- lists and searches ---
+
+
+@pytest.mark.parametrize("is_open", [False, True], ids=["our name", "allow_upstream"])
+def test_searches_offer_what_the_group_serves(bench, is_open):
+    admin, (group, hosted) = bench.admin, bench.group("maven", allow_upstream=["org.*"] * is_open)
+    bench.up.files[maven("9.0")] = b"theirs"
+    fetch(bench, admin.must("GET", f"/repositories/{group}")["repo"]["members"][0], maven("9.0"))
+    for version in ("1.0", "1.1"):
+        admin.put(f"/{hosted}/{maven(version)}", version.encode())
+    versions, nexus = ["1.0", "1.1", *["9.0"] * is_open], "/service/rest/v1/search/assets"
+    answers = [
+        admin.api("GET", f"/search?q=lib&repo={group}"),
+        admin.get(f"{nexus}?repository={group}"),
+        admin.repo("POST", "/artifactory/api/search/aql", f'items.find({{"repo":"{group}"}})'.encode()),
+    ]
+    for answer in answers:
+        assert sorted(set(re.findall(r"lib-([\d.]+)\.jar", answer.body.decode()))) == versions, answer
+    for latest in [*reversed(versions), None]:
+        for path in (f"/repositories/{group}/packages?limit=1", f"/search/packages?q=lib&repo={group}"):
+            page = admin.must("GET", path)
+            assert ([item.get("latest") for item in page["items"]], page["hasMore"]) == ([latest], False)
+        moved = admin.repo("GET", f"{nexus}/download?repository={group}&maven.extension=jar&sort=version")
+        assert moved.headers["Location"].endswith(maven(latest or versions[-1]))
+        if latest:
+            bench.block(format="maven", package="org.example:lib", versions=latest)
+
+
+def test_a_search_hides_copies_in_our_folders(bench):
+    (group, hosted), bench.up.files = bench.group("file"), {"ours/tool-a": b"a", "theirs/tool-b": b"b"}
+    for path in bench.up.files:
+        fetch(bench, bench.admin.must("GET", f"/repositories/{group}")["repo"]["members"][0], path)
+    bench.admin.put(f"/{hosted}/ours/tool-c", b"c")
+    found = bench.admin.must("GET", f"/search?q=tool&repo={group}")["items"]
+    assert {item["artifact_path"] for item in found} == {"ours/tool-c", "theirs/tool-b"}
+
+
+def test_the_page_of_a_version_names_the_member_that_serves_it(bench):
+    members = [bench.repository("maven"), bench.repository("maven")]
+    path = f"/repositories/{bench.repository('maven-group', members=members)}/packages/org.example:lib"
+    for member in members:
+        bench.admin.put(f"/{member}/{maven('1.0')}", member.encode())
+    for blocked, expected in zip(members, [(members[1], False), (members[0], True)], strict=True):
+        bench.block(digest="sha256:" + sha256(blocked.encode()))
+        page = bench.admin.must("GET", f"{path}?version=1.0")
+        assert (page["repository"], "blocked" in page["versions"][0]) == expected
