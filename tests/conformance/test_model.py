@@ -1,0 +1,390 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Random histories of one package in nested groups. After each step, index, download, explain, page and
+search must agree with a model that knows nothing about caches. A failure prints the history."""
+
+import contextlib
+import copy
+import gzip
+import hashlib
+import http.client
+import random
+import re
+from dataclasses import dataclass, field
+from urllib.parse import quote, urlencode
+
+import pytest
+
+from drivers import FORMATS, sha256
+from pantera import PASSWORD, import_file
+from relays import Answer, Relay, days_ago
+from rpms import repodata
+
+DEFAULT_CONDITION = "one node"
+VERSIONS = ("1.0.0", "1.1.0", "1.2.0")
+OLD, LONG_AGO_MS = VERSIONS[0], 1577934245000  # the other versions are too young for the cooldown
+# Not under mixed versions, because the last release does not keep these rules.
+RUNS = [
+    ("one node", 0),
+    *(pytest.param("one node", seed, marks=pytest.mark.long) for seed in (1, 2, 3)),
+    ("three nodes", 0),
+]
+MAVEN = ("maven", "gradle")
+
+
+@dataclass
+class Member:
+    name: str
+    origin: str  # the hosted repository that has its files; for a proxy behind `relay`
+    relay: Relay = None
+    builds: dict = field(default_factory=dict)  # version: bytes
+    removed: set = field(default_factory=set)  # versions of which it may still have a copy
+    stored: set = field(default_factory=set)  # builds of which it certainly has a copy
+    cools: bool = False
+    fails: bool = False
+
+
+class World:
+    """The repositories, the steps that change them, and what the manual promises about them."""
+
+    def __init__(self, place, kind, seed, cleanup):
+        self.place, self.admin = copy.copy(place), place.admin
+        self.kind, self.package = kind, kind.packages[0]
+        self.random, self.cleanup = random.Random(f"{kind} {seed}"), cleanup
+        self.blocks, self.all_builds, self.is_ours = {}, {version: [] for version in VERSIONS}, False
+        cleanup.callback(self.unblock_all)
+        first, second = self.proxies = [self.proxy(), self.proxy()]
+        name = place.repository(kind, write_policy="allow")
+        self.hosted = Member(name, name)
+        members = [first.name, place.repository(kind, "-group", members=[name, second.name])]
+        self.listed = place.repository(kind, "-group", members=members, order="listed", allow_upstream=["*"])
+        self.guarded = place.repository(kind, "-group", members=members[::-1])
+
+    def proxy(self):
+        relay = self.cleanup.enter_context(contextlib.closing(Relay(self.place)))
+        origin, ask = self.place.repository(self.kind, write_policy="allow"), relay.ask
+
+        def ask_dated(request):
+            answer = ask(request)
+            if self.kind.dated_by == "header" and OLD in request.path:
+                answer.headers["Last-Modified"] = days_ago(400)
+            return answer
+
+        relay.ask = ask_dated
+        if self.kind.name == "docker":  # so that the image has the same name in all members
+            relay.real_path = lambda path: path.replace("/v2/", f"/v2/{origin}/")
+        return Member(self.place.proxy_of(self.kind, [relay.remote(self.kind, origin)]), origin, relay)
+
+    def change_user(self):
+        """Of the test and its relays, because pakx limits the requests of each user."""
+        name = f"user{next(self.place.numbers)}"
+        self.place.admin.must("PUT", f"/users/{name}", {"pass": PASSWORD, "roles": ["admin"]})
+        self.admin = self.place.client(user=name, password=PASSWORD)
+        self.place.api_token = self.admin.must("POST", "/auth/token/generate", {"label": name})["token"]
+
+    def configure(self, member, **keys):
+        repo = self.admin.must("GET", f"/repositories/{member.name}")["repo"] | keys
+        self.admin.must("PUT", f"/repositories/{member.name}", {"repo": repo})
+
+    def settle(self, member):
+        """A download ends before its row is stored. A listing waits for the rows of its node."""
+        for client in self.admin.clients:
+            client.must("GET", f"/repositories/{member.name}/tree")
+
+    def download(self, repo, version):
+        try:
+            return self.kind.download(self.admin, repo, self.package, version)
+        except http.client.IncompleteRead:  # blocks.md: only the last byte showed the blocked digest
+            assert self.hides_a_block(self.listed, version)
+            for client in self.admin.clients:
+                client.close()
+            return Answer(403, {}, b"")
+
+    # --- the model ---
+
+    def members(self, group):
+        if group == self.listed:
+            return [self.proxies[0], self.hosted, self.proxies[1]]
+        return [self.hosted] if self.is_ours else self.proxies[::-1]
+
+    def is_young(self, member, version):
+        is_old = version == OLD and (self.kind.keeps_age or self.kind.dated_by == "header")
+        return member.cools and not is_old
+
+    def refuses(self, member, version):
+        is_blocked = version in self.blocks or member.builds[version] in self.blocks
+        return is_blocked or self.is_young(member, version)
+
+    def holders(self, group, version):
+        return [member for member in self.members(group) if version in member.builds]
+
+    def winner(self, group, version):
+        return next((m for m in self.holders(group, version) if not self.refuses(m, version)), None)
+
+    def hides_a_block(self, group, version):
+        """The index of one package knows a blocked digest only by a stored file."""
+        builds = [(m.builds[version], m) for m in self.holders(group, version) if m.relay]
+        return any(build in self.blocks and build not in member.stored for build, member in builds)
+
+    # --- steps ---
+
+    def publish(self, member, version):
+        """Or rebuilds."""
+        if not member.relay and version in self.blocks:
+            return  # the test could not read the file back
+        self.remove(member, version)
+        content = f"b{sum(map(len, self.all_builds.values()))}"
+        response = self.kind.publish(self.admin, member.origin, self.package, version, content)
+        assert response.status < 300, response
+        build = self.download(member.origin, version)
+        assert build.status == 200, build
+        if member.relay and version == OLD and self.kind.keeps_age and self.kind.dated_by == "index":
+            assert self.kind.delete(self.admin, member.origin, self.package, version).status < 300
+            path = f"{member.origin}/{self.kind.file(self.package, version)}"
+            import_file(self.admin, self.kind.name, path, build.body, LONG_AGO_MS)
+        member.builds[version] = build.body
+        self.all_builds[version].append(build.body)
+        self.is_ours |= member is self.hosted
+
+    def remove(self, member, version):
+        if member.builds.pop(version, None) is None:
+            return
+        if self.kind.name == "conan":  # the driver deletes only one of its files
+            revision = f"/{member.origin}/v2/conans/{self.package}/revisions/{version}"
+            response = self.admin.repo("DELETE", revision)
+        else:
+            response = self.kind.delete(self.admin, member.origin, self.package, version)
+        assert response.status < 300, response
+        if member.relay:
+            member.removed.add(version)
+            if not self.kind.index_has_digests or self.kind.name in (*MAVEN, "terraform"):
+                self.evict(member)  # no index tells the proxy that its copy is outdated
+
+    def fetch(self, member, version):
+        if self.kind.has_index:
+            self.kind.index(self.admin, member.name, self.package)
+        member.stored.add(self.download(member.name, version).body)
+        self.settle(member)
+
+    def evict(self, proxy, _version=None):
+        self.settle(proxy)
+        self.admin.must("DELETE", f"/repositories/{proxy.name}/cache")
+        proxy.stored, proxy.removed = set(), set()
+
+    def fail(self, proxy, _version):
+        """Until the next step. A 5xx would also pause the remote for some time."""
+        proxy.fails, proxy.relay.every = True, proxy.relay.status(400)
+
+    def fail_cold(self, proxy, version):
+        """The proxy has its index, but no file."""
+        self.evict(proxy)
+        if self.kind.has_index:
+            self.kind.versions(self.admin, self.listed, self.package)
+        self.fail(proxy, version)
+
+    def cool(self, proxy, _version):
+        proxy.cools = bool(self.kind.dated_by) and not proxy.cools
+        self.configure(proxy, cooldown={"enabled": proxy.cools, "duration": "P7D"})
+
+    def block(self, key, subject):
+        body = {"reason": "steals tokens", "exempt": [proxy.origin for proxy in self.proxies], **subject}
+        self.blocks[key] = self.admin.must("POST", "/blocks", body)["id"]
+
+    def block_name(self, _member, version):
+        self.block(version, self.kind.blocked(self.package, version))
+
+    def block_digest(self, member, version):
+        if version in member.builds:
+            self.fetch(member, version)
+            self.block(member.builds[version], {"digest": "sha256:" + sha256(member.builds[version])})
+
+    def unblock_all(self, *_):
+        while self.blocks:
+            self.admin.must("DELETE", f"/blocks/{self.blocks.popitem()[1]}")
+
+    def retain(self, *_):
+        """Retention may delete any hosted version, except the last usable one."""
+        hosted = self.hosted
+        usable = {version for version in hosted.builds if not self.refuses(hosted, version)}
+        self.configure(hosted, retention=[{"keep_versions": 1}])
+        self.place.run_retention()
+        self.configure(hosted, retention=[])
+        hosted.builds = {v: b for v, b in hosted.builds.items() if self.is_hosted(v)}
+        assert not usable or usable & set(hosted.builds)
+
+    def is_hosted(self, version):
+        if not self.kind.has_file_names:
+            return self.page(self.hosted.name, version=version) is not None
+        query = urlencode({"path": self.kind.file(self.package, version)})
+        return self.admin.api("GET", f"/repositories/{self.hosted.name}/artifact?{query}").status == 200
+
+    def page(self, repo, **query):
+        got = self.admin.api("GET", f"/repositories/{repo}/packages/{quote(self.package)}?{urlencode(query)}")
+        assert got.status in (200, 404), got
+        return got.json() if got.status == 200 else None
+
+    def steps(self, rounds):
+        """Each round has every kind of step, in a random order. It begins with rival builds."""
+        for proxy in self.proxies:
+            for version in VERSIONS[:2]:
+                self.publish(proxy, version)
+        yield self.fetch, self.proxies[1], OLD
+        upstream = [self.publish, self.publish, self.remove, self.fetch, self.evict, self.cool]
+        deck = [(step, self.proxies) for step in (*upstream, self.fail, self.fail_cold)]
+        deck += [(step, [self.hosted]) for step in (self.publish, self.publish, self.retain)]
+        anywhere = (self.block_name, self.block_digest, self.unblock_all, self.remove)
+        deck += [(step, [*self.proxies, self.hosted]) for step in anywhere]
+        for step, members in self.random.sample(deck * rounds, len(deck) * rounds):
+            member = self.random.choice(members)
+            versions = VERSIONS if step == self.publish else sorted(member.builds) or VERSIONS
+            for proxy in self.proxies:
+                proxy.fails, proxy.relay.every = False, proxy.relay.relay
+            yield step, member, self.random.choice(versions)
+
+
+def digests_text(world, group, version):
+    """The document in which a client reads the digest of a version."""
+    kind, admin = world.kind, world.admin
+    if kind.name in MAVEN:
+        return admin.repo("GET", f"/{group}/{kind.file(world.package, version)}.sha1").body
+    if kind.name == "terraform":
+        return admin.repo("GET", f"/{group}/v1/{world.package}/{version}/download/linux/amd64").body
+    if kind.name == "docker":
+        return world.download(group, version).headers["Docker-Content-Digest"].encode()
+    if kind.name == "rpm":
+        return repodata(admin, group, "")["primary"]
+    if kind.name == "deb":
+        body = admin.repo("GET", f"/{group}/dists/stable/main/binary-amd64/Packages.gz").body
+    else:
+        body = kind.index(admin, group, world.package).body
+    return gzip.decompress(body) if body.startswith(b"\x1f\x8b") else body
+
+
+def has_digest(text, build):
+    digests = [hashlib.new(name, build).digest() for name in ("sha1", "sha256")]
+    return any(digest in text or digest.hex().encode() in text for digest in digests)
+
+
+def plain(version):
+    """Without go's "v" and rpm's release."""
+    return re.sub(r"^v|-1$", "", version)
+
+
+def listed_versions(world, group):
+    """None: there is no index."""
+    try:
+        return world.kind.versions(world.admin, group, world.package) if world.kind.has_index else None
+    except AssertionError as refusal:
+        if "<502 " in str(refusal) and any(proxy.fails for proxy in world.proxies):
+            return None
+        raise
+
+
+def check_download(world, group, version, listed):
+    """Returns whether the model knows the one right answer."""
+    got, winner, members = world.download(group, version), world.winner(group, version), world.members(group)
+    fails = any(proxy.fails for proxy in world.proxies)
+    if got.status == 200:
+        assert got.body in world.all_builds[version]
+        assert version not in world.blocks and got.body not in world.blocks
+        if listed and version in listed and world.kind.index_has_digests:
+            text = digests_text(world, group, version)
+            assert has_digest(text, got.body) or (fails and b"has no answer" in text), "another digest"
+    if fails or world.hides_a_block(group, version):
+        return False
+    if world.kind.name == "docker" and any(member.builds.get(version) in world.blocks for member in members):
+        assert got.status == 403, got  # docker.md: a block never gives a tag another image
+        return False
+    if winner:
+        served = [m.name for m in members if m.builds.get(version) == got.body]
+        assert served == [winner.name], got
+    elif any(version in member.removed for member in members):
+        assert got.status in (200, 403, 404), got  # a stored copy answers if no other member has the file
+        assert got.body not in [member.builds.get(version) for member in members]
+    else:
+        assert got.status in (403, 404), got
+    return True
+
+
+def check_index(world, group, version, listed):
+    winner = world.winner(group, version)
+    if world.kind.name == "conda":  # all records of a package come from one member
+        first = next((member for member in world.members(group) if member.builds), None)
+        winner = winner if winner is first else None
+    assert (version in listed) == bool(winner), "index"
+
+
+def check_explanation(world, group, version):
+    spelled = world.kind.blocked(world.package, version)["versions"]
+    separator = {"conan": "#", "docker": ":"}.get(world.kind.name, "@")
+    query = urlencode({"repository": group, "package": world.package + separator + spelled})
+    steps = world.admin.must("GET", f"/explain?{query}")["steps"]
+    refusing = {s.get("repository") for s in steps if (s["step"], s["verdict"]) == ("policy", "refused")}
+    for member in world.holders(group, version):
+        assert (member.name in refusing) == world.refuses(member, version), ("explain", member.name, steps)
+        if member is world.winner(group, version):
+            break
+
+
+def check_page(world, group, version, page):
+    winner = world.winner(group, version)
+    shown = [item for item in (page or {}).get("versions", ()) if plain(item["version"]) == version]
+    dropped = [m for m in world.members(group) if version in m.removed and version not in m.builds]
+    if any(world.kind.name != "npm" or not member.builds for member in dropped):
+        return  # search.md: a page shows stored copies, and reads upstream's index only in npm
+    if winner:
+        assert [(i.get("repository", page["repository"]), i.get("blocked")) for i in shown] == [
+            (winner.name, None)
+        ], ("page", page)
+    elif world.holders(group, version) and not dropped:
+        assert all("blocked" in item for item in shown), ("page", page)
+
+
+def check_latest(world, group):
+    query = urlencode({"q": world.kind.word(world.package), "repo": group})
+    for path in (f"/repositories/{group}/packages", f"/search/packages?{query}"):
+        items = world.admin.must("GET", path)["items"]
+        assert len(items) <= 1, items
+        latest = plain(items[0].get("latest", "")) if items else ""
+        served = [version for version in VERSIONS if world.winner(group, version)]
+        copies = [v for member in world.members(group) for v in member.removed if v not in world.blocks]
+        assert latest in ("", *served, *copies), (path, items)
+        if served and world.kind.name not in ("conan", "docker"):  # their versions have no order
+            assert latest >= served[-1], (path, items)
+
+
+def check(world, group):
+    listed, certain = listed_versions(world, group), []
+    for version in VERSIONS:
+        print("  download", group, version)
+        if check_download(world, group, version, listed):
+            certain.append(version)
+    if not world.kind.has_versions or not certain:
+        return
+    if world.kind.dated_by == "header":  # such indexes learn some dates only from downloads
+        listed = listed_versions(world, group)
+    for proxy in world.proxies if len(world.place.nodes) > 1 else ():
+        world.settle(proxy)
+    page = world.page(group)
+    for version in certain:
+        print("  compare", group, version)
+        check_index(world, group, version, listed)
+        check_explanation(world, group, version)
+        if world.kind.proxy_has_versions:
+            check_page(world, group, version, page)
+    if len(certain) == len(VERSIONS):
+        check_latest(world, group)
+
+
+@pytest.mark.parametrize("kind", FORMATS, ids=str)
+@pytest.mark.parametrize(("place", "seed"), RUNS, indirect=["place"], scope="module")
+def test_all_answers_about_a_version_agree(place, kind, seed):
+    with contextlib.ExitStack() as cleanup:
+        world = World(place, kind, seed, cleanup)
+        for group in (world.listed, world.guarded):
+            print("group", group, [member.name for member in world.members(group)])
+        for number, (step, member, version) in enumerate(world.steps(rounds=2 if seed else 1)):
+            print(step.__name__, member.name, version)
+            if kind.name == "pakx" and number % 8 == 0:
+                world.change_user()
+            step(member, version)
+            check(world, world.guarded if number % 3 == 2 else world.listed)
