@@ -152,6 +152,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
         hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)));
         hold_package(m, sqlite3_value_int64(first), change, op);
     }
+    if (w->kind == GEN_FOLDER && *text_of(key_value(change, op, 1)) == '/') /* a retired "/FOLDER/" */
+        hold_folders(m, sqlite3_value_int64(first), text_of(key_value(change, op, 1)) + 1);
     if (m->schema < V0_3 && (w->kind == GEN_BLOCK || w->kind == GEN_COOLDOWN))
         hold_present_keys(m, w->kind, first, text_of(key_value(change, op, 1)));
     if (w->kind == GEN_COOLDOWN)

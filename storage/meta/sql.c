@@ -99,6 +99,9 @@ static void shared_transaction_renew(struct meta_reader *r)
         return;
     if (r->sharing == SHARING_BEGUN)
         reader_execute(r, "COMMIT");
+    r->sharing = SHARING_ON;
+    if (sqlite3_txn_state(r->connection.db, NULL) != SQLITE_TXN_NONE)
+        return; /* an unfinished query holds an older state, which BEGIN would keep beyond its end */
     reader_execute(r, "BEGIN");
     r->sharing = SHARING_BEGUN;
     r->sharing_stamp = stamp;

@@ -25,6 +25,8 @@ static void assert_touched(const struct touched *expected, size_t count)
 {
     for (unsigned k = 0; k < GEN_KINDS; k++)
         for (unsigned i = 0; i < GEN_BUCKETS; i++) {
+            if (k == GEN_COMMIT) /* see a_shared_transaction_sees_every_commit */
+                break;
             bool should = false;
             for (size_t n = 0; n < count; n++)
                 should |= expected[n].kind == k && expected[n].hash % GEN_BUCKETS == i;
@@ -99,6 +101,9 @@ static void generations_follow_artifacts(void **state)
     struct touched repo = { GEN_REPO, 0 }, x = { GEN_ARTIFACT, gen_artifact_hash(1, "x") },
                    y = { GEN_ARTIFACT, gen_artifact_hash(1, "d/y") }, blobs = { GEN_BLOB, 0 };
     struct touched folder = { GEN_FOLDER, gen_artifact_hash(1, "d") };
+    struct touched packages = { GEN_PACKAGE, gen_package_hash(1, "") };
+    struct touched name_x = { GEN_PACKAGE, gen_package_hash(1, "x") };
+    struct touched name_y = { GEN_PACKAGE, gen_package_hash(1, "y") };
     char sha[65];
     memset(sha, 'b', 64);
     sha[64] = 0;
@@ -114,10 +119,13 @@ static void generations_follow_artifacts(void **state)
          json_pack("{s:i, s:s, s:s, s:[s,s,s,s]}", "node", 1, "incarnation", "i", "store", "default", "keys",
                    "k1", "k2", "k3", "k4"),
          NULL, 0);
-    STEP(p, "artifact.put", artifact("x", "k1", 'a'), x);
-    STEP(p, "artifact.put", artifact("d/y", "k2", 'a'), y, folder); /* equal bytes: one more reference */
-    STEP(p, "artifact.put", artifact("x", "k3", 'b'), x);
-    STEP(p, "artifact.delete", json_pack("{s:i, s:s}", "repo_id", 1, "path", "d/y"), y, folder);
+    STEP(p, "artifact.put", artifact("x", "k1", 'a'), x, packages, name_x);
+    STEP(p, "artifact.put", artifact("d/y", "k2", 'a'), y, folder, packages,
+         name_y); /* equal bytes: one more reference */
+    STEP(p, "artifact.put", artifact("x", "k3", 'b'), x, packages, name_x);
+    /* A deletion also retires the name and the folder. */
+    STEP(p, "artifact.delete", json_pack("{s:i, s:s}", "repo_id", 1, "path", "d/y"), y, folder, packages,
+         name_y, { GEN_FOLDER, gen_artifact_hash(1, "y") }, { GEN_FOLDER, gen_artifact_hash(1, "/d/") });
     /* Caches that hold the key of x's bytes have to read it again. */
     STEP(p, "blob.replace",
          json_pack("{s:s, s:s, s:s, s:s}", "store", "default", "key", "k4", "sha256", sha, "replaces", "k3"),
@@ -165,14 +173,68 @@ static void an_unknown_table_invalidates_every_cache(void **state)
             assert_int_not_equal(gen_get((enum gen_kind)k, i), gens[k][i]);
 }
 
+static void user_commit(struct pair *p, const char *name)
+{
+    meta_batch_begin(p->leader.meta);
+    assert_int_equal(run(p, "user.put", user(name, NULL)), OK);
+    commit_both(p);
+}
+
+static int64_t users_count(struct meta_reader *r)
+{
+    struct sql *q = sql_read(r, "SELECT count(*) FROM user");
+
+    assert_true(sql_row(q));
+    int64_t count = sql_int(q, 0);
+    sql_end(q);
+    return count;
+}
+
+static void a_shared_transaction_sees_every_commit(void **state)
+{
+    struct pair *p = *state;
+    struct meta_reader *r = meta_reader_open(p->follower.dir, NULL);
+
+    meta_reader_share(r, true);
+    assert_int_equal(users_count(r), 0);
+    assert_int_equal(sqlite3_txn_state(r->connection.db, NULL), SQLITE_TXN_READ);
+    user_commit(p, "alice");
+    assert_int_equal(users_count(r), 1);
+
+    struct sql *outer = sql_read(r, "SELECT name FROM user");
+    assert_true(sql_row(outer));
+    user_commit(p, "bob");
+    assert_int_equal(users_count(r), 1); /* the outer query holds its state */
+    sql_end(outer);
+    assert_int_equal(users_count(r), 2);
+
+    meta_reader_share(r, false);
+    assert_int_equal(sqlite3_txn_state(r->connection.db, NULL), SQLITE_TXN_NONE);
+    meta_reader_close(r);
+}
+
+static void a_retired_folder_concerns_the_folders_above_it(void **state)
+{
+    /* The deletion of the row (7, "/a/b/"). */
+    static const char changeset[] = "T\2\1\1retired_name\0\11\0\1\0\0\0\0\0\0\0\7\3\5/a/b/";
+    const struct touched folders[] = { { GEN_FOLDER, gen_artifact_hash(7, "/a/b/") },
+                                       { GEN_FOLDER, gen_artifact_hash(7, "a/b") },
+                                       { GEN_FOLDER, gen_artifact_hash(7, "a") } };
+    struct pair *p = *state;
+
+    gens_remember();
+    change_hold_generations(p->leader.meta, changeset, sizeof changeset - 1);
+    gen_release(&p->leader.meta->held);
+    assert_touched(folders, COUNT(folders));
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, pair_up, pair_down)
     const struct CMUnitTest tests[] = {
-        T(every_table_of_the_schema_is_known),
-        T(an_unknown_table_invalidates_every_cache),
-        T(generations_follow_users_and_policy),
-        T(generations_follow_artifacts),
+        T(every_table_of_the_schema_is_known),     T(an_unknown_table_invalidates_every_cache),
+        T(generations_follow_users_and_policy),    T(generations_follow_artifacts),
+        T(a_shared_transaction_sees_every_commit), T(a_retired_folder_concerns_the_folders_above_it),
     };
     log_set_level(LOG_ERROR);
     return cmocka_run_group_tests(tests, NULL, NULL);
