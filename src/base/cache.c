@@ -205,7 +205,7 @@ void cache_trim(struct cache *c)
 {
     size_t goal = c->bytes - c->bytes / 50;
 
-    if (spent < budget - budget / 50)
+    if (c->kind == CACHE_UNLIMITED || spent < budget - budget / 50)
         return;
     while (c->count > 1 && (is_too_large(c) || (c->bytes > goal && exceeds(c, kinds[c->kind].share))))
         oldest_evict(c);

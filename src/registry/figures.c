@@ -187,6 +187,11 @@ void registry_metrics(struct buf *b, bool names)
                      "# HELP pantera_documents_file_bytes Bytes of those that are kept in files.\n"
                      "# TYPE pantera_documents_file_bytes gauge\npantera_documents_file_bytes %zu\n",
                      (unsigned long long)documents.made, documents.bytes, documents.file_bytes);
+    (void)buf_printf(b,
+                     "# HELP pantera_documents_compressed_total Indexes that were compressed.\n"
+                     "# TYPE pantera_documents_compressed_total counter\n"
+                     "pantera_documents_compressed_total %llu\n",
+                     (unsigned long long)documents.compressed);
 }
 
 /* --- for the replicated figures --- */

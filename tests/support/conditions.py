@@ -101,10 +101,12 @@ class SmallCaches(Trait):
     def prove(self, place):
         npm = KINDS["npm"]
         repo = place.repository(npm)
-        assert npm.publish(place.admin, repo, "sample", "1.0.0").status < 300
-        for client in place.admin.clients * 2:
+        names = ("sample", "other")
+        for name in names:
+            assert npm.publish(place.admin, repo, name, "1.0.0").status < 300
+        for client, name in itertools.product(place.admin.clients, names * 2):
             before = figure_of(client, "pantera_documents_made_total")
-            assert npm.versions(client, repo, "sample") == {"1.0.0"}
+            assert npm.versions(client, repo, name) == {"1.0.0"}
             assert figure_of(client, "pantera_documents_made_total") > before, "the index came from a cache"
 
 

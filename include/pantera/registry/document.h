@@ -264,6 +264,9 @@ struct document_kind { /* static const; one for each kind of index */
      * refuses `d`. Its kind can name a further one. False: there is no other form. Not for parts. On the
      * loop. */
     bool (*instead)(const struct document *d, struct arena *a, struct document *ret);
+    /* For registry_document_read, if `compose` can also ask for more facts. True: this result goes to the
+     * client, and `done` is not called. On the loop; or NULL. */
+    bool (*is_for_client)(const char *data, size_t size);
 };
 
 /* Every kind that `parts` or `locate` can name needs this line, or the server refuses their result. */

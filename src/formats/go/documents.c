@@ -139,12 +139,17 @@ static enum err list_compose(const struct document_request *q, const struct docu
     return buf_err(ret);
 }
 
-static const struct document_kind list_kind = {
-    .name = "go-list",
-    .limit = GO_LIST_LIMIT,
-    .source = go_rows,
-    .compose = list_compose,
-};
+/* "?VERSION" asks for the date of that version. */
+static bool list_is_complete(const char *data, size_t size)
+{
+    return size == 0 || *data != '?';
+}
+
+static const struct document_kind list_kind = { .name = "go-list",
+                                                .limit = GO_LIST_LIMIT,
+                                                .source = go_rows,
+                                                .compose = list_compose,
+                                                .is_for_client = list_is_complete };
 
 /* --- .info and @latest --- */
 
@@ -323,14 +328,11 @@ static void on_list(struct http_request *req, enum err e, const struct why *why,
 
     if (e || !repo) {
         reply_fail(req, e ? e : ERR_NOT_FOUND, why);
-    } else if (size && *data == '?') {
+    } else {
         q->unknown = arena_strndup(&req->arena, data + 1, size - 1);
         info = info_document(&req->arena, &q->p, q->unknown);
         info.variant = "date";
         registry_document_read(req, repo, &info, on_info, q);
-    } else {
-        http_set_header(req, "Cache-Control", "no-cache");
-        http_reply(req, 200, "text/plain; charset=utf-8", data, size);
     }
 }
 

@@ -18,14 +18,51 @@
 
 /* --- GET --- */
 
-static void index_get(struct http_request *req, const struct repo *repo)
+static enum err index_pass(const struct document_request *q, const struct document_source *sources,
+                           unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    enum err e = document_pass(q, sources, count, ret, answer, why);
+
+    answer->content_type = "application/x-yaml";
+    return e;
+}
+
+static void empty_index_reply(struct http_request *req)
 {
     static const char empty[] = "apiVersion: v1\nentries: {}\n";
+
+    http_reply(req, 200, "application/x-yaml", empty, sizeof empty - 1);
+}
+
+static void on_index_failed(struct http_request *req, enum err e, const struct why *why)
+{
+    if (e != ERR_NOT_FOUND) {
+        reply_fail(req, e, why);
+        return;
+    }
+    http_set_header(req, "Cache-Control", "no-cache");
+    empty_index_reply(req);
+}
+
+/* The stored file serves ranges and needs no copy, so only gzip takes the way of a document. */
+static void index_get(struct http_request *req, const struct repo *repo)
+{
+    static const struct document_kind kind = { .name = "helm-hosted",
+                                               .limit = HELM_INDEX_LIMIT,
+                                               .streamed = true,
+                                               .dated = true,
+                                               .compose = index_pass };
     struct registry_as as = { .content_type = "application/x-yaml" };
 
+    if (http_accepts_gzip(req) && !http_header(req, "range")) {
+        registry_document(req, repo, &(struct document){ .kind = &kind, .path = HELM_INDEX },
+                          on_index_failed);
+        return;
+    }
+    http_set_header(req, "Vary", "Accept-Encoding");
     http_set_header(req, "Cache-Control", "no-cache");
     if (!registry_get_as(req, repo, HELM_INDEX, &as, reply_fail))
-        http_reply(req, 200, "application/x-yaml", empty, sizeof empty - 1);
+        empty_index_reply(req);
 }
 
 static void helm_get(struct http_request *req, const struct repo *repo, const char *path)

@@ -71,7 +71,7 @@ const struct composed_file *composed_file(const struct composed *c, const char *
 struct composed *composed_with(const struct document_kind *kind, int64_t repo_id, const char *file);
 void composed_release(struct composed *c);
 struct composed_figures {
-    uint64_t made;
+    uint64_t made, compressed;
     size_t bytes, file_bytes;
 };
 struct composed_figures composed_figures(void);

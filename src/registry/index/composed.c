@@ -283,6 +283,7 @@ void composed_finish(struct composed *c)
     bool is_wanted = c->cached.bytes > 0;
     cache_remove(&all.making, &c->cached);
     all.figures.made += c->kind != NULL;
+    all.figures.compressed += !c->kind && c->err == OK;
     if (c->err == ERR_NO_SPACE)
         files_trim(0);
     if (is_wanted && (c->err == OK || c->err == ERR_NOT_FOUND)) /* other errors may be temporary */

@@ -19,6 +19,7 @@
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/reach.h"
+#include "pantera/reply.h"
 #include "pantera/reply/explain.h"
 #include "pantera/sign.h"
 #include "src/registry/index/compose.h"
@@ -140,7 +141,7 @@ static void format_headers_set(struct http_request *req, const struct composed *
     for (unsigned i = 0; i < sizeof c->answer.headers / sizeof *c->answer.headers; i++) {
         const char *name = c->answer.headers[i][0], *value = c->answer.headers[i][1];
         if (name && value && vary && strcmp(name, "Vary") == 0)
-            vary = arena_printf(&req->arena, "%s, %s", value, vary);
+            vary = arena_printf(&req->arena, "%s, Accept-Encoding", value);
         else if (name && value)
             http_set_header(req, name, value);
     }
@@ -249,6 +250,12 @@ static void on_packed(struct compose_wait *wait, struct composed *packed)
 /* Takes the reference to `c`. Ranges count the bytes of the text. */
 static void gather_end(struct gather *g, struct composed *c)
 {
+    const struct document_kind *kind = g->document.kind;
+
+    if (g->done && c->err == OK && kind->is_for_client && kind->is_for_client(c->data, c->size)) {
+        g->done = NULL;
+        g->failed = reply_fail;
+    }
     if (!g->req || g->done || c->err || !composed_is_packable(c) || !http_accepts_gzip(g->req) ||
         (c->digest && http_header(g->req, "range"))) {
         gather_answer(g, c);

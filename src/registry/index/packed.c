@@ -64,7 +64,8 @@ static void pack_run(struct work *work)
     enum err e = OK;
 
     buf_init(&p->out, MIB(64));
-    p->spool.fd = size >= SPOOL_FROM ? spool_file_open(p->folder) : -1;
+    int fd = size >= SPOOL_FROM ? spool_file_open(p->folder) : -1;
+    p->spool.fd = fd; /* the spool forgets it if the volume is full */
     check(deflateInit2(&p->z, level, Z_DEFLATED, GZIP_WINDOW, MEMORY_LEVEL, Z_DEFAULT_STRATEGY) == Z_OK);
     for (size_t from = 0; from < size && e == OK; from += STEP)
         e = piece_pack(p, from, size - from < STEP ? size - from : STEP);
@@ -73,8 +74,8 @@ static void pack_run(struct work *work)
     composed_set_error(p->packed, e ? e : p->spool.err, &(struct why){ "" });
     if (p->packed->err == OK)
         composed_take_bytes(p->packed, &p->spool, &p->out, p->folder);
-    if (p->spool.fd >= 0)
-        close(p->spool.fd);
+    if (fd >= 0 && (p->packed->err || !p->spool.size))
+        close(fd);
     buf_free(&p->out);
 }
 

@@ -109,9 +109,31 @@ static void if_range_decides_about_the_range(void **state)
     }
 }
 
+static bool accepts_gzip(const char *value)
+{
+    const struct http_header header = { .name = "accept-encoding", .value = value };
+
+    return http_accepts_gzip(&(struct http_request){ .headers = &header, .header_count = value != NULL });
+}
+
+static void gzip_needs_a_weight_above_zero(void **state)
+{
+    const char *const yes[] = {
+        "gzip", "GZip", "br, gzip", "gzip ; q=0.001", "*", "*;q=0,gzip", "gzip,br;q=0"
+    };
+    const char *const no[] = { NULL,      "",           " ,",          ";",     "identity",
+                               "gzipped", "gzip;q=0.0", "*, gzip;q=0", "*;q=0", "gzip;q=" };
+
+    for (size_t i = 0; i < sizeof yes / sizeof *yes; i++)
+        assert_true(accepts_gzip(yes[i]));
+    for (size_t i = 0; i < sizeof no / sizeof *no; i++)
+        assert_false(accepts_gzip(no[i]));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(gzip_needs_a_weight_above_zero),
         cmocka_unit_test(conditions_are_judged),
         cmocka_unit_test(if_range_decides_about_the_range),
     };

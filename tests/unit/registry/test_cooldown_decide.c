@@ -146,7 +146,7 @@ static void look_on_loop(struct fx_registry *f)
 {
     struct policy_view *v =
         policy_view_get(f->worker.registry, registry_repo(f->worker.registry, "central"), looked.package);
-    looked.verdict = policy_verdict_of(v, looked.version, looked.released, looked.now);
+    looked.verdict = policy_verdict_of(v, looked.version, looked.released, NULL, looked.now);
     looked.why.text[0] = 0;
     if (!looked.verdict.allowed)
         assert_int_equal(policy_refuse(&looked.why, v, looked.package, looked.version, &looked.verdict),

@@ -81,7 +81,7 @@ static enum err lines_compose(const struct document_request *q, const struct doc
             const char *version = field(q->arena, at, 0);
             struct policy_verdict_of v = { .allowed = true };
             if (sources[i].policy)
-                v = policy_judge(sources[i].policy, version, atoll(field(q->arena, at, 1)));
+                v = policy_judge(sources[i].policy, version, atoll(field(q->arena, at, 1)), NULL);
             if (v.allowed)
                 (void)buf_printf(ret, "%s@%s ", version, sources[i].repo);
             else if (v.until_ms && (!answer->valid_until_ms || v.until_ms < answer->valid_until_ms))
