@@ -152,7 +152,7 @@ def test_every_client_of_the_table_is_tried():
     assert set(HABITS) | NOT_RUN == set(TABLE)
 
 
-WITHOUT_GZIP = {"helm"}  # these clients do not ask for it
+WITHOUT_GZIP = {"helm", "conda", "micromamba"}  # helm does not ask for it, and the others read .zst files
 NEWEST = {"maven": "RELEASE", "gradle": "1.+", "conan": "[~1]", "go": "latest"}  # so they need an index
 INDEX_READERS = [client for client, habits in HABITS.items() if habits.format not in NOT_TEXT | {"docker"}]
 
@@ -164,7 +164,7 @@ def test_a_client_installs_with_a_compressed_index(site, client, tmp_path):
     trial, package = Trial(site, client, tmp_path), f"z{client}"[:5]
     habits, admin, repo = trial.habits, trial.admin("theirs"), f"{client}-theirs"
     kind, admin.folder = KINDS[habits.format], str(tmp_path)
-    name = habits.on_page(package).removeprefix("modules/")
+    name = habits.on_page(package)
     trial.publish("theirs", package)
     if client == "conan":  # its driver's versions are revisions, but a range reads the list of recipes
         for minor in range(25):
