@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Package formats beside other people's registries: same machine, same run, same files, all authenticated as
-their defaults are (docker-registry and verdaccio are open to anybody; we check a token)."""
+their defaults are (distribution and verdaccio are open to anybody; we check a token)."""
 import base64
 import hashlib
 import http.client
@@ -16,6 +16,7 @@ import time
 from load import DIR, beside, say, wanted, with_cost, wrk
 from npm_clients import Verdaccio
 from pantera import Node, free_port, wait_until
+from rivals import distribution_program
 
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 
@@ -103,9 +104,10 @@ def oci(node, auth):
         f.write(REGISTRY.format(dir=DIR, port=port))
     put_repo(node, "images", type="docker")
     with open(os.path.join(DIR, "registry.log"), "wb") as log:
-        registry = subprocess.Popen(["docker-registry", "serve", config], stdout=log, stderr=log)
+        registry = subprocess.Popen([distribution_program(), "serve", config], stdout=log, stderr=log,
+                                    env={**os.environ, "OTEL_TRACES_EXPORTER": "none"})
     try:
-        wait_until("docker-registry", lambda: Session(port).ask("GET", "/v2/"))
+        wait_until("distribution", lambda: Session(port).ask("GET", "/v2/"))
         sides = {"ours": (node.port, "images/app", auth), "theirs": (port, "app", {})}
         blobs = {"1k": os.urandom(1024), "1m": os.urandom(1 << 20)}
         for p, image, headers in sides.values():
@@ -119,19 +121,20 @@ def oci(node, auth):
             say(f"OCI blob {name}, 32 connections")
             path = "blobs/sha256:" + hashlib.sha256(data).hexdigest()
             out[f"oci_blob_{name}"] = beside(
-                "registry", lambda q=path: wrk(node.port, 32, f"/v2/images/app/{q}", headers=ours),
+                "distribution", lambda q=path: wrk(node.port, 32, f"/v2/images/app/{q}", headers=ours),
                 lambda q=path: wrk(port, 32, f"/v2/app/{q}"))
         if wanted("oci_manifest"):
             say("OCI manifest by tag, 32 connections")
             accept = [f"Accept: {MANIFEST}"]
             out["oci_manifest"] = beside(
-                "registry",
+                "distribution",
                 lambda: wrk(node.port, 32, "/v2/images/app/manifests/latest", headers=ours + accept),
                 lambda: wrk(port, 32, "/v2/app/manifests/latest", headers=accept))
         if wanted("oci_push"):
             say("OCI push, 8 clients")
             out["oci_push"] = beside(
-                "registry", lambda: with_cost([node.process.pid], lambda: pushes(node.port, "images", auth)),
+                "distribution",
+                lambda: with_cost([node.process.pid], lambda: pushes(node.port, "images", auth)),
                 lambda: pushes(port, "x", {}))
         return out
     finally:

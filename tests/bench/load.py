@@ -22,7 +22,7 @@ RUNS = int(option("runs", 1 if QUICK else 3))
 DIR = option("folder") or os.path.join(ROOT, f"build/bench/run-{os.getpid()}")
 
 LUA = """
-local n, id = 0, 0
+local n = 0
 local addresses = { %(addresses)s }
 local count = 0
 function setup(thread)

@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Acknowledged metadata writes on three nodes beside Debian's etcd with three members."""
-import base64
+"""Acknowledged metadata writes on three nodes beside etcd with three members."""
+import contextlib
+import http.client
 import json
 import os
+import re
 import subprocess
 
-from load import DIR, LUA, beside, say, wanted, wrk
+from load import DIR, LUA, SECONDS, beside, say, wanted, wrk
 from disks import slow_disk
 from pantera import Cluster, free_port, wait_until
+from rivals import etcd_program
 
 ROLE = json.dumps({"permissions": {"bench": ["read"]}})
 
@@ -18,36 +21,30 @@ def role_script(token, ports):
     return LUA % {"addresses": ", ".join(f'"{p}"' for p in ports), "request": request}
 
 
-def etcd_script(ports):
-    value = base64.b64encode(ROLE.encode()).decode()
-    request = (f"local key = encode('bench-' .. id .. '-' .. (n % 1000))\n  "
-               f"return wrk.format('POST', '/v3/kv/put', {{['Content-Type']='application/json'}}, "
-               f"'{{\"key\":\"' .. key .. '\",\"value\":\"{value}\"}}')")
-    encode = """
-local digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
-local known = {}
-function encode(s)
-  if known[s] then return known[s] end
-  local out = {}
-  for i = 1, #s, 3 do
-    local a, b, c = s:byte(i, i + 2)
-    local v = a * 65536 + (b or 0) * 256 + (c or 0)
-    for k = 3, 0, -1 do
-      local d = math.floor(v / 64 ^ k) % 64 + 1
-      out[#out + 1] = digits:sub(d, d)
-    end
-    if not b then out[#out - 1] = "=" end
-    if not c then out[#out] = "=" end
-  end
-  known[s] = table.concat(out)
-  return known[s]
-end
-"""
-    return encode + LUA % {"addresses": ", ".join(f'"{p}"' for p in ports), "request": request}
+def etcd_puts(ports, clients, total):
+    """With etcd's own generator, which speaks gRPC."""
+    options = {"endpoints": ",".join(f"127.0.0.1:{port}" for port in ports), "conns": clients,
+               "clients": clients, "total": total, "val-size": len(ROLE), "key-space-size": 1000 * len(ports)}
+    out = subprocess.run([etcd_program("benchmark"), "put", *(f"--{k}={v}" for k, v in options.items())],
+                         check=True, capture_output=True, text=True).stdout
+    if "Error distribution" in out:
+        raise SystemExit(f"scripts/bench: {out}")
+
+    def figure(label):
+        return float(re.search(rf"\s{label}\s+([\d.]+)", out)[1])
+
+    return {"per_s": figure("Requests/sec:"), "requests": total, "p50_ms": 1000 * figure("50% in"),
+            "p99_ms": 1000 * figure("99% in"), "max_ms": 1000 * figure("Slowest:")}
+
+
+def etcd_rate(ports, clients):
+    """The generator takes a number of requests, so a short run finds how many fill the time."""
+    few = 200 + 4 * clients
+    return etcd_puts(ports, clients, max(few, int(SECONDS * etcd_puts(ports, clients, few)["per_s"])))
 
 
 class Etcd:
-    """Three members on loopback, as Debian ships it, its defaults for timing and durability."""
+    """Three members on loopback, with etcd's defaults for timing and durability."""
 
     def __init__(self):
         self.ports = [(free_port(), free_port()) for _ in range(3)]
@@ -56,7 +53,7 @@ class Etcd:
         for n, (client, peer) in enumerate(self.ports):
             log = open(os.path.join(DIR, f"etcd-{n}.log"), "wb")  # pylint: disable=consider-using-with
             self.members.append(subprocess.Popen(
-                ["etcd", "--name", f"m{n}", "--data-dir", os.path.join(DIR, f"etcd-{n}"),
+                [etcd_program("server"), "--name", f"m{n}", "--data-dir", os.path.join(DIR, f"etcd-{n}"),
                  "--listen-client-urls", f"http://127.0.0.1:{client}",
                  "--advertise-client-urls", f"http://127.0.0.1:{client}",
                  "--listen-peer-urls", f"http://127.0.0.1:{peer}",
@@ -68,12 +65,9 @@ class Etcd:
     def leader(self):
         """Client port of the member that leads."""
         for client, _ in self.ports:
-            out = subprocess.run(["etcdctl", "--endpoints", f"http://127.0.0.1:{client}", "endpoint",
-                                  "status", "-w", "json"], env={**os.environ, "ETCDCTL_API": "3"},
-                                 capture_output=True, check=False)
-            if out.returncode == 0:
-                status = json.loads(out.stdout)[0]["Status"]
-                if status.get("leader") == status["header"]["member_id"]:
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", client, 5)) as connection:
+                connection.request("GET", "/metrics")
+                if b"\netcd_server_is_leader 1" in connection.getresponse().read():
                     return client
         return None
 
@@ -142,8 +136,7 @@ def writes():
                 out[name] = beside(
                     "etcd", lambda: wrk(ours[0], clients, threads=threads, script=role_script(
                         token, ours[:threads])),
-                    lambda: wrk(theirs[0], clients, threads=threads, script=etcd_script(
-                        theirs[:threads])))
+                    lambda: etcd_rate(theirs[:threads], clients))
         return out
     finally:
         if etcd:
