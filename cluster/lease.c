@@ -295,6 +295,14 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     return true;
 }
 
+/* A member takes no lease before it votes. Operators and Kubernetes stop the next node as soon as this one is
+ * ready, and the cluster would then have no majority. */
+static bool self_is_voter(struct cluster *c)
+{
+    int role;
+    return node_is_member(c, c->options->id, &role) && role == RAFT_VOTER;
+}
+
 bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
 {
     struct cursor at = cursor_of(data, size);
@@ -306,7 +314,7 @@ bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
         return false;
     if (!c->running || c->leader || c->stopping || term != c->raft.current_term || term != c->lease_term ||
         node_leader(c) != from || meta_schema(c->meta) == 0 || c->diverged || c->health.outvoted ||
-        (chain && !history_matches(c, index, chain)))
+        !self_is_voter(c) || (chain && !history_matches(c, index, chain)))
         return true;
     if (cursor_left(&at) > 0) /* older versions do not send it */
         atomic_store(&c->worst_disk, cursor_u8(&at));
