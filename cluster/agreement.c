@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds out whether the leader's chain is that of the majority. A replica that an entry does not fit takes
- * another chain, and skips all later entries of this leader (meta_apply_chained). Members report their chain with
- * each applied entry, and the leader compares it with its own at that entry:
+ * another chain, and skips all later entries of this leader (meta_apply_chained). Members report their chain
+ * with each applied entry, and the leader compares it with its own at that entry:
  *
  *   a majority has the leader's chain  → the write is acknowledged; members with another chain join again
  *   a majority has one other chain     → the leader joins again; its write was never acknowledged

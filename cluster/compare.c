@@ -4,9 +4,10 @@
  *   leader → member  COMPARE  a table, a key, and the entry that last changed the leader's replica
  *   member → leader  DIGEST   of the rows behind that key, taken when it has applied exactly that entry
  *
- * Frames keep their order and a leader applies each entry first, so a member is never past that entry when it is
- * asked. Two rounds take turns: one over the urgent tables, and one over all. A member that a majority outvotes
- * stands aside at once. It fetches a copy after a whole round in a hurry, which proves the others' replicas. */
+ * Frames keep their order and a leader applies each entry first, so a member is never past that entry when it
+ * is asked. Two rounds take turns: one over the urgent tables, and one over all. A member that a majority
+ * outvotes stands aside at once. It fetches a copy after a whole round in a hurry, which proves the others'
+ * replicas. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -384,8 +385,8 @@ bool compare_answered(struct cluster *c, int from, const void *data, size_t size
 
 /* --- the leader's turn --- */
 
-/* Returns how many other members take part. A member that returns may have had its disk repaired or changed, so
- * it ends the rests. */
+/* Returns how many other members take part. A member that returns may have had its disk repaired or changed,
+ * so it ends the rests. */
 static unsigned members_review(struct cluster *c)
 {
     struct comparison *cmp = c->comparison;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which members answer, and which stand aside. A member stands aside if its replica is wrong, or if its disk is
- * low while a majority has room. It then gets no lease, so load balancers avoid it and no write waits for it.
- * A leader in that condition hands over. */
+/* Which members answer, and which stand aside. A member stands aside if its replica is wrong, or if its disk
+ * is low while a majority has room. It then gets no lease, so load balancers avoid it and no write waits for
+ * it. A leader in that condition hands over. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

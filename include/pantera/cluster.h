@@ -131,8 +131,8 @@ void cluster_figures(const struct cluster *c, struct cluster_figures *ret);
 /* --- the operator's commands --- */
 /* Propose them like operations; any node forwards them to the leader: "cluster.status",
  * "cluster.add" {id, address}, "cluster.remove" {id}, "cluster.transfer" {id: 0 for any}.
- * Only on the leader: "cluster.compare" {begin} → {runs, rows, wrong: [id], skipped: [id], dispute}. With `begin`,
- * all members inspect their replicas and compare every row; ask again until `runs` is false. */
+ * Only on the leader: "cluster.compare" {begin} → {runs, rows, wrong: [id], skipped: [id], dispute}. With
+ * `begin`, all members inspect their replicas and compare every row; ask again until `runs` is false. */
 
 /* The on_done of a proposal from malloc whose outcome nobody needs. */
 void proposal_discard(struct proposal *p);

@@ -101,7 +101,8 @@ struct late { /* an updated row: deleted, not inserted again yet */
     sqlite3_value *values[COLUMNS_MOST];
 };
 
-/* The statement that stands on this replica's row with the change's key; reset it. NULL: there is no such row. */
+/* The statement that stands on this replica's row with the change's key; reset it. NULL: there is no such
+ * row. */
 static sqlite3_stmt *row_find(struct connection *c, struct table *t, sqlite3_changeset_iter *change, int op)
 {
     sqlite3_stmt *stmt = table_select(c, t);
@@ -122,8 +123,8 @@ static sqlite3_stmt *row_find(struct connection *c, struct table *t, sqlite3_cha
     return NULL;
 }
 
-/* Deletes a row that the change updates, and adds its new values to `list`. Nodes can take different ways for one
- * entry, so this compares the old values as the first way does. */
+/* Deletes a row that the change updates, and adds its new values to `list`. Nodes can take different ways for
+ * one entry, so this compares the old values as the first way does. */
 static bool late_add(struct connection *c, struct table *t, sqlite3_changeset_iter *change,
                      struct late **list)
 {

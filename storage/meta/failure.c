@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Ends the process after an error of SQLite. Tells a damaged replica, which a copy can replace, from a full disk
- * or a defect of the program, which a copy would not cure. */
+/* Ends the process after an error of SQLite. Tells a damaged replica, which a copy can replace, from a full
+ * disk or a defect of the program, which a copy would not cure. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>

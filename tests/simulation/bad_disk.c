@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A disk that changes what it has stored: rows and pages of a replica, or the log. One node is damaged at a time.
- * The changed columns are not those that clients read, so their checks hold throughout. */
+/* A disk that changes what it has stored: rows and pages of a replica, or the log. One node is damaged at a
+ * time. The changed columns are not those that clients read, so their checks hold throughout. */
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>

@@ -23,7 +23,8 @@ struct scrub_digest scrub_rows(struct meta_reader *r, struct arena *a, const cha
 /* Reads every page and every index. Asks `goes_on` now and then.
  * DIGEST_MISMATCH: the file is damaged. CANCELED: the check did not get to its end. */
 enum err meta_inspect(struct meta_reader *r, bool (*goes_on)(void *arg), void *arg, struct why *why);
-/* The same for a replica in use. The WAL grows meanwhile, so this also gives way to copies and to a long WAL. */
+/* The same for a replica in use. The WAL grows meanwhile, so this also gives way to copies and to a long
+ * WAL. */
 enum err meta_inspect_replica(const char *dir, bool (*goes_on)(void *arg), void *arg, struct why *why);
 
 /* If any thread meets a page of a replica that it cannot read, it calls `handler`, which must not return.
