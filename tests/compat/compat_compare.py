@@ -12,6 +12,8 @@ STORED_HEADERS = {"etag", "last-modified", "accept-ranges", "x-checksum-md5", "x
 # items are compared instead of its total.
 CHANGING = re.compile(r"\.(remaining_hours|last_used_at|downloads|last_download)$"
                       r"|^GET /(roles|audit)\S*\.total$|^GET /settings\.(version|port|metrics\.port)$")
+# Members that appear only after a node has saved its counters, which it does on a timer.
+LATE_MEMBERS = {"body.items[].upstream.time"}
 
 
 def changed_values(old, new, at=""):
@@ -58,7 +60,8 @@ def lost_members(old, new):
     now = set(members(new))
     paths = {path for path, _ in now}
     return [f"{path} is no {kind} any more" if path in paths else f"{path} is gone"
-            for path, kind in sorted(set(members(old)) - now) if kind != "null" or path not in paths]
+            for path, kind in sorted(set(members(old)) - now)
+            if (kind != "null" if path in paths else path not in LATE_MEMBERS)]
 
 
 def changed_answer(request, old, new):

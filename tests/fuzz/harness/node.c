@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "pantera/base/work.h"
 #include "pantera/sign.h"
 
 struct node node;
@@ -124,6 +125,20 @@ STAND_IN(bool, http_reply_started, const struct http_request *req)
 
 STAND_IN(void, work_submit, struct work *work, struct loop *home, void (*run)(struct work *),
          void (*done)(struct work *))
+{
+    run(work);
+    done(work);
+}
+
+STAND_IN(void, work_submit_upload, struct work_input input, struct work *work, struct loop *home,
+         work_fn *run, work_fn *done)
+{
+    run(work);
+    done(work);
+}
+
+STAND_IN(void, work_submit_index, struct work_input input, struct work *work, struct loop *home, work_fn *run,
+         work_fn *done)
 {
     run(work);
     done(work);

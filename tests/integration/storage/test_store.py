@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The blob store behind our back: objects disappear, disks fill up, the server refuses. What was acknowledged
 after it must be readable, and clients and operators hear what is wrong."""
+import errno
 import glob
 import os
 
@@ -135,9 +136,19 @@ def test_a_proxy_fetches_a_missing_copy_again(make_node, up):
 
 def leave(path, mebibytes):
     """Takes the free space of a volume, except for so much. Returns the name of the file that holds it."""
-    name, volume = os.path.join(path, "filler"), os.statvfs(path)
-    with open(name, "wb") as f:
-        os.posix_fallocate(f.fileno(), 0, volume.f_bavail * volume.f_frsize - (mebibytes << 20))
+    name = os.path.join(path, "filler")
+
+    def fill():
+        with open(name, "wb") as f:
+            volume = os.statvfs(path)
+            try:
+                os.posix_fallocate(f.fileno(), 0, volume.f_bavail * volume.f_frsize - (mebibytes << 20))
+            except OSError as error:
+                assert error.errno == errno.ENOSPC  # the node has written since statvfs
+                return False
+        return True
+
+    wait_until("the volume is filled", fill)
     return name
 
 
