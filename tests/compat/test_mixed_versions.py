@@ -150,7 +150,8 @@ def test_a_backup_during_a_hold_has_the_old_version(held_node, tmp_path):
     admin = held_node.admin()
     folder_storage(admin, tmp_path)
     back_up(admin, [held_node])
-    assert [b["version"] for b in admin.must("GET", "/backups?storage=backups")["items"]] == [PREVIOUS.version]
+    backups = admin.must("GET", "/backups?storage=backups")["items"]
+    assert [b["version"] for b in backups] == [PREVIOUS.version]
 
 
 def test_the_variable_does_not_hold_a_new_installation_back(make_node, make_cluster):

@@ -130,6 +130,13 @@ STAND_IN(void, work_submit, struct work *work, struct loop *home, void (*run)(st
     done(work);
 }
 
+STAND_IN(void, work_submit_to, enum work_queue queue, struct work *work, struct loop *home, work_fn *run,
+         work_fn *done)
+{
+    run(work);
+    done(work);
+}
+
 STAND_IN(void, work_submit_upload, struct work_input input, struct work *work, struct loop *home,
          work_fn *run, work_fn *done)
 {
