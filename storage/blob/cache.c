@@ -550,6 +550,17 @@ struct cache_fill *blob_cache_fill(struct blob_cache *c, const char *key, uint64
     return f;
 }
 
+/* An operator who needs room may have deleted the whole folder. */
+static int fill_create(const struct blob_cache *c, const char *path)
+{
+    int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+    int fd = open(path, flags, 0600);
+    if (fd >= 0 || errno != ENOENT)
+        return fd;
+    make_folders(c->folder);
+    return open(path, flags, 0600);
+}
+
 /* Reserves the whole size before the first byte, so that the bound holds at any moment. */
 static void fill_begin(struct cache_fill *f)
 {
@@ -570,7 +581,7 @@ static void fill_begin(struct cache_fill *f)
     remove_victims(c, victims);
     path_of(c, f->temporary, "", path);
     if (f->reserved)
-        f->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        f->fd = fill_create(c, path);
     f->failed = f->fd < 0;
 }
 

@@ -2,6 +2,7 @@
 """The node's cache of a bucket holds copies: a bad one is replaced, and all give way on a full disk."""
 import os
 import pathlib
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
@@ -64,6 +65,14 @@ def test_no_format_notices_a_damaged_cache(make_node, store, tmp_path):
         publish(kind, "1.0.0", "1.1.0")
     assert figure_of(node.client(), DAMAGED) >= len(set(files.values()))
     assert figure_of(node.client(), "pantera_store_missing_objects_total") == 0
+
+
+def test_a_deleted_cache_fills_again(make_node, store):
+    node = make_node({"storage": store.storage()})
+    admin = node.admin()
+    cache(admin, "/files/a", b"content")
+    shutil.rmtree(copies(node)[0].parent)
+    wait_until("a new copy", lambda: admin.get("/files/a").body == b"content" and copies(node))
 
 
 def test_an_index_is_not_rebuilt_because_a_trusted_copy_rots(make_node, store, tmp_path):
