@@ -14,6 +14,46 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
+#define SEE_RECOVERY ": see \"A bad disk\" in docs/operate/recovery.md"
+
+enum { CHECKSUM_BYTES = 8, CHECKSUM_TEXT_BYTES = 2 * CHECKSUM_BYTES + 1 };
+
+static void key_checksum(const struct seal_key *key, char ret[CHECKSUM_TEXT_BYTES])
+{
+    unsigned char digest[32];
+    sha256(key->key, sizeof key->key, digest);
+    hex_encode(digest, CHECKSUM_BYTES, ret);
+}
+
+/* {id: checksum} for node.json. The format of cluster.key is fixed, because operators keep copies. */
+static json_t *key_checksums(const struct cluster *c)
+{
+    json_t *checksums = json_object();
+    char checksum[CHECKSUM_TEXT_BYTES];
+    for (const struct seal_key *key = cluster_seal_key(c); key; key = key->next) {
+        key_checksum(key, checksum);
+        json_object_set_new(checksums, key->id, json_string(checksum));
+    }
+    return checksums;
+}
+
+/* A key is damaged if only its id or only its checksum is known. A wholly unknown key is new, because a node
+ * can end between writing cluster.key and node.json. */
+static bool key_is_damaged(const struct seal_key *key, json_t *checksums)
+{
+    char checksum[CHECKSUM_TEXT_BYTES];
+    const char *id;
+    json_t *known = json_object_get(checksums, key->id);
+    key_checksum(key, checksum);
+    if (json_is_string(known))
+        return strcmp(json_string_value(known), checksum) != 0;
+    json_object_foreach (checksums, id, known) {
+        if (json_is_string(known) && strcmp(json_string_value(known), checksum) == 0)
+            return true;
+    }
+    return false;
+}
+
 void identity_write(struct cluster *c, const char *name, const char *text)
 {
     char path[4096], fresh[4104];
@@ -32,11 +72,14 @@ void identity_save(struct cluster *c)
     char text[CLUSTER_KEY_FILE_BYTES];
     keys_text(cluster_seal_key(c), text);
     identity_write(c, CLUSTER_KEY_FILE, text);
-    snprintf(text, sizeof text,
-             "{\"cluster_id\": \"%s\", \"id\": %d, \"recoveries\": %u, "
-             "\"copied_index\": %llu, \"copied_term\": %llu}\n",
-             c->cluster_id, c->options->id, c->recoveries, (unsigned long long)c->copied.index,
-             (unsigned long long)c->copied.term);
+    json_t *node =
+        json_pack("{s:s, s:i, s:I, s:I, s:I, s:o}", "cluster_id", c->cluster_id, "id", c->options->id,
+                  "recoveries", (json_int_t)c->recoveries, "copied_index", (json_int_t)c->copied.index,
+                  "copied_term", (json_int_t)c->copied.term, "key_checksums", key_checksums(c));
+    size_t size = json_dumpb(node, text, sizeof text, 0);
+    check(size > 0 && size < sizeof text);
+    text[size] = '\0';
+    json_decref(node);
     identity_write(c, "node.json", text);
 }
 
@@ -67,7 +110,7 @@ void identity_read_keys(struct cluster *c, const char *name)
     while (f && l.count < MOST_KEYS && fgets(line, sizeof line, f) && seal_key_read(line, &l.keys[l.count]))
         l.count++;
     if (!l.count)
-        log_fatal("cluster", "'%s' is missing or not a cluster key", path);
+        log_fatal("cluster", "'%s' is missing or not a cluster key" SEE_RECOVERY, path);
     fclose(f);
     keys_use(c, &l);
 }
@@ -82,7 +125,7 @@ bool identity_load(struct cluster *c)
     const char *cluster_id = json_string_value(json_object_get(node, "cluster_id"));
     int id = (int)json_integer_value(json_object_get(node, "id"));
     if (!cluster_id || strlen(cluster_id) >= sizeof c->cluster_id)
-        log_fatal("cluster", "'%s' is not a node's identity", path);
+        log_fatal("cluster", "'%s' is not a node's identity" SEE_RECOVERY, path);
     if (id != c->options->id)
         log_fatal("cluster", "'%s' belongs to node %d, this is node %d", c->options->data_dir, id,
                   c->options->id);
@@ -90,7 +133,13 @@ bool identity_load(struct cluster *c)
     c->recoveries = (unsigned)json_integer_value(json_object_get(node, "recoveries"));
     c->copied.index = (uint64_t)json_integer_value(json_object_get(node, "copied_index"));
     c->copied.term = (uint64_t)json_integer_value(json_object_get(node, "copied_term"));
-    json_decref(node);
     identity_read_keys(c, CLUSTER_KEY_FILE);
+    json_t *checksums = json_object_get(node, "key_checksums");
+    for (const struct seal_key *key = cluster_seal_key(c); key; key = key->next)
+        if (key_is_damaged(key, checksums))
+            log_fatal("cluster", CLUSTER_KEY_FILE " does not match its checksum in '%s'" SEE_RECOVERY, path);
+    if (!checksums) /* releases before 0.4.0 write none */
+        identity_save(c);
+    json_decref(node);
     return true;
 }

@@ -181,3 +181,17 @@ def test_no_removal_ends_the_majority(cluster, admin, fault):
     healthy.wait_ready()
     admin.at(healthy).put("/files/afterwards", b"x")
     admin.must("DELETE", f"/cluster/members/{lost.id}")
+
+
+@pytest.mark.parametrize("offset", [2, 20], ids=["id", "key"])
+def test_a_node_does_not_start_with_a_changed_cluster_key(make_node, offset):
+    node = make_node()
+    node.stop()
+    path = pathlib.Path(node.data, "cluster.key")
+    saved = path.read_text("ascii")
+    path.write_text(f"{saved[:offset]}{int(saved[offset], 16) ^ 1:x}{saved[offset + 1:]}", "ascii")
+    node.start(wait=False)
+    wait_until("the node ends", lambda: not node.alive())
+    assert "cluster.key does not match its checksum" in node.tail(5)
+    path.write_text(saved, "ascii")
+    node.start().admin().must("GET", "/roles")
