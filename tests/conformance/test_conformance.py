@@ -10,6 +10,7 @@ import pytest
 from drivers import FORMATS, TEXT
 from pantera import PASSWORD, ROOT, import_file, wait_until
 
+DEFAULT_CONDITION = "one node"
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 
 

@@ -174,17 +174,20 @@ def test_a_dense_index_spends_its_budget(proxy, upstream, name):
 
 
 @pytest.mark.parametrize("case", ODD_UPLOADS)
+@pytest.mark.long
 def test_an_odd_upload_costs_little(hosted, case):
     name, upload, statuses = ODD_UPLOADS[case]
     assert_modest(hosted(name).send(*upload()), statuses)
 
 
 @pytest.mark.parametrize("case", ODD_INDEXES)
+@pytest.mark.long
 def test_an_odd_index_costs_little(proxy, upstream, case):
     name, index, statuses = ODD_INDEXES[case]
     assert_modest(read_index(proxy(name), upstream, *index()), statuses)
 
 
+@pytest.mark.long
 def test_dense_records_of_conda_do_not_add_up(hosted):
     """Each record needs 20 MiB while it is parsed, and the shard of the package has all of them."""
     meter = hosted("conda")

@@ -28,6 +28,7 @@ from rpms import small_rpm
 from terraform_kit import provider
 from xml_dialects import POM_DIALECTS
 
+DEFAULT_CONDITION = "one node"
 KINDS = {kind.name: kind for kind in FORMATS}
 EVERYTHING_OLD = [{"older_than": "5d"}]
 

@@ -7,6 +7,7 @@ from pantera import PASSWORD, Patient, wait_until
 from event_stream import Listener, listening
 
 
+@pytest.mark.long
 def test_no_event_is_missed_while_a_node_is_killed(cluster):
     """Each listener gets each event once and in the same order, whatever node it was on."""
     admin = cluster.node(1).admin()

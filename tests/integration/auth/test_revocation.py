@@ -5,6 +5,8 @@ import http.client
 import random
 import threading
 
+import pytest
+
 from pantera import Client, figure, scale, wait_until
 from people import new_token
 
@@ -103,11 +105,13 @@ def test_revoked_token_is_refused_everywhere(cluster):
     figure(f"revocation, calm: {done} probes after {rounds} acknowledgements, none accepted")
 
 
+@pytest.mark.long
 def test_revoked_while_a_node_is_paused(cluster):
     done, rounds = total(cluster, scale(20000, 1500), lambda n: n.pause(), lambda n: n.resume())
     figure(f"revocation, a node paused: {done} probes after {rounds} acknowledgements, none accepted")
 
 
+@pytest.mark.long
 def test_revoked_while_a_node_is_killed(cluster):
     done, rounds = total(cluster, scale(20000, 1500), lambda n: n.kill(), lambda n: n.start(wait=False))
     figure(f"revocation, a node killed: {done} probes after {rounds} acknowledgements, none accepted")

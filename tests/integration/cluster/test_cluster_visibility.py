@@ -41,7 +41,7 @@ def one_round(admins, n, tag):
 
 
 def test_next_request_anywhere_sees_it(cluster):
-    rounds, workers, errors = scale(10000, 300), 4, []
+    rounds, workers, errors = scale(10000, 60), 4, []
     started = time.monotonic()
 
     def run(worker):

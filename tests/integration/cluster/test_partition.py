@@ -56,7 +56,7 @@ def test_cut_off_node_refuses_and_returns(cluster, who):
 
     reader = threading.Thread(target=read, daemon=True)
     reader.start()
-    for _ in range(scale(20, 3)):
+    for _ in range(scale(20, 1)):
         cluster.cut(victim)
         cut_at = time.monotonic()
         slowest = 0.0

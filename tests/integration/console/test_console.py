@@ -172,6 +172,7 @@ def test_upgrade_and_lost_majority(make_cluster, tmp_path):
     use("upgrade", [first], tmp_path, previous=PREVIOUS.version, others=[node.process.pid for node in others])
 
 
+@pytest.mark.long
 def test_administrator(make_cluster, tmp_path):
     """Repositories, users, roles, policy and the system, with each request to any node of three."""
     cluster = make_cluster()
@@ -213,6 +214,7 @@ def test_account(make_node, tmp_path):
     use("account", [node], tmp_path, name="eve", password="Blue-kettle-77")
 
 
+@pytest.mark.long
 def test_provider(make_node, tmp_path):
     """Signing in with an OpenID provider that was added in the console."""
     node = make_node()

@@ -57,6 +57,7 @@ def docker_client(folder):
 
 @pytest.mark.parametrize("kind, make, name", [("npm", npm_client, "evil"), ("pypi", pypi_client, "evil"),
                                               ("docker", docker_client, "docker/evil")])
+@pytest.mark.long
 def test_an_indicator_stops_the_next_install(cluster, make_node, tmp_path, kind, make, name):
     """Hosted, cached and not cached yet; through other nodes than the one that got the indicator."""
     (one, two, three), upstream = cluster.nodes, make_node()

@@ -13,6 +13,8 @@ import socket
 import struct
 import time
 
+import pytest
+
 import drivers
 from oci import OCI_MANIFEST, push_blob, manifest, sha
 from pydist import sdist
@@ -159,6 +161,7 @@ def cut(admin, rng, request):
         time.sleep(rng.choice((0.0005, 0.001, 0.001, 0.02)) * rng.random())
 
 
+@pytest.mark.long
 def test_reset_connections(make_node):
     node = make_node({"http_server": {"request_timeout": "20s"}}, start=False)
     node.program = sanitized_binary()

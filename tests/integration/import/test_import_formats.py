@@ -96,6 +96,7 @@ def helm_folder(folder):
             write(str(folder / f"charts/lib{n // 5}-1.0.0.tgz.prov"), prov(f"lib{n // 5}", "1.0.0", data))
 
 
+@pytest.mark.long
 def test_folders(make_cluster, tools, sdk, tmp_path):  # noqa: F811
     """Killed in the middle and run again; then pip, npm and Helm find all of it, on another node, at once."""
     cluster = make_cluster()

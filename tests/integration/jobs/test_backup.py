@@ -77,6 +77,7 @@ def test_backup_under_load(cluster, tmp_path):
     assert len(kept) == third["progress"]["objects"]
 
 
+@pytest.mark.long
 def test_backup_goes_on_after_the_leader_is_killed(cluster, tmp_path):
     """The leader dies in the middle of a backup: the next one finishes it, without copying all again."""
     admin = cluster.leader().admin()
@@ -230,6 +231,7 @@ def test_restore_into_a_new_cluster(make_cluster, cluster, tmp_path, count):
     assert admin.repo("GET", "/files/new").status == 404
 
 
+@pytest.mark.long
 def test_restore_survives_the_leader(make_cluster, cluster, tmp_path):
     """The new cluster's leader dies while it copies objects: the next one restores."""
     admin = cluster.leader().admin()

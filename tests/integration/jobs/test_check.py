@@ -4,6 +4,8 @@ works meanwhile."""
 import os
 import time
 
+import pytest
+
 from pantera import PASSWORD, Client, Patient, figure, scale, wait_until
 from backups import Load, back_up, folder_storage, objects, put_storage, wait_job
 from command_line import Cli
@@ -25,6 +27,7 @@ def spoil(path):
         f.write(b"!")
 
 
+@pytest.mark.long
 def test_check_under_load(make_cluster):
     """While files come, are replaced and deleted, and garbage is collected, a whole store is fine."""
     cluster = make_cluster(config=GC)
@@ -85,6 +88,7 @@ def test_check_repairs(make_cluster, tmp_path):
     assert "done" in cli("check")
 
 
+@pytest.mark.long
 def test_check_goes_on_where_it_was(cluster):
     """After the leader has died, the next one begins with the folder that was reported last."""
     admin = cluster.leader().admin()

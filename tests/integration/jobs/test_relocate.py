@@ -3,6 +3,8 @@
 import os
 import threading
 
+import pytest
+
 from pantera import Client, Patient, scale, wait_until
 from backups import Load, objects, put_storage, wait_job
 from command_line import Cli
@@ -77,6 +79,7 @@ def test_to_a_bucket_and_back(make_cluster, bucket, s3_prefix, tmp_path):
     wait_until("the storage is free", lambda: admin.api("DELETE", "/storages/bucket").status == 200)
 
 
+@pytest.mark.long
 def test_the_leader_is_killed(make_cluster, tmp_path):
     """The next leader moves the rest. What has moved is not copied again."""
     cluster = make_cluster(config=GC)

@@ -40,6 +40,7 @@ def test_wiped_node_rejoins(cluster):
                .repo("PUT", "/r/two", b"2").status == 201, 20)
 
 
+@pytest.mark.long
 def test_copy_needs_no_room(make_cluster, small_disk):
     """An empty node joins although no other has room for a second copy of the replica, and writes go on."""
     def prepare(node):

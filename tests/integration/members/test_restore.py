@@ -104,6 +104,7 @@ def test_folder_from_before_the_cluster_grew(make_cluster):
 
 
 @pytest.mark.parametrize("cut_before", [False, pytest.param(True, marks=pytest.mark.long)])
+@pytest.mark.long
 def test_the_log_waits_for_a_copy(make_cluster, cut_before):
     """The log is cut while a member is away, but not while it asks for a copy: here one that never comes."""
     cluster = make_cluster(config={"cluster": {"election_ms": 3000}})  # so that the leader stays

@@ -85,6 +85,7 @@ def test_a_damaged_upload_leaves_the_index_readable(admin, kind):
         assert "1.0.0" in kind.versions(admin, repo, package)
 
 
+@pytest.mark.long
 def test_damaged_sources_and_translations_leave_the_suite_readable(admin, tmp_path):
     """The drivers send only binary packages. apt itself must still read the suite."""
     rng, files = random.Random(SEED), source_package(tmp_path, "1.0-1")
@@ -100,6 +101,7 @@ def test_damaged_sources_and_translations_leave_the_suite_readable(admin, tmp_pa
 
 
 @pytest.mark.parametrize("kind", FORMATS, ids=str)
+@pytest.mark.long
 def test_a_damaged_upstream(admin, kind):
     """With a cooldown and in a group, so that indexes are parsed and not only passed on."""
     hosted, ours = (repository(admin, f"{name}-{kind}", kind.name) for name in ("theirs", "ours"))

@@ -131,6 +131,7 @@ def test_large_file_with_little_memory(make_node, request, store):
     assert rest.hexdigest() == whole.hexdigest()
 
 
+@pytest.mark.long
 def test_uploads_side_by_side_with_little_memory(make_node):
     """16 uploads at a time: memory is bounded by what is in flight, not by what is sent."""
     node = make_node()

@@ -5,6 +5,8 @@ import glob
 import json
 import time
 
+import pytest
+
 from upstream import Upstream
 from conan_kit import Conan
 
@@ -49,6 +51,7 @@ def test_conan_uploads_installs_and_removes(make_site, tmp_path):
     assert "no permission to write" in author.run("upload", "lib/1.0", "-r", "pantera", ok=False)
 
 
+@pytest.mark.long
 def test_conan_uses_an_older_revision_during_a_cooldown(make_node, tmp_path):
     """The versions of a recipe are its revisions. The client builds the newest one that is old enough."""
     node, up = make_node(), Upstream()

@@ -218,6 +218,7 @@ def test_readers_of_the_previous_set_can_finish(make_node, tmp_path):
     assert head.status == 200 and int(head.headers["Content-Length"]) == len(before.body)
 
 
+@pytest.mark.long
 def test_a_killed_node_leaves_no_package_out(make_node, tmp_path):
     """Whenever the node is killed, after its restart the index has every package that the repository has."""
     node = make_node()

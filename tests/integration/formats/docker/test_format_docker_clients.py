@@ -6,6 +6,8 @@ import os
 import random
 import subprocess
 
+import pytest
+
 from oci import call, make_repo, sha, tags
 from pantera import PASSWORD, USER
 from spread import Spread
@@ -95,6 +97,7 @@ def from_beginning_to_end(m, port, admin):
     m.podman("push", TLS, "-q", f"{name}:v1", f"docker://{name}:v3", fails="denied: no permission")
 
 
+@pytest.mark.long
 def test_one_node(make_node, tmp_path):
     node = make_node()
     admin = node.admin()

@@ -67,6 +67,7 @@ def test_gem_signs_in_and_shows_refusals(make_site, tmp_path):
     assert "my key" in [t["label"] for t in admin.must("GET", "/auth/tokens")["tokens"]]
 
 
+@pytest.mark.long
 def test_proxy_group_and_cooldown(make_site, tmp_path):
     site = make_site()
     admin = site.admin()

@@ -133,6 +133,7 @@ def test_cooldown(make_cluster, go, front, upstream):  # noqa: F811
     go(front(cluster.node(3)), "get", "example.com/cool@v1.1.0", repo="all")
 
 
+@pytest.mark.long
 def test_tree_and_sum_database(make_cluster, go, front, tmp_path):  # noqa: F811
     """A tree of more than fifty modules from this machine's own upstream through a group, checked with the
     sum database through it too; then again, with nothing known, through the proxy: upstream hears nothing."""

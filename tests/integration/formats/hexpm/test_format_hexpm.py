@@ -41,6 +41,7 @@ def test_rebar3_publishes_and_installs(make_site, tmp_path):
     assert "already" in hex_client.publish("erl", "demo", "0.1.0")
 
 
+@pytest.mark.long
 def test_proxy_group_and_cooldown(make_site, tmp_path):
     site = make_site()
     admin = site.admin()

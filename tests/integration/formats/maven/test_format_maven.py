@@ -59,6 +59,7 @@ def test_deploy_and_get(make_node, mvn, plugins, tmp_path):
     assert versions(c) == ["1.0", "1.9", "1.10"]
 
 
+@pytest.mark.long
 def test_refusals_have_their_reason(make_node, mvn, tmp_path):
     """No permission; no snapshots here: in mvn's own words, of a body that is larger than any buffer."""
     node = make_node()
@@ -102,6 +103,7 @@ def test_project_is_built_and_deployed(make_cluster, mvn, tmp_path):
     assert b"<version>1.0</version>" in c.get("/maven/org/example/project/1.0/project-1.0.pom").body
 
 
+@pytest.mark.long
 def test_snapshots(make_cluster, mvn, plugins, tmp_path):
     """Two deploys of a snapshot, each through another node; a third node's metadata leads to the second."""
     cluster = make_cluster()

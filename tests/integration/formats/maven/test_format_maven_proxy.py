@@ -27,6 +27,7 @@ def put_group(client, name, *members, **keys):
     client.must("PUT", f"/repositories/{name}", {"repo": repo})
 
 
+@pytest.mark.long
 def test_group_over_another_node(make_node, make_cluster, mvn, plugins, tmp_path):  # noqa: F811
     """What another registry has comes through a proxy and a group of three nodes, once; what is deployed here
     is in the group's next answer, and its name is not asked upstream."""
@@ -147,6 +148,7 @@ def test_checksums_that_upstream_has_not(make_cluster, upstream):  # noqa: F811
     assert c.repo("GET", "/all/org/up/sum/4.0/sum-4.0.jar.sha512").status == 404
 
 
+@pytest.mark.long
 def test_cooldown(make_cluster, mvn, plugins, upstream):  # noqa: F811
     """Metadata has no dates: those of POMs are asked for, once in a cluster. Versions that are too young are
     not in it, and their bytes are refused with the reason, which mvn shows; the older one resolves, by a

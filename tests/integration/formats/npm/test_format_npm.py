@@ -81,6 +81,7 @@ def test_npm_one_node(make_node):
     assert [i["name"] for i in tree["items"]] == ["@acme"], tree
 
 
+@pytest.mark.long
 def test_npm_three_nodes(cluster, spread):
     admin = cluster.node(1).admin()
     put_npm(admin)

@@ -72,6 +72,7 @@ def profile(home, node):
     assert "ENEEDAUTH" in (said := home.npm("whoami", ok=False).said) or "E401" in said, said
 
 
+@pytest.mark.long
 def test_account(cluster, front):
     admin = cluster.node(1).admin()
     put_npm(admin)

@@ -52,6 +52,7 @@ def upstream_requests(admin, repo):
                if line.startswith("pantera_proxy_upstream_requests_total{repo=\"%s\"" % repo))
 
 
+@pytest.mark.long
 def test_a_tree_through_proxy_and_group(cluster, tmp_path, closing):
     verdaccio = closing(Verdaccio(str(tmp_path / "verdaccio")))
     foreign = Foreign(verdaccio)

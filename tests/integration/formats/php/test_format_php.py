@@ -46,6 +46,7 @@ def test_composer_installs(make_site, tmp_path):
     assert r.status == 409, r
 
 
+@pytest.mark.long
 def test_proxy_group_and_cooldown(make_site, tmp_path):
     site = make_site()
     admin = site.admin()

@@ -339,6 +339,7 @@ def test_managers(make_cluster, tmp_path):
     spread.close()
 
 
+@pytest.mark.long
 def test_three_nodes(make_cluster, tools, tmp_path):
     """What one node acknowledged is in the next node's index; uploads to several at once are all in it."""
     nodes = make_cluster().nodes

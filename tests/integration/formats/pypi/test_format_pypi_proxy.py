@@ -166,6 +166,7 @@ def test_cooldown(admin, tools, up, tmp_path):
     assert tools.installed("k4") == {"lib": "1.2"}
 
 
+@pytest.mark.long
 def test_configured_index(admin, tools):
     """A tree of more than fifty packages through a proxy and through a group; what is here is not asked for
     again."""
@@ -187,6 +188,7 @@ def test_configured_index(admin, tools):
     assert requests_of(admin, "real") < asked * 1.3
 
 
+@pytest.mark.long
 def test_three_nodes(make_cluster, tools, up, tmp_path):
     """Any node will do: one upstream request for each thing, whoever asks where; what is unblocked on one
     node is installed through another at once."""

@@ -200,6 +200,7 @@ def proxy_of(client, name, url, **keys):
         "repo": {"type": "rpm-proxy", "storage": "default", "remotes": [remote], **keys}})
 
 
+@pytest.mark.long
 def test_dnf_through_a_proxy_and_a_group(make_site, tmp_path):
     """Through a proxy, dnf verifies upstream's own signature; through a group, the group's."""
     site = make_site()
