@@ -163,6 +163,8 @@ static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
         atomic_store(&c->current_until_us, 0);
     } else if (verdict == VERDICT_FETCH_COPY && c->health.outvoted) {
         replace_replica(c->options->data_dir);
+    } else if (verdict == VERDICT_FETCH_COPY) {
+        link_greet_all(c); /* VERDICT_OUTVOTED was lost; a HELLO makes the leader judge again */
     } else if (verdict == VERDICT_REJOIN && !c->diverged && chain == own.chain) {
         history_diverged(c, "the majority has applied other changes");
     }
