@@ -130,6 +130,13 @@ STAND_IN(void, work_submit, struct work *work, struct loop *home, void (*run)(st
     done(work);
 }
 
+STAND_IN(void, work_submit_to, enum work_queue queue, struct work *work, struct loop *home, work_fn *run,
+         work_fn *done)
+{
+    run(work);
+    done(work);
+}
+
 STAND_IN(void, work_submit_upload, struct work_input input, struct work *work, struct loop *home,
          work_fn *run, work_fn *done)
 {
@@ -138,13 +145,6 @@ STAND_IN(void, work_submit_upload, struct work_input input, struct work *work, s
 }
 
 STAND_IN(void, work_submit_index, struct work_input input, struct work *work, struct loop *home, work_fn *run,
-         work_fn *done)
-{
-    run(work);
-    done(work);
-}
-
-STAND_IN(void, work_submit_to, enum work_queue queue, struct work *work, struct loop *home, work_fn *run,
          work_fn *done)
 {
     run(work);
@@ -232,8 +232,7 @@ STAND_IN(uint64_t, policy_fingerprint, const struct policy_view *v, const char *
     return strlen(package) % 2;
 }
 
-STAND_IN(struct policy_verdict_of, policy_known, const struct policy_view *v, const char *version,
-         const struct digest_values *listed)
+STAND_IN(struct policy_verdict_of, policy_known, const struct policy_view *v, const char *version)
 {
     if (v && strchr(version, '9'))
         return (struct policy_verdict_of){ .reason = "TOO_YOUNG", .until_ms = 1 };
@@ -241,14 +240,9 @@ STAND_IN(struct policy_verdict_of, policy_known, const struct policy_view *v, co
 }
 
 STAND_IN(struct policy_verdict_of, policy_judge, const struct policy_view *v, const char *version,
-         int64_t released_ms, const struct digest_values *listed)
+         int64_t released_ms)
 {
-    return stand_in_policy_known(v, version, listed);
-}
-
-STAND_IN(bool, policy_knows_files, const struct policy_view *v, const char *version)
-{
-    return true;
+    return stand_in_policy_known(v, version);
 }
 
 /* Asks for the date of an image, and then allows the image. */
