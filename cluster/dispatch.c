@@ -13,7 +13,9 @@ static bool raft_frame(struct cluster *c, int id, const void *data, size_t size)
     struct peer *p = peer_find(c, id);
     if (!p || !wire_decode_message(data, size, (raft_id)id, peer_address(p), &m))
         return false;
-    if (c->running && !c->stop_posted)
+    /* A transfer starts an election at once. The others would take a leader's wrong replica for the truth. */
+    bool declines = m.type == RAFT_IO_TIMEOUT_NOW && c->running && !history_may_lead(c);
+    if (c->running && !c->stop_posted && !declines)
         guard_receive(&c->guard, &m);
     else
         wire_message_release(&m);

@@ -273,3 +273,8 @@ bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv)
     }
     return true;
 }
+
+bool history_may_lead(struct cluster *c)
+{
+    return !c->diverged && !history_log_is_behind(c);
+}

@@ -397,6 +397,7 @@ bool history_matches(struct cluster *c, uint64_t index, uint64_t chain);
 /* The result is the term of an applied entry, or 0 if this node does not know it. */
 uint64_t history_term_of(struct cluster *c, uint64_t index);
 void history_claim(struct cluster *c, struct claim *ret);
+bool history_may_lead(struct cluster *c); /* after an election, or by a transfer */
 bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv);
 
 /* keys.c */

@@ -376,6 +376,5 @@ bool lease_may_vote(void *arg, const struct raft_request_vote *rv)
 bool lease_may_campaign(void *arg)
 {
     struct cluster *c = arg;
-    return !c->stopping && !c->diverged && !history_log_is_behind(c) &&
-           clock_mono_us() >= c->promise_until_us;
+    return !c->stopping && history_may_lead(c) && clock_mono_us() >= c->promise_until_us;
 }

@@ -99,6 +99,8 @@ void check_turn(struct machine *m)
         check_history(m);
     if (!m->cluster->leader)
         return;
+    if (m->cluster->diverged)
+        violated("node %d leads with a replica that it has given up", m->id);
     check_leaders(m->group);
     if (m->led_term != m->cluster->raft.current_term) {
         m->led_term = m->cluster->raft.current_term;
