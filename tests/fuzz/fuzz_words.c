@@ -19,7 +19,8 @@ static const char *const formats[] = {
 
 static void as_search(struct arena *a, const char *text)
 {
-    static const struct search_repo repos[] = { { 1, "a", "npm", NULL }, { 2, "b", "maven-proxy", NULL } };
+    static const struct search_repo repos[] = { { 1, "a", "npm", NULL, NULL },
+                                                { 2, "b", "maven-proxy", NULL, NULL } };
     struct search_query query = { .repos = repos, .repo_count = 2 };
     struct search_match match;
     struct why why;

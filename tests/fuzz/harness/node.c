@@ -232,7 +232,8 @@ STAND_IN(uint64_t, policy_fingerprint, const struct policy_view *v, const char *
     return strlen(package) % 2;
 }
 
-STAND_IN(struct policy_verdict_of, policy_known, const struct policy_view *v, const char *version)
+STAND_IN(struct policy_verdict_of, policy_known, const struct policy_view *v, const char *version,
+         const struct digest_values *listed)
 {
     if (v && strchr(version, '9'))
         return (struct policy_verdict_of){ .reason = "TOO_YOUNG", .until_ms = 1 };
@@ -240,9 +241,9 @@ STAND_IN(struct policy_verdict_of, policy_known, const struct policy_view *v, co
 }
 
 STAND_IN(struct policy_verdict_of, policy_judge, const struct policy_view *v, const char *version,
-         int64_t released_ms)
+         int64_t released_ms, const struct digest_values *listed)
 {
-    return stand_in_policy_known(v, version);
+    return stand_in_policy_known(v, version, listed);
 }
 
 /* Asks for the date of an image, and then allows the image. */
