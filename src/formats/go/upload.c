@@ -48,7 +48,7 @@ static enum err zip_inspect(struct upload *u, int fd, struct why *why)
     buf_init(&mod, GO_MOD_BYTES);
     enum err e = go_zip_check(fd, u->package, u->release.version, &mod, has_folders, why);
     if (!e && *has_folders && !u->imported) /* clients of the other registry remember its checksum */
-        e = go_zip_without_folders(fd, (size_t)u->file_size, &u->arena, &zip.data, &zip.size, why);
+        e = go_zip_without_folders(fd, (size_t)u->file_size, mod.data, &u->arena, &zip.data, &zip.size, why);
     if (!e) {
         file_put(u, ".zip", zip);
         text_put(u, ".mod", TEXT, arena_strdup(&u->arena, mod.data), FILE_FINAL);

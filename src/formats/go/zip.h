@@ -14,8 +14,8 @@
  * a line that names the module. */
 enum err go_zip_check(int fd, const char *module, const char *version, struct buf *ret_mod,
                       bool *ret_has_folders, struct why *why);
-/* The zip file without its entries for folders, in the arena. BAD_REQUEST: it is too large for that. */
-enum err go_zip_without_folders(int fd, size_t size, struct arena *a, const char **ret, size_t *ret_size,
-                                struct why *why);
+/* The zip file without folders and vendored packages, in the arena. BAD_REQUEST: it is too large for that. */
+enum err go_zip_without_folders(int fd, size_t size, const char *mod, struct arena *a, const char **ret,
+                                size_t *ret_size, struct why *why);
 
 #endif

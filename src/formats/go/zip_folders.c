@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes the folders out of a zip file's central directory (APPNOTE.TXT §4.3.12, §4.3.16). `git archive` and
- * `zip -r` write such entries. The go command hashes them, although it never writes or unpacks any, so the
- * module would have another checksum than its files. All other bytes stay, so the result depends on no
- * compressor. */
+/* Turns an archive of a source tree, as `git archive` and `zip -r` write it, into a module. The go command
+ * packs neither folders nor vendored packages, but hashes them in a download. So they leave the central
+ * directory (APPNOTE.TXT §4.3.12, §4.3.16). All other bytes stay, so the result depends on no compressor. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/spool.h"
+#include "pantera/base/text.h"
 #include "src/formats/go/zip.h"
 
 #define REWRITTEN_MOST MIB(128) /* the file is rewritten in memory */
@@ -37,8 +38,31 @@ static char *end_find(char *zip, size_t size)
     return NULL;
 }
 
+/* 24 for the line "go 1.24.1". 0: there is no such line. */
+static long minor_version(const char *mod)
+{
+    for (const char *line = mod; line; line = strchr(line, '\n')) {
+        line += strspn(line, " \t\r\n");
+        const char *version = strncmp(line, "go", 2) == 0 ? line + 2 + strspn(line + 2, " \t") : "";
+        if (strncmp(version, "1.", 2) == 0)
+            return strtol(version + 2, NULL, 10);
+    }
+    return 0;
+}
+
+/* `path` begins with a slash. Checksums must last, so modules before go 1.24 keep the older rule, which
+ * leaves out every file of an inner vendor folder. */
+static bool is_left_out(const char *path, long minor)
+{
+    const char *vendor = strstr(path, "/vendor/");
+
+    if (!*path_file_name(path) || (vendor && strchr(vendor + strlen("/vendor/"), '/')))
+        return true;
+    return minor >= 24 ? strcmp(path, "/vendor/modules.txt") == 0 : vendor && vendor != path;
+}
+
 /* The new size. 0: the directory cannot be read. */
-static size_t folders_drop(char *zip, size_t size)
+static size_t folders_drop(struct arena *a, char *zip, size_t size, long minor)
 {
     char *end = end_find(zip, size);
     size_t count = 0, length;
@@ -54,7 +78,8 @@ static size_t folders_drop(char *zip, size_t size)
                  number_read(entry + ENTRY_COMMENT_SIZE, 2);
         if (!name || length > (size_t)(end - entry))
             return 0;
-        if (entry[ENTRY_BYTES + name - 1] == '/')
+        const char *version = strchrnul(arena_strndup(a, entry + ENTRY_BYTES, name), '@');
+        if (is_left_out(strchrnul(version, '/'), minor))
             continue;
         memmove(kept, entry, length);
         kept += length;
@@ -67,15 +92,15 @@ static size_t folders_drop(char *zip, size_t size)
     return size - (size_t)(end - kept);
 }
 
-enum err go_zip_without_folders(int fd, size_t size, struct arena *a, const char **ret, size_t *ret_size,
-                                struct why *why)
+enum err go_zip_without_folders(int fd, size_t size, const char *mod, struct arena *a, const char **ret,
+                                size_t *ret_size, struct why *why)
 {
     char *zip = size <= REWRITTEN_MOST ? arena_alloc(a, size + 1) : NULL;
 
     if (zip && spool_read(&(struct spool){ .fd = fd, .size = size }, zip) != OK)
         return fail(why, ERR_IO, "the upload cannot be read");
     *ret = zip;
-    *ret_size = zip ? folders_drop(zip, size) : 0;
+    *ret_size = zip ? folders_drop(a, zip, size, minor_version(mod)) : 0;
     if (!*ret_size)
         return fail(why, ERR_BAD_REQUEST,
                     "entries for folders would give this large module a wrong checksum: remove them with zip "
