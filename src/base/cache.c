@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/resources.h"
-#include "pantera/base/text.h"
 
 #define USUAL_BUDGET MIB(144)
 enum { FIRST_SLOTS = 64, SECOND_CHANCES_MOST = 64, LINE_BYTES = 64, LINES_MOST = 12 };
@@ -97,10 +97,37 @@ static void counter_add(_Atomic uint64_t *counter)
 
 /* --- the table --- */
 
+/* Clients choose paths and names. Without a secret they could choose some that crowd into one slot. */
+static uint64_t hash_secret;
+
+static void hash_secret_choose(void)
+{
+    hash_secret = random_u64();
+}
+
+static uint64_t hash_mix(uint64_t hash, uint64_t word)
+{
+    __uint128_t product = (__uint128_t)(hash ^ word) * 0x9e3779b97f4a7c15u;
+
+    return (uint64_t)product ^ (uint64_t)(product >> 64);
+}
+
 struct cache_key cache_key_of(int64_t number, const void *data, size_t size)
 {
-    uint64_t hash = (hash_bytes(data, size) + (uint64_t)number) * 0x9e3779b97f4a7c15u;
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    const unsigned char *bytes = data;
+    size_t at = 0;
+    uint64_t word;
 
+    pthread_once(&once, hash_secret_choose);
+    uint64_t hash = hash_mix(hash_secret, (uint64_t)number);
+    for (; size - at >= sizeof word; at += sizeof word) {
+        memcpy(&word, bytes + at, sizeof word);
+        hash = hash_mix(hash, word);
+    }
+    for (word = 0; at < size; at++)
+        word = word << 8 | bytes[at];
+    hash = hash_mix(hash_mix(hash, word), size);
     return (struct cache_key){ number, data, (uint32_t)size, (uint32_t)(hash >> 32) };
 }
 

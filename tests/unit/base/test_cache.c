@@ -106,7 +106,7 @@ static void an_idle_cache_gives_borrowed_room_back(void **state)
 {
     struct cache idle, busy;
 
-    cache_open(&idle, CACHE_INDEXES, NULL);
+    cache_open(&idle, CACHE_POLICIES, NULL);
     cache_open(&busy, CACHE_FILES, NULL);
     fill(&idle);
     assert_percent(&idle, 100);
