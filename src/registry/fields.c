@@ -333,9 +333,14 @@ void repository_fields(const char *type, const struct repo_field *more,
                        void (*each)(const struct repo_field *f, void *arg), void *arg)
 {
     struct checking c = checking_of(type, more, NULL);
+    bool inner;
 
     for (unsigned t = 0; t < 2; t++)
-        for (const struct repo_field *f = c.tables[t]; f && f->name; f++)
-            if (f->help && f->kinds & c.kind)
-                each(f, arg);
+        for (const struct repo_field *f = c.tables[t]; f && f->name; f++) {
+            if (!f->help || !(f->kinds & c.kind))
+                continue;
+            struct repo_field field = *f;
+            field.since = field_find(&c, f->name, &inner)->since; /* a format can have had a key earlier */
+            each(&field, arg);
+        }
 }

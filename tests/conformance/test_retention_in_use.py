@@ -633,6 +633,17 @@ def blocked(site, subject):
         site.client.must("DELETE", f"/blocks/{block['id']}", status=(204,))
 
 
+def test_the_last_build_that_is_not_blocked_stays(site):
+    site.create("maven", retention=[{"keep_versions": 1}])
+    paths = [f"o/bad/1-SNAPSHOT/bad-1-20240101.120000-{n}.jar" for n in (1, 2, 3)]
+    for path in paths:
+        site.send("PUT", path, path.encode())
+    with blocked(site, {"digest": "sha256:" + hashlib.sha256(paths[2].encode()).hexdigest()}):
+        site.run()
+        assert b"1-SNAPSHOT" in site.send("GET", "o/bad/maven-metadata.xml").body
+    assert [site.has(path) for path in paths] == [False, True, True]
+
+
 # The rows of the last layout have no version, like all such rows of release 0.3.0.
 @pytest.mark.parametrize(("folder", "file"), [("o/x/plug_2.12/1.", "plug.jar"),
                                               ("o.x/plug_2.12/1.", "jars/plug.jar"),

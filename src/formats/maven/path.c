@@ -97,9 +97,18 @@ static void read_place(struct arena *a, struct maven_path *p)
     p->release = arena_strndup(a, found, strcspn(found, "/"));
 }
 
+/* sbt puts its plugins at ORGANISATION/MODULE/scala_2.12/sbt_1.0/VERSION. */
+static const char *without_sbt_folders(struct arena *a, const char *home)
+{
+    if (!home || strncmp(path_file_name(home), "sbt_", 4) != 0)
+        return home;
+    const char *scala = maven_parent(a, home), *module = maven_parent(a, scala);
+    return strncmp(path_file_name(scala), "scala_", 6) == 0 && strchr(module, '/') ? module : home;
+}
+
 const char *maven_coordinates(struct arena *a, const struct maven_path *p)
 {
-    const char *folder = p->home, *group;
+    const char *folder = without_sbt_folders(a, p->home), *group;
 
     if (p->artifact)
         return arena_printf(a, "%s:%s", p->group, p->artifact);

@@ -508,6 +508,7 @@ static void builds_judge(struct trial *t, unsigned version)
     if (t->all.count == first)
         return;
     json_t *taken = json_in(t->arena, json_object());
+    bool all_blocked = true;
     qsort(t->all.list + first, t->all.count - first, sizeof *t->all.list, by_build);
     for (unsigned i = first; i < t->all.count; i++) {
         struct verdict *v = &t->all.list[i];
@@ -515,6 +516,10 @@ static void builds_judge(struct trial *t, unsigned version)
         rules_apply(t, v);
         spare_by_role(t, v, taken);
         spare_needed(t, v);
+        if (all_blocked && !is_blocked(t, v)) {
+            spare(t, v, "the newest build that is not blocked");
+            all_blocked = false;
+        }
     }
 }
 

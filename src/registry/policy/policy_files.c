@@ -14,6 +14,7 @@ struct files_load {
     struct meta_reader *reader;
     bool dates, digests;
     const char *version; /* of the current file; "" in a view of all packages */
+    const char *path;    /* of that file, or NULL */
 };
 
 static void digest_add(const struct block *b, void *arg)
@@ -21,7 +22,8 @@ static void digest_add(const struct block *b, void *arg)
     const struct files_load *l = arg;
     struct policy_view *v = l->view;
 
-    if (block_exempts(b, v->repo_id))
+    /* One build of a snapshot does not stand for its version. */
+    if (block_exempts(b, v->repo_id) || (l->path && file_identify(&v->arena, v->type, l->path).build))
         return;
     v->digests_hash += hash_text(b->key) ^ (uint64_t)b->until_ms;
     v->digests = arena_grow(&v->arena, v->digests, v->digest_count, sizeof *v->digests);
@@ -39,6 +41,7 @@ static void file_add(const struct package_file_facts *file, void *arg)
 
     if (l->digests) {
         l->version = file->version;
+        l->path = file->path;
         hex_encode(file->digests.sha256, sizeof file->digests.sha256, hex);
         blocks_of(l->reader, BLOCK_DIGEST, hex, digest_add, l);
     }

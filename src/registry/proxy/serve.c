@@ -188,14 +188,19 @@ static void waiting_end(struct serve *s)
 static bool stays_listed(const struct serve *s, enum err e)
 {
     const struct file_facts *facts = s->candidates[s->at].facts;
-    struct why why;
+    const struct repo *member = serve_member(s);
 
     if (!facts || !facts->digests.kinds)
         return false;
     if (e != ERR_FORBIDDEN)
         return true;
-    return s->want.index && s->want.index->package &&
-           digests_judge(s->worker->registry, s->members.list[s->at].id, &facts->digests, &why) != OK;
+    if (!member || !s->want.index || !s->want.index->package || !s->want.package || !s->want.version)
+        return false;
+    struct policy_view *v = policy_view_get(s->worker->registry, member, s->want.package);
+    bool listed =
+        policy_verdict_of(v, s->want.version, facts->released_ms, &facts->digests, clock_wall_ms()).allowed;
+    policy_view_release(v);
+    return listed;
 }
 
 void serve_next(struct serve *s, enum err e, const struct why *why, int64_t until_ms)

@@ -172,6 +172,7 @@ bool artifact_has_releases(struct meta_reader *r, struct arena *a, int64_t repo_
                               "SELECT " FIRST_PATH("?2 || substr(child.path, 1, instr(child.path, '/') - 1) "
                                                    "|| '0'") " FROM child WHERE child.path IS NOT NULL) "
                                                              "SELECT path GLOB '[0-9]*/*' "
+                                                             "OR path GLOB 'scala_*/sbt_*/*' "
                                                              "OR path NOT GLOB '*/*/*' FROM child "
                                                              "WHERE path IS NOT NULL");
     bool found = false;

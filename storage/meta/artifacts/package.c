@@ -134,7 +134,7 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
 }
 
 #define FACTS(which)                                                                                         \
-    "SELECT a.name, a.version, u.released_ms, b.sha256, b.sha1, b.md5, b.sha512" NAMED                       \
+    "SELECT a.name, a.version, u.released_ms, a.path, b.sha256, b.sha1, b.md5, b.sha512" NAMED               \
     "CROSS JOIN blob b ON b.id = a.blob_id LEFT JOIN upstream u ON u.repo_id = a.repo_id AND u.path = "      \
     "a.path "                                                                                                \
     "WHERE a.repo_id = ?1 AND a.doc IS NOT NULL AND a.version <> '' AND " which " LIMIT ?3"
@@ -148,8 +148,9 @@ void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name
     while (sql_row(q)) {
         struct package_file_facts file = { .name = sql_str(q, 0, NULL),
                                            .version = sql_str(q, 1, NULL),
-                                           .released_ms = sql_int(q, 2) };
-        sql_digests(q, 3, &file.digests);
+                                           .released_ms = sql_int(q, 2),
+                                           .path = sql_str(q, 3, NULL) };
+        sql_digests(q, 4, &file.digests);
         each(&file, arg);
     }
     sql_end(q);

@@ -89,10 +89,13 @@ bool artifact_retired_releases(struct meta_reader *r, struct arena *a, int64_t r
 {
     struct sql *q = sql_read(r, "SELECT 1 FROM retired_name WHERE repo_id = ?1 AND name = ?2 UNION ALL "
                                 "SELECT 1 FROM retired_name WHERE repo_id = ?1 AND name >= ?2 || '0' "
-                                "AND name < ?2 || ':' LIMIT 1");
+                                "AND name < ?2 || ':' UNION ALL "
+                                "SELECT 1 FROM retired_name WHERE repo_id = ?1 AND name >= ?2 || 'scala_0' "
+                                "AND name < ?2 || 'scala_:' LIMIT 1");
     bool found;
 
-    /* The folder itself, or one in it that begins with a digit: ':' is the byte after '9'. */
+    /* The folder itself, or one in it that begins with a digit, also after sbt's scala_: ':' is the byte
+     * after '9'. */
     sql_bind(q, "is", repo_id, arena_printf(a, "/%s/", folder));
     found = sql_row(q);
     sql_end(q);

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Shapes of real upstreams and groups in which index, download, policy and search could disagree."""
 
+import contextlib
 import hashlib
 import json
 import re
@@ -17,6 +18,7 @@ from helm_kit import chart
 from npm_kit import old_and_new, publish, tgz
 from pantera import Node, wait_until
 from stand_ins import BOTH
+from upstream import Upstream
 
 __all__ = ["bench_fixture"]
 
@@ -236,6 +238,32 @@ def test_only_the_go_mod_of_a_blocked_version_is_readable(bench):
     bench.block(format="go", package="pub.example/lib", versions="<0.3.8")
     for repo in repos:
         assert [status(bench, repo, stem + end) for end in (".mod", ".zip", ".info")] == [200, 403, 403], repo
+
+
+def test_a_file_that_turns_out_blocked_is_not_replaced_by_other_bytes(bench):
+    """npm's index has no SHA-256, so it lists the first member's file, and npm would report tampering."""
+    path, mirror = "twin/-/twin-1.0.0.tgz", Upstream()
+    old_and_new(bench.up, "twin", {"1.0.0": ago(30)})
+    mirror.files[path] = b"another build"
+    version = {"name": "twin", "version": "1.0.0", "dist": {"tarball": f"{mirror.url}/{path}"}}
+    mirror.files["twin"] = json.dumps({"name": "twin", "versions": {"1.0.0": version}}).encode()
+    second = bench.repository("npm-proxy", remotes=[{"url": mirror.url}])
+    group = bench.repository("npm-group", members=[bench.proxy("npm"), second])
+    bench.block(digest=f"sha256:{sha256(bench.up.files[path])}")
+    with contextlib.closing(mirror):
+        assert [status(bench, repo, path) for repo in (group, second, group)] == [403, 200, 403]
+
+
+def test_a_plugin_in_the_ivy_layout_of_sbt_is_owned_and_can_be_blocked(bench):
+    group, hosted = bench.group("maven")
+    ours, theirs = (f"org.acme/plugin/scala_2.12/sbt_1.0/{version}/jars/plugin.jar" for version in "19")
+    bench.up.files[theirs] = b"theirs"
+    assert status(bench, group, theirs) == 200
+    bench.admin.put(f"/{hosted}/{ours}", b"ours")
+    bench.block(format="maven", package="org.acme:plugin", versions="1")
+    assert [status(bench, group, path) for path in (ours, theirs)] == [403, 404]
+    assert bench.admin.repo("DELETE", f"/{hosted}/{ours}").status == 204
+    assert status(bench, group, theirs) == 404
 
 
 # --- dates ---

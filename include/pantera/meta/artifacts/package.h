@@ -39,7 +39,7 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
 /* What the policy needs of the newest 10,000 files that are stored under `name` or its `key`; name "": of any
  * package. GEN_PACKAGE tells caches about changes. Strings are valid until `each` returns. */
 struct package_file_facts {
-    const char *name, *version;
+    const char *name, *version, *path;
     int64_t released_ms; /* upstream's date; 0: there is none */
     struct digest_values digests;
 };
