@@ -13,7 +13,7 @@ import pytest
 
 from deb_kit import source_package
 from drivers import FORMATS
-from helm_kit import prov
+from helm_kit import chart, prov
 from pantera import PASSWORD
 
 DEFAULT_CONDITION = "one node"
@@ -505,3 +505,42 @@ def test_a_yank_needs_the_same_right_on_every_route(site, kind):
         if YANKS[kind.name]:
             answer = site.user.repo("DELETE", f"/{repo}/{YANKS[kind.name]}")
             assert answer.status in ((403,) if yank == 403 else (200, 204)), (right, answer)
+
+
+def test_a_chart_cannot_take_the_file_name_of_another(site):
+    repo = site.repository(KINDS["helm"], write_policy="allow")
+    charts = f"/{repo}/api/charts"
+    grant(site, {f"{repo}/billing": ["read", "write"]})
+    assert site.admin.repo("POST", charts, chart("billing-v2", "1.0.0")).status == 201
+    for version, status in (("v2-1.0.0", 403), ("v2-1.1.0", 403), ("2.0.0-1.0.0", 201)):
+        assert site.user.repo("POST", charts, chart("billing", version)).status == status, version
+    assert site.admin.repo("GET", f"/{repo}/charts/billing-v2-1.0.0.tgz").body == chart("billing-v2", "1.0.0")
+
+
+def test_a_team_adds_only_its_own_plugins_to_the_metadata_of_a_group(site):
+    repo = site.repository(KINDS["maven"])
+    path = f"/{repo}/com/acme/maven-metadata.xml"
+    grant(site, {f"{repo}/com.acme:team-*": ["read", "write"]})
+
+    def add(client, prefix, name):
+        assert site.admin.repo("PUT", f"/{repo}/com/acme/{name}/1/{name}-1.jar", b"code").status == 201
+        plugin = f"<plugin><prefix>{prefix}</prefix><artifactId>{name}</artifactId></plugin>"
+        return client.repo("PUT", path, f"<metadata><plugins>{plugin}</plugins></metadata>".encode()).status
+
+    assert add(site.admin, "taken", "other-a") == 201
+    assert add(site.user, "ours", "team-a") == 201
+    assert add(site.user, "taken", "team-b") == add(site.user, "free", "other-b") == 403
+    served = site.admin.repo("GET", path).body
+    assert b"other-a" in served and b"team-a" in served and b"-b<" not in served
+
+
+def test_the_event_of_a_folder_names_only_readable_files(site):
+    source, target = (site.repository(KINDS["file"]) for _ in range(2))
+    for folder in "amz":
+        assert site.admin.repo("PUT", f"/{source}/out/{folder}/file", b"x").status == 201
+    grant(site, {f"{target}/out/z/**": ["read"]})
+    last = site.user.must("GET", "/events")["last"]
+    site.admin.must("POST", f"/repositories/{source}/copy", {"to": target, "path": "out", "move": True})
+    user = site.user.clients[0]
+    heard = user.request(user.node.api_port, "GET", "/api/v1/events", None, {"Last-Event-ID": str(last)}).body
+    assert b"out/z/file" in heard and b"out/a/" not in heard and b"out/m/" not in heard

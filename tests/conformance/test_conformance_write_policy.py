@@ -46,6 +46,15 @@ def test_allow_and_exceptions_let_content_change(place, name):
         assert (kind.download(admin, repo, package, version).body != before) == replaced
 
 
+@pytest.mark.parametrize(("name", "package"), [("docker", "dev-portal"), ("maven", "dev-tools:dev-portal")])
+def test_an_exception_for_versions_frees_no_package_of_that_name(place, name, package):
+    kind = KINDS[name]
+    repo = place.repository(kind, write_policy="once", write_policy_except=["dev-*"])
+    for version, replaced in (("1.0.0", False), ("dev-7", True)):
+        assert kind.publish(place.admin, repo, package, version).status < 300
+        assert (kind.publish(place.admin, repo, package, version, "other").status < 300) == replaced
+
+
 def test_maven_deploys_snapshots_and_metadata_again_under_once(place):
     repo = place.repository(KINDS["maven"], write_policy="once")
     for content in (b"<metadata/>", b"<metadata></metadata>"):

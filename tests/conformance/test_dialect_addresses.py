@@ -6,8 +6,9 @@ from urllib.parse import quote
 
 import pytest
 
+from deb_kit import small_deb
 from drivers import FORMATS
-from pantera import Client, Node
+from pantera import PASSWORD, Client, Node
 from stand_ins import BOTH
 
 KINDS = {kind.name: kind for kind in FORMATS}
@@ -121,3 +122,14 @@ def test_nothing_changes_while_the_dialects_are_off(make_node):
         admin.put_repo(name)
         admin.put(f"/{name}/rest/v1/status;a=1", b"x")
         assert admin.get(f"/api/{name}/rest/v1/status;a=1").body == b"x"
+
+
+def test_the_properties_of_a_deploy_do_not_reach_the_file_of_another_team(admin):
+    repo, path = hosted(admin, KINDS["deb"]), "other/1.0/other_1.0_all.deb"
+    admin.must("PUT", "/roles/team", {"permissions": {f"{repo}/team-*": ["read", "write"]}})
+    admin.must("PUT", "/users/tess", {"pass": PASSWORD, "roles": ["team"]})
+    assert admin.repo("PUT", f"/{repo}/?suite=stable", small_deb("other", "1.0")).status < 300
+    tess = Client(admin.node, user="tess", password=PASSWORD)
+    tess.repo("PUT", f"/artifactory/{repo}/{path};approved=yes", small_deb("team-x", "1.0"))
+    admin.get(f"/{repo}/team-x/1.0/team-x_1.0_all.deb")
+    assert "approved" not in str(admin.must("GET", f"/repositories/{repo}/properties?path={path}"))

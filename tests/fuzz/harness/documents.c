@@ -182,7 +182,10 @@ STAND_IN(void, registry_document_read, struct http_request *req, const struct re
     struct why why = { "" };
     enum err e = compose(req, d, &result, &why);
 
-    done(req, e, &why, e ? NULL : result->data, e ? 0 : result->size, arg);
+    if (!e && d->kind->is_for_client && d->kind->is_for_client(result->data, result->size))
+        http_reply(req, 200, NULL, result->data, result->size);
+    else
+        done(req, e, &why, e ? NULL : result->data, e ? 0 : result->size, arg);
 }
 
 /* --- files --- */

@@ -129,6 +129,15 @@ def test_a_replaced_token_works_until_the_overlap_ends(site, nodes):
 # --- jobs ---
 
 
+def test_a_version_keeps_its_origin_when_another_job_uploads_the_same_bytes(site):
+    site.trust()
+    assert site.upload(site.issuer.token()) == 201
+    later = site.client(user="__token__", password=site.issuer.token(sha="f" * 40))
+    later.put(f"/file-libs/copies/{site.name}.bin", site.name.encode())
+    page = site.admin.must("GET", f"/repositories/file-libs/packages/{site.name}?version=1.0")
+    assert page["versions"][0]["origin"]["commit"] == JOB["sha"]
+
+
 def test_a_job_gets_a_short_token_that_ends_with_its_rule(site, nodes):
     assert site.trust().json() == {"warnings": []}
     own, answer = site.issuer.token(), site.exchange(site.issuer.token()).json()

@@ -136,8 +136,8 @@ static enum err compose(const struct document_source *sources, unsigned count, c
         .repo = (name), .proxied = true, .data = (text), .size = sizeof(text) - 1                            \
     }
 
-/* Of equal versions the hosted one wins, then the first member. */
-static void hosted_releases_come_first(void **state)
+/* Of equal versions the first member wins, as it does for downloads. */
+static void the_first_member_wins(void **state)
 {
     struct releases hosted;
     struct release r = release_of("1.1", NULL, "ours");
@@ -150,7 +150,8 @@ static void hosted_releases_come_first(void **state)
     const struct document_source sources[] = { PROXY("one", "1.0\n1.1\n"),
                                                { .repo = "own", .data = text.data, .size = text.length },
                                                PROXY("two", "1.1\n1.0\n1.2\n") };
-    assert_int_equal(compose(sources, 3, "1.1=ours 1.0=one 1.2=two "), OK);
+    assert_int_equal(compose(sources, 3, "1.0=one 1.1=one 1.2=two "), OK);
+    assert_int_equal(compose(sources + 1, 2, "1.1=ours 1.0=two 1.2=two "), OK);
     buf_free(&text);
 }
 
@@ -168,7 +169,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(releases_survive_storage, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_damaged_document_is_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(hosted_releases_come_first, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_first_member_wins, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_unreadable_member_is_an_error, set_up, tear_down),
     };
 
