@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/document.h"
 #include "pantera/reply.h"
@@ -27,42 +28,41 @@ static enum err index_pass(const struct document_request *q, const struct docume
     return e;
 }
 
-static void empty_index_reply(struct http_request *req)
+/* Clients of the stored file expect these headers, also with gzip. False: there is no such file. */
+static bool stored_headers_set(struct http_request *req, const struct repo *repo)
 {
-    static const char empty[] = "apiVersion: v1\nentries: {}\n";
+    struct registry_stat stored;
+    char date[32], hex[65];
 
-    http_reply(req, 200, "application/x-yaml", empty, sizeof empty - 1);
+    if (registry_stat(worker_of(req)->registry, &req->arena, repo, HELM_INDEX, &stored) != OK)
+        return false;
+    hex_encode(stored.digests.sha256, sizeof stored.digests.sha256, hex);
+    http_set_header(req, "X-Checksum-Sha256", hex);
+    http_set_header(req, "Last-Modified", clock_http_date(http_modified(stored.modified_ms), date));
+    http_set_header(req, "Accept-Ranges", "bytes");
+    return true;
 }
 
-static void on_index_failed(struct http_request *req, enum err e, const struct why *why)
-{
-    if (e != ERR_NOT_FOUND) {
-        reply_fail(req, e, why);
-        return;
-    }
-    http_set_header(req, "Cache-Control", "no-cache");
-    empty_index_reply(req);
-}
-
-/* The stored file serves ranges and needs no copy, so only gzip takes the way of a document. */
+/* The stored file serves ranges, compares dates and needs no copy, so only gzip takes the way of a
+ * document. */
 static void index_get(struct http_request *req, const struct repo *repo)
 {
-    static const struct document_kind kind = { .name = "helm-hosted",
-                                               .limit = HELM_INDEX_LIMIT,
-                                               .streamed = true,
-                                               .dated = true,
-                                               .compose = index_pass };
+    static const struct document_kind kind = {
+        .name = "helm-hosted", .limit = HELM_INDEX_LIMIT, .streamed = true, .compose = index_pass
+    };
+    static const char empty[] = "apiVersion: v1\nentries: {}\n";
     struct registry_as as = { .content_type = "application/x-yaml" };
+    bool compares_dates = http_header(req, "if-modified-since") && !http_header(req, "if-none-match");
 
-    if (http_accepts_gzip(req) && !http_header(req, "range")) {
-        registry_document(req, repo, &(struct document){ .kind = &kind, .path = HELM_INDEX },
-                          on_index_failed);
+    if (http_accepts_gzip(req) && !http_header(req, "range") && !compares_dates &&
+        stored_headers_set(req, repo)) {
+        registry_document(req, repo, &(struct document){ .kind = &kind, .path = HELM_INDEX }, reply_fail);
         return;
     }
     http_set_header(req, "Vary", "Accept-Encoding");
     http_set_header(req, "Cache-Control", "no-cache");
     if (!registry_get_as(req, repo, HELM_INDEX, &as, reply_fail))
-        empty_index_reply(req);
+        http_reply(req, 200, "application/x-yaml", empty, sizeof empty - 1);
 }
 
 static void helm_get(struct http_request *req, const struct repo *repo, const char *path)
