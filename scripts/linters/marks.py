@@ -22,6 +22,7 @@ SUFFIXES = (".c", ".h", ".def", ".sql")
 RELEASES = "include/pantera/base/releases.def"
 ARGUMENTS = "storage/meta/arguments.def"
 STORED_SETTINGS = "api/change_needs.c"
+GROUP_WALK = "storage/meta/repositories/group.c"  # it reads keys of repositories, which have their own marks
 
 MARK = re.compile(r"\bV\d+_\d+\b")
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)'""", re.S)
@@ -111,7 +112,7 @@ class CallGraph:
         self.reads: dict[tuple[str, str], set[str]] = {}
         self.public: dict[str, str] = {}
         for path, text in sources.items():
-            if not path.startswith("storage/meta/"):
+            if not path.startswith("storage/meta/") or path == GROUP_WALK:
                 continue
             for function in FUNCTION.finditer(without_comments(text)):
                 body, name = function[0], function[1]

@@ -20,8 +20,8 @@ CROSSINGS = {
     "upload": Crossing(INSPECT, "request_parcel config_parcel inspection_results",
                        "arena format already again"),
     "upload_file": Crossing(INSPECT, "changes_parcel content_parcel"),
-    "release": Crossing(INSPECT, "release_parcel", "shared hosted"),
-    "release_file": Crossing(INSPECT, "release_parcel", "url"),
+    "release": Crossing(INSPECT, "release_parcel", "shared hosted record"),
+    "release_file": Crossing(INSPECT, "release_parcel", "url may_miss"),
     "document": Crossing(READERS, "document_parcel given_document_parcel", "link owns reach"),
     "document_source": Crossing(READERS, "source_parcel"),
     "document_date": Crossing(READERS, "date_parcel"),
@@ -30,7 +30,7 @@ CROSSINGS = {
     "document_file": Crossing(READERS, "answer_parcel"),
     "file_want": Crossing(READERS, "locate_arguments",
                           "hidden in_folder accept content_type digest_kinds looks_up index_optional indexes "
-                          "owns here here_most"),
+                          "owns here here_most here_once"),
     "file_facts": Crossing(READERS, "facts_parcel locate_arguments locate_results"),
     "reach": Crossing(READERS, "reach_parcel"),
 }

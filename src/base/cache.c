@@ -237,6 +237,7 @@ static void oldest_evict(struct cache *c, const struct cache_entry *spared)
 {
     for (unsigned turns = 0; turns < SECOND_CHANCES_MOST || c->oldest == spared; turns++) {
         struct cache_slot *slot = slot_find(c, &c->oldest->key);
+        check(slot->entry != NULL);
         if (!slot->was_used && slot->entry != spared)
             break;
         slot->was_used = false;

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Warm reads as builds make them, beside nginx as a cache: many packages in random order, through a group with
-a cooldown, with a token, default settings and access logs."""
+"""Warm reads as builds make them, beside nginx as a cache: many packages in random order, through a group
+with a cooldown, with a token, default settings and access logs."""
 import asyncio
 import concurrent.futures
 import contextlib
@@ -45,8 +45,8 @@ class Workload:
     path: object  # of the package with a number; {group} stands before it at Pantera
 
     def requests(self, port, group, tokens=("X-No-Token: 1",)):
-        return ["\r\n".join([f"GET {self.path(n).replace('{group}', group)} HTTP/1.1", f"Host: 127.0.0.1:{port}",
-                             *HEADERS, tokens[n % len(tokens)], "", ""])
+        return ["\r\n".join([f"GET {self.path(n).replace('{group}', group)} HTTP/1.1",
+                             f"Host: 127.0.0.1:{port}", *HEADERS, tokens[n % len(tokens)], "", ""])
                 for n in range(int(self.count * BREADTH))]
 
 
@@ -157,7 +157,8 @@ def resident_mib(node):
 
 
 def measure(workload, node, nginx, tokens, meanwhile):
-    ours, theirs = workload.requests(node.port, f"/{workload.format}-all", tokens), workload.requests(nginx, "")
+    ours = workload.requests(node.port, f"/{workload.format}-all", tokens)
+    theirs = workload.requests(nginx, "")
 
     def run():
         with meanwhile():

@@ -24,7 +24,8 @@ def content(name):
 
 
 def packed(value, content_type):
-    return gzip.compress(json.dumps(value).encode(), 6), f"Content-Type: {content_type}\r\nContent-Encoding: gzip"
+    body = gzip.compress(json.dumps(value).encode(), 6)
+    return body, f"Content-Type: {content_type}\r\nContent-Encoding: gzip"
 
 
 def npm_document(name):
@@ -57,7 +58,8 @@ def image_manifest(name):
     def part(kind, data):
         return {"mediaType": f"application/vnd.oci.image.{kind}", "digest": digest(data), "size": len(data)}
 
-    body = json.dumps({"schemaVersion": 2, "mediaType": MANIFEST, "layers": [part("layer.v1.tar", content(name))],
+    body = json.dumps({"schemaVersion": 2, "mediaType": MANIFEST,
+                       "layers": [part("layer.v1.tar", content(name))],
                        "config": part("config.v1+json", image_config(name))}).encode()
     return body, f"Content-Type: {MANIFEST}\r\nDocker-Content-Digest: {digest(body)}"
 

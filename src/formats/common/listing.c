@@ -10,6 +10,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/format/clients.h"
 #include "pantera/http/tether.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
@@ -140,18 +141,19 @@ static const char *choose(const char *accept)
     return "text/plain; charset=utf-8";
 }
 
-/* These clients read the versions of an Ivy module from its folder. They take only HTML, but do not say
- * so. */
-static bool is_resolver(const struct http_request *req)
+static bool is_resolver(const struct listing *l)
 {
-    const char *agent = http_header(req, "user-agent");
+    const char *const *name = format_find(l->repo->format)->clients->folder_readers;
+    const char *agent = http_header(l->req, "user-agent");
 
-    return agent && (strstr(agent, "Gradle/") || strstr(agent, "Apache Ivy") || strstr(agent, "Coursier/"));
+    while (agent && *name && !strstr(agent, *name))
+        name++;
+    return agent && *name;
 }
 
 static void listing_reply(const struct listing *l)
 {
-    const char *type = choose(is_resolver(l->req) ? "text/html" : http_header(l->req, "accept"));
+    const char *type = choose(is_resolver(l) ? "text/html" : http_header(l->req, "accept"));
     struct buf b;
 
     buf_init(&b, LISTING_BYTES);
@@ -161,7 +163,7 @@ static void listing_reply(const struct listing *l)
         put_json(l, &b);
     else
         put_text(l, &b);
-    http_set_header(l->req, "Vary", is_resolver(l->req) ? "Accept, User-Agent" : "Accept");
+    http_set_header(l->req, "Vary", is_resolver(l) ? "Accept, User-Agent" : "Accept");
     http_set_header(l->req, "Content-Security-Policy", HTTP_POLICY_LINKS);
     if (l->after)
         http_set_header(l->req, "Link",
@@ -187,7 +189,7 @@ static bool member_offers(const struct listing *l, const struct repo *member,
     if (!entry->directory)
         return registry_stat(w->registry, a, member, path, &stored) == OK;
     struct file_identity inside = file_identify(a, member->type, arena_printf(a, "%s/ivy.xml", path));
-    if (is_resolver(l->req) && inside.package && inside.version)
+    if (is_resolver(l) && inside.package && inside.version)
         cooldown_decide(w->registry, a, member, inside.package, inside.version, 0, &verdict);
     return verdict.allowed && artifact_has_folder(w->reader, member->id, path);
 }
@@ -201,7 +203,7 @@ static bool is_shown(const struct listing *l, const struct repo *const *hosted,
 
     if (!*l->folder && entry->name[0] == '.')
         return false;
-    if (kind == REPO_PROXY || (kind == REPO_LOCAL && !is_resolver(l->req)))
+    if (kind == REPO_PROXY || (kind == REPO_LOCAL && !is_resolver(l)))
         return true;
     while (*hosted && !member_offers(l, *hosted, entry))
         hosted++;

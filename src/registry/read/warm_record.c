@@ -35,7 +35,7 @@ static void text_move(struct record_cursor *c, const char **text)
         *text = c->at;
         c->at += strlen(*text) + 1;
     } else if (*text) {
-        bytes_move(c, (void *)(uintptr_t)*text, strlen(*text) + 1);
+        bytes_move(c, (char *)*text, strlen(*text) + 1);
     }
 }
 

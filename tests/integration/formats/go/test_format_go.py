@@ -82,7 +82,7 @@ def test_zip_files_are_checked(make_node):
     mod = f"module {m}\n"
     bad = {
         "is not below": {"/elsewhere/a.go": "x"},
-        "go.mod says": {"go.mod": "module example.com/other\n"},
+        "go.mod needs": {"go.mod": "go 1.19\n"},
         "at the top only": {"go.mod": mod, "sub/go.mod": mod},
         "in lower case": {"GO.MOD": mod},
         "the same name on some systems": {"a.go": "x", "A.go": "x"},
