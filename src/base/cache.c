@@ -11,7 +11,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/resources.h"
 
-#define USUAL_BUDGET MIB(144)
+#define USUAL_BUDGET MIB(120)
 enum { FIRST_SLOTS = 64, SECOND_CHANCES_MOST = 64, LINE_BYTES = 64, LINES_MOST = 12 };
 enum { ENTRY_OVERHEAD = 48 }; /* of malloc, and of two slots */
 
