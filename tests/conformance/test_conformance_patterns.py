@@ -278,9 +278,9 @@ def test_a_yank_needs_the_name(site, name):
 def test_a_helm_provenance_belongs_to_its_chart(site):
     s = Scene(site, KINDS["helm"])
     grant(site, {f"{s.hosted}/{s.mine}": ["read", "write"], f"{s.hosted}/charts": ["write"]})
-    for chart, statuses in ((s.mine, [201, 200]), (s.other, [403, 404])):
-        data = prov(chart, "1.0.0", s.kind.download(site.admin, s.hosted, chart, "1.0.0").body)
-        url = f"/{s.hosted}/charts/{chart}-1.0.0.tgz.prov"
+    for name, statuses in ((s.mine, [201, 200]), (s.other, [403, 404])):
+        data = prov(name, "1.0.0", s.kind.download(site.admin, s.hosted, name, "1.0.0").body)
+        url = f"/{s.hosted}/charts/{name}-1.0.0.tgz.prov"
         assert [s.user.repo("PUT", url, data).status, s.user.repo("GET", url).status] == statuses
 
 

@@ -39,13 +39,14 @@ def test_an_archive_of_git_has_the_checksum_of_its_repository(make_node, front, 
     (tree / "go.mod").write_text(f"module {module}\n\ngo {language}\n")
     (tmp_path / ".gitconfig").write_text(f'[url "file://{tmp_path}/"]\ninsteadOf = https://git.example/\n')
     archive = f"archive --prefix={module}@v1.0.0/ -o ../lib.zip v1.0.0"
-    for command in ("init -q", "add .", "-c user.name=a -c user.email=a@b commit -qm a", "tag v1.0.0", archive):
+    commit = "-c user.name=a -c user.email=a@b commit -qm a"
+    for command in ("init -q", "add .", commit, "tag v1.0.0", archive):
         subprocess.run(["git", *command.split()], cwd=tree, check=True)
     node = make_node()
     admin, proxy = node.admin(), front(node)
     put_repo(admin)
     admin.put(f"/go/{module}/@v/v1.0.0.zip", (tmp_path / "lib.zip").read_bytes())
-    direct = {"GOPROXY": "direct", "GIT_ALLOW_PROTOCOL": "file:https", "GOMODCACHE": f"{tmp_path}/gopath/direct"}
+    direct = {"GOPROXY": "direct", "GIT_ALLOW_PROTOCOL": "file:https", "GOMODCACHE": f"{tmp_path}/gopath/git"}
     ours, theirs = (go(proxy, "mod", "download", "-json", f"{module}@v1.0.0", **env) for env in ({}, direct))
     assert names_in(ours) == names_in(theirs)
     assert json.loads(ours)["Sum"] == json.loads(theirs)["Sum"]

@@ -39,7 +39,8 @@ def ivy_group_fixture(bench):
     for version in ("1.0", "1.1", "1.2"):
         info = f'<info organisation="org.example" module="lib" revision="{version}"/>'
         folder = f"/{hosted}/org.example/lib/{version}"
-        bench.admin.put(f"{folder}/ivy-{version}.xml", f'<ivy-module version="2.0">{info}</ivy-module>'.encode())
+        module = f'<ivy-module version="2.0">{info}</ivy-module>'
+        bench.admin.put(f"{folder}/ivy-{version}.xml", module.encode())
         bench.admin.put(f"{folder}/lib-{version}.jar", b"code")
     bench.block(format="maven", package="org.example:lib", versions="1.2")
     return group
