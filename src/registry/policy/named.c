@@ -17,7 +17,9 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/blob.h"
 #include "src/registry/members.h"
 #include "src/registry/policy/policy_view.h"
 
@@ -120,6 +122,26 @@ struct cooldown_verdict policy_named_verdict(const struct policy_view *v, const 
     return verdict;
 }
 
+/* The view of all packages has every block of a digest, but a hosted repository lists only what its store
+ * has. */
+static bool blocks_only_absent_files(struct worker *w, struct arena *a, const struct repo *member,
+                                     const struct policy_view *v)
+{
+    enum { LOOKUPS_MOST = 64 };
+    unsigned char sha256[32];
+    const char *key;
+    int64_t size;
+
+    if (repository_kind(member) != REPO_LOCAL || *v->package || v->rule.enabled || v->count ||
+        v->block_count || v->digest_count > LOOKUPS_MOST)
+        return false;
+    for (unsigned i = 0; i < v->digest_count; i++)
+        if (hex_decode(v->digests[i].key, 2 * sizeof sha256, sha256) &&
+            blob_find(w->reader, a, member->storage, sha256, &key, &size) == OK)
+            return false;
+    return true;
+}
+
 bool registry_judges(struct worker *w, const struct repo *repo, const char *package, package_owns *owns)
 {
     struct members members;
@@ -131,7 +153,7 @@ bool registry_judges(struct worker *w, const struct repo *repo, const char *pack
     for (unsigned i = 0; i < members.count && !some; i++) {
         const struct repo *member = member_repo(w->registry, &members.list[i]);
         struct policy_view *v = member ? image_view(w->registry, member, package ? package : "") : NULL;
-        some = v && !policy_view_idle(v);
+        some = v && !policy_view_idle(v) && !blocks_only_absent_files(w, &a, member, v);
         policy_view_release(v);
     }
     arena_release(&a);
