@@ -26,7 +26,7 @@ static struct indicator row_read(struct sql *q, struct arena *a)
 {
     return (struct indicator){
         .id = sql_int(q, 0),
-        .subject = { sql_str(q, 1, a), sql_str(q, 2, a), sql_str(q, 3, a), sql_str(q, 4, a) },
+        .subject = { sql_str(q, 1, a), sql_str(q, 2, a), sql_str(q, 3, a), sql_str(q, 4, a), NULL },
         .value = sql_str(q, 5, a),
         .category = sql_str(q, 6, a),
         .verdict = sql_str(q, 7, a),
