@@ -87,7 +87,7 @@ def test_zip_files_are_checked(make_node):
         "in lower case": {"GO.MOD": mod},
         "the same name on some systems": {"a.go": "x", "A.go": "x"},
         "a file and a folder": {"x": "x", "x/y.go": "x"},
-        "two dots": {"../a.go": "x"},
+        "dotted path element": {"../a.go": "x"},
         "reserved on Windows": {"sub/aux.go": "x"},
         "not allowed": {"a:b": "x"},
         "archive": {},
@@ -105,7 +105,7 @@ def test_zip_files_are_checked(make_node):
     info = {"Version": v, "Time": "2020-01-02T03:04:05Z"}
     assert c.repo("PUT", f"/go/{m}/@v/{v}.info", json.dumps({**info, "Version": "v2.0.0"})).status == 400
     assert c.repo("PUT", f"/go/{m}/@v/{v}.info", json.dumps(info)).status == 201
-    assert c.repo("PUT", f"/go/{m}/@v/{v}.mod", "module example.com/x\n").status == 400
+    assert c.repo("PUT", f"/go/{m}/@v/{v}.mod", "go 1.19\n").status == 400
     assert c.repo("PUT", f"/go/{m}/@v/{v}.mod", mod).status == 201
     assert c.repo("GET", f"/go/{m}/@v/list").status == 404
     assert upload(c, m, v, mod=mod + "go 1.20\n").status == 409
