@@ -27,6 +27,7 @@ RUNS = [
     ("one node", 0),
     *(pytest.param("one node", seed, marks=pytest.mark.long) for seed in (1, 2, 3)),
     ("three nodes", 0),
+    ("small_caches", 0),
 ]
 MAVEN = ("maven", "gradle")
 
