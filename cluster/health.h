@@ -32,7 +32,7 @@ struct health *health_of(struct cluster *c, int id); /* of this node or a known 
 void health_tell(struct cluster *c);                 /* greets the peers again if ours has changed */
 void health_step(struct cluster *c);
 void health_describe(struct cluster *c, int id, json_t *member);
-const char *health_dispute(struct cluster *c); /* as the leader has told it; NULL: there is none */
+const char *health_dispute(struct cluster *c); /* Returns the dispute that the leader reports, or NULL. */
 /* The following functions are for the leader. */
 unsigned voters_count(const struct cluster *c);
 bool peer_is_voter(struct cluster *c, const struct peer *p); /* and not this node */

@@ -23,7 +23,7 @@ struct inquiry {
     const char *name, *version; /* version NULL: all */
     struct {
         const char *version;
-        int64_t released_ms; /* 0: the cooldown's row has the date, or there is none */
+        int64_t released_ms; /* The date is 0 if it is unknown, or if the cooldown's row has it. */
     } held[STEPS_MOST];      /* by the index, or by a row of the cooldown */
     unsigned held_count;
 };

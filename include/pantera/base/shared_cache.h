@@ -7,7 +7,7 @@
 
 #include "pantera/base/cache.h"
 
-/* Returns the size of the value. 0: there is none, or it needs more room. */
+/* Returns the size of the value, or 0 if the key is missing or the value does not fit. */
 size_t shared_cache_get(enum cache_kind kind, struct cache_key key, void *ret, size_t room);
 void shared_cache_put(enum cache_kind kind, struct cache_key key, const void *value, size_t size);
 void shared_caches_trim(void); /* cache_trim for each of them */

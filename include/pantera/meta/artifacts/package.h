@@ -40,7 +40,7 @@ unsigned package_files(struct meta_reader *r, struct arena *a, int64_t repo_id, 
  * package. GEN_PACKAGE tells caches about changes. Strings are valid until `each` returns. */
 struct package_file_facts {
     const char *name, *version, *path;
-    int64_t released_ms; /* upstream's date; 0: there is none */
+    int64_t released_ms; /* This is upstream's release date, or 0 if upstream gave none. */
     struct digest_values digests;
 };
 void package_file_facts(struct meta_reader *r, int64_t repo_id, const char *name, const char *key,
