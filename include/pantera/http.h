@@ -65,6 +65,7 @@ struct http_request {
     unsigned header_count;
     int64_t content_length; /* -1: chunked, 0: none */
     bool has_body;
+    bool had_empty_segment; /* `target` lacks an empty or "." segment that followed another segment */
     bool tls;
     char id[33];      /* request id: a valid X-Request-Id, else a random one */
     const char *peer; /* IP address as text */
@@ -84,6 +85,8 @@ struct http_request {
     http_error_form *error_form;     /* of the protocol that handles the request; NULL: the listener's */
     struct explanation *explanation; /* collects why the request is answered as it is (explain.h), or NULL */
     const struct reach *reach;       /* the caller may use only these packages (reach.h); NULL: no limit */
+    struct api_call *call;           /* the checked input of a route of the management API, or NULL */
+    struct json_t *warnings;         /* texts for the next successful answer (reply_warn), or NULL */
     void *context;
     /* The result, for the access log and metrics; valid in on_finished. */
     int status;

@@ -49,6 +49,11 @@ void reply_fail_text(struct http_request *req, enum err e, const char *fmt, ...)
  * cannot prove that its replica is current. */
 void reply_refuse(struct http_request *req, enum err e, const struct why *why);
 
+/* Notes a warning for the successful answer that the functions below send: in its member "warnings", or in
+ * the header Pantera-Warning if the answer cannot be a JSON object. */
+void reply_warn(struct http_request *req, const char *fmt, ...) PRINTF_LIKE(2, 3);
+void reply_warn_each(struct http_request *req, const json_t *texts);
+
 /* Answers with data from the replica. Takes `body`. 503 instead if this node cannot prove that its
  * replica is current. */
 void reply_json(struct http_request *req, int status, json_t *body);

@@ -93,6 +93,8 @@ static enum err accept_target(struct exchange *ex, unsigned method, const char *
     char *query = strchr(target, '?');
     if (query)
         *query++ = '\0';
+    const char *first_segment = target + strspn(target, "/");
+    req->had_empty_segment = strstr(first_segment, "//") || strstr(first_segment, "/./");
     tidy_path(target);
     req->target = target;
     req->query = query ? query : "";

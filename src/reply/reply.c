@@ -7,9 +7,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/reply/explain.h"
 #include "pantera/worker.h"
+
+/* Proxies in front of a node allow only 4 KiB of headers by default. */
+enum { WARNINGS_MOST = 50, WARNING_HEADERS_ROOM = 2048 };
 
 /* RFC 9112 §4: a reason phrase is one line. All bytes except printable ASCII become '?'. */
 static const char *reason_phrase(struct arena *a, const char *text)
@@ -76,8 +81,49 @@ void reply_refuse(struct http_request *req, enum err e, const struct why *why)
         reply_fail(req, ERR_NOT_CURRENT, NULL);
 }
 
+void reply_warn(struct http_request *req, const char *fmt, ...)
+{
+    char text[1024];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    if (!req->warnings)
+        req->warnings = json_in(&req->arena, json_array());
+    if (json_array_size(req->warnings) < WARNINGS_MOST)
+        json_array_append_new(req->warnings, json_text_foreign(text, strlen(text)));
+    else if (json_array_size(req->warnings) == WARNINGS_MOST)
+        json_array_append_new(req->warnings, json_string("further warnings are left out"));
+}
+
+void reply_warn_each(struct http_request *req, const json_t *texts)
+{
+    for (size_t i = 0; i < json_array_size(texts); i++)
+        reply_warn(req, "%s", json_string_value(json_array_get(texts, i)));
+}
+
+/* Returns the body to send. The answer to a GET stays as it is, because clients send it back with PUT. */
+static json_t *warnings_attach(struct http_request *req, int status, json_t *body)
+{
+    if (status == 204 || req->method == HTTP_M_GET || (body && !json_is_object(body))) {
+        for (size_t i = 0, used = 0; i < json_array_size(req->warnings) && used < WARNING_HEADERS_ROOM; i++) {
+            const char *text = json_string_value(json_array_get(req->warnings, i));
+            const char *encoded = percent_encode(&req->arena, text, true);
+            http_set_header(req, "Pantera-Warning", encoded);
+            used += strlen(encoded);
+        }
+        return body;
+    }
+    json_t *answer = body ? json_copy(json_in(&req->arena, body)) : json_object();
+    json_array_extend(req->warnings, json_object_get(answer, "warnings"));
+    json_object_set(answer, "warnings", req->warnings);
+    return answer;
+}
+
 void reply_done(struct http_request *req, int status, json_t *body)
 {
+    if (req->warnings && status < 300)
+        body = warnings_attach(req, status, body);
     if (!body) {
         http_reply(req, status, NULL, "", 0);
         return;
