@@ -12,8 +12,8 @@
 #include "pantera/base/typed.h"
 
 static const struct cli_command commands[] = {
-#define CLI(noun, verb, words, least, most, options, signed_in, run, summary)                                \
-    { noun, verb, words, least, most, options, signed_in, run, summary },
+#define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
+    { noun, verb, words, least, most, options, signed_in, run, summary, example },
 #include "src/cli/commands.def"
 #undef CLI
 };
@@ -219,7 +219,7 @@ int cli_main(int argc, char **argv, const char *commit)
 {
     bool completing = argc > 1 && strcmp(argv[1], "--complete") == 0;
     struct cli cli = { .json = false };
-    char *words[WORDS], help[] = "--help";
+    char *words[WORDS], help[] = "--help", file[] = "--file";
     int count = 0, used = 0, code;
     bool options = true, good = true;
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
@@ -230,6 +230,8 @@ int cli_main(int argc, char **argv, const char *commit)
             options = false;
         else if (options && strcmp(argv[i], "-h") == 0)
             argv[i--] = help; /* read it again */
+        else if (options && strcmp(argv[i], "-f") == 0)
+            argv[i--] = file;
         else if (options && strncmp(argv[i], "--", 2) == 0)
             good = option_take(&cli, argc, argv, &i);
         else if ((good = count < WORDS))

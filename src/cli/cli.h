@@ -36,6 +36,10 @@ struct cli {
     bool token_stored; /* `token` belongs to the session that `pantera login` stored */
     bool was_answered; /* the last request got a response, with any status */
     bool restoring;    /* the server restarts and forgets our session: those errors are not printed */
+    /* Bodies have keys that the user wrote, in a command whose earlier releases ignored unknown ones. The
+     * server then warns of such a key, and does not refuse it. */
+    bool lenient;
+    json_t *warned; /* the warnings that were printed, as keys */
     struct cli_option {
         const char *name, *value; /* a flag's value is "" */
     } options[CLI_OPTIONS];
@@ -50,6 +54,7 @@ struct cli_command {
     bool signed_in;          /* cli.c signs in before it calls `run` */
     int (*run)(struct cli *cli, int argc, char **argv);
     const char *summary;
+    const char *example; /* what follows noun and verb, as typed into a shell */
 };
 
 int cli_main(int argc, char **argv, const char *commit); /* commit: for --version */
@@ -67,27 +72,33 @@ bool cli_option_days(const struct cli *cli, json_int_t *ret_days);
 json_t *cli_file_object(struct cli *cli, const char *path);
 
 /* --- requests: http.c --- */
+enum { CLI_HEADERS = 6 };
 struct cli_request {
     const char *method;
-    const char *path;     /* below /api/v1, with the user's credentials */
-    const char *url;      /* or any URL, without them */
-    const char *header;   /* NULL: the body is JSON */
-    const char *text;     /* the body, or NULL */
-    FILE *from, *to;      /* a file to send as the body; a file for the body of a 200. Or NULL */
-    int status;           /* out; 0: there was no response, and the error was printed */
-    const char *location; /* out: that header, or NULL */
+    const char *path;                 /* below /api/v1, with the user's credentials */
+    const char *url;                  /* or any URL, without them */
+    const char *headers[CLI_HEADERS]; /* more headers, as "Name: value"; any of them may be NULL */
+    const char *text;                 /* the body, which is JSON, or NULL */
+    FILE *from, *to;                  /* a file to send as the body; a file for the body of a 200. Or NULL */
+    bool quiet;                       /* the caller prints `warnings`, not cli_send */
+    /* out; all are the arena's */
+    int status;                  /* 0: there was no response, and the error was printed */
+    const char *location, *etag; /* these headers, or NULL */
+    const char *source;          /* the header Pantera-Source, decoded, or NULL */
+    json_t *warnings;            /* the API's texts, from members and headers */
 };
-json_t *cli_send(struct cli *cli, struct cli_request *r); /* the response's JSON, or NULL */
-int cli_transfer(struct cli *cli, struct cli_request r);  /* prints errors and warnings; the exit code */
+json_t *cli_send(struct cli *cli, struct cli_request *r); /* the response's JSON, or NULL; prints warnings */
+int cli_transfer(struct cli *cli, struct cli_request r);  /* also prints errors; the exit code */
 /* Sends a request; takes body. Returns the response's JSON, or NULL. *ret_status 0: there was no
  * response, and the error was printed. */
 json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status);
 /* The same, but for any status except 2xx it prints the error, sets *ret_exit and returns NULL. A
  * success without a body gives JSON null. */
 json_t *cli_must(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_exit);
-/* cli_must for callers that need only the exit code. Prints warnings of the response. */
+/* cli_must for callers that need only the exit code. */
 int cli_do(struct cli *cli, const char *method, const char *path, json_t *body);
-void cli_warn(const json_t *answer); /* prints the warnings of a response */
+void cli_warn(struct cli *cli, const json_t *warnings); /* prints those texts that it has not printed yet */
+int cli_exit_code(int status);                          /* for an HTTP status, or 0 for no response */
 /* All items of a list, from as many pages as there are; with --page or --size, only that page. */
 json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit);
 const char *cli_escape(struct cli *cli, const char *segment); /* for a path or a query */
@@ -141,7 +152,7 @@ void cli_pause(struct cli *cli, unsigned ms);
 int cli_job_started(struct cli *cli, const char *path, json_t *body);
 
 /* --- the commands --- */
-#define CLI(noun, verb, words, least, most, options, signed_in, run, summary)                                \
+#define CLI(noun, verb, words, least, most, options, signed_in, run, summary, example)                       \
     int run(struct cli *cli, int argc, char **argv);
 #include "src/cli/commands.def"
 #undef CLI

@@ -179,6 +179,7 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
 {
     struct feed f = { .cli = cli, .batch = json_in(&cli->arena, json_array()) };
     struct stat st;
+    cli->lenient = true;
     buf_init(&f.file, MIB(16));
     bool exists = stat(argv[0], &st) == 0;
     f.is_one_file = exists && !S_ISDIR(st.st_mode) && is_json(argv[0]);

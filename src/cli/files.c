@@ -181,7 +181,6 @@ int cli_file_upload(struct cli *cli, int argc, char **argv)
     }
     struct cli_request r = { .method = "PUT",
                              .path = path_of(cli, argv[0], "/artifact?path=", path),
-                             .header = "Content-Type: application/octet-stream",
                              .from = strcmp(argv[1], "-") == 0 ? stdin : fopen(argv[1], "re") };
     if (!r.from)
         return file_error(argv[1]);

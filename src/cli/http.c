@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/buf.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
@@ -19,11 +20,27 @@ struct call {
     volatile bool done;
 };
 
+/* A header that is not percent-encoded stays as it is. NULL for NULL. */
+static const char *header_decoded(struct arena *a, const char *value)
+{
+    size_t length;
+    if (!value)
+        return NULL;
+    char *text = arena_strdup(a, value);
+    return percent_decode(value, strlen(value), text, &length) ? arena_strndup(a, text, length)
+                                                               : arena_strdup(a, value);
+}
+
 static void on_head(struct client_request *r)
 {
     struct call *c = container_of(r, struct call, request);
-    const char *location = client_header(r, "location");
-    c->asked->location = location ? arena_strdup(&c->cli->arena, location) : NULL;
+    struct arena *a = &c->cli->arena;
+    const char *location = client_header(r, "location"), *etag = client_header(r, "etag"), *warning;
+    c->asked->location = location ? arena_strdup(a, location) : NULL;
+    c->asked->etag = etag ? arena_strdup(a, etag) : NULL;
+    c->asked->source = header_decoded(a, client_header(r, "pantera-source"));
+    for (size_t at = 0; (warning = client_header_next(r, "pantera-warning", &at));)
+        json_array_append_new(c->asked->warnings, json_string(header_decoded(a, warning)));
 }
 
 /* The body of an error never goes into the file. cli_send looks for errors of writing. */
@@ -66,17 +83,30 @@ static const char *authorization_of(struct cli *cli)
                                     : NULL;
 }
 
+static const char *const *request_headers(struct cli *cli, const struct cli_request *r)
+{
+    const char **headers = arena_alloc(&cli->arena, (CLI_HEADERS + 4) * sizeof *headers), **next = headers;
+    *next++ = r->from ? "Content-Type: application/octet-stream" : "Content-Type: application/json";
+    for (size_t i = 0; i < CLI_HEADERS; i++)
+        if (r->headers[i])
+            *next++ = r->headers[i];
+    if (!r->url && !cli->lenient)
+        *next++ = "Prefer: handling=strict";
+    if (!r->url)
+        *next = authorization_of(cli);
+    return headers;
+}
+
 json_t *cli_send(struct cli *cli, struct cli_request *r)
 {
     struct call c = { .asked = r, .cli = cli };
     struct why why = { "" };
-    const char *headers[] = { r->header ? r->header : "Content-Type: application/json",
-                              r->url ? NULL : authorization_of(cli), NULL };
+    r->warnings = json_in(&cli->arena, json_array());
     buf_init(&c.body, MIB(16));
     c.request = (struct client_request){
         .method = r->method,
         .url = r->url ? r->url : arena_printf(&cli->arena, "%s/api/v1%s", cli->url, r->path),
-        .headers = headers,
+        .headers = request_headers(cli, r),
         .body = r->text,
         .body_size = r->text ? strlen(r->text) : 0,
         .read_body = r->from ? read_body : NULL,
@@ -106,6 +136,10 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
                 cli->url);
         r->status = 0;
     }
+    json_array_extend(r->warnings, json_object_get(answer, "warnings"));
+    json_array_append(r->warnings, json_object_get(answer, "warning"));
+    if (!r->url && !r->quiet)
+        cli_warn(cli, r->warnings);
     buf_free(&c.body);
     return answer;
 }
@@ -121,6 +155,17 @@ json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *
     return answer;
 }
 
+int cli_exit_code(int status)
+{
+    if (status >= 200 && status <= 299)
+        return CLI_OK;
+    if (!status || status == 503)
+        return CLI_UNAVAILABLE;
+    if (status == 401)
+        return CLI_SIGN_IN;
+    return status == 404 ? CLI_NOT_FOUND : CLI_FAILED;
+}
+
 /* Prints the error, unless the status is a success. */
 static int exit_code(const struct cli *cli, int status, const json_t *answer)
 {
@@ -130,10 +175,7 @@ static int exit_code(const struct cli *cli, int status, const json_t *answer)
     if (status && !(cli->restoring && (status == 401 || status == 503)))
         cli_say("%s (%d)%s", message ? message : "refused", status,
                 status == 401 && cli->token ? "; try `pantera login`" : "");
-    return !status || status == 503 ? CLI_UNAVAILABLE
-           : status == 401          ? CLI_SIGN_IN
-           : status == 404          ? CLI_NOT_FOUND
-                                    : CLI_FAILED;
+    return cli_exit_code(status);
 }
 
 json_t *cli_must(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_exit)
@@ -150,26 +192,30 @@ int cli_transfer(struct cli *cli, struct cli_request r)
 {
     json_t *answer = cli_send(cli, &r);
     int code = exit_code(cli, r.status, answer);
-    cli_warn(answer);
     json_decref(answer);
     return code;
 }
 
-void cli_warn(const json_t *answer)
+void cli_warn(struct cli *cli, const json_t *warnings)
 {
     size_t i;
-    json_t *warning;
-    json_array_foreach (json_object_get(answer, "warnings"), i, warning)
-        cli_say("warning: %s", json_string_value(warning));
-    if (json_is_string(warning = json_object_get(answer, "warning")))
-        cli_say("warning: %s", json_string_value(warning));
+    const json_t *warning;
+    if (!cli->warned)
+        cli->warned = json_in(&cli->arena, json_object());
+    json_array_foreach (warnings, i, warning) {
+        if (!json_is_string(warning) || json_object_get(cli->warned, json_string_value(warning)))
+            continue;
+        char *text = arena_strdup(&cli->arena, json_string_value(warning));
+        json_object_set_new(cli->warned, text, json_true());
+        cli_tame(text);
+        cli_say("warning: %s", text);
+    }
 }
 
 int cli_do(struct cli *cli, const char *method, const char *path, json_t *body)
 {
     int code;
     json_t *answer = cli_must(cli, method, path, body, &code);
-    cli_warn(answer);
     json_decref(answer);
     return code;
 }

@@ -32,7 +32,7 @@ static int console_try(struct cli *cli, const char *origin)
 {
     struct cli_request r = { .method = "GET",
                              .url = arena_printf(&cli->arena, "%s/", origin),
-                             .header = "Accept: text/html" };
+                             .headers = { "Accept: text/html" } };
     struct client_url console;
     json_decref(cli_send(cli, &r));
     if (!r.location || client_url(&cli->arena, r.url, r.location, &console, NULL) ||

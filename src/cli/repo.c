@@ -115,8 +115,6 @@ static json_t *marked_pages(struct cli *cli, const char *path, json_t *kept, int
         }
         json_array_extend(all, json_object_get(answer, "items"));
         json_array_extend(kept, json_object_get(answer, "kept"));
-        if (from == path)
-            cli_warn(answer);
         const char *marker = json_string_value(json_object_get(answer, "marker"));
         more = marker && json_is_true(json_object_get(answer, "hasMore"));
         if (more)

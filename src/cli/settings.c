@@ -26,6 +26,7 @@ static json_t *values_read(struct cli *cli, int argc, char **argv)
     json_t *values = file ? cli_file_object(cli, file) : json_in(&cli->arena, json_object());
     if (!values)
         return NULL;
+    cli->lenient = true;
     bool good = file || argc;
     for (int i = 0; good && i < argc; i++)
         good = json_object_update_recursive(values, json_in(&cli->arena, assignment_read(cli, argv[i]))) == 0;

@@ -169,6 +169,7 @@ int cli_role_put(struct cli *cli, int argc, char **argv)
         file ? cli_file_object(cli, file) : json_in(&cli->arena, json_pack("{s:{}}", "permissions"));
     if (!body)
         return CLI_USAGE;
+    cli->lenient = file != NULL;
     json_t *permissions = json_object_get(body, "permissions");
     for (int i = 1; i < argc; i++)
         if (!grant_add(cli, permissions ? permissions : body, argv[i])) {

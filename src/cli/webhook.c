@@ -16,7 +16,6 @@ static int secret_show(struct cli *cli, const char *method, const char *path, js
     int code;
     const json_t *answer = json_in(&cli->arena, cli_must(cli, method, path, body, &code));
 
-    cli_warn(answer);
     if (answer && cli->json) {
         cli_print_json(answer);
     } else if (json_object_get(answer, "secret")) {

@@ -55,6 +55,7 @@ static json_t *keys_given(struct cli *cli, const char *type)
 
     if (!repo || !remotes_from_options(cli, &remotes))
         return NULL;
+    cli->lenient = file || cli_option(cli, "set") || cli_option(cli, "unset");
     json_object_set_new(repo, "type", json_string(type));
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         if (cli_option(cli, texts[i][0]))
@@ -120,7 +121,6 @@ static bool remotes_test(struct cli *cli, json_t *repo, const char *existing)
     size_t i;
     const json_t *report = json_in(&cli->arena, cli_call(cli, "POST", "/remotes/test", body, &status));
 
-    cli_warn(report);
     json_array_foreach (json_object_get(report, "remotes"), i, result)
         if (strcmp(json_get_text(result, "status"), "ok") == 0 &&
             !url_same(json_get_text(result, "url"), json_get_text(json_array_get(remotes, i), "url")))
@@ -162,7 +162,7 @@ int cli_repo_create(struct cli *cli, int argc, char **argv)
         if (cli_option(cli, "remote"))
             remotes_complete(json_object_get(repo, "remotes"), stored);
     } else {
-        request.header = replaces ? NULL : "If-None-Match: *";
+        request.headers[0] = replaces ? NULL : "If-None-Match: *";
         nulls_drop(repo);
         if (!json_object_get(repo, "storage") && !json_object_get(repo, "members"))
             json_object_set_new(repo, "storage", json_string("default"));

@@ -126,7 +126,6 @@ int cli_repo_quickstart(struct cli *cli, int argc, char **argv)
                     "credentials");
         return code;
     }
-    cli_warn(answer);
     if (cli->json) {
         cli_print_json(answer);
         return CLI_OK;

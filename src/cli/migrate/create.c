@@ -14,7 +14,8 @@ static bool succeeded(struct migration *m, const char *method, const char *path,
     if (r.status / 100 != 2)
         migration_fail(m, "%s: %s", path + 1, answer_error(&m->cli->arena, &r));
     else if (r.size)
-        cli_warn(json_in(&m->cli->arena, json_loadb(r.body, r.size, 0, NULL)));
+        cli_warn(m->cli,
+                 json_object_get(json_in(&m->cli->arena, json_loadb(r.body, r.size, 0, NULL)), "warnings"));
     return r.status / 100 == 2;
 }
 
