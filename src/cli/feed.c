@@ -24,7 +24,8 @@ struct feed {
     json_t *batch;
     size_t batch_bytes;
     json_int_t records, added, removed, invalid;
-    bool is_one_file;
+    json_int_t foreign; /* the invalid entries of ecosystems that this server cannot serve */
+    bool has_skipped;   /* something that should be blocked may not be */
     int code;
 };
 
@@ -54,8 +55,34 @@ static void not_a_record(struct feed *f, const char *path, const json_error_t *e
                       ? arena_printf(&f->cli->arena, "%s (line %d: %s)", path, error->line, error->text)
                       : arena_strdup(&f->cli->arena, path);
     cli_tame(shown);
-    cli_say("warning: %s is not an OSV record", shown);
+    cli_say("%s is not an OSV record", shown);
     f->invalid++;
+    f->has_skipped = true;
+}
+
+/* The server only counts the entries that give no block, so this names their file. */
+static void entries_check(struct feed *f, const char *path, const json_t *record)
+{
+    const json_t *subject;
+    struct arena a;
+    size_t i;
+
+    arena_init(&a);
+    const json_t *subjects = json_in(&a, format_osv_subjects(&a, record));
+    bool complete = json_array_size(subjects) > 0;
+    json_array_foreach (subjects, i, subject) {
+        if (json_object_get(subject, "unknown_ecosystem"))
+            f->foreign++;
+        else if (!*json_get_text(subject, "package"))
+            complete = false;
+    }
+    if (!complete) {
+        char *shown = arena_strdup(&a, path);
+        cli_tame(shown);
+        cli_say("%s: an entry gives no block, because it names no package or no versions", shown);
+        f->has_skipped = true;
+    }
+    arena_release(&a);
 }
 
 /* Most of a record is prose, which the server does not need. */
@@ -77,10 +104,15 @@ static void record_add(struct feed *f, const char *path)
     json_error_t error = { 0 };
     json_t *record = json_read_foreign(text + mark, f->file.length - mark, 0, &error);
     buf_clear(&f->file);
-    if (!f->is_one_file && strncmp(path_file_name(path), "MAL-", 4) != 0 && !format_osv_is_malware(record)) {
+    bool is_malware = format_osv_is_malware(record);
+    if (!is_malware || !name_valid(json_get_text(record, "id"))) {
+        if (!record || is_malware || strncmp(path_file_name(path), "MAL-", 4) == 0)
+            not_a_record(f, path, &error);
         json_decref(record);
         return;
     }
+    if (!json_is_string(json_object_get(record, "withdrawn")))
+        entries_check(f, path, record);
     json_t *affected = json_object_get(record, "affected"), *item;
     size_t i;
     json_array_foreach (affected, i, item)
@@ -92,10 +124,6 @@ static void record_add(struct feed *f, const char *path)
         json_object_get(record, "modified"), "aliases", json_object_get(record, "aliases"),
         "database_specific", json_object_get(record, "database_specific"));
     json_decref(record);
-    if (!needed) {
-        not_a_record(f, path, &error);
-        return;
-    }
     size_t size = json_dumpb(needed, NULL, 0, JSON_COMPACT);
     if (f->batch_bytes + size > BATCH_BYTES)
         batch_send(f);
@@ -182,10 +210,9 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
     cli->lenient = true;
     buf_init(&f.file, MIB(16));
     bool exists = stat(argv[0], &st) == 0;
-    f.is_one_file = exists && !S_ISDIR(st.st_mode) && is_json(argv[0]);
     if (exists && S_ISDIR(st.st_mode))
         folder_import(&f, argv[0]);
-    else if (f.is_one_file)
+    else if (exists && is_json(argv[0]))
         file_import(&f, argv[0]);
     else
         archive_import(&f, argv[0]);
@@ -197,13 +224,16 @@ int cli_block_import(struct cli *cli, int argc, char **argv)
         cli_say("%s has no records of malicious packages, such as MAL-*.json", argv[0]);
         return CLI_FAILED;
     }
-    if (f.invalid)
-        cli_say("warning: %lld entries gave no block: they are not valid, name no versions, or belong to an "
-                "ecosystem that has no format here",
-                (long long)f.invalid);
-    return cli_show(cli,
-                    json_pack("[{s:I, s:I, s:I, s:I}]", "records", f.records, "added", f.added, "removed",
-                              f.removed, "invalid", f.invalid),
-                    (const char *const[]){ "RECORDS:records", "BLOCKS ADDED:added", "REMOVED:removed",
-                                           "INVALID:invalid", NULL });
+    if (f.foreign)
+        cli_say("warning: %lld entries gave no block, because their ecosystem has no format here",
+                (long long)f.foreign);
+    cli_show(cli,
+             json_pack("[{s:I, s:I, s:I, s:I}]", "records", f.records, "added", f.added, "removed", f.removed,
+                       "invalid", f.invalid),
+             (const char *const[]){ "RECORDS:records", "BLOCKS ADDED:added", "REMOVED:removed",
+                                    "INVALID:invalid", NULL });
+    if (!f.has_skipped && f.invalid <= f.foreign)
+        return CLI_OK;
+    cli_say("the import is incomplete; all valid entries were applied");
+    return CLI_FAILED;
 }

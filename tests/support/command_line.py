@@ -26,6 +26,7 @@ class Cli:
 
     def __init__(self, home, url=None):
         self.home, self.url = str(home), url
+        self.variables = {}  # for every command
         os.makedirs(self.home, exist_ok=True)
         self.program = os.path.join(self.home, "pantera")
         if not os.path.exists(self.program):
@@ -34,7 +35,7 @@ class Cli:
 
     def environment(self, extra):
         env = {k: v for k, v in os.environ.items() if not k.startswith(("PANTERA_", "XDG_"))}
-        env |= {"PATH": f"{self.home}:{env['PATH']}", "BROWSER": "true"}
+        env |= {"PATH": f"{self.home}:{env['PATH']}", "BROWSER": "true"} | self.variables
         return {**env, "HOME": self.home, **({"PANTERA_URL": self.url} if self.url else {}), **extra}
 
     def start(self, *words, env=None):
@@ -52,7 +53,7 @@ class Cli:
         assert "Sanitizer" not in err, err
         if code != OK:
             assert err.startswith("pantera: ") or err.startswith("usage:"), err
-            assert out == "" or words[:1] == ("help",), out
+            assert out == "" or words[:2] == ("block", "import"), out  # it counts what it did apply
         self.err = err
         return out
 

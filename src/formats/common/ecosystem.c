@@ -278,7 +278,7 @@ json_t *format_osv_subjects(struct arena *a, const json_t *record)
         for (size_t k = before; registry && k < json_array_size(subjects); k++)
             json_object_set_new(json_array_get(subjects, k), "registry", json_string(registry + 1));
         if (json_array_size(subjects) == before)
-            json_array_append_new(subjects, json_object());
+            json_array_append_new(subjects, json_pack("{s:s*}", "unknown_ecosystem", f.format ? NULL : osv));
     }
     return subjects;
 }

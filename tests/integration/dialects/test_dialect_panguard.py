@@ -165,8 +165,8 @@ def test_records_become_ranges(make_node, tmp_path):
     record(feed, "MAL-7", "npm", "", ["introduced 0"])
     record(feed, "GHSA-1", "npm", "only-vulnerable", ["introduced 0"])
     (feed / "osv/MAL-8.json").write_text("{")
-    [result] = cli.json("block", "import", str(feed))
-    assert (result["records"], result["invalid"]) == (7, 3) and "MAL-8" in cli.err
+    [result] = cli.json("block", "import", str(feed), code=FAILED)
+    assert (result["records"], result["invalid"]) == (7, 3) and "MAL-8" in cli.err and "MAL-7" in cli.err
     blocks = cli.json("block", "list")
     assert {(b["format"], b["package"], b["versions"]) for b in blocks if b["package"] != "many"} == {
         ("npm", "@evil/all", "*"), ("pypi", "some", "1.0 || 1.1"), ("gem", "old", "<2 || >=3 <=3"),
@@ -174,10 +174,14 @@ def test_records_become_ranges(make_node, tmp_path):
     assert {v for b in blocks if b["package"] == "many" for v in b["versions"].split(" || ")} == set(many)
     for kind in ("zip", "gztar"):
         archive = shutil.make_archive(tmp_path / "all", kind, feed)
-        assert cli.json("block", "import", archive) == [result | {"added": 0}]
+        assert cli.json("block", "import", archive, code=FAILED) == [result | {"added": 0}]
     assert cli.json("block", "list") == blocks
     for name in ("some", "MAL-2"):
         assert [b["created_by"] for b in cli.json("block", "list", "--search", name)] == ["feed:MAL-2"]
+    record(tmp_path / "other", "MAL-6", "Unknown", "x", ["introduced 0"])
+    cli("block", "import", str(tmp_path / "other"))
+    assert "has no format here" in cli.err
+    cli("block", "import", str(next(feed.rglob("GHSA-1.json"))), code=FAILED)
     cli("block", "import", "missing.zip", code=USAGE)
     cli("block", "import", cli.home, code=FAILED)
     cli("block", "import", cli.store, code=FAILED)
