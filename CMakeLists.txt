@@ -137,7 +137,7 @@ function(embed_text library name pattern)
 endfunction()
 embed_text(auth common_passwords src/auth/passwords/common_passwords.txt)
 embed_text(formats setup_table src/formats/*/setup.toml)
-embed_text(cli cli_help src/cli/help.txt)
+embed_text(cli cli_help src/cli/usage/help.txt)
 
 file(GLOB MAIN_SOURCES CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/*.c)
 if(MAIN_SOURCES)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "src/cli/cli.h"
+#include "src/cli/usage/usage.h"
 #include "src/config/keys.h"
 
 /* Prints text that troff must not interpret. */
@@ -17,6 +17,8 @@ static void plain(const char *text)
             fputs("\\e", stdout);
         else if (*s == '-')
             fputs("\\-", stdout);
+        else if (*s == '\'')
+            fputs("\\(aq", stdout);
         else
             putchar(*s);
     }
@@ -40,6 +42,19 @@ static void item(const char *term, const char *text)
 
 /* --- pantera.1 --- */
 
+static void options_print(const char *list, const char *noun)
+{
+    struct option_row option;
+    char term[96];
+    while (option_next(&list, noun, &option)) {
+        snprintf(term, sizeof term, "--%s%s%s", option.name, option.value ? "=" : "",
+                 option.value ? option.value : "");
+        item(term, option.help);
+        if (option.rules & OPTION_LIST)
+            puts("(repeatable)");
+    }
+}
+
 static void command_print(const struct cli_command *c)
 {
     printf(".TP\n\\fB%s%s%s\\fR \\fI", c->noun, c->verb ? " " : "", c->verb ? c->verb : "");
@@ -47,19 +62,17 @@ static void command_print(const struct cli_command *c)
     fputs("\\fR\n", stdout);
     plain(c->summary);
     fputs(".\n", stdout);
-    for (const char *o = c->options; *(o += strspn(o, " ")); o += strcspn(o, " ")) {
-        size_t n = strcspn(o, " ");
-        bool value = o[n - 1] == '=';
-        printf("%s\\fB\\-\\-%.*s\\fR%s\n", o == c->options ? ".br\nOptions: " : "", (int)(n - value), o,
-               value ? "=\\fIVALUE\\fR" : "");
-    }
+    printf(".br\nExample: pantera %s %s%s", c->noun, c->verb ? c->verb : "", c->verb ? " " : "");
+    plain(c->example);
+    fputs("\n.RS\n", stdout);
+    options_print(c->options, c->noun);
+    fputs(".RE\n", stdout);
 }
 
 static void pantera_print(void)
 {
     unsigned count;
-    const char *common;
-    const struct cli_command *rows = cli_commands(&count, &common);
+    const struct cli_command *rows = cli_commands(&count);
     head("pantera", 1, "manage a Pantera artifact registry");
     fputs(".SH SYNOPSIS\n.B pantera\n.I COMMAND\n[\\fIOPTION\\fR]...\n.SH DESCRIPTION\n"
           "Uses the management API of a running server with your permissions. Output is a table for\n"
@@ -68,14 +81,9 @@ static void pantera_print(void)
     for (unsigned i = 0; i < count; i++)
         command_print(&rows[i]);
     fputs(".SH OPTIONS\nEvery command accepts these:\n", stdout);
-    item("--url URL", "the server's management API; default: PANTERA_URL, or the server of the last login");
-    item("--user NAME", "sign in as this user; default: PANTERA_USER_NAME");
-    item("--pass PASSWORD", "the password; other users of the machine can see it while the command runs");
-    item("--pass-stdin", "read the password from standard input");
-    item("--ca FILE", "trust the certificate authorities in this PEM file too");
-    item("--json", "print the server's JSON");
-    item("--version", "print the version");
-    item("--help", "print the usage, of one group of commands if one is named");
+    options_print(OPTIONS_COMMON, "");
+    item("--", "End the options: later arguments may begin with a dash");
+    item("--version", "Alone: the same as the command version");
     fputs(".SH ENVIRONMENT\n", stdout);
     item("PANTERA_URL, PANTERA_USER_NAME, PANTERA_USER_PASS", "server, user and password");
     item("PANTERA_TOKEN", "an access token or API token, instead of a password");

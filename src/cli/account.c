@@ -34,8 +34,11 @@ static int change(struct cli *cli, const char *path, json_t *body)
     size_t i;
     if (backup_codes)
         fputs("Keep these backup codes in a safe place. Each works once:\n", stderr);
-    json_array_foreach (backup_codes, i, item)
-        cli_print_line(json_string_value(item));
+    if (!cli->json)
+        json_array_foreach (backup_codes, i, item)
+            cli_print_line(json_string_value(item));
+    else if (backup_codes) /* now, because they must not be lost if the session cannot be stored */
+        cli_print_json(json_in(&cli->arena, json_pack("{s:O}", "backup_codes", backup_codes)));
     return cli->token_stored && json_object_get(answer, "token") ? cli_session_keep(cli, answer) : code;
 }
 
@@ -53,7 +56,9 @@ int cli_mfa_enable(struct cli *cli, int argc, char **argv)
     if (!made)
         return code;
     fputs("Add this secret to your authenticator app:\n", stderr);
-    cli_print_line(json_string_value(json_object_get(made, "secret")));
+    char *secret = arena_strdup(&cli->arena, json_get_text(made, "secret"));
+    cli_tame(secret);
+    fprintf(cli->json ? stderr : stdout, "%s\n", secret);
     fflush(stdout);
     const char *first = cli_password(cli, "The code that the app shows", NULL, false);
     return change(cli, "/auth/mfa/confirm", first ? json_pack("{s:s}", "mfa_code", first) : NULL);

@@ -6,11 +6,16 @@
 
 int cli_audit_list(struct cli *cli, int argc, char **argv)
 {
-    static const char *const names[] = { "actor", "action", "resource", "resource_type", "from", "to",
-                                         "page",  "size",   NULL };
+    static const char *const names[] = {
+        "actor", "action", "resource", "resource_type", "page", "size", NULL
+    };
     int code;
+    int64_t from = 0, to = 0;
+    if (!cli_option_time(cli, "from", &from) || !cli_option_time(cli, "to", &to))
+        return CLI_USAGE;
+    const char *path = arena_printf(&cli->arena, "/audit?from=%lld&to=%lld", (long long)from, (long long)to);
     /* Only the newest page, because the log may have millions of rows. */
-    json_t *found = cli_must(cli, "GET", cli_query(cli, "/audit", names), NULL, &code);
+    json_t *found = cli_must(cli, "GET", cli_query(cli, path, names), NULL, &code);
     if (!found)
         return code;
     if (cli->json) {
@@ -19,9 +24,7 @@ int cli_audit_list(struct cli *cli, int argc, char **argv)
         cli_table(json_object_get(found, "items"),
                   (const char *const[]){ "SEQ:seq", "TIME:time", "ACTOR:actor", "FROM:address",
                                          "ACTION:action", "WHAT:resource_type", "NAME:resource", NULL });
-        if (json_is_true(json_object_get(found, "hasMore")))
-            cli_say("%lld in all: --page, --size",
-                    (long long)json_integer_value(json_object_get(found, "total")));
+        cli_page_say(found);
     }
     json_decref(found);
     return CLI_OK;

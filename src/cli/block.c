@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
 static void problems_say(struct cli *cli, const json_t *rows)
@@ -62,6 +63,18 @@ static void understood(struct cli *cli, json_t *block)
     json_decref(block);
 }
 
+/* All values of --versions as one range, or NULL. */
+static const char *versions_joined(struct cli *cli)
+{
+    const json_t *ranges = json_in(&cli->arena, cli_option_list(cli, "versions")), *range;
+    struct strbuf all = strbuf_in(&cli->arena);
+    size_t i;
+
+    json_array_foreach (ranges, i, range)
+        strbuf_printf(&all, "%s%s", i ? " || " : "", json_string_value(range));
+    return ranges ? all.text : NULL;
+}
+
 /* WHAT is FORMAT:PACKAGE, a package URL, sha256:DIGEST or the URL of an upstream. */
 int cli_block_add(struct cli *cli, int argc, char **argv)
 {
@@ -76,7 +89,7 @@ int cli_block_add(struct cli *cli, int argc, char **argv)
     }
     bool is_url = strncmp(colon, "://", 3) == 0 && strncmp(what, "pkg:", 4) != 0;
     json_t *body = json_pack("{s:s*, s:s*, s:s*, s:o*}", "reason", cli_option(cli, "reason"), "versions",
-                             cli_option(cli, "versions"), "expires", cli_option(cli, "expires"), "exempt",
+                             versions_joined(cli), "expires", cli_option(cli, "expires"), "exempt",
                              cli_option_list(cli, "exempt"));
     json_object_set_new(body,
                         strncmp(what, "sha256:", 7) == 0 ? "digest"

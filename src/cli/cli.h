@@ -39,7 +39,9 @@ struct cli {
     /* Bodies have keys that the user wrote, in a command whose earlier releases ignored unknown ones. The
      * server then warns of such a key, and does not refuse it. */
     bool lenient;
-    json_t *warned; /* the warnings that were printed, as keys */
+    const char *commit; /* of the source */
+    json_t *result;     /* what --json prints if the command itself prints no JSON; the arena's, or NULL */
+    json_t *warned;     /* the warnings that were printed, as keys */
     struct cli_option {
         const char *name, *value; /* a flag's value is "" */
     } options[CLI_OPTIONS];
@@ -50,7 +52,7 @@ struct cli_command {
     const char *noun, *verb; /* verb NULL: the noun is the command */
     const char *words;       /* the arguments, for the usage text */
     int least, most;         /* number of words; most -1: no limit */
-    const char *options;     /* "name= flag ": with = it takes a value; cli.c has the common options */
+    const char *options;     /* "name= flag ": with = it takes a value; see usage/options.def */
     bool signed_in;          /* cli.c signs in before it calls `run` */
     int (*run)(struct cli *cli, int argc, char **argv);
     const char *summary;
@@ -58,17 +60,25 @@ struct cli_command {
 };
 
 int cli_main(int argc, char **argv, const char *commit); /* commit: for --version */
-/* All commands, and the options that every command takes. */
-const struct cli_command *cli_commands(unsigned *ret_count, const char **ret_common);
+const struct cli_command *cli_commands(unsigned *ret_count);
 
 /* --- options --- */
-const char *cli_option(const struct cli *cli, const char *name); /* the last one; NULL: not given */
+const char *cli_option(const struct cli *cli, const char *name); /* NULL: not given */
 /* All values of an option that may be given more than once, as a new JSON array; NULL: none. */
 json_t *cli_option_list(const struct cli *cli, const char *name);
 /* --days: a number of days, or a duration like 2w. Leaves *ret_days if the option is missing. False: the
  * error was printed. */
 bool cli_option_days(const struct cli *cli, json_int_t *ret_days);
-/* The JSON object in a file as editors save it; the arena's. NULL: the error was printed. */
+/* A date, a time, or a duration before now. Leaves *ret_ms if the option is missing or empty. False: the
+ * error was printed. */
+bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms);
+/* Notes the key of "KEY=VALUE" or "KEY" in the object `seen`. False: it was there with another value; the
+ * error was printed. */
+bool cli_key_once(struct cli *cli, json_t *seen, const char *assignment);
+/* Warns a person at a terminal, who must then type `name`. True also with --yes, or without a terminal. */
+bool cli_confirm(struct cli *cli, const char *warning, const char *name);
+/* The JSON object in a file as editors save it, or in standard input for "-"; the arena's. NULL: the error
+ * was printed. */
 json_t *cli_file_object(struct cli *cli, const char *path);
 
 /* --- requests: http.c --- */
@@ -89,18 +99,20 @@ struct cli_request {
 };
 json_t *cli_send(struct cli *cli, struct cli_request *r); /* the response's JSON, or NULL; prints warnings */
 int cli_transfer(struct cli *cli, struct cli_request r);  /* also prints errors; the exit code */
+int cli_report(struct cli *cli, const struct cli_request *r, const json_t *answer); /* that, after cli_send */
 /* Sends a request; takes body. Returns the response's JSON, or NULL. *ret_status 0: there was no
  * response, and the error was printed. */
 json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status);
 /* The same, but for any status except 2xx it prints the error, sets *ret_exit and returns NULL. A
  * success without a body gives JSON null. */
 json_t *cli_must(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_exit);
-/* cli_must for callers that need only the exit code. */
+/* cli_must for callers that need only the exit code. The response becomes cli->result. */
 int cli_do(struct cli *cli, const char *method, const char *path, json_t *body);
 void cli_warn(struct cli *cli, const json_t *warnings); /* prints those texts that it has not printed yet */
 int cli_exit_code(int status);                          /* for an HTTP status, or 0 for no response */
 /* All items of a list, from as many pages as there are; with --page or --size, only that page. */
 json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit);
+void cli_page_say(const json_t *page); /* tells which page this is, unless it is the only one */
 const char *cli_escape(struct cli *cli, const char *segment); /* for a path or a query */
 /* "/COLLECTION/NAME" and `rest`, with the name escaped. */
 const char *cli_path(struct cli *cli, const char *collection, const char *name, const char *rest);
@@ -133,6 +145,7 @@ int cli_names(struct cli *cli, const struct cli_command *c, int position);
  * columns NULL: always as JSON. */
 int cli_get(struct cli *cli, const char *path, const char *member, const char *const columns[]);
 void cli_print_json(const json_t *value);
+bool cli_json_was_printed(void);
 /* Replaces control characters by '?', because names come from other people and could manipulate the
  * terminal. */
 void cli_tame(char *text);

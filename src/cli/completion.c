@@ -5,32 +5,39 @@
  * quotes nor '$'. */
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
-#include "src/cli/cli.h"
+#include "src/cli/usage/usage.h"
 
 struct table {
     struct cli *cli;
     const struct cli_command *rows;
     unsigned count;
-    const char *common; /* the options of every command, as cli_commands returns them */
     const char *values; /* "--url --user ": the options of any command that take a value */
+    const char *files;  /* those of them whose value is a file */
+    FILE *out;
 };
 
-/* Adds the options in `list` ("name= flag ") to `text` as "--name --flag ", without duplicates.
- * `values`: only options that take a value. */
-static const char *dashed(struct cli *cli, const char *list, bool values, const char *text)
+enum option_choice { ALL_OPTIONS, WITH_VALUE, WITH_FILE };
+
+/* Adds the chosen options of a command (NULL: the common ones) to `text` as "--name --flag ", without
+ * duplicates. */
+static const char *dashed(struct cli *cli, const struct cli_command *c, enum option_choice choice,
+                          const char *text)
 {
     struct strbuf all = strbuf_in(&cli->arena);
+    const char *list = c ? c->options : OPTIONS_COMMON;
+    struct option_row option;
 
     strbuf_printf(&all, " %s", text); /* every name has a blank before it */
-    for (; *(list += strspn(list, " ")); list += strcspn(list, " ")) {
-        size_t n = strcspn(list, " ");
-        bool takes = list[n - 1] == '=';
-        char *name = arena_printf(&cli->arena, "--%.*s ", (int)(n - takes), list);
-        if ((takes || !values) && !strstr(all.text, arena_printf(&cli->arena, " %s", name)))
-            strbuf_puts(&all, name);
+    while (option_next(&list, c ? c->noun : "", &option)) {
+        if ((choice == WITH_VALUE && !option.value) || (choice == WITH_FILE && !(option.rules & OPTION_FILE)))
+            continue;
+        if (!strstr(all.text, arena_printf(&cli->arena, " --%s ", option.name)))
+            strbuf_printf(&all, "--%s ", option.name);
     }
     return all.text + 1;
 }
@@ -38,8 +45,7 @@ static const char *dashed(struct cli *cli, const char *list, bool values, const 
 /* The options of a command as "--name --flag "; NULL: those of every command. */
 static const char *options_of(const struct table *t, const struct cli_command *c)
 {
-    const char *common = dashed(t->cli, t->common, false, "");
-    return c ? dashed(t->cli, c->options, false, common) : common;
+    return dashed(t->cli, c, ALL_OPTIONS, dashed(t->cli, NULL, ALL_OPTIONS, ""));
 }
 
 static bool is_first_of_noun(const struct table *t, unsigned i)
@@ -79,7 +85,7 @@ static const char bash_walk[] =
     "_pantera()\n"
     "{\n"
     "    local cur=${COMP_WORDS[COMP_CWORD]} noun= verb= skip= word i options values verbs\n"
-    "    values=' %s'\n"
+    "    values=' -f %s'\n"
     "    for ((i = 1; i < COMP_CWORD; i++)); do\n"
     "        word=${COMP_WORDS[i]}\n"
     "        if [[ $word == [:=] ]]; then skip=$word\n"
@@ -92,7 +98,7 @@ static const char bash_walk[] =
     "    done\n"
     "    [[ $cur == = ]] && cur= skip==\n"
     "    if [[ $skip ]]; then\n"
-    "        [[ $skip == --ca || $skip == --file || $skip == = ]] && COMPREPLY=($(compgen -f -- \"$cur\"))\n"
+    "        [[ ' = -f %s' == *\" $skip \"* ]] && COMPREPLY=($(compgen -f -- \"$cur\"))\n"
     "        return\n"
     "    fi\n";
 
@@ -113,28 +119,28 @@ static const char bash_finish[] =
 /* Sets the shell variable `options` by noun and verb, for bash and zsh. */
 static void options_print(const struct table *t, const char *open, const char *close)
 {
-    fputs("    case \"$noun $verb\" in\n", stdout);
+    fputs("    case \"$noun $verb\" in\n", t->out);
     for (unsigned i = 0; i < t->count; i++) {
         const struct cli_command *c = &t->rows[i];
-        printf("    '%s '%s) options=%s%s%s ;;\n", c->noun, c->verb ? c->verb : "*", open, options_of(t, c),
-               close);
+        fprintf(t->out, "    '%s '%s) options=%s%s%s ;;\n", c->noun, c->verb ? c->verb : "*", open,
+                options_of(t, c), close);
     }
-    printf("    *) options=%s%s%s ;;\n    esac\n", open, options_of(t, NULL), close);
+    fprintf(t->out, "    *) options=%s%s%s ;;\n    esac\n", open, options_of(t, NULL), close);
 }
 
 static void bash_print(const struct table *t)
 {
     struct strbuf nouns = strbuf_in(&t->cli->arena);
-    printf(bash_walk, t->values);
-    fputs("    case $noun in\n", stdout);
+    fprintf(t->out, bash_walk, t->values, t->files);
+    fputs("    case $noun in\n", t->out);
     for (unsigned i = 0; i < t->count; i++)
         if (is_first_of_noun(t, i)) {
             strbuf_printf(&nouns, "%s ", t->rows[i].noun);
-            printf("    %s) verbs='%s' ;;\n", t->rows[i].noun, words_after(t, i));
+            fprintf(t->out, "    %s) verbs='%s' ;;\n", t->rows[i].noun, words_after(t, i));
         }
-    fputs("    esac\n", stdout);
+    fputs("    esac\n", t->out);
     options_print(t, "'", "'");
-    printf(bash_finish, nouns.text);
+    fprintf(t->out, bash_finish, nouns.text);
 }
 
 /* --- zsh --- */
@@ -142,7 +148,7 @@ static void bash_print(const struct table *t)
 static const char zsh_walk[] = "#compdef pantera\n"
                                "_pantera()\n"
                                "{\n"
-                               "    local noun= verb= skip= word i values=' %s'\n"
+                               "    local noun= verb= skip= word i values=' -f %s'\n"
                                "    local -a nouns verbs options\n"
                                "    for ((i = 2; i < CURRENT; i++)); do\n"
                                "        word=${words[i]}\n"
@@ -154,7 +160,7 @@ static const char zsh_walk[] = "#compdef pantera\n"
                                "        fi\n"
                                "    done\n"
                                "    if [[ $skip ]]; then\n"
-                               "        [[ $skip == --ca || $skip == --file ]] && _files\n"
+                               "        [[ ' -f %s' == *\" $skip \"* ]] && _files\n"
                                "        return\n"
                                "    fi\n";
 
@@ -172,29 +178,29 @@ static const char zsh_finish[] =
 static void zsh_verbs(const struct table *t, unsigned first)
 {
     const struct cli_command *c = &t->rows[first];
-    printf("    %s) verbs=(", c->noun);
+    fprintf(t->out, "    %s) verbs=(", c->noun);
     if (!c->verb)
-        fputs(words_after(t, first), stdout);
+        fputs(words_after(t, first), t->out);
     for (unsigned i = first; i < t->count && strcmp(t->rows[i].noun, c->noun) == 0; i++)
         if (t->rows[i].verb)
-            printf("\"%s:%s\" ", t->rows[i].verb, t->rows[i].summary);
-    fputs(") ;;\n", stdout);
+            fprintf(t->out, "\"%s:%s\" ", t->rows[i].verb, t->rows[i].summary);
+    fputs(") ;;\n", t->out);
 }
 
 static void zsh_print(const struct table *t)
 {
-    printf(zsh_walk, t->values);
-    fputs("    nouns=(\n", stdout);
+    fprintf(t->out, zsh_walk, t->values, t->files);
+    fputs("    nouns=(\n", t->out);
     for (unsigned i = 0; i < t->count; i++)
         if (is_first_of_noun(t, i))
-            printf("        \"%s:%s\"\n", t->rows[i].noun, about_noun(t, i));
-    fputs("    )\n    case $noun in\n", stdout);
+            fprintf(t->out, "        \"%s:%s\"\n", t->rows[i].noun, about_noun(t, i));
+    fputs("    )\n    case $noun in\n", t->out);
     for (unsigned i = 0; i < t->count; i++)
         if (is_first_of_noun(t, i))
             zsh_verbs(t, i);
-    fputs("    esac\n", stdout);
+    fputs("    esac\n", t->out);
     options_print(t, "(", ")");
-    fputs(zsh_finish, stdout);
+    fputs(zsh_finish, t->out);
 }
 
 /* --- fish --- */
@@ -204,7 +210,7 @@ static const char fish_walk[] = "function __pantera_words\n"
                                 "    for word in (commandline -opc)[2..-1]\n"
                                 "        if test $skip = 1\n"
                                 "            set skip 0\n"
-                                "        else if contains -- $word %s\n"
+                                "        else if contains -- $word -f %s\n"
                                 "            set skip 1\n"
                                 "        else if not string match -q -- '-*' $word\n"
                                 "            echo $word\n"
@@ -223,34 +229,53 @@ static const char fish_walk[] = "function __pantera_words\n"
                                 "'(pantera --complete (commandline -opc)[2..-1] 2>/dev/null)'\n";
 
 /* One line for each option in `list` ("name= flag "). `where`: the condition. */
-static void fish_options(const char *list, const char *where)
+static void fish_options(const struct table *t, const char *list, const char *noun, const char *where)
 {
-    for (; *(list += strspn(list, " ")); list += strcspn(list, " ")) {
-        size_t n = strcspn(list, " ");
-        bool takes = list[n - 1] == '=';
-        bool file = strncmp(list, "ca=", n) == 0 || strncmp(list, "file=", n) == 0;
-        const char *value = file ? " -r -F" : " -x"; /* files, or something that only the user knows */
-        printf("complete -c pantera%s -l %.*s%s\n", where, (int)(n - takes), list, takes ? value : "");
+    struct option_row option;
+    while (option_next(&list, noun, &option)) {
+        /* files, or something that only the user knows */
+        const char *value = option.rules & OPTION_FILE ? " -r -F" : " -x";
+        const char *letter = strcmp(option.name, "file") == 0 ? " -s f" : "";
+        fprintf(t->out, "complete -c pantera%s%s -l %s%s -d \"%s\"\n", where, letter, option.name,
+                option.value ? value : "", option.help);
     }
 }
 
 static void fish_print(const struct table *t)
 {
-    printf(fish_walk, t->values);
-    fish_options(t->common, "");
+    fprintf(t->out, fish_walk, t->values);
+    fish_options(t, OPTIONS_COMMON, "", "");
     for (unsigned i = 0; i < t->count; i++) {
         const struct cli_command *c = &t->rows[i];
         const char *verb = c->verb ? c->verb : "";
         if (is_first_of_noun(t, i))
-            printf("complete -c pantera -n __pantera_after -a %s -d \"%s\"\n", c->noun, about_noun(t, i));
+            fprintf(t->out, "complete -c pantera -n __pantera_after -a %s -d \"%s\"\n", c->noun,
+                    about_noun(t, i));
         if (c->verb)
-            printf("complete -c pantera -n '__pantera_after %s' -a %s -d \"%s\"\n", c->noun, verb,
-                   c->summary);
+            fprintf(t->out, "complete -c pantera -n '__pantera_after %s' -a %s -d \"%s\"\n", c->noun, verb,
+                    c->summary);
         else if (is_first_of_noun(t, i) && *words_after(t, i))
-            printf("complete -c pantera -n '__pantera_after %s' -a '%s'\n", c->noun, words_after(t, i));
-        fish_options(c->options, arena_printf(&t->cli->arena, " -n '__pantera_in %s%s%s'", c->noun,
-                                              *verb ? " " : "", verb));
+            fprintf(t->out, "complete -c pantera -n '__pantera_after %s' -a '%s'\n", c->noun,
+                    words_after(t, i));
+        fish_options(
+            t, c->options, c->noun,
+            arena_printf(&t->cli->arena, " -n '__pantera_in %s%s%s'", c->noun, *verb ? " " : "", verb));
     }
+}
+
+static void script_show(struct table *t, void (*print)(const struct table *t))
+{
+    char *script = NULL;
+    size_t size;
+    t->out = open_memstream(&script, &size);
+    check(t->out != NULL);
+    print(t);
+    fclose(t->out);
+    if (t->cli->json)
+        cli_print_json(json_in(&t->cli->arena, json_pack("{s:s}", "script", script)));
+    else
+        fputs(script, stdout);
+    free(script);
 }
 
 int cli_completion(struct cli *cli, int argc, char **argv)
@@ -260,13 +285,16 @@ int cli_completion(struct cli *cli, int argc, char **argv)
         void (*print)(const struct table *t);
     } shells[] = { { "bash", bash_print }, { "zsh", zsh_print }, { "fish", fish_print } };
     struct table t = { .cli = cli };
-    t.rows = cli_commands(&t.count, &t.common);
-    t.values = dashed(cli, t.common, true, "");
-    for (unsigned i = 0; i < t.count; i++)
-        t.values = dashed(cli, t.rows[i].options, true, t.values);
+    t.rows = cli_commands(&t.count);
+    t.values = dashed(cli, NULL, WITH_VALUE, "");
+    t.files = dashed(cli, NULL, WITH_FILE, "");
+    for (unsigned i = 0; i < t.count; i++) {
+        t.values = dashed(cli, &t.rows[i], WITH_VALUE, t.values);
+        t.files = dashed(cli, &t.rows[i], WITH_FILE, t.files);
+    }
     for (unsigned i = 0; i < sizeof shells / sizeof *shells; i++)
         if (strcmp(argv[0], shells[i].shell) == 0) {
-            shells[i].print(&t);
+            script_show(&t, shells[i].print);
             return CLI_OK;
         }
     cli_say("no completion for '%s'; there is one for bash, zsh and fish", argv[0]);

@@ -16,12 +16,13 @@ static int fixes(struct cli *cli, const json_t *steps)
         const char *text = json_string_value(json_object_get(fix, "text"));
         if (!fix)
             continue;
-        printf("%s %s in '%s'\n", cli_option(cli, "fix") ? "done:" : "With --fix, this command would", text,
-               json_string_value(json_object_get(step, "repository")));
         if (cli_option(cli, "fix") && !code)
             code = cli_do(cli, json_string_value(json_object_get(fix, "method")),
                           json_string_value(json_object_get(fix, "path")),
                           json_incref(json_object_get(fix, "body")));
+        if (!code && !cli->json)
+            printf("%s %s in '%s'\n", cli_option(cli, "fix") ? "done:" : "With --fix, this command would",
+                   text, json_string_value(json_object_get(step, "repository")));
     }
     return code;
 }
@@ -49,8 +50,8 @@ int cli_explain(struct cli *cli, int argc, char **argv)
                                   error ? ": " : "", error ? error : "");
         cli_tame(text);
         printf("The answer is %d%s\n", (int)json_integer_value(json_object_get(told, "status")), text);
-        code = fixes(cli, steps);
     }
+    code = fixes(cli, steps);
     json_decref(told);
     return code;
 }

@@ -62,6 +62,39 @@ int cli_package_show(struct cli *cli, int argc, char **argv)
                                            "DOWNLOADS:downloads", "STATE:state", "BLOCKED:blocked", NULL });
 }
 
+int cli_package_delete(struct cli *cli, int argc, char **argv)
+{
+    const char *package = path_of(cli, argv[0], "/packages/", argv[1]);
+    return cli_do(cli, "DELETE",
+                  arena_printf(&cli->arena, "%s?version=%s", package, cli_escape(cli, argv[2])), NULL);
+}
+
+/* The route begins with the format, which the package's description tells. */
+static int yank_send(struct cli *cli, char **argv, const char *action)
+{
+    int code;
+    const char *reason = cli_option(cli, "reason");
+    const json_t *package =
+        json_in(&cli->arena, cli_must(cli, "GET", path_of(cli, argv[0], "/packages/", argv[1]), NULL, &code));
+    if (!package)
+        return code;
+    const char *type = json_get_text(package, "type");
+    const char *path = arena_printf(&cli->arena, "/%.*s/%s/%s/%s/%s", (int)strcspn(type, "-"), type,
+                                    cli_escape(cli, argv[0]), cli_escape(cli, json_get_text(package, "name")),
+                                    cli_escape(cli, argv[2]), action);
+    return cli_do(cli, "POST", path, reason ? json_pack("{s:s}", "reason", reason) : NULL);
+}
+
+int cli_package_yank(struct cli *cli, int argc, char **argv)
+{
+    return yank_send(cli, argv, "yank");
+}
+
+int cli_package_unyank(struct cli *cli, int argc, char **argv)
+{
+    return yank_send(cli, argv, "unyank");
+}
+
 int cli_file_list(struct cli *cli, int argc, char **argv)
 {
     return list_show(
@@ -75,18 +108,15 @@ int cli_file_delete(struct cli *cli, int argc, char **argv)
                   json_pack("{s:s}", "path", argv[1]));
 }
 
-/* Takes `order`, which is NULL if a word was not valid text. */
+/* Takes `order`. */
 static int copy_send(struct cli *cli, const char *repository, json_t *order, bool move)
 {
     int code = CLI_OK;
 
-    if (!order) {
-        cli_say("names and paths must be UTF-8");
-        return CLI_USAGE;
-    }
     json_object_set_new(order, "move", json_boolean(move));
     json_object_set_new(order, "dry_run", json_boolean(cli_option(cli, "dry-run")));
     json_t *result = cli_must(cli, "POST", path_of(cli, repository, "/copy", ""), order, &code);
+    json_object_set_new(result, "dry_run", json_boolean(cli_option(cli, "dry-run")));
     return code ? code
                 : cli_show(
                       cli, json_pack("[o]", result),
@@ -149,7 +179,7 @@ int cli_file_properties(struct cli *cli, int argc, char **argv)
         return properties_show(cli, path);
     for (int i = 2; i < argc; i++) {
         const char *equals = strchr(argv[i], '=');
-        if (!equals || !utf8_valid(argv[i], strlen(argv[i]))) {
+        if (!equals) {
             cli_say("'%s' is not KEY=VALUE; to remove a key, use --remove KEY", argv[i]);
             return CLI_USAGE;
         }
@@ -197,8 +227,10 @@ int cli_file_download(struct cli *cli, int argc, char **argv)
                              .path = path_of(cli, argv[0], "/artifact/download?path=", argv[1]),
                              .to = stdout };
     struct stat st;
-    if (strcmp(name, "-") == 0)
+    if (strcmp(name, "-") == 0 || strcmp(name, "/dev/stdout") == 0) {
+        cli->json = false; /* nothing may follow the file's bytes */
         return cli_transfer(cli, r);
+    }
     bool direct = lstat(name, &st) == 0 && !S_ISREG(st.st_mode);
     const char *part = arena_printf(&cli->arena, "%s.%d.part", name, (int)getpid());
     if (!(r.to = direct ? fopen(name, "we") : fopen(part, "wxe")))
@@ -208,5 +240,6 @@ int cli_file_download(struct cli *cli, int argc, char **argv)
         code = file_error(name);
     if (code && !direct)
         unlink(part);
+    cli->result = json_in(&cli->arena, json_pack("{s:s}", "file", name));
     return code;
 }

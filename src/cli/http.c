@@ -97,11 +97,22 @@ static const char *const *request_headers(struct cli *cli, const struct cli_requ
     return headers;
 }
 
+/* Servers and proxies drop the segments "", "." and "..", so such a name would lead to another object. */
+static bool path_is_exact(struct cli *cli, const char *path)
+{
+    const char *segments = arena_printf(&cli->arena, "%.*s/", (int)strcspn(path, "?"), path);
+    return !strstr(segments, "//") && !strstr(segments, "/./") && !strstr(segments, "/../");
+}
+
 json_t *cli_send(struct cli *cli, struct cli_request *r)
 {
     struct call c = { .asked = r, .cli = cli };
     struct why why = { "" };
     r->warnings = json_in(&cli->arena, json_array());
+    if (!r->url && strcmp(r->method, "GET") != 0 && !path_is_exact(cli, r->path)) {
+        r->status = 400;
+        return json_pack("{s:s}", "message", "a name, or a part of it, cannot be empty, '.' or '..'");
+    }
     buf_init(&c.body, MIB(16));
     c.request = (struct client_request){
         .method = r->method,
@@ -144,14 +155,23 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
     return answer;
 }
 
-json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status)
+/* Takes body. */
+static json_t *send_json(struct cli *cli, struct cli_request *r, json_t *body)
 {
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-    struct cli_request r = { .method = method, .path = path, .text = text };
-    json_t *answer = cli_send(cli, &r);
-    *ret_status = r.status;
+    r->text = text;
+    json_t *answer = cli_send(cli, r);
+    r->text = NULL;
     free(text);
     json_decref(body);
+    return answer;
+}
+
+json_t *cli_call(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_status)
+{
+    struct cli_request r = { .method = method, .path = path };
+    json_t *answer = send_json(cli, &r, body);
+    *ret_status = r.status;
     return answer;
 }
 
@@ -166,23 +186,34 @@ int cli_exit_code(int status)
     return status == 404 ? CLI_NOT_FOUND : CLI_FAILED;
 }
 
-/* Prints the error, unless the status is a success. */
-static int exit_code(const struct cli *cli, int status, const json_t *answer)
+/* The API's errors have a message, so something else has answered, such as the repository port. */
+static void address_advise(struct cli *cli)
 {
+    const char *given = cli->url;
+    if (cli_find_api(cli) == CLI_OK && strcmp(cli->url, given) != 0)
+        cli_say("%s is not the management API: set --url or PANTERA_URL to %s", given, cli->url);
+    cli->url = given;
+}
+
+int cli_report(struct cli *cli, const struct cli_request *r, const json_t *answer)
+{
+    int status = r->status;
     if (status >= 200 && status <= 299)
         return CLI_OK;
     const char *message = json_string_value(json_object_get(answer, "message"));
     if (status && !(cli->restoring && (status == 401 || status == 503)))
         cli_say("%s (%d)%s", message ? message : "refused", status,
                 status == 401 && cli->token ? "; try `pantera login`" : "");
+    if (!r->url && !message && status >= 400 && status <= 405)
+        address_advise(cli);
     return cli_exit_code(status);
 }
 
 json_t *cli_must(struct cli *cli, const char *method, const char *path, json_t *body, int *ret_exit)
 {
-    int status;
-    json_t *answer = cli_call(cli, method, path, body, &status);
-    if ((*ret_exit = exit_code(cli, status, answer)) == CLI_OK)
+    struct cli_request r = { .method = method, .path = path };
+    json_t *answer = send_json(cli, &r, body);
+    if ((*ret_exit = cli_report(cli, &r, answer)) == CLI_OK)
         return answer ? answer : json_null();
     json_decref(answer);
     return NULL;
@@ -190,10 +221,8 @@ json_t *cli_must(struct cli *cli, const char *method, const char *path, json_t *
 
 int cli_transfer(struct cli *cli, struct cli_request r)
 {
-    json_t *answer = cli_send(cli, &r);
-    int code = exit_code(cli, r.status, answer);
-    json_decref(answer);
-    return code;
+    cli->result = json_in(&cli->arena, cli_send(cli, &r));
+    return cli_report(cli, &r, cli->result);
 }
 
 void cli_warn(struct cli *cli, const json_t *warnings)
@@ -215,8 +244,7 @@ void cli_warn(struct cli *cli, const json_t *warnings)
 int cli_do(struct cli *cli, const char *method, const char *path, json_t *body)
 {
     int code;
-    json_t *answer = cli_must(cli, method, path, body, &code);
-    json_decref(answer);
+    cli->result = json_in(&cli->arena, cli_must(cli, method, path, body, &code));
     return code;
 }
 
@@ -250,6 +278,17 @@ const char *cli_query(struct cli *cli, const char *path, const char *const names
     return url.text;
 }
 
+void cli_page_say(const json_t *page)
+{
+    json_int_t number = json_integer_value(json_object_get(page, "page"));
+    json_int_t total = json_integer_value(json_object_get(page, "total"));
+    if (json_is_true(json_object_get(page, "hasMore")))
+        cli_say("%lld in all; this is page %lld, counted from 0, and --page %lld has more", total, number,
+                number + 1);
+    else if (number)
+        cli_say("%lld in all; this is page %lld, counted from 0", total, number);
+}
+
 json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit)
 {
     json_t *items = json_array();
@@ -265,6 +304,8 @@ json_t *cli_pages(struct cli *cli, const char *path, int *ret_exit)
             return NULL;
         }
         json_array_extend(items, json_object_get(answer, "items"));
+        if (!all && !cli->json)
+            cli_page_say(answer);
         bool more = json_is_true(json_object_get(answer, "hasMore"));
         json_decref(answer);
         if (!all || !more)

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads what users give to several commands: files of JSON, and the lifetime of a token. */
+/* Reads what users give to several commands: files of JSON, times, keys, and answers to questions. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "pantera/base/buf.h"
-#include "pantera/parse/charset.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/typed.h"
+#include "pantera/parse/charset.h"
 #include "src/cli/cli.h"
 
 enum { DAY = 24 * 3600 * 1000, DAYS_MOST = 36500 };
@@ -35,9 +37,73 @@ bool cli_option_days(const struct cli *cli, json_int_t *ret_days)
     return ms % DAY == 0;
 }
 
+/* RFC 3339, also with a blank for the T, without seconds, and without an offset, which means UTC. */
+static bool time_parse(struct arena *a, const char *text, int64_t *ret_ms)
+{
+    enum { DATE_END = sizeof "2026-01-31" - 1, MINUTES_END = sizeof "2026-01-31T12:00" - 1 };
+
+    if (strlen(text) >= MINUTES_END && strchr("Tt ", text[DATE_END])) {
+        const char *rest = text + MINUTES_END;
+        text = arena_printf(a, "%.*sT%.5s%s%s%s", DATE_END, text, text + DATE_END + 1,
+                            *rest == ':' ? "" : ":00", rest, strpbrk(rest, "Zz+-") ? "" : "Z");
+    }
+    return clock_parse_rfc3339(text, ret_ms);
+}
+
+bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms)
+{
+    const char *text = typed_trim(&cli->arena, cli_option(cli, name));
+    int64_t ms;
+
+    if (!text || !*text)
+        return true;
+    if (!text[strspn(text, "0123456789")]) { /* milliseconds since 1970 */
+        *ret_ms = strtoll(text, NULL, 10);
+        return true;
+    }
+    enum typed duration = typed_duration(text, &ms);
+    if (duration == TYPED_AMBIGUOUS) {
+        cli_say("--%s: " TYPED_DURATION_DOUBT, name);
+        return false;
+    }
+    if (duration == TYPED_GOOD) {
+        ms = clock_wall_ms() - ms;
+    } else if (!time_parse(&cli->arena, text, &ms)) {
+        cli_say("--%s must be like 2026-01-31, 2026-01-31T12:00:00+01:00, or 24h for a day ago", name);
+        return false;
+    }
+    *ret_ms = ms > 0 ? ms : 1; /* the API reads 0 as no limit */
+    return true;
+}
+
+bool cli_key_once(struct cli *cli, json_t *seen, const char *assignment)
+{
+    const char *key = arena_strndup(&cli->arena, assignment, strcspn(assignment, "="));
+
+    if (json_object_get(seen, key) && strcmp(json_get_text(seen, key), assignment) != 0) {
+        cli_say("'%s' was given twice; write a list as JSON, like [\"a\",\"b\"]", key);
+        return false;
+    }
+    json_object_set_new(seen, key, json_string(assignment));
+    return true;
+}
+
+bool cli_confirm(struct cli *cli, const char *warning, const char *name)
+{
+    char line[LIMIT_NAME + 2];
+
+    if (cli_option(cli, "yes") || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+        return true;
+    (void)fprintf(stderr, "%s\nType '%s' to go on: ", warning, name);
+    if (fgets(line, sizeof line, stdin) && strcmp(typed_trim(&cli->arena, line), name) == 0)
+        return true;
+    cli_say("nothing was changed");
+    return false;
+}
+
 static bool file_read(const char *path, struct buf *ret)
 {
-    FILE *file = fopen(path, "re");
+    FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
     char piece[4096];
     size_t size;
 
@@ -46,7 +112,7 @@ static bool file_read(const char *path, struct buf *ret)
     bool good = file && !ferror(file) && !buf_err(ret);
     if (!good)
         cli_say("%s: %s", path, buf_err(ret) ? "the file is too large" : strerror(errno));
-    if (file)
+    if (file && file != stdin)
         (void)fclose(file);
     return good;
 }

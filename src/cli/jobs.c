@@ -102,12 +102,14 @@ void cli_pause(struct cli *cli, unsigned ms)
 
 /* The end of a restore replaces the users of the cluster, so our session ends with it. `losses`: what the job
  * reported before the restart; "" for none. */
-static int restored(int code, const char *losses)
+static int restored(struct cli *cli, int code, const char *losses)
 {
     if (code != CLI_SIGN_IN)
         return code;
     if (!*losses) {
-        puts("restored: " RESTORED);
+        cli->result = json_in(&cli->arena, json_pack("{s:s, s:s}", "state", "done", "message", RESTORED));
+        if (!cli->json)
+            puts("restored: " RESTORED);
         return CLI_OK;
     }
     cli_say("restored in part: %s", losses);
@@ -139,7 +141,7 @@ static int wait_for(struct cli *cli, long long id)
         }
         json_decref(job);
         if (!job && code != CLI_UNAVAILABLE)
-            return cli->restoring ? restored(code, losses) : code;
+            return cli->restoring ? restored(cli, code, losses) : code;
         cli_pause(cli, LOOK_EVERY_MS);
     }
 }
@@ -152,7 +154,7 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body)
     json_decref(answer);
     if (code || !cli_option(cli, "no-wait"))
         return code ? code : wait_for(cli, id);
-    printf("%lld\n", id);
+    cli_print_json(json_in(&cli->arena, json_integer(id))); /* the same with and without --json */
     return CLI_OK;
 }
 

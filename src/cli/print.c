@@ -11,8 +11,16 @@
 
 enum { COLUMNS = 10 };
 
+static bool json_printed;
+
+bool cli_json_was_printed(void)
+{
+    return json_printed;
+}
+
 void cli_print_json(const json_t *value)
 {
+    json_printed = true;
     json_dumpf(value, stdout, JSON_INDENT(2) | JSON_ENCODE_ANY | JSON_REAL_PRECISION(DBL_DIG));
     putchar('\n');
 }

@@ -2,6 +2,7 @@
 /* `pantera repo ...` and `pantera search`. */
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
@@ -30,9 +31,29 @@ int cli_repo_types(struct cli *cli, int argc, char **argv)
                 : cli_get(cli, "/repository-types", "types", NULL);
 }
 
+/* Release 0.3.0 ignores `dry_run` and deletes. /config/objects answers only if all nodes know dry runs. */
+static int delete_dry_run(struct cli *cli, const char *name)
+{
+    int code = cli_do(cli, "GET", "/config/objects", NULL);
+    if (code == CLI_NOT_FOUND) {
+        cli_say("this server is too old for a dry run; nothing was changed");
+        return CLI_FAILED;
+    }
+    if (code == CLI_OK)
+        code = cli_do(cli, "DELETE", cli_path(cli, "repositories", name, "?dry_run=true"), NULL);
+    if (code == CLI_OK && !cli->json)
+        printf("would delete the repository '%s' and all its files\n", name);
+    return code;
+}
+
 int cli_repo_delete(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "DELETE", path_of(cli, argv[0]), NULL);
+    if (cli_option(cli, "dry-run"))
+        return delete_dry_run(cli, argv[0]);
+    const char *warning = arena_printf(
+        &cli->arena, "This deletes the repository '%s' at %s, with all its files.", argv[0], cli->url);
+    return cli_confirm(cli, warning, argv[0]) ? cli_do(cli, "DELETE", path_of(cli, argv[0]), NULL)
+                                              : CLI_FAILED;
 }
 
 int cli_repo_move(struct cli *cli, int argc, char **argv)
@@ -60,8 +81,7 @@ int cli_search(struct cli *cli, int argc, char **argv)
         json_t *items = json_object_get(found, "items");
         cli_table(items, (const char *const[]){ "REPOSITORY:repo_name", "TYPE:repo_type",
                                                 "PATH:artifact_path", "VERSION:version", "SIZE:size", NULL });
-        if (json_is_true(json_object_get(found, "hasMore")))
-            cli_say("%lld in all: --page, --size", json_integer_value(json_object_get(found, "total")));
+        cli_page_say(found);
     }
     json_decref(found);
     return CLI_OK;
@@ -180,7 +200,9 @@ int cli_repo_restore(struct cli *cli, int argc, char **argv)
         more = json_is_true(json_object_get(answer, "more"));
         json_decref(answer);
     }
-    printf("%lld files restored\n", files);
+    cli->result = json_in(&cli->arena, json_pack("{s:I}", "files", files));
+    if (!cli->json)
+        printf("%lld files restored\n", files);
     return CLI_OK;
 }
 

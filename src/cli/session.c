@@ -285,6 +285,7 @@ int cli_login(struct cli *cli, int argc, char **argv)
         cli_say("no place for the session: %s", path ? path : "HOME is not set");
     if (!code)
         fprintf(stderr, "signed in to %s as %s\n", cli->url, cli->user);
+    cli->result = json_in(&cli->arena, json_pack("{s:s, s:s}", "url", cli->url, "user", cli->user));
     json_decref(store);
     json_decref(answer);
     return code;

@@ -26,6 +26,10 @@ static json_t *values_read(struct cli *cli, int argc, char **argv)
     json_t *values = file ? cli_file_object(cli, file) : json_in(&cli->arena, json_object());
     if (!values)
         return NULL;
+    json_t *seen = json_in(&cli->arena, json_object());
+    for (int i = 0; i < argc; i++)
+        if (!cli_key_once(cli, seen, argv[i]))
+            return NULL;
     cli->lenient = true;
     bool good = file || argc;
     for (int i = 0; good && i < argc; i++)

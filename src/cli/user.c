@@ -68,6 +68,49 @@ int cli_user_create(struct cli *cli, int argc, char **argv)
     return cli_do(cli, "PUT", path, body);
 }
 
+/* Applies --add and --remove. False: the error was printed. */
+static bool roles_change(const struct cli *cli, const char *user, json_t *roles)
+{
+    for (const struct cli_option *o = cli->options; o < cli->options + cli->option_count; o++) {
+        size_t at = 0, count = json_array_size(roles);
+        while (at < count && strcmp(json_string_value(json_array_get(roles, at)), o->value) != 0)
+            at++;
+        if (strcmp(o->name, "add") == 0 && at == count)
+            json_array_append_new(roles, json_string(o->value));
+        if (strcmp(o->name, "remove") == 0 && json_array_remove(roles, at) != 0) {
+            cli_say("'%s' does not have the role '%s'; nothing was changed", user, o->value);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The API replaces the whole list, so If-Match protects a change that somebody else makes meanwhile. */
+int cli_user_roles(struct cli *cli, int argc, char **argv)
+{
+    struct cli_request get = { .method = "GET", .path = cli_path(cli, "users", argv[0], "") };
+    json_t *user = json_in(&cli->arena, cli_send(cli, &get)), *roles = json_object_get(user, "roles"), *role;
+    int code = cli_report(cli, &get, user);
+    size_t i;
+    if (code)
+        return code;
+    if (!roles_change(cli, argv[0], roles))
+        return CLI_FAILED;
+    json_t *body = json_in(&cli->arena, json_pack("{s:O?}", "roles", roles));
+    if (cli_option(cli, "add") || cli_option(cli, "remove")) {
+        struct cli_request put = { .method = "PUT",
+                                   .path = get.path,
+                                   .text = json_text(&cli->arena, json_incref(body)) };
+        put.headers[0] = get.etag ? arena_printf(&cli->arena, "If-Match: %s", get.etag) : NULL;
+        code = cli_transfer(cli, put);
+    }
+    cli->result = body;
+    if (code == CLI_OK && !cli->json)
+        json_array_foreach (roles, i, role)
+            cli_print_line(json_string_value(role));
+    return code;
+}
+
 int cli_user_delete(struct cli *cli, int argc, char **argv)
 {
     return cli_do(cli, "DELETE", cli_path(cli, "users", argv[0], ""), NULL);
@@ -125,7 +168,9 @@ int cli_role_list(struct cli *cli, int argc, char **argv)
     int code;
     static const char *const names[] = { "q", "page", "size", NULL };
     json_t *rows = cli_pages(cli, cli_query(cli, "/roles", names), &code);
-    return rows ? cli_show(cli, rows, (const char *const[]){ "NAME:name", "PERMISSIONS:permissions", NULL })
+    return rows ? cli_show(cli, rows,
+                           (const char *const[]){ "NAME:name", "PERMISSIONS:permissions", "ENABLED:enabled",
+                                                  NULL })
                 : code;
 }
 

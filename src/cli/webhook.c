@@ -109,11 +109,10 @@ int cli_webhook_secret(struct cli *cli, int argc, char **argv)
 
 int cli_webhook_test(struct cli *cli, int argc, char **argv)
 {
-    int code;
-    const json_t *answer =
-        json_in(&cli->arena, cli_must(cli, "POST", path_of(cli, argv[0], "/test"), NULL, &code));
+    int code = cli_do(cli, "POST", path_of(cli, argv[0], "/test"), NULL);
+    const json_t *answer = cli->result;
 
-    if (!answer)
+    if (code)
         return code;
     bool delivered = json_is_true(json_object_get(answer, "delivered"));
     char *message = arena_strdup(&cli->arena, json_get_text(answer, "message"));

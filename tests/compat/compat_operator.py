@@ -43,7 +43,14 @@ SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,
 def offered_options(site):
     """A line for each command and for each of its options, from `pantera help` and `panterad --help`."""
     found, command = set(), "pantera"
-    without_examples = re.sub(r"\n\n.*(?=\noptions of all)", "", site.cli("help").stdout, flags=re.S)
+    text = site.cli("help --json").stdout
+    if text.startswith("{"):  # releases up to 0.3.0 print only text
+        described, text = json.loads(text), ""
+        found = {f"pantera --{option['name']}" for option in described["options"]}
+        for row in described["commands"]:
+            name = f"pantera {row['name']}"
+            found |= {name, *(f"{name} --{o['name']}" + " VALUE" * bool(o["value"]) for o in row["options"])}
+    without_examples = re.sub(r"\n\n.*(?=\noptions of all)", "", text, flags=re.S)
     for line in without_examples.splitlines():
         if row := re.match(r"  (pantera(?: completion|(?: [a-z][a-z-]*(?= |$))+))", line):
             command = row[1]

@@ -59,7 +59,7 @@ def test_an_existing_configuration_stays(root):
 
 
 @pytest.mark.parametrize("page, words", [
-    ("man1/pantera.1", ["repo create NAME TYPE", "--storage=VALUE", "PANTERA_TOKEN"]),
+    ("man1/pantera.1", ["repo create NAME TYPE", "--storage=STORAGE", "PANTERA_TOKEN"]),
     ("man5/pantera.yml.5", ["meta.http_server.trusted_proxies", "PANTERA_USER_PASS", "Default: 8080"]),
     ("man8/panterad.8", ["--recover", "SIGHUP"])])
 def test_manual_pages(root, page, words):

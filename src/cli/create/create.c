@@ -25,16 +25,19 @@ static void key_set(struct arena *a, json_t *object, const char *key, json_t *va
 static bool keys_set(struct cli *cli, json_t *repo)
 {
     struct arena *a = &cli->arena;
+    json_t *seen = json_in(a, json_object());
 
     for (unsigned i = 0; i < cli->option_count; i++) {
         const char *name = cli->options[i].name, *text = cli->options[i].value, *equal = strchr(text, '=');
         if (strcmp(name, "set") != 0 && strcmp(name, "unset") != 0)
             continue;
         bool sets = strcmp(name, "set") == 0;
-        if (!utf8_valid(text, strlen(text)) || !*text || equal == text || sets != (equal != NULL)) {
+        if (equal == text || sets != (equal != NULL)) {
             cli_say("expected --set KEY=VALUE or --unset KEY; `pantera repo types TYPE` lists the keys");
             return false;
         }
+        if (!cli_key_once(cli, seen, text))
+            return false;
         json_t *value = sets ? json_loads(equal + 1, JSON_DECODE_ANY, NULL) : json_null();
         key_set(a, repo, arena_strndup(a, text, strcspn(text, "=")), value ? value : json_string(equal + 1));
     }

@@ -62,10 +62,6 @@ static json_t *request_of(struct cli *cli, const char *format)
     body = json_in(&cli->arena, json_pack("{s:s, s:s*, s:s*, s:s*, s:O*, s:b}", "format", format, "name",
                                           name, "preset", preset, "storage", cli_option(cli, "storage"),
                                           "remotes", remotes, "force", cli_option(cli, "force") != NULL));
-    if (!body) {
-        cli_say("the arguments must be UTF-8");
-        return NULL;
-    }
     /* The server names the formats if it does not know this one. After a first run, the local client uses the
      * group, so a second run must not ask it again. */
     if (remotes || preset || !known || proxy_exists(cli, name ? name : format))
@@ -122,7 +118,8 @@ int cli_repo_quickstart(struct cli *cli, int argc, char **argv)
         json_in(&cli->arena, cli_must(cli, "POST", "/quickstart", json_incref(body), &code));
     if (!answer) {
         if (code == CLI_FAILED)
-            cli_say("nothing was created; `pantera help repo` shows how to give another name, upstream or "
+            cli_say("nothing was created; `pantera help repo quickstart` shows how to give another name, "
+                    "upstream or "
                     "credentials");
         return code;
     }

@@ -3,6 +3,7 @@
  * client uses. The server knows the steps (the schema SetupStep). All of them are checked before the token
  * is made, so that a refusal leaves nothing behind. */
 #include <errno.h>
+#include <fcntl.h>
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
@@ -289,6 +290,10 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
     if (!steps_do(s, step_apply) || !setup_scope_remember(cli, s->host, s->host_files, s->repository, needed))
         code = CLI_FAILED;
     token_describe(token, scope);
+    cli->result =
+        json_in(&cli->arena, json_pack("{s:s, s:s, s:O?, s:O}", "client", json_get_text(s->client, "name"),
+                                       "token_id", json_get_text(token, "id"), "expires_at",
+                                       json_object_get(token, "expires_at"), "repositories", scope));
     if (code)
         return code;
     stage_print(s, stdout, "configure", s->steps);
@@ -296,6 +301,23 @@ static int setup_apply(struct setup *s, const json_t *needed, bool publish)
     if (publish)
         stage_print(s, stdout, "publish", s->steps);
     return CLI_OK;
+}
+
+/* Keeps standard output free for JSON, also from what the client's own commands print. */
+static int setup_apply_on_stderr(struct setup *s, const json_t *needed, bool publish)
+{
+    int output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+
+    if (output < 0) {
+        cli_say("cannot write the output: %s", strerror(errno));
+        return CLI_FAILED;
+    }
+    (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+    int code = setup_apply(s, needed, publish);
+    (void)fflush(stdout);
+    (void)dup2(output, STDOUT_FILENO);
+    close(output);
+    return code;
 }
 
 /* --- the command --- */
@@ -349,11 +371,14 @@ int cli_setup(struct cli *cli, int argc, char **argv)
     if (!s.client)
         return CLI_USAGE;
     if (cli_option(cli, "print")) {
-        texts_print(&s, stdout);
+        if (cli->json)
+            cli_print_json(s.client);
+        else
+            texts_print(&s, stdout);
         return CLI_OK;
     }
     if (scope)
-        return setup_apply(&s, scope, publish);
+        return cli->json ? setup_apply_on_stderr(&s, scope, publish) : setup_apply(&s, scope, publish);
     cli_say("%s", json_get_text(json_array_get(json_object_get(s.client, "publish"), 0), "text"));
     return CLI_FAILED;
 }

@@ -11,6 +11,7 @@ import stat
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
+import zipfile
 
 import pytest
 
@@ -22,7 +23,7 @@ from command_line import Cli, FAILED, NOT_FOUND, OK, SIGN_IN, TABLE, UNAVAILABLE
 OTHER = "Another-Pass-2!"
 # Commands that other files drive.
 ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
-             "setup": "test_setup.py", "explain": "test_setup.py",
+             "version": "test_cli_usage.py", "setup": "test_setup.py", "explain": "test_setup.py",
              "audit": "test_audit.py", "import": "test_import.py", "backup": "test_backup.py",
              "job": "test_backup.py", "check": "test_check.py", "block": "test_blocks.py",
              "read-only": "test_read_only.py", "retention": "test_retention.py",
@@ -501,6 +502,87 @@ def test_cooldown(make_node, tmp_path):
     admin.get(file)
 
 
+def test_the_roles_of_a_user(cli):
+    for role in ("first", "second"):
+        cli("role", "put", role, "*=read")
+    cli("user", "create", "rolf", "--role", "first", "--email", "r@example.com", "--pass-stdin", stdin=OTHER)
+    before = cli.json("user", "get", "rolf")
+    assert cli("user", "roles", "rolf", "--add", "second", "--add", "first") == "first\nsecond\n"
+    cli("user", "roles", "rolf", "--remove", "second", "--remove", "frist", code=FAILED)
+    assert cli.json("user", "roles", "rolf", "--remove", "first") == {"roles": ["second"]}
+    assert cli.json("user", "get", "rolf") == before | {"roles": ["second"]}
+
+
+def test_yank_block_and_delete_versions(cli):
+    cli("repo", "create", "wheels", "pypi")
+    for version in ("1.0", "1.1", "1.2"):
+        name = f"my_lib-{version}-py3-none-any.whl"
+        with zipfile.ZipFile(os.path.join(cli.home, name), "w") as wheel:
+            wheel.writestr(f"my_lib-{version}.dist-info/METADATA",
+                           f"Metadata-Version: 2.1\nName: my-lib\nVersion: {version}\n")
+        cli("file", "upload", "wheels", name, f"my-lib/{version}/")
+
+    def yanked():
+        versions = cli.json("package", "show", "wheels", "my-lib")
+        return {row["version"]: row.get("state") == "yanked" for row in versions}
+
+    cli("package", "yank", "wheels", "My_Lib", "1.0", "--reason", "broken")
+    cli("package", "delete", "wheels", "my-lib", "1.2")
+    assert yanked() == {"1.0": True, "1.1": False}
+    cli("package", "unyank", "wheels", "my-lib", "1.0")
+    assert yanked() == {"1.0": False, "1.1": False}
+    cli("package", "delete", "wheels", "my-lib", "1.2", code=NOT_FOUND)
+    block = cli.json("block", "add", "pypi:my-lib", "--versions", "1.0", "--versions", "1.1", "--reason", "x")
+    assert block["matches"] == 2
+
+
+@pytest.mark.parametrize("typed, options, code", [("y", [], FAILED), ("asked", [], OK), ("", ["--yes"], OK)])
+def test_a_terminal_is_asked_before_a_repository_goes(cli, typed, options, code):
+    cli("repo", "create", "asked", "file")
+    keyboard, terminal = os.openpty()
+    os.write(keyboard, typed.encode() + b"\n")
+    done = subprocess.run([cli.program, "repo", "delete", "asked", *options], env=cli.environment({}),
+                          stdin=terminal, stderr=terminal, timeout=60, check=False)
+    os.close(keyboard)
+    os.close(terminal)
+    assert done.returncode == code
+    cli("repo", "get", "asked", code=NOT_FOUND if code == OK else OK)
+
+
+def test_dry_runs_say_so(cli):
+    cli("repo", "create", "dry", "file", "--set", "keep_deleted=1d")
+    cli("file", "upload", "dry", "-", "--", "-n", stdin="x")
+    cli("file", "delete", "dry", "--", "-n")
+    assert cli.json("repo", "restore", "dry", "/-n") == {"files": 1}
+    cli("file", "move", "--dry-run", "--", "dry", "-n", "dry", "b")
+    assert "dry run" in cli.err
+    assert [row["name"] for row in cli.json("file", "list", "dry", "")] == ["-n"]
+
+
+def test_times_and_pages_of_the_audit_log(cli):
+    cli("repo", "create", "timed", "file")
+
+    def found(*options):
+        return cli.json("audit", "--resource", "timed", *options)["items"]
+
+    [row] = found()
+    minute = row["time"][:16]
+    for earlier in ("24h", minute[:10], minute.replace("T", " "), minute + ":59+01:00", "1000", ""):
+        assert found("--from", earlier) == [row], earlier
+    assert found("--from", minute + "-01:00") == found("--to", "1h") == []
+    for wrong in ("soon", "6M", "2026-02-30"):
+        cli("audit", "--from", wrong, code=USAGE)
+    cli("audit", "--page", "1", "--size", "1")
+    assert "page 1, counted from 0" in cli.err
+
+
+@pytest.mark.parametrize("variable, code", [("PANTERA_USER_PASS", SIGN_IN), ("PANTERA_TOKEN", NOT_FOUND)])
+def test_the_repository_port_names_the_api(cli, server, variable, code):
+    secret = PASSWORD if variable == "PANTERA_USER_PASS" else cli("token", "create").strip()
+    cli("repo", "list", code=code, env={"PANTERA_URL": f"http://127.0.0.1:{server.port}", variable: secret})
+    assert f"PANTERA_URL to {cli.url}" in cli.err
+
+
 def test_help_has_valid_examples(new):
     """Without a session, a valid command gets as far as asking for one."""
     cli = new()
@@ -508,7 +590,7 @@ def test_help_has_valid_examples(new):
     for noun in {command.split()[0] for command in TABLE}:
         examples = re.findall(r"(?m)^  pantera (.*)", cli("help", noun).split("\n\n")[1])
         assert examples and all(example.startswith(noun) for example in examples), noun
-        for example in examples if noun not in ("login", "logout", "completion") else ():
+        for example in examples if noun not in ("login", "logout", "completion", "version") else ():
             cli(*shlex.split(example), code=SIGN_IN)
 
 

@@ -1,0 +1,188 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every row of commands.def: its help, its example, its JSON, and wrong input. The server is a stub that
+agrees to everything, so each refusal here is the command line's own."""
+import http.server
+import json
+import pathlib
+import re
+import shlex
+import subprocess
+import threading
+
+import pytest
+
+from command_line import FAILED, TABLE, USAGE, Cli
+from pantera import ROOT
+
+ADVISORY = {"id": "MAL-1", "affected": [{"package": {"ecosystem": "npm", "name": "a"}, "versions": ["1.0"]}]}
+MAY_BE_EMPTY = {"[PREFIX]", "[FOLDER]", "[PATH]", "[NEW-PATH]", "[LABEL]", "QUERY..."}
+# Filters and free texts, which scripts fill from variables that may be empty.
+OPTIONS_MAY_BE_EMPTY = {"q", "search", "type", "sort", "sort_dir", "state", "actor", "action", "resource",
+                        "resource_type", "from", "to", "description", "reason", "email", "mfa-code",
+                        "source-user"}
+SOME_OR_ALL_ROWS = pytest.mark.parametrize("step", [8, pytest.param(1, marks=pytest.mark.long)])
+
+
+class Stub(http.server.BaseHTTPRequestHandler):
+    def answer(self):
+        if "Transfer-Encoding" in self.headers:
+            while self.rfile.readline() not in (b"0\r\n", b""):
+                pass
+            self.rfile.readline()
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.server.requests.append((self.command, self.path, self.headers))
+        value = {"id": 1, "name": "x", "state": "done", "ok": True, "delivered": True, "url": self.server.url,
+                 "token": "t", "refresh_token": "r", "secret": "s", "backup_codes": ["1"], "type": "pypi",
+                 "roles": ["readers"], "items": [], "providers": [], "versions": [], "steps": [], "tags": [],
+                 "clients": [{"name": "npm"}], "scopes": {"publish": {}}, "warnings": self.server.warnings}
+        if self.path.endswith("/repositories/libs"):
+            value["repo"] = {"type": "file"}
+        body = json.dumps(value if self.path.startswith(("/api/v1/", "/v2/")) else []).encode()
+        self.send_response(404 if self.command == "GET" and self.path in self.server.missing else 200)
+        for warning in self.server.warning_headers:
+            self.send_header("Pantera-Warning", warning)
+        self.send_header("ETag", '"7"')
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    do_GET = do_PUT = do_POST = do_PATCH = do_DELETE = answer  # noqa: N815
+
+    def log_message(self, *_):
+        pass
+
+
+@pytest.fixture
+def stub():
+    with http.server.HTTPServer(("127.0.0.1", 0), Stub) as server:
+        server.url = f"http://127.0.0.1:{server.server_port}"
+        server.requests, server.warnings, server.warning_headers, server.missing = [], [], [], []
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+@pytest.fixture
+def cli(stub, tmp_path):
+    cli = Cli(tmp_path, stub.url)
+    cli.variables = dict.fromkeys(("PANTERA_USER_PASS", "PANTERA_SOURCE_PASS"), "secret")
+    return cli
+
+
+def commands(cli):
+    """Each command's description, and the words of its example with the stub as every host."""
+    rows = cli.json("help")["commands"]
+    assert {row["name"] for row in rows} == TABLE
+    return [(row, shlex.split(re.sub(r"https://\w+\.example", cli.url, row["example"]))[1:]) for row in rows]
+
+
+def refuses(cli, words, message):
+    cli(*words, code=USAGE)
+    assert message in cli.err and cli.err.count("\n") <= 2, (words, cli.err)
+
+
+def test_help_describes_each_command_and_option(cli):
+    takes_value = {}
+    for row, _ in commands(cli):
+        text = cli(*row["name"].split(), "--help")
+        assert row["summary"] in text and f"\n  pantera {row['name']}" in text
+        for option in row["options"]:
+            assert option["help"], f"options.def lacks --{option['name']}"
+            assert f"--{option['name']} {option['value'] or ''}" in text
+            assert not set(option["help"]) & set('"$\\'), "the completion puts it into double quotes"
+            assert takes_value.setdefault(option["name"], bool(option["value"])) == bool(option["value"])
+    table = pathlib.Path(ROOT, "src/cli/commands.def").read_text()
+    named = " ".join(re.findall(r'\d, "([^"]*)", (?:true|false)', table)).split()
+    assert set(named) == {name + "=" * value for name, value in takes_value.items()}
+    assert cli("help", "repo", "create") == cli("repo", "create", "-h")
+    assert cli("version") == cli("--version")
+
+
+def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
+    for name in ("report.pdf", "secret.json", "ldap.json", "cluster.key"):
+        (tmp_path / name).write_text("{}")
+    (tmp_path / "MAL-1.json").write_text(json.dumps(ADVISORY))
+    (tmp_path / "old-repository").mkdir()
+    for row, words in commands(cli):
+        options = {option["name"] for option in row["options"]}
+        stub.missing = ["/api/v1/users/bob"] if row["name"] == "user create" else []
+        if row["name"] == "block import":
+            words[-1] = "MAL-1.json"
+        if row["name"] == "migrate plan":  # the stub has nothing to copy
+            plan = tmp_path / "migration.json"
+            plan.write_text(json.dumps(json.loads(plan.read_text()) | {"repositories": []}))
+        words.extend(["--force"] * ("force" in options) + ["--repo-url", cli.url] * ("repo-url" in options))
+        assert isinstance(cli.json(*words, "--pass-stdin", stdin="secret\n" * 2), (dict, list)), words
+
+
+@SOME_OR_ALL_ROWS
+def test_misspelled_commands_and_options(cli, stub, step):
+    for row, words in commands(cli)[::step]:
+        refuses(cli, (row["name"] + "x").split(), f"did you mean '{row['name']}'?")
+        refuses(cli, [*words, "-n"], "has no option -n")
+        for option in row["options"]:
+            refuses(cli, [*words, f"--{option['name']}x"], f"did you mean --{option['name']}?")
+    refuses(cli, ["reop", "list"], "did you mean 'repo'?")
+    refuses(cli, ["help", "repo", "nonsense"], "repo has: list, ")
+    assert not stub.requests
+
+
+def test_empty_arguments(cli, stub):
+    for row, _ in commands(cli):
+        labels = row["arguments"].split(" | ")[-1].split()
+        for label in set(labels) - MAY_BE_EMPTY:
+            words = ["" if other == label else "x" for other in labels]
+            refuses(cli, row["name"].split() + words, f"{label} is empty")
+    refuses(cli, ["token", "create", "\udcff", "--repo", "libs=read"], "must be UTF-8")
+    assert not stub.requests
+
+
+@SOME_OR_ALL_ROWS
+def test_mistyped_empty_and_repeated_options(cli, stub, step):
+    for row, _ in commands(cli)[::step]:
+        for option in row["options"]:
+            words, flag = row["name"].split(), "--" + option["name"]
+            if not option["value"]:
+                refuses(cli, [*words, flag + "=false"], "takes no value")
+                continue
+            if option["name"] not in OPTIONS_MAY_BE_EMPTY:
+                refuses(cli, [*words, flag, ""], f"{flag} is empty")
+            if option["value"] in ("NUMBER", "PERCENT"):
+                refuses(cli, [*words, flag, "1x"], "must be a whole number")
+            if not option["repeatable"]:
+                refuses(cli, [*words, flag, "1", flag, "2"], f"{flag} was given twice")
+    refuses(cli, ["package", "move", "a", "b", "1", "c", "--to-version", "--dry-run"], "takes a value")
+    assert not stub.requests
+    refuses(cli, ["cooldown", "set", "enabled=true", "enabled=false"], "given twice")
+    refuses(cli, ["repo", "create", "a", "file", "--set", "quota=1GB", "--unset", "quota"], "given twice")
+
+
+def test_a_name_cannot_lead_to_another_object(cli, stub):
+    for line in ("file delete . x", "service revoke ci ..", "role delete default/", "package delete a .. 1"):
+        cli(*line.split(), code=FAILED)
+    assert {path for _, path, _ in stub.requests} == {"/api/v1/auth/token"}
+
+
+def test_an_old_server_gets_no_dry_run(cli, stub):
+    stub.missing.append("/api/v1/config/objects")
+    cli("repo", "delete", "libs", "--dry-run", code=FAILED)
+    assert "too old" in cli.err and "DELETE" not in [method for method, _, _ in stub.requests]
+
+
+def test_headers_and_warnings(cli, stub):
+    stub.warnings, stub.warning_headers = ["a b"], ["a%20b", "c%1B"]
+    cli("user", "roles", "bob", "--add", "x")
+    assert cli.err == "pantera: warning: a b\npantera: warning: c?\n"
+    headers = stub.requests[-1][2]
+    assert (headers["Prefer"], headers["If-Match"]) == ("handling=strict", '"7"')
+    for line in ("role put a", "trust put a", "storage put a", "repo create a file"):
+        cli(*line.split(), "-f", "-", stdin='{"comment": "mine"}')
+        assert "Prefer" not in stub.requests[-1][2]
+
+
+@pytest.mark.parametrize("line", ["--version", "help --json", "repo get a --json", "user delete a --json"])
+def test_lost_output_is_an_error(cli, line):
+    with open("/dev/full", "wb") as full:
+        done = subprocess.run([cli.program, *line.split()], env=cli.environment({}), stdout=full,
+                              stderr=subprocess.PIPE, check=False)
+    assert (done.returncode, done.stderr) == (FAILED, b"pantera: cannot write the output\n")
