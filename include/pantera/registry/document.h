@@ -217,6 +217,8 @@ struct document_kind { /* static const; one for each kind of index */
     /* Clients that have its beginning ask for the rest, and check the whole: the ETag is the MD5 of the
      * content, Repr-Digest (RFC 9530) its SHA-256, and ranges are served. */
     bool resumed;
+    bool
+        like_file; /* it can take the place of a stored file, so it has X-Checksum-Sha256 and serves ranges */
     /* A header of upstream's answer with the digest of its bytes, "sha256:HEX"; or NULL. Static. */
     const char *digest_header;
     /* If upstream answers without a body (204), this header's value is the document; or NULL. Static. */

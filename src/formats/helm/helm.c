@@ -77,6 +77,9 @@ static void helm_get(struct http_request *req, const struct repo *repo, const ch
             helm_elsewhere_get(req, repo, path);
     } else if (strcmp(path, "index.yaml") == 0 &&
                (req->reach || registry_judges(worker_of(req), repo, NULL, NULL))) {
+        /* A block changes this index at any time, so an earlier date could make a client keep an old copy. */
+        char date[32];
+        http_set_header(req, "Last-Modified", clock_http_date(http_modified(clock_wall_ms()), date));
         helm_elsewhere_index(req, repo); /* leaves out what is blocked or beyond the reach */
     } else if (strcmp(path, "index.yaml") == 0) {
         index_get(req, repo);

@@ -184,6 +184,7 @@ const struct document_kind helm_index_kind = {
     .catalog = true,
     .rewrites_dates = true,
     .audience = DOCUMENT_FILTERED,
+    .like_file = true,
     .prepared = &lines_kind,
     .compose = index_compose,
 };

@@ -91,12 +91,17 @@ static int date_conditions(struct http_request *req, const char *etag)
     return seen && strcmp(seen, date) == 0 && !http_header(req, "if-none-match") ? 304 : 0;
 }
 
+static bool serves_ranges(const struct composed *c)
+{
+    return c->digest || (c->kind && c->kind->like_file);
+}
+
 /* Sends the document or one of its files, or what a client lacks of it. */
 static void send_part(struct http_request *req, struct composed *c, const struct document_file *file,
                       const char *range, registry_fail_cb *failed)
 {
     struct http_range part;
-    int status = http_range_choose(req, c->digest ? range : NULL, (int64_t)file->size, &part);
+    int status = http_range_choose(req, serves_ranges(c) ? range : NULL, (int64_t)file->size, &part);
     size_t size = (size_t)(part.last - part.first + 1);
 
     if (status == 416) {
@@ -168,10 +173,12 @@ static void answer(struct http_request *req, struct composed *c, const struct co
     }
     http_set_header(req, "ETag", etag);
     http_set_header(req, "Cache-Control", "no-cache");
-    if (sent->digest) {
+    if (sent->digest)
         http_set_header(req, "Repr-Digest", sent->digest);
+    if (sent->digest || c->kind->like_file)
         http_set_header(req, "Accept-Ranges", "bytes");
-    }
+    if (c->kind->like_file) /* the entity tag is this digest in quotes */
+        http_set_header(req, "X-Checksum-Sha256", arena_strndup(&req->arena, text_etag + 1, 64));
     format_headers_set(req, c);
     if (verdict == 304) {
         http_reply(req, 304, NULL, NULL, 0);
@@ -258,7 +265,7 @@ static void gather_end(struct gather *g, struct composed *c)
         g->failed = reply_fail;
     }
     if (!g->req || g->done || c->err || !composed_is_packable(c) || !http_accepts_gzip(g->req) ||
-        (c->digest && http_header(g->req, "range"))) {
+        (serves_ranges(c) && http_header(g->req, "range"))) {
         gather_answer(g, c);
         return;
     }
