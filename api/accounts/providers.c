@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sign-in providers, and the identities that are linked to users. docs/guide/sso.md. */
+#include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -196,6 +197,25 @@ enum err provider_read(struct http_request *req, const char *type, struct provid
     return e ? e : provider_open(&req->arena, cluster_seal_key(w->cluster), &row, ret, why);
 }
 
+/* The next comparison would not find an entry with a wrong id, and would disable the user. The issuer of a
+ * directory ends with its id-attribute. */
+static enum err directory_id_check(const struct provider *p, const char *id, struct why *why)
+{
+    const char *attribute = strchr(p->issuer, ':') + 1;
+    bool is_dn = fnmatch("*=*,*=*", id, 0) == 0, fits = !is_dn;
+
+    if (strcasecmp(attribute, "entryUUID") == 0 || strcasecmp(attribute, "objectGUID") == 0)
+        fits = fnmatch("*-*-*-*-*", id, 0) == 0 && strlen(id) == 36 &&
+               !id[strspn(id, "0123456789abcdefABCDEF-")];
+    else if (strcasecmp(attribute, "entryDN") == 0 || strcasecmp(attribute, "distinguishedName") == 0)
+        fits = is_dn;
+    if (fits)
+        return OK;
+    return fail(why, ERR_BAD_REQUEST,
+                "'subject' must be the person's %.60s, which the test of the provider shows as the id",
+                attribute);
+}
+
 static void identity_body(struct http_request *req, json_t *body)
 {
     bool bad = false;
@@ -207,6 +227,8 @@ static void identity_body(struct http_request *req, json_t *body)
         e = fail(&why, ERR_BAD_REQUEST, "expected {\"subject\": the provider's \"sub\" of this person}");
     if (!e)
         e = provider_read(req, req->params[1], &p, &why);
+    if (!e && strcmp(p.type, PROVIDER_LDAP) == 0)
+        e = directory_id_check(&p, subject, &why);
     if (!e && strcmp(p.type, PROVIDER_LDAP) == 0) /* directories ignore the case of ids */
         subject = text_lower(&req->arena, subject);
     if (e)

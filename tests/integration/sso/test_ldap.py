@@ -207,10 +207,26 @@ def test_an_entry_takes_over_a_local_user_only_by_a_link(world):
     assert world.slapd.binds(dn) == 0, "the password of a local user stays here"
     assert world.basic("hal@example.org").status == 401
     subject = world.steps(name="hal")[4]["detail"].split("; id ")[1].split(";")[0]
+    for no_id in (dn, "hal"):
+        assert world.admin.api("PUT", "/users/hal/identities/ldap", {"subject": no_id}).status == 400
     world.admin.must("PUT", "/users/hal/identities/ldap", {"subject": subject.upper()})
     assert world.basic("hal").json()["roles"] == ["ops"]
     assert world.basic("hal", LOCAL_PASSWORD).json()["context"] == "local"
     world.admin.must("DELETE", "/users/hal")
+
+
+def test_a_password_is_refused_until_the_user_is_unlinked(world):
+    world.slapd.person("mover")
+    world.configure()
+    token = world.token_of("mover")
+    setting = ("POST", "/users/mover/password", {"new_pass": LOCAL_PASSWORD})
+    assert world.admin.api(*setting).status == 400
+    for body in ({"pass": LOCAL_PASSWORD}, {"must_change_password": True}):
+        assert world.admin.api("PUT", "/users/mover", body).status == 400
+    token.must("GET", "/auth/me")
+    world.admin.must("DELETE", "/users/mover/identities/ldap")
+    world.admin.must(*setting)
+    assert world.basic("mover", LOCAL_PASSWORD).json()["context"] == "local"
 
 
 def test_the_id_identifies_a_person(world):
