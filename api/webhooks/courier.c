@@ -79,6 +79,19 @@ static bool is_listed(const json_t *list, const char *name)
     return false;
 }
 
+static bool is_listed_as_deleted(const json_t *list, const char *repo, int64_t seq, struct arena *a)
+{
+    const char *start = arena_printf(a, WEBHOOK_DELETED "%s:", repo);
+    const json_t *item;
+    size_t i, length = strlen(start);
+
+    json_array_foreach (list, i, item)
+        if (strncmp(json_string_value(item), start, length) == 0 &&
+            seq <= strtoll(json_string_value(item) + length, NULL, 10))
+            return true;
+    return false;
+}
+
 /* The list has the names of today, and an event the name of its time. */
 static bool is_wanted(const struct webhook *hook, const json_t *event, int64_t seq, struct arena *a)
 {
@@ -92,8 +105,10 @@ static bool is_wanted(const struct webhook *hook, const json_t *event, int64_t s
         return true;
     if (!repo)
         return named;
-    return is_listed(hook->repositories, repo) ||
-           is_listed(hook->repositories, audit_repository_now(office.worker->reader, a, repo, seq, &ignored));
+    const char *today = audit_repository_now(office.worker->reader, a, repo, seq, &ignored);
+    /* The repository can have been renamed or deleted since the list was read. */
+    return is_listed(hook->repositories, repo) || is_listed(hook->repositories, today) ||
+           (!today && is_listed_as_deleted(hook->repositories, repo, seq, a));
 }
 
 static void due_collect(struct courier *c)

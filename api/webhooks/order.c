@@ -53,6 +53,8 @@ static enum err repositories_check(struct http_request *req, const json_t *repos
 
     json_array_foreach (repositories, i, item) {
         const char *name = json_string_value(item);
+        if (strncmp(name, WEBHOOK_DELETED, strlen(WEBHOOK_DELETED)) == 0)
+            continue;
         const struct repo *repo = registry_repo(worker_of(req)->registry, name);
         if (!repo || !may_repo(req->principal, name, REPO_READ))
             return fail(why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);

@@ -89,7 +89,7 @@ void trust_audit_publication(struct txn *t, const struct audit_entry *change, co
 void audit_hash(const struct audit_row *row, const unsigned char prev[32], unsigned char ret[32]);
 
 /* Lets the webhooks that name a repository follow it to its new name. */
-void webhooks_rename(struct txn *t, const char *repo, const char *new_name);
+void webhooks_rename(struct txn *t, const char *repo, const char *new_name); /* NULL: it was deleted */
 
 /* --- for families; all return new references --- */
 struct sql;

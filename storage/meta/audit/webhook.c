@@ -163,14 +163,26 @@ enum err op_webhook_retry(struct txn *t, const json_t *args, json_t **ret_result
     return sql_do(t, "UPDATE webhook SET resume_ms = 0 WHERE id = ?", "i", id);
 }
 
+static void lists_replace(struct txn *t, const char *repo, const char *new_name)
+{
+    check(!sql_do(t,
+                  "UPDATE webhook SET repositories = (SELECT json_group_array(iif(value = ?1, ?2, value)) "
+                  "FROM json_each(repositories)) WHERE ?1 IN (SELECT value FROM json_each(repositories))",
+                  "ss", repo, new_name));
+}
+
 void webhooks_rename(struct txn *t, const char *repo, const char *new_name)
 {
-    if (txn_has(t, "webhook"))
-        check(
-            !sql_do(t,
-                    "UPDATE webhook SET repositories = (SELECT json_group_array(iif(value = ?1, ?2, value)) "
-                    "FROM json_each(repositories)) WHERE ?1 IN (SELECT value FROM json_each(repositories))",
-                    "ss", repo, new_name));
+    if (!txn_has(t, "webhook"))
+        return;
+    /* Lists that 0.3.0 stored can still have `new_name` from a deleted repository. */
+    const char *deleted = new_name ? new_name : repo;
+    struct sql *q = sql_txn(t, "SELECT ifnull(max(seq), 0) + 1 FROM audit");
+    long long event = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    lists_replace(t, deleted, arena_printf(txn_arena(t), WEBHOOK_DELETED "%s:%lld", deleted, event));
+    if (new_name)
+        lists_replace(t, repo, new_name);
 }
 
 /* --- the audit log --- */

@@ -388,6 +388,7 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     retention_drop(t, row.id);
     members_rename(t, name, NULL);
     project_repo_renamed(t, name, NULL);
+    webhooks_rename(t, name, NULL);
     return OK;
 }
 

@@ -277,3 +277,20 @@ def test_the_console(admin, receiver, tmp_path):
     wait_until("a delivery", lambda: hook.deliveries("delivered"))
     use("webhooks", [admin.node], tmp_path, webhook="shown", receiver=receiver.url)
     assert receiver.paths().count("a") == 2 and receiver.taken[-1]["type"] == "ping"
+
+
+def test_a_deleted_repository_leaves_its_name_to_no_other(admin, receiver):
+    admin.put_repo("marker")
+    admin.put_repo("private")
+    hook = Hook(admin, "shared", receiver.url, repositories=["shared", "marker"], enabled=False)
+    hook.publish("last")
+    admin.must("DELETE", "/repositories/shared")
+    admin.must("PUT", hook.path, hook.show())
+    admin.put("/private/earlier", b"1")
+    admin.must("PUT", "/repositories/private/move", {"new_name": "shared"})
+    hook.publish("later")
+    admin.must("DELETE", "/repositories/shared")
+    admin.put("/marker/end", b"1")
+    admin.must("PUT", hook.path, hook.show() | {"enabled": True})
+    receiver.wait("end")
+    assert receiver.paths() == ["last", "end"]

@@ -19,6 +19,10 @@
 
 enum { WEBHOOKS_MOST = 100 };
 
+/* A deleted repository stays in the list of a webhook as "deleted:NAME:ITS LAST EVENT", because its last
+ * events are still to be sent, and because an empty list means all repositories. */
+#define WEBHOOK_DELETED "deleted:"
+
 struct webhook {
     int64_t id;
     const char *name, *url;
