@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 
 struct removal {
@@ -94,6 +95,6 @@ void packages_version_delete(struct http_request *req)
         artifacts_missing(req, arena_printf(&req->arena, "%s %s", req->rest, version));
     else if (name_check(req, repo, version, &why))
         reply_fail(req, ERR_BAD_REQUEST, &why);
-    else
+    else if (if_match_admits_many(req, reply_changed))
         format_whole_of(req, repo, first.path, remove_unless_part);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/packages/model.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 
 enum { DELETED_AT_ONCE = COMMIT_ITEMS / 2 };
@@ -203,7 +204,7 @@ static bool plain_remove(struct http_request *req, const struct repo *repo, cons
     bool listed = repository_kind(repo) == REPO_LOCAL && model_has_document(package_model(repo->type));
     struct why why;
 
-    if (!reach_admits_deletion(req, repo, path, tree, done))
+    if (!reach_admits_deletion(req, repo, path, tree, done) || (tree && !if_match_admits_many(req, done)))
         return true;
     if (listed && *path == '.')
         done(req, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", path), &why);

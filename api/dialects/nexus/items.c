@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
+#include "pantera/registry/if_match.h"
 
 struct lookup {
     struct catalog *catalog;
@@ -123,7 +124,7 @@ static void on_file_deleted(struct http_request *req, enum err e, const struct w
 {
     if (e)
         reply_fail(req, e, why);
-    else
+    else if (if_match_admits_many(req, reply_changed))
         lookup_begin(req, true, component_delete, all_deleted);
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 #include "pantera/worker.h"
@@ -192,9 +193,14 @@ static void on_loaded(enum err e, const struct why *why, const char *data, size_
                       const struct digest_values *digests, void *arg)
 {
     struct unpush *u = arg;
+    struct why mismatch;
 
     if (e) {
         unpush_end(u, e, why);
+        return;
+    }
+    if (if_match_check(if_match_of(u->task.req), digests->sha256, &mismatch) != OK) {
+        unpush_end(u, ERR_PRECONDITION, &mismatch);
         return;
     }
     memcpy(u->sha256, digests->sha256, 32);

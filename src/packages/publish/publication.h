@@ -49,6 +49,7 @@ struct publication {
     unsigned name_count, deleted_count, expected_count, tries;
     bool taking;             /* one of `expected` is taken */
     const char *queued;      /* the package whose entries in the indexes of the repository must change */
+    const char *if_match;    /* of a DELETE, until its first commit; or NULL */
     unsigned deleted_before; /* without those that package_document.change has added */
     enum err err;
     struct why why;

@@ -15,6 +15,7 @@
 #include "pantera/base/work.h"
 #include "pantera/http/tether.h"
 #include "pantera/packages/package_restore.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "src/packages/publish/publication.h"
 
@@ -506,6 +507,7 @@ struct upload *package_change(struct http_request *req, const struct repo *repo,
 
     tether_tie(p, req, &p->req);
     p->reach = reach_copy(&p->upload.arena, req->reach);
+    p->if_match = if_match_of(req) ? arena_strdup(&p->upload.arena, if_match_of(req)) : NULL;
     p->done = done;
     return &p->upload;
 }

@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/restore.h"
 #include "src/packages/publish/publication.h"
@@ -321,6 +322,7 @@ static void files_add(void *arg, struct commit *c)
             commit_restore(c, p->deleted[i].path);
         else
             commit_delete(c, p->deleted[i].path, NULL, p->deleted[i].may_miss);
+    commit_if_match(c, p->if_match);
     for (unsigned i = 0; i < p->expected_count; i++)
         expected_add(c, &p->expected[i]);
     if (p->queued && !p->upload.already)
@@ -334,7 +336,11 @@ static void on_committed(enum err e, const struct why *why, void *arg)
     for (unsigned i = 0; !e && i < p->name_count; i++)
         if (!p->names[i].held && !p->names[i].from) /* the commit took the stage */
             *(p->names[i].file.data ? &p->names[i].stage : &p->file) = NULL;
-    if ((e == ERR_PRECONDITION && ++p->tries < TRIES) || (!e && p->upload.again)) {
+    if (e == OK)
+        p->if_match = NULL;
+    if (e == ERR_PRECONDITION && p->if_match) {
+        publication_end(p, e, why);
+    } else if ((e == ERR_PRECONDITION && ++p->tries < TRIES) || (!e && p->upload.again)) {
         p->deleted_count = p->deleted_before;
         publication_enter(p, COMPARE);
     } else if (!e && p->queued) {

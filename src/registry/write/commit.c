@@ -4,9 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "pantera/registry/copy.h"
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/mend.h"
 #include "pantera/registry/restore.h"
 #include "pantera/registry/session.h"
@@ -146,6 +148,29 @@ void commit_delete(struct commit *c, const char *path, const char *if_sha256, bo
                "delete");
 }
 
+/* This node finds the file, and the leader checks that it is still the same. */
+void commit_if_match(struct commit *c, const char *tags)
+{
+    int64_t repo_id = json_integer_value(json_object_get(c->args, "repo_id"));
+    struct artifact_row row;
+    struct arena a;
+    char hex[65];
+
+    arena_init(&a);
+    c->err = if_match_check(tags, NULL, &c->why);
+    for (size_t i = 0; c->err != OK && i < json_array_size(c->items); i++) {
+        json_t *item = json_array_get(c->items, i);
+        bool deletes = json_object_get(item, "may_miss") != NULL;
+        if (deletes && artifact_get(c->worker->reader, &a, repo_id, json_get_text(item, "path"), &row) == OK)
+            c->err = if_match_check(tags, row.digests.sha256, &c->why);
+        if (c->err == OK) {
+            hex_encode(row.digests.sha256, 32, hex);
+            json_object_set_new(item, "if_sha256", json_string(hex));
+        }
+    }
+    arena_release(&a);
+}
+
 void commit_restore(struct commit *c, const char *path)
 {
     commit_add(c, json_pack("{s:s}", "path", path), "restore");
@@ -250,9 +275,10 @@ void commit_run(struct commit *c, commit_cb *done, void *arg)
 {
     c->done = done;
     c->arg = arg;
-    if (c->bad) {
+    if (c->bad)
         c->err = fail(&c->why, ERR_BAD_REQUEST, "more than %d names at once, or one that is not valid text",
                       COMMIT_ITEMS);
+    if (c->err != OK) {
         c->task.run = on_refused;
         loop_post(&c->worker->loop, &c->task);
         return;

@@ -3,6 +3,7 @@
  * any more. */
 #include <stdlib.h>
 
+#include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
 #include "src/registry/internal.h"
@@ -60,11 +61,31 @@ static struct remove *remove_new(struct http_request *req, const struct repo *re
     return d;
 }
 
+/* The argument `key` makes the leader check that the file is still the one that this node has compared. */
+static void remove_begin(struct remove *d, const struct repo *repo, const char *path, bool tree)
+{
+    struct http_request *req = d->task.req;
+    const char *tags = if_match_of(req);
+    struct proposal *p = &d->proposal;
+    struct artifact_row row;
+
+    if (!tags || tree)
+        p->err = if_match_check(tags, NULL, &p->why);
+    else if (artifact_get(d->task.worker->reader, &req->arena, repo->id, path, &row) != OK)
+        p->err = fail(&p->why, ERR_NOT_FOUND, "'%.200s' not found", path);
+    else if ((p->err = if_match_check(tags, row.digests.sha256, &p->why)) == OK)
+        json_object_set_new(d->args, "key", json_string(row.key));
+    if (p->err == OK)
+        remove_step(d);
+    else
+        on_removed(p);
+}
+
 void registry_delete(struct http_request *req, const struct repo *repo, const char *path,
                      registry_done_cb *done)
 {
     if (reach_admits_deletion(req, repo, path, false, done))
-        remove_step(remove_new(req, repo, path, "artifact.delete", done));
+        remove_begin(remove_new(req, repo, path, "artifact.delete", done), repo, path, false);
 }
 
 void registry_purge(struct http_request *req, const struct repo *repo, const char *path, bool tree,
@@ -74,12 +95,12 @@ void registry_purge(struct http_request *req, const struct repo *repo, const cha
         return;
     struct remove *d = remove_new(req, repo, path, "upstream.purge", done);
     json_object_set_new(d->args, "tree", json_boolean(tree));
-    remove_step(d);
+    remove_begin(d, repo, path, tree);
 }
 
 void registry_delete_tree(struct http_request *req, const struct repo *repo, const char *path,
                           registry_done_cb *done)
 {
     if (reach_admits_deletion(req, repo, path, true, done))
-        remove_step(remove_new(req, repo, path, "artifact.delete_tree", done));
+        remove_begin(remove_new(req, repo, path, "artifact.delete_tree", done), repo, path, true);
 }
