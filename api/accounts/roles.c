@@ -4,12 +4,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/internal.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/role.h"
-#include "pantera/meta/repositories/format.h"
-#include "pantera/registry.h"
 
 static const char *role_name(struct http_request *req)
 {
@@ -59,63 +58,11 @@ void roles_get(struct http_request *req)
                    json_pack("{s:o, s:b}", "permissions", permissions_of(&role), "enabled", role.enabled));
 }
 
-/* True if the pattern looks like the name of a folder or a scope, which does not include what is in it. */
-static bool names_container(struct arena *a, const struct repo *repo, const char *pattern)
-{
-    const struct meta_format *format = type_rules(repo->type);
-
-    if (!format || format->pattern_subject != PATTERNS_NAME_PATHS)
-        return *pattern == '@' && !strchr(pattern, '/') && !strstr(pattern, "**");
-    const char *path = format->pattern_key ? format->pattern_key(a, pattern) : pattern;
-    const char *slash = strrchr(path, '/');
-    return !strpbrk(slash ? slash : path, "*.");
-}
-
-static void pattern_warn(struct http_request *req, const char *name, const char *key, json_t *warnings)
-{
-    const struct repo *repo = registry_repo(worker_of(req)->registry, name);
-    const char *slash = strchr(key, '/');
-
-    if (repo && slash && names_container(&req->arena, repo, slash + 1))
-        json_array_append_new(warnings,
-                              json_sprintf("'%s' does not include what is below it; '%s/**' does", key, key));
-}
-
-/* Warns of repositories that do not exist: a role may be created before its repository, but usually
- * the name is misspelled. This reveals no hidden repositories, because the caller has every right
- * that the role grants. */
-static void missing_add(struct http_request *req, const json_t *permissions, json_t *warnings)
-{
-    enum { MOST = 20 };
-    const char *key;
-    json_t *value;
-    json_object_foreach ((json_t *)permissions, key, value) {
-        size_t n = strlen(key);
-        const char *repo = arena_strndup(&req->arena, key, strcspn(key, "/")); /* without a pattern */
-        if (n > 12 && !strchr(key, '/') && strcmp(key + n - 12, "_permissions") == 0)
-            missing_add(req, value, warnings); /* does nothing for API permissions, which are arrays */
-        else if (strcmp(repo, "*") != 0 && strcmp(key, "all_permission") != 0 &&
-                 json_array_size(warnings) < MOST && !registry_repo(worker_of(req)->registry, repo))
-            json_array_append_new(warnings, json_sprintf("there is no repository '%s'", repo));
-        else if (json_array_size(warnings) < MOST)
-            pattern_warn(req, repo, key, warnings);
-    }
-}
-
 static void put_done(struct http_request *req, json_t *result)
 {
-    json_t *warnings = json_array();
     struct role role;
-    missing_add(req, req->context, warnings);
     if (!role_get(worker_of(req)->reader, &req->arena, role_name(req), &role, NULL) && !role.enabled)
-        json_array_append_new(
-            warnings,
-            json_sprintf("the role '%s' is disabled, and grants nothing until you enable it", role.name));
-    if (json_array_size(warnings)) {
-        reply_done(req, 201, json_pack("{s:o}", "warnings", warnings));
-        return;
-    }
-    json_decref(warnings);
+        reply_warn(req, "the role '%s' is disabled, and grants nothing until you enable it", role.name);
     reply_done(req, 201, NULL);
 }
 
@@ -149,8 +96,7 @@ static void put_body(struct http_request *req, json_t *body)
         reply_refuse(req, e, &why);
         return;
     }
-    req->context = json_incref(permissions);
-    http_on_end(req, json_release, permissions);
+    advise_role(req, permissions);
     api_propose(req, "role.put",
                 json_pack("{s:s, s:o, s:b, s:b}", "name", name, "permissions", permissions, "create",
                           may(req->principal, PERM_ROLE_CREATE), "update",

@@ -2,6 +2,7 @@
 /* Makes, lists and revokes API tokens, of the caller or of another account. */
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/typed.h"
@@ -87,6 +88,7 @@ void token_generate(struct http_request *req, const json_t *body, const char *se
         reply_refuse(req, e, &why);
         return;
     }
+    advise_scope(req, json_object_get(body, "repositories"));
     req->context = arena_strdup(&req->arena, asked.label ? asked.label : "");
     account_token_make(req, &asked, generated);
 }

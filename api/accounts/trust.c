@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -67,6 +68,7 @@ static void put_body(struct http_request *req, json_t *body)
         return;
     }
     req->context = warnings;
+    advise_scope(req, json_get_nested(args, "config.repositories"));
     json_object_set_new(args, "name", json_string(name));
     api_propose(req, "trust.put", json_deep_copy(args), put_done);
 }

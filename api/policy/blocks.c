@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -274,10 +275,12 @@ static void post_body(struct http_request *req, json_t *body)
     };
     json_t *args = json_pack("{s:s}", "by", principal_of(req)->name);
 
-    if (args_read(req, body, texts, args) && package_resolve(req, args) && package_make_plain(req, args))
+    if (args_read(req, body, texts, args) && package_resolve(req, args) && package_make_plain(req, args)) {
+        advise_block(req, args);
         api_propose(req, "block.add", args, created);
-    else
+    } else {
         json_decref(args);
+    }
 }
 
 void blocks_post(struct http_request *req)

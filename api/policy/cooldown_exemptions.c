@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/advice.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
 #include "pantera/base/clock.h"
@@ -125,6 +126,7 @@ static void post_body(struct http_request *req, json_t *body)
                                    .repo = repo, .package = package, .version = version ? version : "*" })) {
         const struct repo *proxy = repo ? registry_repo(worker_of(req)->registry, repo) : NULL;
         const char *type = proxy ? proxy->type : NULL;
+        advise_exemption(req, repo);
         api_propose(req, "cooldown.exempt",
                     json_pack("{s:s*, s:s*, s:s, s:s, s:s, s:I, s:s}", "repo", repo, "type", type, "package",
                               package, "version", version ? version : "*", "reason", reason, "until_ms",

@@ -35,6 +35,7 @@ struct test {
     struct arena arena;
     struct tested_remote each[UPSTREAM_REMOTES];
     unsigned count, running;
+    bool only_credentials; /* after saving: briefly asks whether upstream refuses them */
     remotes_tested_cb *done;
 };
 
@@ -57,7 +58,10 @@ static json_t *report_of(const struct test *t)
     for (unsigned i = 0; i < t->count; i++) {
         json_t *result = t->each[i].result;
         json_array_append(results, result);
-        if (json_object_get(result, "problem") || json_is_true(json_object_get(result, "corrected")))
+        const char *problem = json_get_text(result, "problem");
+        if (t->only_credentials && strcmp(problem, trial_problem_name(TRIAL_REFUSED)) != 0)
+            continue;
+        if (*problem || json_is_true(json_object_get(result, "corrected")))
             json_array_append(warnings, json_object_get(result, "message"));
     }
     return json_pack("{s:o, s:o}", "remotes", results, "warnings", warnings);
@@ -153,13 +157,14 @@ static void test_begin(struct test *t, const char *type, const json_t *given,
                        .layout = layout_of(type),
                        .secret_is_stored = differs(one->remote.password, given, "password") ||
                                            differs(one->remote.token, given, "token"),
+                       .is_brief = t->only_credentials,
                        .done = on_result,
                        .arg = one,
                    });
 }
 
-void remotes_test(struct http_request *req, const char *type, const json_t *remotes,
-                  const struct repository_row *stored, remotes_tested_cb *done)
+static void test_all(struct http_request *req, const char *type, const json_t *remotes,
+                     const struct repository_row *stored, bool only_credentials, remotes_tested_cb *done)
 {
     struct test *t = tether_new(sizeof *t);
     const json_t *remote;
@@ -167,11 +172,19 @@ void remotes_test(struct http_request *req, const char *type, const json_t *remo
 
     arena_init(&t->arena);
     t->done = done;
+    t->only_credentials = only_credentials;
     t->running = 1;
     tether_tie(t, req, &t->req);
     json_array_foreach (remotes, i, remote)
-        test_begin(t, type, remote, stored);
+        if (!only_credentials || *json_get_text(remote, "username") || *json_get_text(remote, "token"))
+            test_begin(t, type, remote, stored);
     test_leave(t);
+}
+
+void remotes_test(struct http_request *req, const char *type, const json_t *remotes,
+                  const struct repository_row *stored, remotes_tested_cb *done)
+{
+    test_all(req, type, remotes, stored, false, done);
 }
 
 static void on_tested(struct http_request *req, json_t *report)
@@ -213,10 +226,10 @@ void remotes_test_post(struct http_request *req)
 struct probing {
     struct http_request *req; /* NULL: the client is gone */
     const json_t *repo;       /* the request's */
-    remotes_probed_cb *done;
 };
 
-/* Saving sends no request, so it notices only the plainest slip: the name of a server without any path. */
+/* Saving tries no other address, so it notices only the plainest slip: the name of a server without any
+ * path. */
 static void bare_hosts_warn(struct arena *a, const json_t *repo, json_t *warnings)
 {
     const struct upstream_layout *layout = layout_of(json_get_text(repo, "type"));
@@ -231,23 +244,36 @@ static void bare_hosts_warn(struct arena *a, const json_t *repo, json_t *warning
     }
 }
 
+static void on_credentials_tested(struct http_request *req, json_t *report)
+{
+    reply_warn_each(req, json_object_get(report, "warnings"));
+    reply_done(req, 200, NULL);
+}
+
 static void on_probed(json_t *warnings, void *arg)
 {
     struct probing *p = arg;
+    struct http_request *req = p->req;
+    const json_t *repo = p->repo;
+    struct repository_row row;
 
-    if (p->req) {
-        bare_hosts_warn(&p->req->arena, p->repo, warnings);
-        p->done(p->req, warnings);
-    }
     tether_free(p);
+    if (!req)
+        return;
+    bool all_reached = json_array_size(warnings) == 0;
+    bare_hosts_warn(&req->arena, repo, warnings);
+    reply_warn_each(req, warnings);
+    if (all_reached && repository_get(worker_of(req)->reader, &req->arena, req->params[0], &row) == OK)
+        test_all(req, row.type, json_object_get(repo, "remotes"), &row, true, on_credentials_tested);
+    else
+        reply_done(req, 200, NULL);
 }
 
-void remotes_probe(struct http_request *req, const json_t *repo, remotes_probed_cb *done)
+void remotes_probe(struct http_request *req, const json_t *repo)
 {
     struct probing *p = tether_new(sizeof *p);
 
     p->repo = repo;
-    p->done = done;
     tether_tie(p, req, &p->req);
     upstream_probe(worker_of(req)->client, repo, on_probed, p);
 }

@@ -16,9 +16,8 @@ enum err remotes_understand(struct arena *a, json_t *remotes, struct why *why);
  * `done` once, possibly inside the call, but not if the request has ended. */
 void remotes_test(struct http_request *req, const char *type, const json_t *remotes,
                   const struct repository_row *stored, remotes_tested_cb *done);
-/* Only connects to the remotes of a repository that was just saved, to find what to warn of. `done` borrows
- * the array and may add to it. It runs once, but not if the request has ended. */
-typedef void remotes_probed_cb(struct http_request *req, json_t *warnings);
-void remotes_probe(struct http_request *req, const json_t *repo, remotes_probed_cb *done);
+/* Answers the request that has just saved a repository, with warnings of remotes that can't be reached or
+ * that refuse their credentials. */
+void remotes_probe(struct http_request *req, const json_t *repo);
 
 #endif

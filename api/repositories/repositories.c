@@ -13,6 +13,7 @@
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry/document.h"
+#include "api/advice.h"
 #include "api/internal.h"
 #include "api/repositories/remotes.h"
 #include "api/repositories/repositories.h"
@@ -162,17 +163,6 @@ struct put {
     const json_t *repo; /* in the body, which lives as long as the request */
 };
 
-static void saved_reply(struct http_request *req, json_t *warnings)
-{
-    const struct put *put = req->context;
-
-    retention_warn(json_object_get(put->repo, "retention"), warnings);
-    if (json_array_size(warnings))
-        reply_json(req, 200, json_pack("{s:O}", "warnings", warnings));
-    else
-        http_reply(req, 200, NULL, NULL, 0);
-}
-
 /* After saving, tries to reach the remotes, so that the administrator sees warnings now and not
  * when the first build fails. */
 static void saved(struct http_request *req)
@@ -181,9 +171,9 @@ static void saved(struct http_request *req)
     const char *probe = query_get(&req->arena, req->query, "probe");
 
     if (probe && strcmp(probe, "false") == 0)
-        saved_reply(req, json_in(&req->arena, json_array()));
+        reply_done(req, 200, NULL);
     else
-        remotes_probe(req, put->repo, saved_reply);
+        remotes_probe(req, put->repo);
 }
 
 /* Repeats cooldown.review until it has updated all blocks of this repository, because its cooldown
@@ -215,6 +205,7 @@ static void put_body(struct http_request *req, json_t *body)
         return;
     }
     put->repo = json_object_get(body, "repo");
+    advise_repository(req, put->repo);
     args = json_pack("{s:s, s:s, s:O?, s:O, s:s, s:s}", "name", req->params[0], "type", type, "storage",
                      json_object_get(json_object_get(body, "repo"), "storage"), "config", body, "by", p->name,
                      "expect", put->expect);

@@ -14,8 +14,6 @@ struct format;
 enum err api_format_of(struct arena *a, const json_t *body, const struct format **ret, struct why *why);
 /* Removes the members that the caller may not read from a group's configuration. */
 void members_show(const struct principal *p, json_t *repo);
-/* Adds a text to `warnings` for each age in the checked `rules` that may be a slip: "6m" for six months. */
-void retention_warn(const json_t *rules, json_t *warnings);
 
 /* The URL by which this request came, with another port. No slash at the end. */
 const char *api_url_at(struct http_request *req, int port);

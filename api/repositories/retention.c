@@ -1,36 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Shows which versions the retention rules of a repository would delete now, and which stay.
- * The job `retention` deletes them (src/jobs/retention/retention.c), by the same verdicts.
- * It also warns of rules that their author hardly means. */
+ * The job `retention` deletes them (src/jobs/retention/retention.c), by the same verdicts. */
 #include <string.h>
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/jobs.h"
 #include "pantera/jobs/retention_preview.h"
 #include "pantera/meta/artifacts/retention.h"
-
-void retention_warn(const json_t *rules, json_t *warnings)
-{
-    static const char *const ages[] = { "older_than", "unused_for" };
-    const json_t *rule;
-    size_t i;
-
-    json_array_foreach (rules, i, rule)
-        for (size_t k = 0; k < sizeof ages / sizeof *ages; k++) {
-            const char *age = json_get_text(rule, ages[k]);
-            int digits = (int)strspn(age, "0123456789");
-            if (strcmp(age + digits, "m") == 0)
-                json_array_append_new(
-                    warnings,
-                    json_sprintf("retention rule %zu: %s \"%s\" means %.*s minutes. If you mean "
-                                 "months, change it to \"%.*s months\" now, before it deletes files",
-                                 i + 1, ages[k], age, digits, age, digits, age));
-        }
-}
 
 static void on_preview(struct http_request *req, enum err e, const struct why *why,
                        const struct retention_page *page)
@@ -47,9 +28,12 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
                          "leader deletes by its own rules, also versions that are shown as kept",
                          release_for_schema(since)));
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
+    int64_t next_ms =
+        retention_next_run(worker_of(req)->reader, &req->arena, req->params[0], clock_wall_ms());
     reply_json(req, 200,
-               json_pack("{s:O, s:O, s:O, s:s?, s:b}", "items", page->going, "kept", page->kept, "warnings",
-                         page->warnings, "marker", marker, "hasMore", marker != NULL));
+               json_pack("{s:O, s:O, s:O, s:s?, s:b, s:o}", "items", page->going, "kept", page->kept,
+                         "warnings", page->warnings, "marker", marker, "hasMore", marker != NULL, "next_run",
+                         api_time(next_ms)));
 }
 
 void retention_get(struct http_request *req)

@@ -88,6 +88,11 @@ static unsigned actions_of(const json_t *words, unsigned (*parse)(const char *))
     return bits;
 }
 
+unsigned repo_actions_of(const json_t *words)
+{
+    return actions_of(words, repo_actions_parse);
+}
+
 /* `key` is "REPOSITORY" or "REPOSITORY/PATTERN". A node from before patterns reads the second form as a
  * repository that cannot exist. So it grants nothing, and lets nobody pass the role on who lacks it. */
 static void repo_add(struct grants *g, const char *key, const json_t *words)
@@ -96,8 +101,7 @@ static void repo_add(struct grants *g, const char *key, const json_t *words)
     char repo[LIMIT_NAME + 1];
 
     (void)snprintf(repo, sizeof repo, "%.*s", (int)strcspn(key, "/"), key);
-    grant_append(g, slash ? PART : ADAPTER, repo, slash ? slash + 1 : "",
-                 actions_of(words, repo_actions_parse));
+    grant_append(g, slash ? PART : ADAPTER, repo, slash ? slash + 1 : "", repo_actions_of(words));
 }
 
 /* The name of an image is a pattern without wildcards, and "*" stands for all images. */

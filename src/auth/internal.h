@@ -113,7 +113,6 @@ void propose_proven(struct http_request *req, const char *op, json_t *args, auth
                     void *arg);
 
 /* --- permissions.c: permission types and actions in roles --- */
-unsigned repo_actions_parse(const char *word); /* REPO_* bits; 0: not an action */
 enum registry_action { REGISTRY_BASE = 1, REGISTRY_CATALOG = 2 };
 unsigned image_actions_parse(const char *word); /* IMAGE_* bits */
 unsigned registry_actions_parse(const char *word);

@@ -22,7 +22,7 @@ struct word {
 static unsigned word_find(const struct word *words, const char *text)
 {
     for (; words->text; words++)
-        if (strcmp(words->text, text) == 0)
+        if (strcasecmp(words->text, text) == 0)
             return words->bits;
     return 0;
 }

@@ -201,7 +201,7 @@ static bool time_scan(const char *at, struct scanned *ret)
 bool clock_parse_rfc3339(const char *text, int64_t *ret_wall_ms)
 {
     struct scanned s;
-    if (!time_scan(text, &s) || s.mark == ' ' || (s.mark && !s.has_offset) || s.lacks_colon)
+    if (!time_scan(text, &s) || (s.mark && !s.has_offset) || s.lacks_colon)
         return false;
     int day = s.tm.tm_mday;
     if (s.tm.tm_sec == 60)

@@ -122,9 +122,9 @@ int cli_read_only_off(struct cli *cli, int argc, char **argv)
     return cli_do(cli, "DELETE", read_only_path(cli, argc, argv), NULL);
 }
 
-/* The items of all pages of a list whose answers have a marker. `kept` gets the member of that name, unless
- * it is NULL. */
-static json_t *marked_pages(struct cli *cli, const char *path, json_t *kept, int *ret_code)
+/* The items of all pages of a list whose answers have a marker. `rest`, unless it is NULL, collects their
+ * members "kept" and "next_run". */
+static json_t *marked_pages(struct cli *cli, const char *path, json_t *rest, int *ret_code)
 {
     json_t *all = json_array(), *answer;
     const char *from = path, *mark = strchr(path, '?') ? "&" : "?";
@@ -134,7 +134,8 @@ static json_t *marked_pages(struct cli *cli, const char *path, json_t *kept, int
             return NULL;
         }
         json_array_extend(all, json_object_get(answer, "items"));
-        json_array_extend(kept, json_object_get(answer, "kept"));
+        json_array_extend(json_object_get(rest, "kept"), json_object_get(answer, "kept"));
+        json_object_set(rest, "next_run", json_object_get(answer, "next_run"));
         const char *marker = json_string_value(json_object_get(answer, "marker"));
         more = marker && json_is_true(json_object_get(answer, "hasMore"));
         if (more)
@@ -151,10 +152,15 @@ int cli_retention_show(struct cli *cli, int argc, char **argv)
                                            "CHANGED:changed", "DOWNLOADED:downloaded",
                                            "REASON:reason",   NULL };
     bool only_kept = cli_option(cli, "kept") != NULL;
-    const char *path =
-        arena_printf(&cli->arena, "%s/retention%s", path_of(cli, argv[0]), only_kept ? "?kept=all" : "");
+    const char *rules = cli_option(cli, "rules");
+    const char *path = arena_printf(&cli->arena, "%s/retention?kept=%s", path_of(cli, argv[0]),
+                                    only_kept ? "all" : "spared");
     int code;
-    json_t *kept = json_array(), *going = marked_pages(cli, path, kept, &code);
+
+    if (rules)
+        path = arena_printf(&cli->arena, "%s&rules=%s", path, cli_escape(cli, rules));
+    json_t *kept = json_array(), *rest = json_in(&cli->arena, json_pack("{s:o}", "kept", kept));
+    json_t *going = marked_pages(cli, path, rest, &code);
 
     if (going)
         code = cli_show(cli, json_incref(only_kept ? kept : going), columns);
@@ -162,8 +168,10 @@ int cli_retention_show(struct cli *cli, int argc, char **argv)
         printf("\nThese stay, although a rule fits them:\n");
         cli_table(kept, columns);
     }
+    if (going && !rules && !cli->json && json_object_get(rest, "next_run"))
+        printf("\nNext run: %s\n",
+               *json_get_text(rest, "next_run") ? json_get_text(rest, "next_run") : "none");
     json_decref(going);
-    json_decref(kept);
     return code;
 }
 

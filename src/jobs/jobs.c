@@ -309,7 +309,7 @@ static void schedule_now(const char *kind)
     struct proposal *p = calloc(1, sizeof *p);
     check(p != NULL);
     *p = (struct proposal){ .op = "job.start",
-                            .args = json_pack("{s:s, s:{}}", "kind", kind, "args"),
+                            .args = json_pack("{s:s, s:{s:b}}", "kind", kind, "args", "scheduled", true),
                             .home = &jobs.worker->loop,
                             .on_done = on_scheduled,
                             .arg = (void *)(uintptr_t)kind };

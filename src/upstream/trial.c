@@ -10,8 +10,9 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "private.h"
 
-enum { CANDIDATES = 3, HEAD_BYTES = KIB(64), TRIAL_MS = 15000 };
+enum { CANDIDATES = 3, HEAD_BYTES = KIB(64), TRIAL_MS = 15000, BRIEF_MS = 2000 };
 
 struct candidate {
     const char *url;
@@ -28,6 +29,7 @@ struct trial {
     struct upstream_request request;
     bool has_read_enough; /* we canceled the request */
     uint64_t until_ms;
+    uv_timer_t deadline; /* of a brief trial */
     struct trial_result result;
     size_t head_size;
     char head[HEAD_BYTES + 1]; /* the beginning of the answer */
@@ -220,6 +222,19 @@ static void result_set(struct trial *t, enum trial_problem problem)
 
 /* --- requests --- */
 
+static void on_closed(uv_handle_t *deadline)
+{
+    free(deadline->data);
+}
+
+static void on_deadline(uv_timer_t *deadline)
+{
+    struct trial *t = deadline->data;
+
+    if (!t->has_read_enough)
+        upstream_cancel(&t->request);
+}
+
 static void trial_end(struct trial *t)
 {
     if (!t->result.message)
@@ -230,7 +245,7 @@ static void trial_end(struct trial *t)
         };
     t->order.done(&t->result, t->order.arg);
     arena_release(&t->arena);
-    free(t);
+    uv_close((uv_handle_t *)&t->deadline, on_closed);
 }
 
 /* False: every candidate has been tried. A refused password is not sent to the same candidate again, because
@@ -250,7 +265,7 @@ static void on_done(struct upstream_request *r)
 {
     struct trial *t = r->arg;
     enum trial_problem problem = problem_of(t);
-    bool is_final = !problem || problem >= TRIAL_UNREACHABLE;
+    bool is_final = t->order.is_brief || !problem || problem >= TRIAL_UNREACHABLE;
 
     if (is_final || (!t->candidates[t->candidate].is_guess && problem > t->result.problem))
         result_set(t, problem);
@@ -304,6 +319,13 @@ void upstream_trial(struct upstream *u, const struct trial_order *order)
     t->upstream = u;
     t->order = *order;
     t->until_ms = clock_mono_ms() + TRIAL_MS;
-    candidates_make(t);
+    check(uv_timer_init(&u->loop->uv, &t->deadline) == 0);
+    t->deadline.data = t;
+    if (order->is_brief) {
+        candidate_add(t, order->remote->url, false);
+        check(uv_timer_start(&t->deadline, on_deadline, BRIEF_MS, 0) == 0);
+    } else {
+        candidates_make(t);
+    }
     ask(t);
 }

@@ -400,7 +400,8 @@ def _(s):
 @case("PUT /roles/:name", "201, 400, and create and update are two rights")
 def _(s):
     name = s.name("role")
-    s.expect(201, "PUT", f"/roles/{name}", {"permissions": {"*": ["*"]}}, "")
+    s.expect(201, "PUT", f"/roles/{name}", {"permissions": {"*": ["read"]}}, "")
+    s.expect(201, "PUT", f"/roles/{name}", {"permissions": {"*": ["*"]}})  # has a warning
     for body in ({"permissions": "x"}, {"permissions": {"r": "read"}}, {"permissions": {"r": ["dance"]}},
                  {"permissions": {"api_user_permissions": ["dance"]}}, {"permissions": {"r": [1]}}):
         s.expect(400, "PUT", f"/roles/{name}", body)

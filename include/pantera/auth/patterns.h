@@ -20,6 +20,11 @@ bool pattern_continues(const char *pattern, const char *start);
 /* True if `wide` matches every name that `narrow` matches, however a format spells the two. */
 bool pattern_covers(const char *wide, const char *narrow);
 
+/* The REPO_* bits of an action or its synonym, in any case; 0: not an action. Roles, tokens and trust rules
+ * all read actions here. */
+unsigned repo_actions_parse(const char *text);
+unsigned repo_actions_of(const json_t *words); /* of a list */
+
 /* True if `action` is allowed on the whole repository or on the names of at least one pattern. */
 bool may_part(const struct principal *p, const char *repo, enum repo_action action);
 /* The patterns for which `action` is allowed in `repo`. The list ends with NULL and belongs to the arena. */

@@ -37,6 +37,7 @@ struct trial_order {
     const struct upstream_remote *remote;
     const struct upstream_layout *layout;
     bool secret_is_stored; /* then corrections of the URL are tried without credentials */
+    bool is_brief;         /* asks only for the first index at the given URL, for at most two seconds */
     /* Called once, possibly inside upstream_trial. Borrows the result. */
     void (*done)(const struct trial_result *result, void *arg);
     void *arg;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/auth/account.h"
+#include "pantera/auth/patterns.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "src/auth/internal.h"
@@ -112,10 +113,8 @@ enum err token_scope_read(struct arena *a, const json_t *repositories, const cha
     json_object_foreach ((json_t *)repositories, name, actions) {
         struct strbuf list = strbuf_in(a);
         for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-            for (size_t n = 0; n < json_array_size(actions); n++)
-                if (json_is_string(json_array_get(actions, n)) &&
-                    strcmp(json_string_value(json_array_get(actions, n)), words[i]) == 0)
-                    strbuf_printf(&list, "%s%s", list.length ? "," : "", words[i]);
+            if (repo_actions_of(actions) & repo_actions_parse(words[i]))
+                strbuf_printf(&list, "%s%s", list.length ? "," : "", words[i]);
         if (strcmp(name, "*") == 0)
             return fail(why, ERR_BAD_REQUEST, "'repositories' has no wildcard: name each repository");
         if (strchr(name, '/'))

@@ -6,6 +6,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/base/typed.h"
 #include "pantera/format.h"
 #include "pantera/meta/policy/notation.h"
 #include "src/formats/common/clients.h"
@@ -100,6 +101,7 @@ static enum err purl_written(struct arena *a, const char *format, const char *pu
 enum err format_written_subject(struct arena *a, const char *format, const char *package, json_t **ret,
                                 struct why *why)
 {
+    package += typed_mark(package, strlen(package));
     const char *text = package + strspn(package, " \t"), *colon = strchr(text, ':');
     bool is_purl = strncasecmp(text, "pkg:", 4) == 0 && strchr(text, '/');
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/format.h"
 #include "pantera/meta/artifacts/retention.h"
@@ -212,6 +213,12 @@ static enum err repository_run(struct run *r, struct why *why)
     r->stopped = r->waiting = false;
     if (read_only_check(reader, r->rules->repo_id, &refusal)) {
         log_info("jobs", "retention leaves repository '%s' as it is: %s", r->rules->repo, refusal.text);
+        return OK;
+    }
+    if (json_is_true(json_object_get(r->job->args, "scheduled")) &&
+        clock_wall_ms() < retention_waits_until(reader, r->rules->repo_id)) {
+        log_info("jobs", "retention leaves repository '%s' as it is: its rules are less than a day old",
+                 r->rules->repo);
         return OK;
     }
     for (unsigned i = 0; i < r->rules->warning_count; i++) {

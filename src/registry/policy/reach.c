@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "pantera/registry/document.h"
 
@@ -28,10 +29,9 @@ const struct reach *reach_of(struct arena *a, const struct principal *p, const c
 {
     if (may_repo(p, repo, action))
         return NULL;
-    const struct meta_format *rules = rules_of(type);
     const char **patterns = may_patterns(a, p, repo, action);
     for (const char **one = patterns; *one; one++)
-        *one = rules->pattern_key ? rules->pattern_key(a, *one) : package_key(a, type, *one);
+        *one = pattern_read(a, type, PATTERN_OF_ROLE, *one).key;
     struct reach reach = { arena_strdup(a, repo), arena_strdup(a, type), action, patterns };
     return arena_memdup(a, &reach, sizeof reach);
 }

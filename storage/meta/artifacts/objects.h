@@ -103,6 +103,8 @@ enum err index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix,
 void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial);
 void index_queue_drop(struct txn *t, int64_t repo_id);
 void retention_drop(struct txn *t, int64_t repo_id); /* retention.c: the repository was deleted */
+/* retention.c: begins the waiting time if the two configurations have different rules. `old` can be NULL. */
+void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config);
 /* deleted.c. For how long a repository keeps deleted files; 0: not at all. *ret_hidden: also hidden ones. */
 int64_t deleted_period(struct txn *t, int64_t repo_id, bool *ret_hidden);
 /* Call it before the row of a deleted file goes. True: the file is kept, with the reference to the blob. */

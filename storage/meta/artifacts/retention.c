@@ -11,7 +11,10 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/job.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/read_only.h"
 #include "pantera/meta/repositories/repository.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -362,7 +365,46 @@ bool retention_wanted(struct meta_reader *r)
     return wanted;
 }
 
+int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT done_ms FROM retention WHERE repo_id = ? AND rules = ''");
+
+    sql_bind(q, "i", repo_id);
+    int64_t until_ms = sql_row(q) ? sql_int(q, 0) + DAY_MS : 0;
+    sql_end(q);
+    return until_ms;
+}
+
+int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *repo, int64_t wall_ms)
+{
+    const struct retention *t = retention_of(r, a, repo);
+    struct why ignored;
+
+    if (!t || !t->count || deletions_held(r) || read_only_check(r, t->repo_id, &ignored) != OK)
+        return 0;
+    int64_t next_ms = job_latest(r, "retention") + DAY_MS, until_ms = retention_waits_until(r, t->repo_id);
+    if (next_ms < wall_ms)
+        next_ms = wall_ms;
+    while (next_ms < until_ms)
+        next_ms += DAY_MS;
+    return next_ms;
+}
+
 /* --- operations --- */
+
+/* A row without rules says that no run has applied the present ones. Its done_ms is the time of the
+ * change. */
+void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config)
+{
+    const json_t *rules = json_get_nested(config, "repo.retention");
+
+    if (json_array_size(rules) && !json_equal(rules, json_get_nested(old, "repo.retention")) &&
+        txn_has(t, "retention"))
+        check(sql_do(t,
+                     "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, '', ?2) "
+                     "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2",
+                     "ii", repo_id, txn_now(t)) == OK);
+}
 
 enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
@@ -370,9 +412,11 @@ enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_resul
 
     if (!rules)
         return fail(why, ERR_BAD_REQUEST, "retention.done: bad arguments");
+    /* A run of earlier rules must not end the waiting time of the present ones. */
     return sql_do(t,
                   "INSERT INTO retention (repo_id, rules, done_ms) SELECT id, ?2, ?3 FROM repository "
-                  "WHERE id = ?1 ON CONFLICT (repo_id) DO UPDATE SET rules = ?2, done_ms = ?3",
+                  "WHERE id = ?1 AND config -> '$.repo.retention' = substr(?2, instr(?2, ' ') + 1) "
+                  "ON CONFLICT (repo_id) DO UPDATE SET rules = ?2, done_ms = ?3",
                   "isi", arg_int(args, "repo_id", 0), rules, arg_int(args, "done_ms", 0));
 }
 

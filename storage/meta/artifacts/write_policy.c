@@ -4,12 +4,10 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
-#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 
-/* A pattern without a slash is about versions, so that "dev-*" frees no release of the package dev-portal.
- * Plain files have only paths. */
-static bool is_excepted(struct txn *t, bool has_package, const struct written_file *f)
+static bool is_excepted(struct txn *t, const char *type, const struct written_file *f)
 {
     struct sql *q = sql_txn(t, "SELECT j.value FROM repository r, "
                                "json_each(r.config, '$.repo.write_policy_except') j WHERE r.id = ?");
@@ -17,12 +15,10 @@ static bool is_excepted(struct txn *t, bool has_package, const struct written_fi
 
     sql_bind(q, "i", f->repo_id);
     while (!found && sql_row(q)) {
-        const char *pattern = sql_str(q, 0, NULL);
-        bool names_paths =
-            !has_package || strchr(pattern, '/') || (*pattern == '*' && !text_has_suffix(pattern, "*"));
-        const char *subject = strchr(pattern, '/') || !has_package ? f->path : path_file_name(f->path);
-        found = (names_paths && fnmatch(pattern, subject, 0) == 0) ||
-                (*f->version && fnmatch(pattern, f->version, 0) == 0);
+        struct pattern p = pattern_read(txn_arena(t), type, PATTERN_OF_WRITE_POLICY, sql_str(q, 0, NULL));
+        const char *name = p.subject == SUBJECT_PATH ? f->path : path_file_name(f->path);
+        found = (p.subject != SUBJECT_VERSION && fnmatch(p.key, name, 0) == 0) ||
+                (*f->version && fnmatch(p.key, f->version, 0) == 0);
     }
     sql_end(q);
     return found;
@@ -32,7 +28,7 @@ static bool may_change(struct txn *t, const char *type, const struct written_fil
 {
     struct file_identity file = file_identify(txn_arena(t), type, f->path);
 
-    return file.is_replaceable || is_excepted(t, file.package != NULL, f);
+    return file.is_replaceable || is_excepted(t, file.package ? type : "", f);
 }
 
 enum err write_policy_refuses(struct txn *t, const struct written_file *f, struct why *why)

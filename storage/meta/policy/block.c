@@ -205,8 +205,9 @@ static enum err named_read(struct arena *a, const json_t *args, bool plain, stru
         return fail(why, ERR_BAD_REQUEST, "'versions' is longer than %d bytes", RANGE_MOST);
     if (!plain && (e = package_read(a, format, package, versions, &w, why)))
         return e;
-    *ret = (struct block_subject){ type_family(a, format), package_key(a, format, w.name), w.name, w.versions,
-                                   NULL };
+    *ret =
+        (struct block_subject){ type_family(a, format), pattern_read(a, format, PATTERN_OF_BLOCK, w.name).key,
+                                w.name, w.versions, NULL };
     return OK;
 }
 

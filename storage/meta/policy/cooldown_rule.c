@@ -62,9 +62,17 @@ static bool contact_good(const char *text)
     return true;
 }
 
+static void time_blank_replace(json_t *time)
+{
+    const char *text = json_string_value(time);
+    json_t *standard = json_sprintf("%.10sT%s", text, text + strlen("2026-03-22 "));
+
+    json_string_set(time, json_string_value(standard));
+    json_decref(standard);
+}
+
 /* Checks a key that every kind of rule can have. *ret_known: false for any other key. */
-static enum err key_check(const char *key, const json_t *value, const char *where, bool *ret_known,
-                          struct why *why)
+static enum err key_check(const char *key, json_t *value, const char *where, bool *ret_known, struct why *why)
 {
     const char *text = json_string_value(value);
     enum cooldown_unknown unknown;
@@ -83,6 +91,8 @@ static enum err key_check(const char *key, const json_t *value, const char *wher
                         "'%sfrozen_at' must be null, a date like \"2026-03-22\" or a "
                         "time like \"2026-03-22T10:00:00Z\"",
                         where);
+        if (text && strchr(text, ' ')) /* older nodes need the T */
+            time_blank_replace(value);
     } else if (strcmp(key, "minimum_allowed_age") == 0 || strcmp(key, "duration") == 0) {
         return age_check(where, key, text, why);
     } else {

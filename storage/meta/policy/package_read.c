@@ -5,7 +5,6 @@
  * here. */
 #include <string.h>
 
-#include "pantera/base/text.h"
 #include "pantera/meta/policy/notation.h"
 #include "storage/meta/artifacts/objects.h"
 
@@ -18,10 +17,9 @@ static const struct notation *notation_of(const char *type)
     return f ? f->notation : NULL;
 }
 
-/* Text that is copied from a web page can have no-break spaces. */
 static const char *trimmed(struct arena *a, const char *text)
 {
-    text = text_replace(a, text, "\xc2\xa0", " ");
+    text = pattern_visible(a, text);
     text += strspn(text, BLANKS);
     size_t length = strlen(text);
     while (length && strchr(BLANKS, text[length - 1]))

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/policy/notation.h"
 #include "pantera/meta/repositories/format.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
@@ -33,7 +34,9 @@ static void patterns_add(struct group_walk *w, struct group_texts *patterns, con
     json_array_foreach (list, i, pattern)
         if (json_is_string(pattern))
             texts_add(w->arena, patterns,
-                      package_key(w->arena, w->type, arena_strdup(w->arena, json_string_value(pattern))));
+                      pattern_read(w->arena, w->type, PATTERN_OF_GROUP,
+                                   arena_strdup(w->arena, json_string_value(pattern)))
+                          .key);
 }
 
 static void group_enter(struct group_walk *w, const json_t *keys)

@@ -275,6 +275,7 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     if (e)
         goto out;
     row_write(t, id, exists, args, config);
+    retention_note_change(t, id, old, config);
     if (arg_text(args, "project") && (e = project_repo_add(t, arg_text(args, "project"), name, why)))
         goto out;
     more = exists && cooldown_review(t, id, type, config, COOLDOWN_STEP);

@@ -135,7 +135,7 @@ def test_a_stored_secret_goes_only_to_its_address(admin, up):
     ):
         result = result_of(admin, "pypi", url, repository, **masked, **more)
         assert result["status"] == "failed" and "again" in result["message"], result
-    assert [path for _, path, headers in up.log if "Authorization" in headers] == ["team/pip/"]
+    assert [path for _, path, headers in up.log if "Authorization" in headers] == ["team/pip/"] * 2
 
     admin.must(
         "PUT", "/roles/maker", {"permissions": {"api_repository_permissions": ["create"], "*": ["read"]}}

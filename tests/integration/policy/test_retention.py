@@ -4,6 +4,8 @@ import json
 import os
 import sqlite3
 import threading
+import time
+from datetime import datetime
 
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, expect, make_repo, manifest, push_blob, push_manifest, sha
 from pantera import Client, scale, wait_until
@@ -132,3 +134,35 @@ def test_images_without_a_tag(make_node, tmp_path):
             [("blobs", sha(b), 200) for b in (b"shared", b"child", b"signature", b"new", EMPTY)] +
             [("manifests", old["digest"], 404), ("blobs", sha(b"old"), 404), ("manifests", "all", 200)]):
         expect(client, "GET", f"/v2/images/app/{kind}/{digest}", status)
+
+
+def test_the_daily_run_waits_a_day_for_changed_rules(make_node, tmp_path):
+    clock = Clock(tmp_path)
+    node = make_node({"gc": {"interval": "100ms"}}, env=clock.env)
+    admin = node.client()
+    cli = Cli(tmp_path, f"http://127.0.0.1:{node.api_port}")
+    cli.login()
+    put_rules(admin, "builds", [])
+    for number in range(3):
+        admin.put(path_of("app", number), b"%d" % number)
+    draft = ("retention", "show", "builds", "--rules", '[{"keep_versions": 1}]')
+    wait_until("the cluster's time", lambda: len(cli.json(*draft)) == 2)
+    assert admin.must("GET", "/repositories/builds/retention")["next_run"] is None
+    earliest = time.time() + 86399
+    put_rules(admin, "builds", [{"keep_versions": 1}])
+    next_run = admin.must("GET", "/repositories/builds/retention")["next_run"]
+    assert datetime.fromisoformat(next_run).timestamp() >= earliest
+    assert "Next run: 2" in cli("retention", "show", "builds")
+
+    def left_after_daily_run(offset):
+        runs = node.log().count(b") is done")
+        node.stop()  # a node looks at the schedule when it starts
+        admin.close()
+        clock.set(offset)
+        node.start()
+        wait_until("the daily run", lambda: node.log().count(b") is done") > runs)
+        return sum(admin.repo("GET", path_of("app", number)).status == 200 for number in range(3))
+
+    assert left_after_daily_run("+23h") == 3
+    put_rules(admin, "builds", [{"keep_versions": 2}])
+    assert left_after_daily_run("+48h") == 2

@@ -402,3 +402,11 @@ def test_the_console(site, nodes, tmp_path):
     rule = site.admin.must("GET", "/trust-rules/release")
     assert rule["claims"] == {"ref": ["refs/heads/main"], "repository_id": ["4711"]}
     assert len(site.admin.must("GET", "/service-accounts/release/tokens")["tokens"]) == 2
+
+
+def test_a_rule_publishes_or_says_that_it_cannot(site, admin):
+    group = {"type": "file-group", "members": ["file-libs"], "upload_to": "file-libs"}
+    admin.must("PUT", "/repositories/file-all", {"repo": group})
+    assert "member 'file-libs'" in str(site.trust("file-all").json()["warnings"])
+    assert site.trust(repositories={"file-libs": ["read", "publish"]}).status == 200
+    assert site.upload(site.issuer.token()) == 201

@@ -114,5 +114,10 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
 /* "older than 90d, not among the newest 5" */
 const char *retention_reason(struct arena *a, const struct retention_rule *rule);
 bool retention_wanted(struct meta_reader *r); /* a repository has rules */
+/* Daily runs leave changed rules alone for a day, or until somebody has run them. Returns the end of this
+ * time, by the wall clock, or 0. */
+int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id);
+/* When a daily run will next apply the stored rules, by the wall clock; 0: never, as things are. */
+int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *repo, int64_t wall_ms);
 
 #endif

@@ -104,4 +104,25 @@ int latest_claim_compare(const struct meta_format *rules, const struct latest_cl
                          const struct latest_claim *b);
 bool version_is_prerelease(const struct meta_format *rules, const char *version);
 
+/* --- pattern.c: the patterns and names of roles, blocks, groups and write policies --- */
+
+enum pattern_use {
+    PATTERN_OF_ROLE,         /* the wildcards of auth/patterns.h */
+    PATTERN_OF_BLOCK,        /* no wildcards */
+    PATTERN_OF_GROUP,        /* deny_upstream and allow_upstream; fnmatch */
+    PATTERN_OF_WRITE_POLICY, /* write_policy_except; fnmatch */
+};
+
+struct pattern {
+    const char *key; /* the pattern in the spelling of its subject */
+    enum { SUBJECT_PACKAGE, SUBJECT_FOLDER, SUBJECT_PATH, SUBJECT_FILE_NAME, SUBJECT_VERSION } subject;
+};
+
+/* Says what a pattern is compared with, and in which spelling. The code that applies a rule and the code that
+ * warns of it (format/pattern_doubt.h) both ask here, so they cannot disagree.
+ * `type`: of the repository; "" stands for files outside of packages. */
+struct pattern pattern_read(struct arena *a, const char *type, enum pattern_use use, const char *text);
+/* Removes the characters without width that come with copied text, and makes no-break spaces ordinary. */
+const char *pattern_visible(struct arena *a, const char *text);
+
 #endif

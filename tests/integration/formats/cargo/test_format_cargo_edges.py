@@ -112,8 +112,8 @@ def test_a_proxy_sends_its_token_in_the_form_that_upstream_accepts(place, accept
 
 
 def test_a_wrong_token_is_tried_once_in_each_form(place):
-    place.up.every = place.up.status(401)
     place.configure_proxy(remotes=[{"url": place.up.url, "token": "wrong"}])
+    place.up.every = place.up.status(401)
     place.get(place.proxy, "index/de/mo/demo", 403)
     assert [h["Authorization"] for _, path, h in place.up.log if path == "de/mo/demo"] == [
         "Bearer wrong",

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The warnings of api/advice.h. They treat a repository that is hidden from the caller as a missing one. */
+#include "api/advice.h"
+
+#include <string.h>
+
+#include "api/internal.h"
+#include "pantera/auth/patterns.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/format/pattern_doubt.h"
+#include "pantera/meta/policy/notation.h"
+#include "pantera/registry/document.h"
+
+static void pattern_advise(struct http_request *req, const char *field, const char *type,
+                           enum pattern_use use, const char *prefix, const char *text)
+{
+    const char *doubt = pattern_doubt(&req->arena, type, use, prefix, text);
+
+    if (doubt)
+        reply_warn(req, "%s: %s", field, doubt);
+}
+
+/* --- rights --- */
+
+/* True if `rights` allow writing to the repository, or to a part of it. */
+static bool rights_write(struct arena *a, const json_t *rights, const char *repo)
+{
+    const char *key;
+    json_t *actions;
+
+    json_object_foreach ((json_t *)rights, key, actions) {
+        const char *name = arena_strndup(a, key, strcspn(key, "/"));
+        if ((strcmp(name, repo) == 0 || strcmp(name, "*") == 0) && repo_actions_of(actions) & REPO_WRITE)
+            return true;
+    }
+    return false;
+}
+
+static void write_advise(struct http_request *req, const json_t *rights, const struct repo *repo)
+{
+    const struct repo *target = registry_upload_target(worker_of(req)->registry, repo);
+
+    if (repository_kind(target) != REPO_LOCAL)
+        reply_warn(req, "'write' on '%s' lets nobody publish: only hosted repositories store uploads",
+                   repo->name);
+    else if (target != repo && !rights_write(&req->arena, rights, target->name))
+        reply_warn(req,
+                   "'write' on the group '%s' lets nobody publish: uploads need 'write' on its member '%s'",
+                   repo->name, may_see(req->principal, target->name) ? target->name : "(hidden)");
+}
+
+/* `key` is "REPOSITORY" or "REPOSITORY/PATTERN". A right may be older than its repository, but usually the
+ * name is misspelled. */
+static void right_advise(struct http_request *req, const json_t *rights, const char *key)
+{
+    struct arena *a = &req->arena;
+    const char *name = arena_strndup(a, key, strcspn(key, "/")), *slash = strchr(key, '/');
+    const struct repo *repo =
+        may_see(req->principal, name) ? registry_repo(worker_of(req)->registry, name) : NULL;
+
+    if (!repo && strcmp(name, "*") != 0)
+        reply_warn(req, "there is no repository '%s'", name);
+    if (slash)
+        pattern_advise(req, "permissions", repo ? repo->type : NULL, PATTERN_OF_ROLE,
+                       arena_printf(a, "%s/", name), slash + 1);
+    if (repo && repo_actions_of(json_object_get(rights, key)) & REPO_WRITE)
+        write_advise(req, rights, repo);
+}
+
+void advise_role(struct http_request *req, const json_t *permissions)
+{
+    const char *key, *inner;
+    json_t *value, *action;
+    size_t i;
+
+    json_array_foreach (json_object_get(permissions, "*"), i, action)
+        if (strcmp(json_string_value(action), "*") == 0)
+            reply_warn(req, "'*' on '*' makes administrators, as all_permission does; for the files of all "
+                            "repositories, grant read, write and delete on '*'");
+    json_object_foreach ((json_t *)permissions, key, value) {
+        json_object_foreach (value, inner, action)
+            right_advise(req, value, inner);
+        if (json_is_array(value) && (strchr(key, '/') || !text_has_suffix(key, "_permissions")))
+            right_advise(req, permissions, key);
+    }
+}
+
+void advise_scope(struct http_request *req, const json_t *repositories)
+{
+    const char *name;
+    json_t *actions, *action;
+    size_t i;
+
+    json_object_foreach ((json_t *)repositories, name, actions) {
+        right_advise(req, repositories, name);
+        json_array_foreach (actions, i, action)
+            if (!json_is_string(action) || !repo_actions_parse(json_string_value(action))) {
+                reply_warn(req,
+                           "action %zu on '%s' is unknown and grants nothing; write read, write or delete",
+                           i + 1, name);
+                break;
+            }
+    }
+}
+
+/* --- repositories and policies --- */
+
+static void patterns_advise(struct http_request *req, const json_t *repo, const char *key,
+                            enum pattern_use use)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (json_object_get(repo, key), i, item)
+        pattern_advise(req, key, json_get_text(repo, "type"), use, "", json_string_value(item));
+}
+
+static void age_advise(struct http_request *req, size_t number, const json_t *rule, const char *key)
+{
+    const char *age = json_get_text(rule, key);
+    int digits = (int)strspn(age, "0123456789");
+
+    if (strcmp(age + digits, "m") == 0)
+        reply_warn(req,
+                   "retention rule %zu: %s \"%s\" means %.*s minutes. If you mean "
+                   "months, change it to \"%.*s months\" now, before it deletes files",
+                   number, key, age, digits, age, digits, age);
+}
+
+void advise_repository(struct http_request *req, const json_t *repo)
+{
+    const json_t *rule;
+    size_t i;
+
+    patterns_advise(req, repo, "deny_upstream", PATTERN_OF_GROUP);
+    patterns_advise(req, repo, "allow_upstream", PATTERN_OF_GROUP);
+    patterns_advise(req, repo, "write_policy_except", PATTERN_OF_WRITE_POLICY);
+    json_array_foreach (json_object_get(repo, "retention"), i, rule) {
+        age_advise(req, i + 1, rule, "older_than");
+        age_advise(req, i + 1, rule, "unused_for");
+    }
+}
+
+void advise_block(struct http_request *req, const json_t *args)
+{
+    const char *format = json_get_text(args, "format");
+    const char *name = package_split(&req->arena, format, json_get_text(args, "package")).name;
+
+    pattern_advise(req, "package", format, PATTERN_OF_BLOCK, "", name);
+}
+
+void advise_exemption(struct http_request *req, const char *repo)
+{
+    const struct repo *found = repo ? registry_repo(worker_of(req)->registry, repo) : NULL;
+
+    if (found && repository_kind(found) != REPO_PROXY)
+        reply_warn(req, "'%s' is not a proxy, so it has no cooldown, and the exemption has no effect", repo);
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Warns, by reply_warn, of valid settings that will not do what their author expects. Call these functions
+ * after the checks and before proposing, so that a dry run has the warnings too. */
+#ifndef API_ADVICE_H
+#define API_ADVICE_H
+
+#include "pantera/api.h"
+
+/* `permissions` comes from role_permissions_parse. */
+void advise_role(struct http_request *req, const json_t *permissions);
+/* The limits of a token or a trust rule: {repository: [action]}, or NULL. */
+void advise_scope(struct http_request *req, const json_t *repositories);
+/* The member "repo" of a configuration. */
+void advise_repository(struct http_request *req, const json_t *repo);
+/* The arguments of block.add. */
+void advise_block(struct http_request *req, const json_t *args);
+/* `repo` is NULL for an exemption in all proxies. */
+void advise_exemption(struct http_request *req, const char *repo);
+
+#endif
