@@ -59,7 +59,7 @@ static void right_advise(struct http_request *req, const json_t *rights, const c
     const struct repo *repo =
         may_see(req->principal, name) ? registry_repo(worker_of(req)->registry, name) : NULL;
 
-    if (!repo && strcmp(name, "*") != 0)
+    if (!repo && strcmp(name, "*") != 0 && !call_assumes(req, "repository", name))
         reply_warn(req, "there is no repository '%s'", name);
     if (slash)
         pattern_advise(req, "permissions", repo ? repo->type : NULL, PATTERN_OF_ROLE,

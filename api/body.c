@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads JSON bodies up to the route's limit. A body must be an object in UTF-8 without duplicate keys, and
- * without unknown ones if its schema is closed. */
+/* Reads JSON bodies up to the route's limit. A body must be an object in UTF-8 without duplicate keys. */
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+
 #include "api/internal.h"
-#include "api/openapi.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
-#include "pantera/base/strbuf.h"
+#include "pantera/base/schema.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
 
@@ -19,22 +21,13 @@ static void body_release(void *arg)
     json_decref(((struct body *)arg)->json);
 }
 
-bool api_members_known(struct http_request *req, json_t *body, const json_t *known)
+bool api_check(struct http_request *req, const json_t *schema, json_t *object)
 {
-    struct strbuf list = strbuf_in(&req->arena);
-    const char *key, *name;
-    json_t *value, *schema;
-
-    json_object_foreach (body, key, value) {
-        if (json_object_get(known, key))
-            continue;
-        json_object_foreach ((json_t *)known, name, schema)
-            if (!json_is_true(json_object_get(schema, "readOnly"))) /* clients may send back what they read */
-                strbuf_printf(&list, "%s%s", list.length ? ", " : "", name);
-        reply_fail_text(req, ERR_BAD_REQUEST, "'%.60s' is not a key of this request; use %s", key, list.text);
-        return false;
-    }
-    return true;
+    struct schema_check c = { .arena = &req->arena };
+    enum err e = schema_check(&c, schema, object);
+    if (e)
+        reply_fail(req, e, &c.why);
+    return e == OK;
 }
 
 static void body_collected(struct http_request *req, char *data, size_t size, enum err e, void *arg)
@@ -54,10 +47,7 @@ static void body_collected(struct http_request *req, char *data, size_t size, en
             reply_fail_text(req, ERR_BAD_REQUEST, "malformed JSON in line %d, column %d", at.line, at.column);
         return;
     }
-    const struct api_route *route = req->route;
-    const json_t *known = route ? openapi_body_members(route->name) : NULL;
-    if (!known || api_members_known(req, b->json, known))
-        b->then(req, b->json);
+    b->then(req, b->json);
 }
 
 void api_body(struct http_request *req, void (*then)(struct http_request *req, json_t *body))
@@ -68,6 +58,42 @@ void api_body(struct http_request *req, void (*then)(struct http_request *req, j
     b->then = then;
     http_on_end(req, body_release, b);
     http_body_collect(req, limit, body_collected, b);
+}
+
+json_t *api_with_body(struct http_request *req, json_t *args)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach (req->call->body, key, value)
+        if (!json_is_null(value))
+            json_object_set(args, key, value);
+    return args;
+}
+
+json_t *api_changes(struct http_request *req, const json_t *shown)
+{
+    json_t *changes = json_in(&req->arena, json_object()), *value;
+    const char *key;
+    json_object_foreach (req->call->body, key, value)
+        if (!json_equal(value, json_object_get(shown, key)))
+            json_object_set(changes, key, value);
+    return changes;
+}
+
+bool api_number(const char *text, int64_t *ret)
+{
+    char *end;
+    if (!text || !*text)
+        return false;
+    errno = 0;
+    *ret = strtoll(text, &end, 10);
+    return !*end && !errno;
+}
+
+json_int_t api_id(const char *text)
+{
+    int64_t id;
+    return isdigit((unsigned char)*text) && api_number(text, &id) ? id : -1;
 }
 
 const char *api_string(const json_t *object, const char *key, bool *ret_bad)

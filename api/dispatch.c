@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The management API, our own and the dialects of other systems (dialects/): CORS → route (404, 405) →
- * guard (401, 403, 429, 503) → body limit (413) → handler. The route's row in routes.def configures
- * every step before the handler. */
+ * guard (401, 403, 429, 503) → body limit (413) → input (400) → handler. The route's row in routes.def
+ * configures every step before the handler. */
 #include <string.h>
 
 #include "api/dialects/dialect.h"
 #include "api/dialects/stand_in/stand_in.h"
-#include "api/internal.h"
+#include "api/input/input.h"
+#include "api/openapi.h"
 #include "api/settings.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -19,6 +20,7 @@ void api_init(void)
     router = http_router_new();
     for (unsigned i = 0; i < api_routes_count; i++)
         http_router_add(router, api_routes[i].method, api_routes[i].pattern, &api_routes[i]);
+    openapi_inputs_init();
     dialects_init();
     stand_ins_init();
 }
@@ -55,16 +57,29 @@ void api_guarded(struct http_request *req, enum err e, const struct why *why, vo
         reply_fail_text(req, ERR_TOO_BIG, "the body may have %zu bytes", route->body_limit);
         return;
     }
-    route->handler(req);
+    const json_t *description = openapi_input(route->name);
+    if (description)
+        input_dispatch(req, description);
+    else /* a dialect */
+        route->handler(req);
 }
 
 static void cors_preflight(struct http_request *req)
 {
     http_set_header(req, "Access-Control-Allow-Methods", "GET, POST, PUT, PATCH, DELETE, HEAD, OPTIONS");
     http_set_header(req, "Access-Control-Allow-Headers",
-                    "Authorization, Content-Type, Accept, If-None-Match, X-Request-Id, traceparent, b3");
+                    "Authorization, Content-Type, Accept, If-Match, If-None-Match, Prefer, Pantera-Assume, "
+                    "Pantera-Source, X-Request-Id, traceparent, b3");
     http_set_header(req, "Access-Control-Max-Age", "3600");
     http_reply(req, 204, NULL, "", 0);
+}
+
+/* Without its empty name, DELETE /repositories//artifacts would be the route that deletes a repository.
+ * "/api/v1//users" only comes from joining a base URL and a path, and reading does no harm. */
+static bool lacks_name(const struct http_request *req)
+{
+    bool only_reads = req->method == HTTP_M_GET || req->method == HTTP_M_HEAD;
+    return !only_reads && req->empty_segment_at > strlen("/api/v1/");
 }
 
 static void entered(struct http_request *req)
@@ -90,6 +105,8 @@ void api_on_request(struct http_request *req)
         return;
     if (!other)
         http_set_header(req, "Access-Control-Allow-Origin", "*");
+    if (!other && http_header(req, "origin"))
+        http_set_header(req, "Access-Control-Expose-Headers", "ETag, Pantera-Source, Pantera-Warning");
     if (!other && req->method == HTTP_M_OPTIONS) {
         cors_preflight(req);
         return;
@@ -106,6 +123,8 @@ void api_on_request(struct http_request *req)
     }
     if (e == ERR_NOT_FOUND && !*why.text)
         fail(&why, e, "no such endpoint");
+    if (!e && !other && lacks_name(req))
+        e = fail(&why, ERR_BAD_REQUEST, "the path has an empty segment; a name is probably missing there");
     if (!e)
         e = query_check(&req->arena, req->query, &why);
     if (!e)
@@ -143,13 +162,4 @@ void api_on_finished(struct http_request *req)
     metrics_finished(req);
     if (settings_access_log())
         access_log_write(req);
-}
-
-bool may_put(struct http_request *req, enum permission create, enum permission update)
-{
-    struct why why;
-    if (may(req->principal, create) || may(req->principal, update))
-        return true;
-    reply_fail(req, refusal(req->principal, create, &why), &why);
-    return false;
 }

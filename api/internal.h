@@ -31,8 +31,6 @@ void dashboard_tick(struct worker *w); /* twice a second, on worker 0 */
 int64_t dashboard_readable_artifacts(struct http_request *req);
 /* --- auth.c: FORBIDDEN if a page of another site asks for a session in cookies --- */
 enum err session_cookies_check(struct http_request *req, struct why *why);
-/* --- cooldown.c: checks and saves the cooldown configuration; responds {"status": "saved"} --- */
-void cooldown_save(struct http_request *req, json_t *body);
 /* --- cooldown_exemptions.c: the caller may change what concerns all repositories. False: the 403 has been
  *     sent --- */
 bool may_everywhere(struct http_request *req);
@@ -77,7 +75,7 @@ static inline const struct principal *principal_of(const struct http_request *re
 void import_handle(struct http_request *req, const char *whole);
 void import_refuse(struct http_request *req, enum err e, const struct why *why);
 /* --- tokens.c: makes an API token for the caller, or for the account `service` --- */
-void token_generate(struct http_request *req, const json_t *body, const char *service);
+void token_generate(struct http_request *req, const char *service);
 /* --- tokens.c: lists a user's API tokens; revokes a token ("api") or ends a session ("refresh") --- */
 void tokens_answer(struct http_request *req, const char *user);
 void token_revoke(struct http_request *req, const char *user, const char *id, const char *type);
@@ -96,8 +94,12 @@ void mfa_ask(struct http_request *req, const char *code, void (*then)(struct htt
 /* --- providers.c: all providers as [{id, type, priority, enabled, config}], secrets masked --- */
 json_t *providers_describe(struct http_request *req);
 
-/* For PUT of a user or a role: the caller needs the permission to create or to update; the operation
- * decides which one. False: the caller has neither, and the 403 response has been sent. */
-bool may_put(struct http_request *req, enum permission create, enum permission update);
+/* --- config_objects.c: for routes whose schema names an `object` --- */
+const char *config_object_name(struct http_request *req); /* NULL: the request creates one with a new id */
+void dry_run_read(struct http_request *req);
+void dry_run_reply(struct http_request *req, const char *change);
+/* The steps before the handler, and after its operation. False: the request has been answered. */
+bool config_object_enter(struct http_request *req);
+bool config_object_changed(struct http_request *req, json_t *result);
 
 #endif

@@ -41,13 +41,9 @@ static void parsing_done(struct work *work)
     tether_free(p);
 }
 
-static void on_body(struct http_request *req, json_t *body)
+void markdown_post(struct http_request *req)
 {
-    const json_t *text = json_object_get(body, "text");
-    if (!json_is_string(text)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"text\": Markdown}");
-        return;
-    }
+    const json_t *text = json_object_get(req->call->body, "text");
     if (atomic_fetch_add(&parser_count, 1) >= PARSERS_MOST) {
         atomic_fetch_sub(&parser_count, 1);
         http_set_header(req, "Retry-After", "1");
@@ -60,9 +56,4 @@ static void on_body(struct http_request *req, json_t *body)
     tether_tie(p, req, &p->req);
     work_submit_index((struct work_input){ .parsed = p->size }, &p->work, &worker_of(req)->loop, parsing_run,
                       parsing_done);
-}
-
-void markdown_post(struct http_request *req)
-{
-    api_body(req, on_body);
 }

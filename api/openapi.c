@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* GET /api/v1/openapi.json: OpenAPI 3.1, built once from routes.def and api/schemas. This file adds
- * what all endpoints have in common: error responses and path parameters. An endpoint without a
- * schema is included too, with any JSON as request and response. */
+ * what all endpoints have in common: error responses and path parameters. The dispatcher checks requests
+ * against the same schemas. */
 #include "api/openapi.h"
 
 #include <stdlib.h>
@@ -96,12 +96,21 @@ static json_t *path_template(const char *pattern, const json_t *entry, json_t *p
     return json_stringn(out, n);
 }
 
+static bool changes_object(const struct api_route *route, const json_t *entry)
+{
+    return json_object_get(entry, "object") && route->method != HTTP_M_GET;
+}
+
 /* In "query", a string refers to an entry of "queries"; an object is the parameter itself. */
-static void describe_query(json_t *parameters, const json_t *entry, const json_t *all)
+static void describe_query(json_t *parameters, const struct api_route *route, const json_t *entry,
+                           const json_t *all)
 {
     size_t i;
-    json_t *item;
-    json_array_foreach (json_object_get(entry, "query"), i, item) {
+    json_t *item, *items = changes_object(route, entry) ? json_pack("[s, s, s, s]", "dry_run", "If-Match",
+                                                                    "Pantera-Assume", "Pantera-Source")
+                                                        : json_array();
+    json_array_extend(items, json_object_get(entry, "query"));
+    json_array_foreach (items, i, item) {
         const char *name = json_string_value(item);
         const json_t *known = name ? json_object_get(json_object_get(all, "queries"), name) : item;
         json_t *parameter = json_deep_copy(known);
@@ -113,6 +122,7 @@ static void describe_query(json_t *parameters, const json_t *entry, const json_t
         json_object_del(parameter, "header");
         json_array_append_new(parameters, parameter);
     }
+    json_decref(items);
 }
 
 /* --- bodies --- */
@@ -214,6 +224,8 @@ static json_t *describe_answers(const struct api_route *route, const json_t *ent
     }
     if (strpbrk(route->pattern, ":*"))
         answer_error(answers, route, 404);
+    if (changes_object(route, entry) && (route->method != HTTP_M_POST || strchr(route->pattern, ':')))
+        answer_error(answers, route, 412);
     answer_error(answers, route, 414);
     if (route->body_limit)
         answer_error(answers, route, 413);
@@ -244,13 +256,13 @@ static void describe_route(json_t *paths, const struct api_route *route, const j
     json_object_set_new(op, "summary", json_string(route->summary));
     json_object_set_new(op, "tags", json_pack("[o]", json_stringn(resource, strcspn(resource, "/"))));
     describe_security(op, route, entry);
-    describe_query(parameters, entry, all);
+    describe_query(parameters, route, entry, all);
     if (json_array_size(parameters))
         json_object_set(op, "parameters", parameters);
     describe_body(op, route, entry);
     json_object_set_new(op, "responses", describe_answers(route, entry));
-    if (!entry)
-        json_object_set_new(op, "x-undescribed", json_true());
+    if (json_object_get(entry, "object"))
+        json_object_set(op, "x-object", json_object_get(entry, "object"));
 
     json_t *item = json_object_get(paths, json_string_value(path));
     if (!item) {
@@ -291,43 +303,77 @@ json_t *openapi_build(const char **ret_bad)
     return document;
 }
 
-/* --- bodies that refuse unknown members --- */
+/* --- the input of each handler, for the dispatcher --- */
 
-static json_t *closed_bodies; /* {HANDLER: {MEMBER: schema}} */
+static json_t *inputs;
 
-/* A schema that other routes need open is closed by "unevaluatedProperties" beside its "$ref". */
-static json_t *closed_members(const json_t *body, const json_t *schemas)
+/* Replaces "$ref" and "allOf" in `schema`, and below it, by what they refer to. */
+static void references_resolve(json_t *schema, const json_t *schemas)
 {
-    const char *reference = json_string_value(json_object_get(body, "$ref"));
-    const char *name = reference ? strrchr(reference, '/') + 1 : json_string_value(body);
-    const json_t *schema = name ? json_object_get(schemas, name) : body;
-    bool is_closed = json_is_false(json_object_get(schema, "additionalProperties")) ||
-                     json_is_false(json_object_get(body, "unevaluatedProperties"));
+    const char *reference = json_string_at(json_array_get(json_object_get(schema, "allOf"), 0), "$ref"), *key;
+    json_t *value;
 
-    return is_closed ? json_object_get(schema, "properties") : NULL;
+    if (reference || (reference = json_string_at(schema, "$ref"))) {
+        json_t *merged = json_deep_copy(json_object_get(schemas, strrchr(reference, '/') + 1));
+        check(merged != NULL);
+        json_object_del(schema, "allOf");
+        json_object_del(schema, "$ref");
+        references_resolve(merged, schemas);
+        json_object_update_recursive(merged, schema);
+        json_object_update_new(schema, merged);
+    }
+    if (json_is_false(json_object_get(schema, "unevaluatedProperties")))
+        json_object_set(schema, "additionalProperties", json_false());
+    json_object_foreach (schema, key, value)
+        references_resolve(value, schemas);
 }
 
-static void closed_bodies_find(void)
+/* Releases have ignored wrong values of parameters, so those are lenient unless their schema denies it. */
+static json_t *query_schema(const struct api_route *route, const json_t *entry, const json_t *all)
 {
-    const char *bad = NULL, *handler;
-    json_t *all = sources_merge(&bad), *entry;
+    json_t *parameters = json_array(), *properties = json_object(), *required = json_array(), *parameter;
+    size_t i;
 
-    check(all != NULL);
-    closed_bodies = json_object();
-    json_object_foreach (json_object_get(all, "handlers"), handler, entry) {
-        json_t *members = closed_members(json_object_get(entry, "body"), json_object_get(all, "schemas"));
-        if (members)
-            json_object_set(closed_bodies, handler, members);
+    describe_query(parameters, route, entry, all);
+    json_array_foreach (parameters, i, parameter) {
+        json_t *schema = json_object_get(parameter, "schema");
+        if (!json_object_get(schema, "x-lenient"))
+            json_object_set(schema, "x-lenient", json_true());
+        if (strcmp(json_get_text(parameter, "in"), "query") == 0)
+            json_object_set(properties, json_get_text(parameter, "name"), schema);
+        if (json_flag_at(parameter, "required") && !json_flag_at(schema, "x-lenient"))
+            json_array_append(required, json_object_get(parameter, "name"));
+    }
+    json_decref(parameters);
+    return json_pack("{s:o, s:o}", "properties", properties, "required", required);
+}
+
+void openapi_inputs_init(void)
+{
+    const char *bad = NULL;
+    json_t *all = sources_merge(&bad);
+
+    inputs = json_object();
+    for (const struct api_route *route = api_routes; route < api_routes + api_routes_count; route++) {
+        json_t *entry = json_object_get(json_object_get(all, "handlers"), route->name);
+        json_t *input = json_copy(entry), *body = json_object_get(entry, "body");
+        bool is_file = strchr(json_get_text(entry, "body"), '/') != NULL;
+        check(input != NULL); /* every handler needs an entry in api/schemas */
+        json_object_del(input, "answers");
+        json_object_set_new(input, "query", query_schema(route, entry, all));
+        if (route->method == HTTP_M_GET || is_file || json_flag_at(entry, "form"))
+            json_object_del(input, "body");
+        else
+            json_object_set_new(input, "body", body ? schema_of(body) : json_pack("{s:{}}", "properties"));
+        references_resolve(input, json_object_get(all, "schemas"));
+        json_object_set_new(inputs, route->name, input);
     }
     json_decref(all);
 }
 
-const json_t *openapi_body_members(const char *handler)
+const json_t *openapi_input(const char *handler)
 {
-    static uv_once_t once = UV_ONCE_INIT;
-
-    uv_once(&once, closed_bodies_find);
-    return json_object_get(closed_bodies, handler);
+    return json_object_get(inputs, handler);
 }
 
 /* --- GET /openapi.json --- */

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Pagination parameters. An invalid value is not an error: the default is used instead. */
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "api/internal.h"
@@ -13,13 +11,8 @@
 
 static int64_t number(struct http_request *req, const char *name, int64_t otherwise)
 {
-    const char *text = query_get(&req->arena, req->query, name);
-    char *end;
-    if (!text || !*text)
-        return otherwise;
-    errno = 0;
-    long long v = strtoll(text, &end, 10);
-    return *end || errno ? otherwise : v;
+    int64_t value;
+    return api_number(query_get(&req->arena, req->query, name), &value) ? value : otherwise;
 }
 
 void api_page(struct http_request *req, int64_t default_size, struct page *ret)

@@ -17,11 +17,11 @@ static void proposed(struct http_request *req, enum err e, const struct why *why
     const struct proposing *p = arg;
     if (e)
         reply_fail(req, e, why);
-    else
+    else if (config_object_changed(req, result))
         p->then(req, result);
 }
 
-/* RFC 9110 §13.1.2. The API gives no entity tags, so other values of the header never match. */
+/* RFC 9110 §13.1.2. Changes ignore other values of the header. */
 static bool only_creates(struct http_request *req)
 {
     const char *condition = http_header(req, "if-none-match");
@@ -75,6 +75,10 @@ void api_propose(struct http_request *req, const char *op, json_t *args,
 {
     struct proposing *p = arena_alloc(&req->arena, sizeof *p);
     p->then = then;
+    if (req->call && req->call->object) {
+        json_object_set(args, "_object", req->call->object);
+        req->call->object = NULL; /* later operations only finish what this one begins */
+    }
     if (only_creates(req) && !only_new_set(req, op, args))
         json_decref(args);
     else

@@ -14,7 +14,6 @@
 #include "pantera/meta/setting.h"
 
 enum kind { FIXED, MS, DURATION, SECONDS, COUNT, BOOL, PATH, LEVEL };
-enum { MOST_PREFIXES = 32 };
 
 /* --- the table --- */
 
@@ -143,18 +142,41 @@ static json_t *shown(const struct worker *w, const struct row *row)
     return json_string(text);
 }
 
+/* The section as PUT takes it. NULL: there is no such section. */
+static json_t *section_json(const struct worker *w, const char *section)
+{
+    if (strcmp(section, "cooldown") == 0)
+        return cooldown_config_describe(setting_now(w->reader, COOLDOWN_SETTING));
+    if (strcmp(section, "prefixes") == 0) {
+        const json_t *prefixes = setting_now(w->reader, "prefixes");
+        return json_pack("{s:o}", "prefixes",
+                         json_is_array(prefixes) ? json_deep_copy(prefixes) : json_array());
+    }
+    json_t *values = row_find(section, NULL) ? json_object() : NULL;
+    for (size_t i = 0; i < ROWS; i++)
+        if (strcmp(rows[i].section, section) == 0)
+            json_object_set_new(values, rows[i].key, shown(w, &rows[i]));
+    return values;
+}
+
+void settings_section_get(struct http_request *req)
+{
+    json_t *values = section_json(worker_of(req), req->params[0]);
+    if (values)
+        reply_json(req, 200, values);
+    else
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.100s' is not a section of the settings", req->params[0]);
+}
+
 void settings_get(struct http_request *req)
 {
     const struct worker *w = worker_of(req);
-    json_t *prefixes = json_deep_copy(setting_now(w->reader, "prefixes")), *all;
-    all = json_pack("{s:i, s:s, s:o}", "port", w->config->port, "version", PANTERA_VERSION, "prefixes",
-                    json_is_array(prefixes) ? prefixes : json_array());
-    for (size_t i = 0; i < ROWS; i++) {
+    json_t *all = json_pack("{s:i, s:s}", "port", w->config->port, "version", PANTERA_VERSION);
+    json_object_update_new(all, section_json(w, "prefixes"));
+    for (size_t i = 0; i < ROWS; i++)
         if (!json_object_get(all, rows[i].section))
-            json_object_set_new(all, rows[i].section, json_object());
-        json_object_set_new(json_object_get(all, rows[i].section), rows[i].key, shown(w, &rows[i]));
-    }
-    json_object_set_new(all, "cooldown", cooldown_config_describe(setting_now(w->reader, COOLDOWN_SETTING)));
+            json_object_set_new(all, rows[i].section, section_json(w, rows[i].section));
+    json_object_set_new(all, "cooldown", section_json(w, "cooldown"));
     json_object_set_new(all, "credentials", providers_describe(req));
     json_object_set_new(all, "database", json_pack("{s:b}", "configured", true));
     json_object_set_new(all, "caches", json_pack("{s:b}", "valkey_configured", false));
@@ -258,6 +280,20 @@ void settings_saved(struct http_request *req, json_t *result)
     reply_done(req, 200, json_pack("{s:s}", "status", "saved"));
 }
 
+json_t *settings_unless_shown(json_t *body, const json_t *now)
+{
+    if (json_equal(body, now))
+        json_object_clear(body);
+    return body;
+}
+
+void settings_merge(struct http_request *req, const char *name, json_t *patch)
+{
+    api_propose(req, "setting.merge",
+                json_pack("{s:s, s:o, s:s}", "name", name, "patch", patch, "by", principal_of(req)->name),
+                settings_saved);
+}
+
 static void section_unknown(struct http_request *req, const char *section)
 {
     static const char *const elsewhere[][2] = {
@@ -275,34 +311,27 @@ static void section_unknown(struct http_request *req, const char *section)
     reply_fail_text(req, ERR_BAD_REQUEST, "'%.100s' is not a section of the settings", section);
 }
 
-static void section_put(struct http_request *req, json_t *body)
+void settings_section_put(struct http_request *req)
 {
     const char *section = req->params[0];
     struct why why = { "" };
     if (strcmp(section, "cooldown") == 0) {
-        cooldown_save(req, body);
+        cooldown_config_put(req);
         return;
     }
     if (!row_find(section, NULL)) {
         section_unknown(req, section);
         return;
     }
-    json_t *patch = json_object();
-    enum err e = section_check(worker_of(req), section, body, patch, &why);
+    json_t *patch = json_object(), *now = json_in(&req->arena, section_json(worker_of(req), section));
+    enum err e =
+        section_check(worker_of(req), section, settings_unless_shown(req->call->body, now), patch, &why);
     if (e) {
         json_decref(patch);
         reply_refuse(req, e, &why);
         return;
     }
-    api_propose(req, "setting.merge",
-                json_pack("{s:s, s:o, s:s}", "name", store_of(section), "patch", patch, "by",
-                          principal_of(req)->name),
-                settings_saved);
-}
-
-void settings_section_put(struct http_request *req)
-{
-    api_body(req, section_put);
+    settings_merge(req, store_of(section), patch);
 }
 
 /* --- PUT: prefixes --- */
@@ -311,13 +340,9 @@ static enum err prefixes_check(const json_t *prefixes, struct why *why)
 {
     const json_t *item;
     size_t i;
-    if (!json_is_array(prefixes))
-        return fail(why, ERR_BAD_REQUEST, "expected {\"prefixes\": [text, ...]}");
-    if (json_array_size(prefixes) > MOST_PREFIXES)
-        return fail(why, ERR_BAD_REQUEST, "there may be at most %d prefixes", MOST_PREFIXES);
     json_array_foreach ((json_t *)prefixes, i, item) {
         const char *name = json_string_value(item);
-        if (!name || !name_valid(name))
+        if (!name_valid(name))
             return fail(why, ERR_BAD_REQUEST, "a prefix is one segment of a path, without / \\ %% ? # :");
         /* "api" and names that begin with a dot already have a meaning in paths (repository_port.c). */
         if (*name == '.' || strcmp(name, "api") == 0)
@@ -329,9 +354,9 @@ static enum err prefixes_check(const json_t *prefixes, struct why *why)
     return OK;
 }
 
-static void prefixes_put(struct http_request *req, json_t *body)
+void settings_prefixes_put(struct http_request *req)
 {
-    json_t *prefixes = json_object_get(body, "prefixes");
+    json_t *prefixes = json_object_get(req->call->body, "prefixes");
     struct why why = { "" };
     enum err e = prefixes_check(prefixes, &why);
     if (e)
@@ -341,9 +366,4 @@ static void prefixes_put(struct http_request *req, json_t *body)
                     json_pack("{s:s, s:O, s:s}", "name", "prefixes", "prefixes", prefixes, "by",
                               principal_of(req)->name),
                     api_done_200);
-}
-
-void settings_prefixes_put(struct http_request *req)
-{
-    api_body(req, prefixes_put);
 }

@@ -17,5 +17,9 @@ void settings_apply(struct worker *w);
 bool settings_access_log(void); /* as of the last settings_apply on this thread */
 
 void settings_saved(struct http_request *req, json_t *result); /* {"status": "saved"} */
+/* Empties `body` if it is exactly what GET gives `now`, so that defaults stay defaults. Returns `body`. */
+json_t *settings_unless_shown(json_t *body, const json_t *now);
+/* Changes keys of a stored setting, and answers. Takes `patch`. */
+void settings_merge(struct http_request *req, const char *name, json_t *patch);
 
 #endif

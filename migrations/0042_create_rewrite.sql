@@ -15,3 +15,13 @@ CREATE TABLE withdrawn_record (
     id TEXT PRIMARY KEY,
     modified_ms INTEGER NOT NULL
 ) WITHOUT ROWID;
+
+-- Objects of the configuration that come from a file (pantera/meta/config_object.h).
+CREATE TABLE object_mark (
+    kind TEXT NOT NULL,
+    name TEXT NOT NULL,
+    created_ms INTEGER NOT NULL,            -- of the object; a later one with its name is not marked
+    source TEXT NOT NULL,
+    made INTEGER NOT NULL,                  -- 0 if the object existed before its first mark
+    PRIMARY KEY (kind, name)
+) WITHOUT ROWID;

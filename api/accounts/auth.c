@@ -230,21 +230,14 @@ static void signed_in(struct http_request *req, enum err e, const struct why *wh
         password_accepted(req, code);
 }
 
-static void sign_in(struct http_request *req, json_t *body)
-{
-    bool bad = false;
-    const char *name = api_string(body, "name", &bad), *pass = api_string(body, "pass", &bad);
-    const char *code = api_string(body, "mfa_code", &bad);
-    req->context = (void *)(uintptr_t)name;
-    if (bad || !name || !pass)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"name\": text, \"pass\": text}");
-    else if (!sso_password_try(req, name, pass, code))
-        auth_login(worker_of(req)->auth, req, name, pass, signed_in, (void *)(uintptr_t)code);
-}
-
 void auth_token_post(struct http_request *req)
 {
-    api_body(req, sign_in);
+    json_t *body = req->call->body;
+    const char *name = json_string_at(body, "name"), *pass = json_string_at(body, "pass");
+    const char *code = json_string_at(body, "mfa_code");
+    req->context = (void *)(uintptr_t)name;
+    if (!sso_password_try(req, name, pass, code))
+        auth_login(worker_of(req)->auth, req, name, pass, signed_in, (void *)(uintptr_t)code);
 }
 
 static void refresh(struct http_request *req, const char *token)
@@ -258,16 +251,6 @@ static void refresh(struct http_request *req, const char *token)
         session_begin(req, p, p);
 }
 
-static void refresh_body(struct http_request *req, json_t *body)
-{
-    bool bad = false;
-    const char *token = api_string(body, "refresh_token", &bad);
-    if (bad || !token)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"refresh_token\": text}");
-    else
-        refresh(req, token);
-}
-
 /* The console's refresh token, if a page of this server sent the request. */
 static const char *session_cookie(struct http_request *req)
 {
@@ -277,12 +260,15 @@ static const char *session_cookie(struct http_request *req)
 void auth_refresh_post(struct http_request *req)
 {
     const char *header = http_header(req, "authorization"), *cookie;
+    const char *token = json_string_at(req->call->body, "refresh_token");
     if (header && strncasecmp(header, "Bearer ", 7) == 0)
         refresh(req, header + 7 + strspn(header + 7, " "));
     else if (!req->has_body && wants_cookies(req))
         refresh(req, (cookie = session_cookie(req)) ? cookie : "");
+    else if (token)
+        refresh(req, token);
     else
-        api_body(req, refresh_body);
+        reply_fail_text(req, ERR_BAD_REQUEST, "'refresh_token' is required");
 }
 
 /* --- signing out of the console --- */
@@ -383,16 +369,7 @@ static void key_made(struct http_request *req, enum err e, const struct why *why
                     json_pack("{s:o, s:b}", "signing_key", key, "end_tokens", arg != NULL), api_done_204);
 }
 
-static void key_replace(struct http_request *req, json_t *body)
-{
-    const json_t *end = json_object_get(body, "end_tokens");
-    if (end && !json_is_boolean(end))
-        reply_fail_text(req, ERR_BAD_REQUEST, "'end_tokens' must be true or false");
-    else
-        auth_key_make(req, key_made, json_is_true(end) ? req : NULL);
-}
-
 void auth_signing_key_post(struct http_request *req)
 {
-    api_body(req, key_replace);
+    auth_key_make(req, key_made, json_flag_at(req->call->body, "end_tokens") ? req : NULL);
 }

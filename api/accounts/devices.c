@@ -27,18 +27,10 @@ static void begun(struct http_request *req, enum err e, const struct why *why, c
                              "expires_in", DEVICE_SECONDS));
 }
 
-static void begin_body(struct http_request *req, json_t *body)
-{
-    const char *client = json_string_value(json_object_get(body, "client"));
-    if (!client)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"client\": the name of the device}");
-    else if (within_rate(req))
-        account_device_begin(req, DEVICE_SESSION, client, begun);
-}
-
 void devices_post(struct http_request *req)
 {
-    api_body(req, begin_body);
+    if (within_rate(req))
+        account_device_begin(req, DEVICE_SESSION, json_get_text(req->call->body, "client"), begun);
 }
 
 static void asked(struct http_request *req, enum err e, const struct why *why)
@@ -51,18 +43,9 @@ static void asked(struct http_request *req, enum err e, const struct why *why)
         session_begin(req, req->principal, NULL);
 }
 
-static void token_body(struct http_request *req, json_t *body)
-{
-    const char *secret = json_string_value(json_object_get(body, "device_code"));
-    if (secret)
-        account_device_ask(req, DEVICE_SESSION, secret, asked);
-    else
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"device_code\": text}");
-}
-
 void devices_token_post(struct http_request *req)
 {
-    api_body(req, token_body);
+    account_device_ask(req, DEVICE_SESSION, json_get_text(req->call->body, "device_code"), asked);
 }
 
 /* --- the person --- */
@@ -80,16 +63,9 @@ void devices_get(struct http_request *req)
         reply_json(req, 200, json_pack("{s:s}", "client", client));
 }
 
-static void answer_body(struct http_request *req, json_t *body)
-{
-    const json_t *allow = json_object_get(body, "allow");
-    if (!json_is_boolean(allow))
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"allow\": true or false}");
-    else if (within_rate(req))
-        account_device_answer(req, DEVICE_SESSION, req->params[0], json_is_true(allow), reply_changed);
-}
-
 void devices_put(struct http_request *req)
 {
-    api_body(req, answer_body);
+    if (within_rate(req))
+        account_device_answer(req, DEVICE_SESSION, req->params[0], json_flag_at(req->call->body, "allow"),
+                              reply_changed);
 }

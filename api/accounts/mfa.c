@@ -75,23 +75,10 @@ void account_prove(struct http_request *req, const char *password, const char *c
         auth_login(worker_of(req)->auth, req, arena_strdup(&req->arena, p->name), password, change_asked, c);
 }
 
-/* False: the body is wrong, and the response has been sent. */
-static bool proofs_read(struct http_request *req, const json_t *body, const char **ret_password,
-                        const char **ret_code)
+static void change_begin(struct http_request *req, void (*then)(struct http_request *req))
 {
-    bool bad = false;
-    *ret_password = api_string(body, "password", &bad);
-    *ret_code = api_string(body, "mfa_code", &bad);
-    if (bad)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"password\": text, \"mfa_code\": text}");
-    return !bad;
-}
-
-static void change_begin(struct http_request *req, json_t *body, void (*then)(struct http_request *req))
-{
-    const char *password, *code;
-    if (proofs_read(req, body, &password, &code))
-        account_prove(req, password, code, then);
+    account_prove(req, json_string_at(req->call->body, "password"),
+                  json_string_at(req->call->body, "mfa_code"), then);
 }
 
 /* --- status --- */
@@ -148,16 +135,9 @@ static void secret_answer(struct http_request *req, const struct totp_secret *s)
     reply_done(req, 200, json_pack("{s:s, s:s}", "secret", s->text, "otpauth_url", s->url));
 }
 
-static void enrol_body(struct http_request *req, json_t *body)
-{
-    const char *password, *code;
-    if (proofs_read(req, body, &password, &code))
-        mfa_enrol(req, password, NULL, secret_answer);
-}
-
 void mfa_enrol_post(struct http_request *req)
 {
-    api_body(req, enrol_body);
+    mfa_enrol(req, json_string_at(req->call->body, "password"), NULL, secret_answer);
 }
 
 struct backup_codes mfa_codes_make(struct http_request *req)
@@ -226,18 +206,9 @@ void mfa_confirm(struct http_request *req, const char *code, json_t *hashes, ses
                     done);
 }
 
-static void confirm_body(struct http_request *req, json_t *body)
-{
-    const char *code = json_string_value(json_object_get(body, "mfa_code"));
-    if (code)
-        mfa_confirm(req, code, codes_prepare(req), confirmed);
-    else
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"mfa_code\": text}");
-}
-
 void mfa_confirm_post(struct http_request *req)
 {
-    api_body(req, confirm_body);
+    mfa_confirm(req, json_get_text(req->call->body, "mfa_code"), codes_prepare(req), confirmed);
 }
 
 static void backup_codes(struct http_request *req)
@@ -247,14 +218,9 @@ static void backup_codes(struct http_request *req)
                 codes_answer);
 }
 
-static void backup_codes_body(struct http_request *req, json_t *body)
-{
-    change_begin(req, body, backup_codes);
-}
-
 void mfa_backup_codes_post(struct http_request *req)
 {
-    api_body(req, backup_codes_body);
+    change_begin(req, backup_codes);
 }
 
 /* --- removing --- */
@@ -272,14 +238,9 @@ static void disable(struct http_request *req)
     session_replace(req, "mfa.remove", json_pack("{s:s}", "user", principal_of(req)->name), disabled);
 }
 
-static void disable_body(struct http_request *req, json_t *body)
-{
-    change_begin(req, body, disable);
-}
-
 void mfa_disable_post(struct http_request *req)
 {
-    api_body(req, disable_body);
+    change_begin(req, disable);
 }
 
 /* For an administrator, when another user has lost the device and the backup codes. To remove one's

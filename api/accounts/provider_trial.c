@@ -98,18 +98,17 @@ static void on_tested(struct http_request *req, bool ok, json_t *steps)
     reply_done(req, 200, json_pack("{s:b, s:O}", "ok", ok, "steps", steps));
 }
 
-static void test_body(struct http_request *req, json_t *body)
+void providers_test(struct http_request *req)
 {
-    bool bad = false;
-    const char *type = api_string(body, "type", &bad), *name = api_string(body, "name", &bad);
-    const char *password = api_string(body, "password", &bad);
+    json_t *body = req->call->body;
+    const char *type = json_string_at(body, "type"), *name = json_string_at(body, "name");
+    const char *password = json_string_at(body, "password");
     const json_t *config = json_object_get(body, "config");
     struct provider p = { .type = "" };
     struct why why = { "" };
     enum err e;
-    if (bad || !type || (name ? !*name || strlen(name) > LIMIT_NAME : password != NULL))
-        e = fail(&why, ERR_BAD_REQUEST,
-                 "expected {\"type\": text}; optional are \"config\", \"name\" and its \"password\"");
+    if (password && !name)
+        e = fail(&why, ERR_BAD_REQUEST, "'password' needs the 'name' of its user");
     else if (name && strcmp(type, PROVIDER_LDAP) != 0)
         e = fail(&why, ERR_BAD_REQUEST, "'name' and 'password' can be tested only with the type ldap");
     else if (!config && !(e = provider_type_covered(req, type, &why)))
@@ -122,9 +121,4 @@ static void test_body(struct http_request *req, json_t *body)
         reply_refuse(req, e, &why);
     else
         trial_begin(req, &(struct trial){ .done = on_tested }, &p, name, password);
-}
-
-void providers_test(struct http_request *req)
-{
-    api_body(req, test_body);
 }

@@ -6,6 +6,7 @@
 
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
+#include "api/settings.h"
 #include "pantera/auth/sso.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
@@ -25,24 +26,43 @@ void auth_providers_get(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "providers", list));
 }
 
+static json_t *provider_json(struct http_request *req, const struct provider_row *row)
+{
+    json_t *config = json_loads(row->config, 0, NULL);
+    if (!config)
+        config = json_object();
+    secrets_mask(&req->arena, cluster_seal_key(worker_of(req)->cluster), provider_aad(&req->arena, row->id),
+                 config);
+    return json_pack("{s:I, s:s, s:I, s:b, s:o}", "id", (json_int_t)row->id, "type", row->type, "priority",
+                     (json_int_t)row->priority, "enabled", row->enabled, "config", config);
+}
+
 json_t *providers_describe(struct http_request *req)
 {
-    struct worker *w = worker_of(req);
     struct provider_row *rows;
     unsigned count;
     json_t *list = json_array();
-    provider_list(w->reader, &req->arena, &rows, &count);
-    for (unsigned i = 0; i < count; i++) {
-        json_t *config = json_loads(rows[i].config, 0, NULL);
-        if (!config)
-            config = json_object();
-        secrets_mask(&req->arena, cluster_seal_key(w->cluster), provider_aad(&req->arena, rows[i].id),
-                     config);
-        json_array_append_new(list, json_pack("{s:I, s:s, s:I, s:b, s:o}", "id", (json_int_t)rows[i].id,
-                                              "type", rows[i].type, "priority", (json_int_t)rows[i].priority,
-                                              "enabled", rows[i].enabled, "config", config));
-    }
+    provider_list(worker_of(req)->reader, &req->arena, &rows, &count);
+    for (unsigned i = 0; i < count; i++)
+        json_array_append_new(list, provider_json(req, &rows[i]));
     return list;
+}
+
+/* The provider with the path's id. False: the 404 has been sent. */
+static bool provider_of(struct http_request *req, struct provider_row *ret)
+{
+    struct why why = { "" };
+    enum err e = provider_get_id(worker_of(req)->reader, &req->arena, api_id(req->params[0]), ret, &why);
+    if (e)
+        reply_refuse(req, e, &why);
+    return e == OK;
+}
+
+void providers_get(struct http_request *req)
+{
+    struct provider_row row;
+    if (provider_of(req, &row))
+        reply_json(req, 200, provider_json(req, &row));
 }
 
 void providers_list(struct http_request *req)
@@ -51,13 +71,6 @@ void providers_list(struct http_request *req)
 }
 
 /* --- changing --- */
-
-static bool id_parse(const char *text, json_int_t *ret)
-{
-    char *end;
-    *ret = strtoll(text, &end, 10);
-    return *text >= '0' && *text <= '9' && !*end;
-}
 
 /* A directory's users stay linked when its servers change, so a new server can sign in as any of them. */
 enum err provider_type_covered(struct http_request *req, const char *type, struct why *why)
@@ -86,11 +99,6 @@ enum err provider_config_covered(struct http_request *req, const char *type, con
     return e;
 }
 
-static void saved(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, json_pack("{s:s}", "status", "saved"));
-}
-
 /* req->context: the provider's type. */
 static void configured(struct http_request *req, json_t *result)
 {
@@ -102,87 +110,70 @@ static void created(struct http_request *req, json_t *result)
     provider_saved(req, req->context, 201, json_copy(result));
 }
 
-static void post_body(struct http_request *req, json_t *body)
+/* `args` has the provider's `config`. */
+static void provider_save(struct http_request *req, const char *op, const char *type, json_t *args,
+                          void (*then)(struct http_request *req, json_t *result))
 {
-    bool bad = false;
-    const char *type = api_string(body, "type", &bad);
-    json_t *config = json_object_get(body, "config"), *enabled = json_object_get(body, "enabled");
-    const json_t *priority = json_object_get(body, "priority");
     struct why why = { "" };
-    enum err e = OK;
-    if (bad || !type || (enabled && !json_is_boolean(enabled)) || (priority && !json_is_integer(priority)))
-        e = fail(&why, ERR_BAD_REQUEST,
-                 "expected {\"type\": text, \"priority\": number, \"config\": "
-                 "object}");
-    else
-        e = provider_config_covered(req, type, config, &why);
-    if (e) {
-        reply_refuse(req, e, &why);
-        return;
-    }
+    enum err e = provider_config_covered(req, type, json_object_get(args, "config"), &why);
     req->context = arena_strdup(&req->arena, type);
-    api_propose(req, "provider.create",
-                json_pack("{s:s, s:I, s:b, s:O}", "type", type, "priority",
-                          priority ? json_integer_value(priority) : (json_int_t)100, "enabled",
-                          !json_is_false(enabled), "config", config),
-                created);
+    if (e)
+        reply_refuse(req, e, &why);
+    else
+        api_propose(req, op, json_copy(args), then);
 }
 
 void providers_post(struct http_request *req)
 {
-    api_body(req, post_body);
+    provider_save(req, "provider.create", json_get_text(req->call->body, "type"), req->call->body, created);
 }
 
-static void config_body(struct http_request *req, json_t *body)
+static void provider_change(struct http_request *req, const struct provider_row *row, json_t *args)
+{
+    json_object_set_new(args, "id", json_integer(row->id));
+    if (strcmp(row->type, PROVIDER_LOCAL) == 0)
+        reply_fail_text(req, ERR_BAD_REQUEST, "the provider 'local' has no configuration");
+    else
+        provider_save(req, "provider.config", row->type, args, configured);
+}
+
+void providers_put(struct http_request *req)
 {
     struct provider_row row;
-    struct why why = { "" };
-    json_int_t id;
-    enum err e = id_parse(req->params[0], &id)
-                     ? provider_get_id(worker_of(req)->reader, &req->arena, id, &row, &why)
-                     : fail(&why, ERR_NOT_FOUND, "Auth provider not found");
-    if (!e && strcmp(row.type, PROVIDER_LOCAL) == 0)
-        e = fail(&why, ERR_BAD_REQUEST, "the provider 'local' has no configuration");
-    if (!e)
-        e = provider_config_covered(req, row.type, body, &why);
-    if (e) {
-        reply_refuse(req, e, &why);
+    if (!provider_of(req, &row))
         return;
-    }
-    req->context = arena_strdup(&req->arena, row.type);
-    api_propose(req, "provider.config", json_pack("{s:I, s:O}", "id", id, "config", body), configured);
+    json_t *shown = json_in(&req->arena, provider_json(req, &row)), *changes = api_changes(req, shown);
+    bool is_local_as_read = strcmp(row.type, PROVIDER_LOCAL) == 0 && !json_object_size(changes);
+    if (!json_object_get(changes, "config"))
+        json_object_set(changes, "config", json_object_get(shown, "config"));
+    if (json_object_get(changes, "type"))
+        reply_fail_text(req, ERR_BAD_REQUEST, "'type' cannot be changed; add another provider");
+    else if (!is_local_as_read)
+        provider_change(req, &row, changes);
+    else if (req->call->is_dry_run)
+        dry_run_reply(req, "none");
+    else
+        settings_saved(req, NULL);
 }
 
 void providers_config(struct http_request *req)
 {
-    api_body(req, config_body);
-}
-
-static void toggle_body(struct http_request *req, json_t *body)
-{
-    const json_t *enabled = json_object_get(body, "enabled");
-    json_int_t id;
-    if (!json_is_boolean(enabled))
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"enabled\": true or false}");
-    else if (!id_parse(req->params[0], &id))
-        reply_fail_text(req, ERR_NOT_FOUND, "Auth provider not found");
-    else
-        api_propose(req, "provider.enable",
-                    json_pack("{s:I, s:b}", "id", id, "enabled", json_is_true(enabled)), saved);
+    struct provider_row row;
+    if (provider_of(req, &row))
+        provider_change(req, &row, json_in(&req->arena, json_pack("{s:O}", "config", req->call->body)));
 }
 
 void providers_toggle(struct http_request *req)
 {
-    api_body(req, toggle_body);
+    api_propose(req, "provider.enable",
+                json_pack("{s:I, s:b}", "id", api_id(req->params[0]), "enabled",
+                          json_flag_at(req->call->body, "enabled")),
+                settings_saved);
 }
 
 void providers_delete(struct http_request *req)
 {
-    json_int_t id;
-    if (!id_parse(req->params[0], &id))
-        reply_fail_text(req, ERR_NOT_FOUND, "Auth provider not found");
-    else
-        api_propose(req, "provider.delete", json_pack("{s:I}", "id", id), api_done_204);
+    api_propose(req, "provider.delete", json_pack("{s:I}", "id", api_id(req->params[0])), api_done_204);
 }
 
 /* --- identities --- */
@@ -216,17 +207,12 @@ static enum err directory_id_check(const struct provider *p, const char *id, str
                 attribute);
 }
 
-static void identity_body(struct http_request *req, json_t *body)
+void identities_put(struct http_request *req)
 {
-    bool bad = false;
-    const char *subject = api_string(body, "subject", &bad);
+    const char *subject = json_string_at(req->call->body, "subject");
     struct provider p;
     struct why why = { "" };
-    enum err e = OK;
-    if (bad || !subject || !*subject || strlen(subject) > 255)
-        e = fail(&why, ERR_BAD_REQUEST, "expected {\"subject\": the provider's \"sub\" of this person}");
-    if (!e)
-        e = provider_read(req, req->params[1], &p, &why);
+    enum err e = provider_read(req, req->params[1], &p, &why);
     if (!e && strcmp(p.type, PROVIDER_LDAP) == 0)
         e = directory_id_check(&p, subject, &why);
     if (!e && strcmp(p.type, PROVIDER_LDAP) == 0) /* directories ignore the case of ids */
@@ -238,11 +224,6 @@ static void identity_body(struct http_request *req, json_t *body)
                     json_pack("{s:s, s:s, s:s, s:s}", "name", req->params[0], "provider", p.type, "issuer",
                               p.issuer, "subject", subject),
                     api_done_204);
-}
-
-void identities_put(struct http_request *req)
-{
-    api_body(req, identity_body);
 }
 
 void identities_delete(struct http_request *req)

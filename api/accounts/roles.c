@@ -10,14 +10,6 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/role.h"
 
-static const char *role_name(struct http_request *req)
-{
-    const struct api_route *route = req->route;
-    if (strncmp(route->pattern, "/api/v1/roles/default/", 22) == 0)
-        return arena_printf(&req->arena, "default/%s", req->params[0]);
-    return req->params[0];
-}
-
 static json_t *permissions_of(const struct role *role)
 {
     json_t *permissions = json_loads(role->permissions, 0, NULL);
@@ -41,8 +33,8 @@ void roles_list(struct http_request *req)
     role_list(worker_of(req)->reader, &req->arena, &query, &roles, &count, &total);
     json_t *items = json_array();
     for (unsigned i = 0; i < count; i++)
-        json_array_append_new(
-            items, json_pack("{s:s, s:o}", "name", roles[i].name, "permissions", permissions_of(&roles[i])));
+        json_array_append_new(items, json_pack("{s:s, s:o, s:b}", "name", roles[i].name, "permissions",
+                                               permissions_of(&roles[i]), "enabled", roles[i].enabled));
     reply_json(req, 200, api_page_json(&page, items, total));
 }
 
@@ -50,7 +42,7 @@ void roles_get(struct http_request *req)
 {
     struct role role;
     struct why why = { "" };
-    enum err e = role_get(worker_of(req)->reader, &req->arena, role_name(req), &role, &why);
+    enum err e = role_get(worker_of(req)->reader, &req->arena, config_object_name(req), &role, &why);
     if (e)
         reply_refuse(req, e, &why);
     else
@@ -60,9 +52,6 @@ void roles_get(struct http_request *req)
 
 static void put_done(struct http_request *req, json_t *result)
 {
-    struct role role;
-    if (!role_get(worker_of(req)->reader, &req->arena, role_name(req), &role, NULL) && !role.enabled)
-        reply_warn(req, "the role '%s' is disabled, and grants nothing until you enable it", role.name);
     reply_done(req, 201, NULL);
 }
 
@@ -76,13 +65,34 @@ static const char *text_of(struct http_request *req, const json_t *json)
     return text;
 }
 
-static void put_body(struct http_request *req, json_t *body)
+/* *ret gets the body's `enabled` if it changes the role. Release 0.3.0 ignored it, so a request that cannot
+ * enable the role still saves it. */
+static enum err enabled_read(struct http_request *req, const char *name, json_t **ret, struct why *why)
 {
-    const char *name = role_name(req);
+    struct meta_reader *r = worker_of(req)->reader;
+    json_t *enabled = json_object_get(req->call->body, "enabled");
+    bool is_allowed = may(req->principal, PERM_ROLE_ENABLE);
+    struct role old;
+    if (role_get(r, &req->arena, name, &old, NULL) != OK)
+        old.enabled = strcmp(name, ROLE_ANONYMOUS) != 0;
+    if (old.enabled && json_is_false(enabled)) {
+        *ret = enabled;
+        return is_allowed ? OK : refusal(req->principal, PERM_ROLE_ENABLE, why);
+    }
+    if (!old.enabled && json_is_true(enabled) && is_allowed && meta_reader_schema(r) >= V0_4)
+        *ret = enabled;
+    else if (!old.enabled && !json_is_false(enabled))
+        reply_warn(req, "the role '%s' is disabled, and grants nothing until you enable it", name);
+    return OK;
+}
+
+void roles_put(struct http_request *req)
+{
+    const char *name = config_object_name(req);
     struct why why = { "" };
     struct role old;
-    json_t *permissions = NULL;
-    enum err e = name_valid(req->params[0]) ? role_permissions_parse(body, &permissions, &why)
+    json_t *permissions = NULL, *enabled = NULL;
+    enum err e = name_valid(req->params[0]) ? role_permissions_parse(req->call->body, &permissions, &why)
                                             : fail(&why, ERR_BAD_REQUEST, "not a role name");
     if (!e && strcmp(name, ROLE_ANONYMOUS) == 0)
         e = grants_check_reading(text_of(req, permissions), &why);
@@ -91,6 +101,8 @@ static void put_body(struct http_request *req, json_t *body)
     /* The caller may not change a role that grants more than the caller has, not even to reduce it. */
     if (!e && role_get(worker_of(req)->reader, &req->arena, name, &old, NULL) == OK)
         e = grants_cover(req->principal, old.permissions, &why);
+    if (!e)
+        e = enabled_read(req, name, &enabled, &why);
     if (e) {
         json_decref(permissions);
         reply_refuse(req, e, &why);
@@ -98,16 +110,10 @@ static void put_body(struct http_request *req, json_t *body)
     }
     advise_role(req, permissions);
     api_propose(req, "role.put",
-                json_pack("{s:s, s:o, s:b, s:b}", "name", name, "permissions", permissions, "create",
-                          may(req->principal, PERM_ROLE_CREATE), "update",
+                json_pack("{s:s, s:o, s:O*, s:b, s:b}", "name", name, "permissions", permissions, "enabled",
+                          enabled, "create", may(req->principal, PERM_ROLE_CREATE), "update",
                           may(req->principal, PERM_ROLE_UPDATE)),
                 put_done);
-}
-
-void roles_put(struct http_request *req)
-{
-    if (may_put(req, PERM_ROLE_CREATE, PERM_ROLE_UPDATE))
-        api_body(req, put_body);
 }
 
 /* To enable, disable or delete a role, the caller needs all permissions that it grants. False: some
@@ -125,14 +131,14 @@ static bool power_over(struct http_request *req, const char *name)
 
 void roles_delete(struct http_request *req)
 {
-    if (!power_over(req, role_name(req)))
+    if (!power_over(req, config_object_name(req)))
         return;
-    api_propose(req, "role.delete", json_pack("{s:s}", "name", role_name(req)), api_done_200);
+    api_propose(req, "role.delete", json_pack("{s:s}", "name", config_object_name(req)), api_done_200);
 }
 
 static void enable(struct http_request *req, bool enabled)
 {
-    const char *name = role_name(req);
+    const char *name = config_object_name(req);
     if (!power_over(req, name))
         return;
     api_propose(req, "role.enable", json_pack("{s:s, s:b}", "name", name, "enabled", enabled), api_done_200);

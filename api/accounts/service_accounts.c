@@ -9,8 +9,6 @@
 #include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/accounts/user.h"
 
-enum { DESCRIPTION_MOST = 500 };
-
 /* False: the 404 has been sent. */
 static bool account_get(struct http_request *req, struct user *ret)
 {
@@ -65,55 +63,25 @@ void service_accounts_get(struct http_request *req)
 
 /* --- changes --- */
 
-static enum err body_check(const char *name, const json_t *body, struct why *why)
-{
-    const char *key;
-    json_t *value;
-
-    if (!name_valid(name))
-        return fail(why, ERR_BAD_REQUEST, "the name of a service account can't have / \\ %% ? # :");
-    json_object_foreach ((json_t *)body, key, value) {
-        if (strcmp(key, "roles") == 0 && !json_is_array(value))
-            return fail(why, ERR_BAD_REQUEST, "'roles' must be a list of names");
-        if (strcmp(key, "enabled") == 0 && !json_is_boolean(value))
-            return fail(why, ERR_BAD_REQUEST, "'enabled' must be true or false");
-        if (strcmp(key, "description") == 0 &&
-            (!json_is_string(value) || json_string_length(value) > DESCRIPTION_MOST))
-            return fail(why, ERR_BAD_REQUEST, "'description' must be a text of at most %d bytes",
-                        DESCRIPTION_MOST);
-    }
-    return OK;
-}
-
 static void put_done(struct http_request *req, json_t *result)
 {
     reply_done(req, json_is_true(json_object_get(result, "created")) ? 201 : 200, NULL);
 }
 
-static void put_body(struct http_request *req, json_t *body)
-{
-    const struct principal *p = req->principal;
-    struct why why;
-
-    if (body_check(req->params[0], body, &why))
-        reply_fail(req, ERR_BAD_REQUEST, &why);
-    else
-        api_propose(
-            req, "user.service",
-            json_pack("{s:s, s:O*, s:O*, s:O*, s:b, s:b}", "name", req->params[0], "roles",
-                      json_object_get(body, "roles"), "description", json_object_get(body, "description"),
-                      "enabled", json_object_get(body, "enabled"), "create", may(p, PERM_USER_CREATE),
-                      "update",
-                      may(p, PERM_USER_UPDATE) &&
-                          (may_everything(p) || !user_get(worker_of(req)->reader, &req->arena, req->params[0],
-                                                          &(struct user){ 0 }, NULL))),
-            put_done);
-}
-
 void service_accounts_put(struct http_request *req)
 {
-    if (may_put(req, PERM_USER_CREATE, PERM_USER_UPDATE))
-        api_body(req, put_body);
+    const struct principal *p = req->principal;
+    const char *name = req->params[0];
+    bool is_known = user_get(worker_of(req)->reader, &req->arena, name, &(struct user){ 0 }, NULL) == OK;
+    bool may_update = may(p, PERM_USER_UPDATE) && (may_everything(p) || is_known);
+
+    if (!name_valid(name))
+        reply_fail_text(req, ERR_BAD_REQUEST, "the name of a service account can't have / \\ %% ? # :");
+    else
+        api_propose(req, "user.service",
+                    api_with_body(req, json_pack("{s:s, s:b, s:b}", "name", name, "create",
+                                                 may(p, PERM_USER_CREATE), "update", may_update)),
+                    put_done);
 }
 
 void service_accounts_delete(struct http_request *req)
@@ -130,15 +98,10 @@ void service_accounts_tokens_get(struct http_request *req)
         tokens_answer(req, req->params[0]);
 }
 
-static void token_body(struct http_request *req, json_t *body)
-{
-    token_generate(req, body, req->params[0]);
-}
-
 void service_accounts_tokens_post(struct http_request *req)
 {
     if (exists(req))
-        api_body(req, token_body);
+        token_generate(req, req->params[0]);
 }
 
 void service_accounts_tokens_delete(struct http_request *req)

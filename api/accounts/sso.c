@@ -186,25 +186,19 @@ static void taken(struct http_request *req, enum err e, const struct why *why, j
     sso_exchange(w->auth, w->client, req, &c->attempt.provider, result, c->code, exchanged);
 }
 
-static void callback_body(struct http_request *req, json_t *body)
+void auth_callback_post(struct http_request *req)
 {
-    bool bad = false;
+    json_t *body = req->call->body;
     struct callback *c = arena_alloc(&req->arena, sizeof *c);
     struct provider *p = &c->attempt.provider;
-    const char *type = api_string(body, "provider", &bad);
+    const char *type = json_string_at(body, "provider");
     struct why why = { "" };
-    c->code = api_string(body, "code", &bad);
-    c->url = api_string(body, "callback_url", &bad);
-    c->state = api_string(body, "state", &bad);
+    c->code = json_string_at(body, "code");
+    c->url = json_string_at(body, "callback_url");
+    c->state = json_string_at(body, "state");
     c->attempt.name = "";
     c->attempt.refusal = "Sign-in failed";
     req->context = c;
-    if (bad || !type || !c->code || !c->url || !c->state) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "expected {\"code\": text, \"provider\": text, "
-                        "\"callback_url\": text, \"state\": text}");
-        return;
-    }
     enum err e = provider_read(req, type, p, &why);
     if (!e)
         e = attempt(req, type, &why);
@@ -218,9 +212,4 @@ static void callback_body(struct http_request *req, json_t *body)
         auth_propose(req, "sso.take", json_pack("{s:s}", "state", sso_state_hash(&req->arena, c->state)),
                      taken, NULL);
     }
-}
-
-void auth_callback_post(struct http_request *req)
-{
-    api_body(req, callback_body);
 }

@@ -58,15 +58,10 @@ static enum err asked_read(struct http_request *req, const json_t *body, struct 
                            struct why *why)
 {
     struct token_policy policy;
-    bool bad = false;
-    const char *label = api_string(body, "label", &bad);
+    const char *label = json_string_at(body, "label");
     const json_t *days = json_object_get(body, "expiry_days"),
                  *repositories = json_object_get(body, "repositories");
-    asked->replaces = api_string(body, "replaces", &bad);
-    if (bad || (label && strlen(label) > 255))
-        return fail(why, ERR_BAD_REQUEST, "label must be a text of at most 255 bytes, and replaces an id");
-    if (days && (!json_is_integer(days) || json_integer_value(days) < 0))
-        return fail(why, ERR_BAD_REQUEST, "expiry_days must be a number of days, or 0");
+    asked->replaces = json_string_at(body, "replaces");
     enum err e = token_policy_now(req, &policy, why);
     if (e ||
         (e = replaced_read(req, body, asked->service ? asked->service : principal_of(req)->name, asked, why)))
@@ -79,28 +74,23 @@ static enum err asked_read(struct http_request *req, const json_t *body, struct 
     return repositories ? token_scope_read(&req->arena, repositories, &asked->scope, why) : OK;
 }
 
-void token_generate(struct http_request *req, const json_t *body, const char *service)
+void token_generate(struct http_request *req, const char *service)
 {
     struct token_asked asked = { .label = "API Token", .days = 30, .service = service };
     struct why why;
-    enum err e = asked_read(req, body, &asked, &why);
+    enum err e = asked_read(req, req->call->body, &asked, &why);
     if (e) {
         reply_refuse(req, e, &why);
         return;
     }
-    advise_scope(req, json_object_get(body, "repositories"));
+    advise_scope(req, json_object_get(req->call->body, "repositories"));
     req->context = arena_strdup(&req->arena, asked.label ? asked.label : "");
     account_token_make(req, &asked, generated);
 }
 
-static void generate(struct http_request *req, json_t *body)
-{
-    token_generate(req, body, NULL);
-}
-
 void auth_generate_post(struct http_request *req)
 {
-    api_body(req, generate);
+    token_generate(req, NULL);
 }
 
 void tokens_answer(struct http_request *req, const char *user)

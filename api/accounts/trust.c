@@ -51,31 +51,25 @@ void trust_rules_get(struct http_request *req)
 static void put_done(struct http_request *req, json_t *result)
 {
     reply_done(req, json_is_true(json_object_get(result, "created")) ? 201 : 200,
-               json_pack("{s:O}", "warnings", req->context));
+               json_pack("{s:[]}", "warnings"));
 }
 
-static void put_body(struct http_request *req, json_t *body)
+void trust_rules_put(struct http_request *req)
 {
     const char *name = req->params[0];
-    json_t *args = NULL, *warnings = NULL;
+    json_t *args = NULL;
     struct why why;
     enum err e = name_valid(name)
                      ? typed_name_check(name, &why)
                      : fail(&why, ERR_BAD_REQUEST, "the name of a trust rule can't have / \\ %% ? # :");
 
-    if (e || (e = trust_rule_read(req, body, &args, &warnings, &why))) {
+    if (e || (e = trust_rule_read(req, req->call->body, &args, &why))) {
         reply_refuse(req, e, &why);
         return;
     }
-    req->context = warnings;
     advise_scope(req, json_get_nested(args, "config.repositories"));
     json_object_set_new(args, "name", json_string(name));
     api_propose(req, "trust.put", json_deep_copy(args), put_done);
-}
-
-void trust_rules_put(struct http_request *req)
-{
-    api_body(req, put_body);
 }
 
 void trust_rules_delete(struct http_request *req)

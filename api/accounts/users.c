@@ -127,26 +127,19 @@ static void put_compared(struct http_request *req, const struct password_hash *h
         password_hash_for(req, p->password, NULL, put_hashed, p);
 }
 
-static enum err put_check(struct http_request *req, const char *name, json_t *body, const char **ret_password,
-                          struct why *why)
+/* `old` is NULL for a new user. GET shows the provider as `type`, which may be sent back. */
+static enum err put_check(struct http_request *req, const char *name, const json_t *body,
+                          const struct user *old, const char **ret_password, struct why *why)
 {
-    bool bad = false;
-    const char *pass = api_string(body, "pass", &bad), *alias = api_string(body, "password", &bad);
-    const char *email = api_string(body, "email", &bad), *type = api_string(body, "type", &bad);
-    const json_t *roles = json_object_get(body, "roles");
-    const json_t *must = json_object_get(body, "must_change_password");
-    const json_t *enabled = json_object_get(body, "enabled");
-    const char *password = *ret_password = pass ? pass : alias;
+    const char *type = json_string_at(body, "type"), *pass = json_string_at(body, "pass");
+    const char *password = *ret_password = pass ? pass : json_string_at(body, "password");
+    bool keeps_type = !type || (old && strcmp(type, old->provider) == 0);
     if (!name_valid(name))
         return fail(why, ERR_BAD_REQUEST, "not a user name");
-    if (bad || (roles && !json_is_array(roles)) || (must && !json_is_boolean(must)))
-        return fail(why, ERR_BAD_REQUEST, "type, pass and email are texts, roles an array of texts");
-    if (enabled && !json_is_boolean(enabled) && !json_is_null(enabled))
-        return fail(why, ERR_BAD_REQUEST, "'enabled' must be true or false");
-    if (json_array_size(roles) > 1000 || (email && strlen(email) > 320))
-        return fail(why, ERR_BAD_REQUEST, "too many roles, or too long an email");
-    if (type && strcmp(type, "plain") != 0 && strcmp(type, "local") != 0)
-        return fail(why, ERR_BAD_REQUEST, "type must be \"plain\"");
+    if (!keeps_type && strcmp(type, "plain") != 0 && strcmp(type, "local") != 0)
+        return fail(why, ERR_BAD_REQUEST, "'type' must be \"plain\"");
+    if (!password && !old && !json_flag_at(body, "password_at_old_server"))
+        return fail(why, ERR_BAD_REQUEST, "'pass' is required: a new user needs a password");
     return password ? password_check(req, name, password, why) : OK;
 }
 
@@ -186,10 +179,8 @@ void user_put(struct http_request *req, const char *name, json_t *body, bool onl
     const char *password;
     struct why why = { "" };
     struct user old;
-    enum err e = put_check(req, name, body, &password, &why);
-    bool known = !e && user_get(worker_of(req)->reader, &req->arena, name, &old, NULL) == OK;
-    if (!e && !password && !known && !json_is_true(json_object_get(body, "password_at_old_server")))
-        e = fail(&why, ERR_BAD_REQUEST, "a new user needs a password: \"pass\"");
+    bool known = user_get(worker_of(req)->reader, &req->arena, name, &old, NULL) == OK;
+    enum err e = put_check(req, name, body, known ? &old : NULL, &password, &why);
     struct put *p = arena_alloc(&req->arena, sizeof *p);
     if (!e) {
         bool update = !only_new && (known || may_everything(req->principal));
@@ -212,15 +203,9 @@ void user_put(struct http_request *req, const char *name, json_t *body, bool onl
         api_propose(req, "user.put", json_incref(p->args), then);
 }
 
-static void put_body(struct http_request *req, json_t *body)
-{
-    user_put(req, req->params[0], body, false, put_done);
-}
-
 void users_put(struct http_request *req)
 {
-    if (may_put(req, PERM_USER_CREATE, PERM_USER_UPDATE))
-        api_body(req, put_body);
+    user_put(req, req->params[0], req->call->body, false, put_done);
 }
 
 /* --- the rest --- */
@@ -274,26 +259,16 @@ static void password_ready(struct http_request *req, enum err e, const struct wh
 }
 
 /* Sends a new session only on request, because other clients expect an empty response. */
-static void password_body(struct http_request *req, json_t *body)
+void users_password(struct http_request *req)
 {
-    bool bad = false, session = json_is_true(json_object_get(body, "session"));
+    json_t *body = req->call->body;
+    bool session = json_flag_at(body, "session");
     bool own = strcmp(req->params[0], principal_of(req)->name) == 0;
-    const char *old = api_string(body, "old_pass", &bad), *next = api_string(body, "new_pass", &bad);
-    if (bad || !next)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"old_pass\": text, \"new_pass\": text}");
-    else if (session && !own)
+    const char *old = json_string_at(body, "old_pass"), *next = json_string_at(body, "new_pass");
+    if (session && !own)
         reply_fail_text(req, ERR_BAD_REQUEST, "\"session\" is for one's own password");
     else
         password_change(req, req->params[0], old, next, password_ready, session ? req : NULL);
-}
-
-void users_password(struct http_request *req)
-{
-    struct why why;
-    if (strcmp(req->params[0], principal_of(req)->name) != 0 && !may(req->principal, PERM_USER_PASSWORD))
-        reply_fail(req, refusal(req->principal, PERM_USER_PASSWORD, &why), &why);
-    else
-        api_body(req, password_body);
 }
 
 /* --- API tokens of other users --- */

@@ -375,35 +375,21 @@ void artifacts_remove(struct http_request *req, const struct repo *repo, const c
 static void delete_body(struct http_request *req, json_t *body, bool tree)
 {
     const struct repo *repo = artifacts_part(req, REPO_DELETE);
-    bool bad = false;
-    const char *text = api_string(body, "path", &bad), *path;
-    const json_t *force = json_object_get(body, "force");
+    const char *text = json_string_at(body, "path"), *path;
 
-    if (!repo || !(path = artifacts_path(req, bad ? NULL : text, tree ? PATH_ANY : PATH_FILE)))
+    if (!repo || !(path = artifacts_path(req, text, tree ? PATH_ANY : PATH_FILE)))
         return;
-    if (force && !json_is_boolean(force))
-        reply_fail_text(req, ERR_BAD_REQUEST, "'force' must be true or false");
-    else if (json_is_true(force))
+    if (json_flag_at(body, "force"))
         format_remove(req, repo, path, tree, reply_changed);
     else
         artifacts_remove(req, repo, path, tree, reply_changed);
-}
-
-static void file_body(struct http_request *req, json_t *body)
-{
-    delete_body(req, body, false);
-}
-
-static void tree_body(struct http_request *req, json_t *body)
-{
-    delete_body(req, body, true);
 }
 
 /* Deletes what a proxy has cached, including the paths that it remembers as missing. */
 void cache_delete(struct http_request *req)
 {
     const struct repo *repo = artifacts_part(req, REPO_DELETE);
-    const char *tree = query_get(&req->arena, req->query, "tree"), *path;
+    const char *path;
     struct why why;
 
     if (!repo || !(path = artifacts_query_path(req, PATH_ROOT_TOO)))
@@ -411,19 +397,15 @@ void cache_delete(struct http_request *req)
     if (repository_kind(repo) != REPO_PROXY)
         reply_refuse(req, fail(&why, ERR_BAD_REQUEST, "'%.200s' is not a proxy", repo->name), &why);
     else
-        registry_purge(req, repo, path, !*path || (tree && strcmp(tree, "true") == 0), reply_changed);
+        registry_purge(req, repo, path, !*path || json_flag_at(req->call->query, "tree"), reply_changed);
 }
 
-/* Checks the permission before it reads the body; delete_body checks it again, because reading may
- * take long. */
 void artifacts_delete(struct http_request *req)
 {
-    if (artifacts_part(req, REPO_DELETE))
-        api_body(req, file_body);
+    delete_body(req, req->call->body, false);
 }
 
 void packages_delete(struct http_request *req)
 {
-    if (artifacts_part(req, REPO_DELETE))
-        api_body(req, tree_body);
+    delete_body(req, req->call->body, true);
 }

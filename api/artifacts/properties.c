@@ -29,8 +29,9 @@ static void on_changed(struct http_request *req, json_t *result)
     reply_done(req, 200, json_incref(result));
 }
 
-static void change(struct http_request *req, json_t *body)
+void properties_patch(struct http_request *req)
 {
+    json_t *body = req->call->body;
     const struct repo *repo = artifacts_part(req, REPO_WRITE);
     json_t *set = json_object_get(body, "set"), *recursive = json_object_get(body, "recursive"), *values;
     const char *path =
@@ -40,10 +41,6 @@ static void change(struct http_request *req, json_t *body)
 
     if (!path)
         return;
-    if (recursive && !json_is_boolean(recursive)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'recursive' must be true or false");
-        return;
-    }
     if (json_is_true(recursive) && !artifacts_repo(req, REPO_WRITE))
         return;
     if (!reach_has_stored(req->reach, worker_of(req), repo, path)) {
@@ -57,10 +54,4 @@ static void change(struct http_request *req, json_t *body)
                 json_pack("{s:I, s:s, s:O*, s:O*, s:O*}", "repo_id", (json_int_t)repo->id, "path", path,
                           "recursive", recursive, "set", set, "remove", json_object_get(body, "remove")),
                 on_changed);
-}
-
-void properties_patch(struct http_request *req)
-{
-    if (artifacts_part(req, REPO_WRITE))
-        api_body(req, change);
 }

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Endpoints for operators to see and change the cluster's members and leader. The leader executes
  * them. */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -66,61 +65,28 @@ void cluster_view_get(struct http_request *req)
     cluster_get(req);
 }
 
-static void member_add(struct http_request *req, json_t *body)
-{
-    bool bad = false;
-    struct endpoint endpoint;
-    const json_t *id = json_object_get(body, "id");
-    const char *address = api_string(body, "address", &bad);
-    if (!json_is_integer(id) || json_integer_value(id) < 1 || json_integer_value(id) > 1000000 || !address ||
-        !endpoint_parse(address, &endpoint)) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "expected {\"id\": 1…, \"address\": \"host:port\"}; an IPv6 "
-                        "address in brackets: \"[fd00::1]:7070\"");
-        return;
-    }
-    api_propose(req, "cluster.add", json_pack("{s:I, s:s}", "id", json_integer_value(id), "address", address),
-                answered);
-}
-
 void cluster_members_post(struct http_request *req)
 {
-    api_body(req, member_add);
+    struct endpoint endpoint;
+    if (endpoint_parse(json_get_text(req->call->body, "address"), &endpoint))
+        api_propose(req, "cluster.add", json_copy(req->call->body), answered);
+    else
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "'address' must be host:port; an IPv6 address in brackets: [fd00::1]:7070");
 }
 
 void cluster_members_delete(struct http_request *req)
 {
-    char *end;
-    errno = 0;
-    long id = strtol(req->params[0], &end, 10);
-    if (*end || errno || id < 1 || id > 1000000) {
+    json_int_t id = api_id(req->params[0]);
+    if (id < 1 || id > 1000000)
         reply_fail_text(req, ERR_BAD_REQUEST, "a member's id is a number");
-        return;
-    }
-    api_propose(req, "cluster.remove", json_pack("{s:I}", "id", (json_int_t)id), answered);
-}
-
-static void transfer(struct http_request *req, json_t *body)
-{
-    const json_t *id = json_object_get(body, "id");
-    if (id && (!json_is_integer(id) || json_integer_value(id) < 0)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "a member's id is a number");
-        return;
-    }
-    api_propose(req, "cluster.transfer", json_pack("{s:I}", "id", json_integer_value(id)), answered);
-}
-
-static void transfer_any(struct http_request *req)
-{
-    api_propose(req, "cluster.transfer", json_pack("{s:i}", "id", 0), answered);
+    else
+        api_propose(req, "cluster.remove", json_pack("{s:I}", "id", id), answered);
 }
 
 void cluster_transfer_post(struct http_request *req)
 {
-    if (req->has_body)
-        api_body(req, transfer);
-    else
-        transfer_any(req);
+    api_propose(req, "cluster.transfer", api_with_body(req, json_pack("{s:i}", "id", 0)), answered);
 }
 
 static void recovers(struct http_request *req, json_t *result)

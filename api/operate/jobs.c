@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Starts, shows and cancels long jobs, and lists the backups in a storage. The leader runs
  * the jobs (src/jobs). */
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,11 +45,9 @@ void jobs_list(struct http_request *req)
 /* 0: not a number; the response has been sent. */
 static int64_t job_of(struct http_request *req)
 {
-    char *end;
-    errno = 0;
-    long long id = strtoll(req->params[0], &end, 10);
+    int64_t id = api_id(req->params[0]);
 
-    if (!errno && !*end && id > 0)
+    if (id > 0)
         return id;
     reply_fail_text(req, ERR_BAD_REQUEST, "a job's id is a number");
     return 0;
@@ -99,88 +96,38 @@ static bool storage_exists(struct http_request *req, const char *name)
     struct alias_row row;
     struct why why;
 
-    if (!name) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "storage: expected the name of a storage");
-        return false;
-    }
     if (alias_get(worker_of(req)->reader, &req->arena, 0, name, &row) == OK)
         return true;
     reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no storage '%.100s'", name), &why);
     return false;
 }
 
-static void backup(struct http_request *req, json_t *body)
-{
-    const json_t *keep = json_object_get(body, "keep"), *only = json_object_get(body, "metadata_only");
-    const json_t *share = json_object_get(body, "verify");
-    const char *storage = json_string_value(json_object_get(body, "storage"));
-
-    if ((keep && (!json_is_integer(keep) || json_integer_value(keep) < 0)) ||
-        (only && !json_is_boolean(only)))
-        reply_fail_text(
-            req, ERR_BAD_REQUEST,
-            "expected {\"storage\": NAME, \"metadata_only\": true or false, \"keep\": number of backups}");
-    else if (share &&
-             (!json_is_integer(share) || json_integer_value(share) < 0 || json_integer_value(share) > 100))
-        reply_fail_text(req, ERR_BAD_REQUEST, "verify: expected a percentage from 0 to 100");
-    else if (storage_exists(req, storage))
-        job_start(req, "backup",
-                  json_pack("{s:s, s:b, s:I, s:O*}", "storage", storage, "metadata_only", json_is_true(only),
-                            "keep", json_integer_value(keep), "verify", share));
-}
-
 void backups_post(struct http_request *req)
 {
-    api_body(req, backup);
-}
-
-static void verify(struct http_request *req, json_t *body)
-{
-    bool bad = false;
-    const char *storage = api_string(body, "storage", &bad), *name = api_string(body, "backup", &bad);
-
-    if (bad)
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"storage\": NAME}, and perhaps \"backup\": NAME");
-    else if (storage_exists(req, storage))
-        job_start(req, "verify", json_pack("{s:s, s:s*}", "storage", storage, "backup", name));
+    if (storage_exists(req, json_get_text(req->call->body, "storage")))
+        job_start(req, "backup",
+                  api_with_body(req, json_pack("{s:b, s:i}", "metadata_only", false, "keep", 0)));
 }
 
 void backups_verify_post(struct http_request *req)
 {
-    api_body(req, verify);
-}
-
-static bool flag_valid(const json_t *body, const char *name)
-{
-    const json_t *value = json_object_get(body, name);
-    return !value || json_is_boolean(value);
-}
-
-static void restore(struct http_request *req, json_t *body)
-{
-    const char *storage = json_string_value(json_object_get(body, "storage"));
-    bool bad = !flag_valid(body, "keep_storages") || !flag_valid(body, "without_secrets");
-    const char *name = api_string(body, "backup", &bad), *key = api_string(body, "secret_key", &bad);
-    struct why why = { "" };
-
-    if (bad || (!key && !json_is_true(json_object_get(body, "without_secrets")))) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "expected {\"storage\": NAME, \"backup\": NAME, \"secret_key\": content of the file "
-                        "cluster.key}, and perhaps \"keep_storages\" or \"without_secrets\": true");
-        return;
-    }
-    if (meta_unused(worker_of(req)->reader, &why))
-        reply_refuse(req, ERR_CONFLICT, &why);
-    else if (storage_exists(req, storage))
-        job_start(req, "restore",
-                  json_pack("{s:s, s:s*, s:s*, s:O*, s:O*}", "storage", storage, "backup", name, "secret_key",
-                            key, "keep_storages", json_object_get(body, "keep_storages"), "without_secrets",
-                            json_object_get(body, "without_secrets")));
+    if (storage_exists(req, json_get_text(req->call->body, "storage")))
+        job_start(req, "verify", api_with_body(req, json_object()));
 }
 
 void restore_post(struct http_request *req)
 {
-    api_body(req, restore);
+    const json_t *body = req->call->body;
+    struct why why = { "" };
+
+    if (!json_string_at(body, "secret_key") && !json_flag_at(body, "without_secrets"))
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "'secret_key' is required: the content of the file cluster.key. Or send "
+                        "\"without_secrets\": true");
+    else if (meta_unused(worker_of(req)->reader, &why))
+        reply_refuse(req, ERR_CONFLICT, &why);
+    else if (storage_exists(req, json_get_text(body, "storage")))
+        job_start(req, "restore", api_with_body(req, json_object()));
 }
 
 void restore_hold_delete(struct http_request *req)
@@ -191,38 +138,20 @@ void restore_hold_delete(struct http_request *req)
         api_done_204);
 }
 
-static void check_stores(struct http_request *req, json_t *body)
-{
-    static const char *const flags[] = { "quick", "repair", "delete_surplus", NULL };
-    json_t *args = json_object();
-    bool bad = false;
-    const char *backups = api_string(body, "backups", &bad);
-
-    for (unsigned i = 0; flags[i]; i++) {
-        bad = bad || !flag_valid(body, flags[i]);
-        json_object_set_new(args, flags[i], json_boolean(json_is_true(json_object_get(body, flags[i]))));
-    }
-    if (backups)
-        json_object_set_new(args, "backups", json_string(backups));
-    if (bad)
-        reply_fail_text(
-            req, ERR_BAD_REQUEST,
-            "expected {\"quick\", \"repair\", \"delete_surplus\": true or false, \"backups\": NAME}");
-    if (bad || (backups && !storage_exists(req, backups)))
-        json_decref(args);
-    else
-        job_start(req, "check", args);
-}
-
 void check_post(struct http_request *req)
 {
-    api_body(req, check_stores);
+    const char *backups = json_string_at(req->call->body, "backups");
+
+    if (!backups || storage_exists(req, backups))
+        job_start(req, "check",
+                  api_with_body(req, json_pack("{s:b, s:b, s:b}", "quick", false, "repair", false,
+                                               "delete_surplus", false)));
 }
 
-static void relocate(struct http_request *req, json_t *body)
+void relocate_post(struct http_request *req)
 {
     const struct repo *repo = registry_repo(worker_of(req)->registry, req->params[0]);
-    const char *storage = json_string_value(json_object_get(body, "storage"));
+    const char *storage = json_string_value(json_object_get(req->call->body, "storage"));
     struct alias_row row;
     struct why why;
 
@@ -230,14 +159,9 @@ static void relocate(struct http_request *req, json_t *body)
         reply_refuse(req, fail(&why, ERR_NOT_FOUND, "Repository '%.100s' not found", req->params[0]), &why);
     else if (repository_kind(repo) == REPO_GROUP)
         reply_fail_text(req, ERR_BAD_REQUEST, "a group has no files of its own");
-    else if ((storage && alias_get(worker_of(req)->reader, &req->arena, repo->id, storage, &row) == OK) ||
+    else if (alias_get(worker_of(req)->reader, &req->arena, repo->id, storage, &row) == OK ||
              storage_exists(req, storage))
         job_start(req, "relocate", json_pack("{s:s, s:s}", "repository", repo->name, "storage", storage));
-}
-
-void relocate_post(struct http_request *req)
-{
-    api_body(req, relocate);
 }
 
 void retention_post(struct http_request *req)

@@ -125,90 +125,52 @@ void blocks_get(struct http_request *req)
     reply_json(req, 200, api_page_json(&page, items, total));
 }
 
-/* The id in the URL. 0: not a number. */
-static int64_t id_of(const struct http_request *req)
+/* A new reference, or NULL. */
+static json_t *block_by_id(struct http_request *req, int64_t id)
 {
-    const char *text = req->params[0];
-    char *end;
-    long long id = strtoll(text, &end, 10);
+    struct block_row *rows;
+    unsigned count = 0;
+    int64_t total;
 
-    return *text >= '0' && *text <= '9' && !*end ? id : 0;
-}
-
-static void missing(struct http_request *req)
-{
-    struct why why;
-
-    fail(&why, ERR_NOT_FOUND, "there is no block '%.40s'", req->params[0]);
-    reply_refuse(req, ERR_NOT_FOUND, &why);
+    if (id > 0)
+        block_list(worker_of(req)->reader, &req->arena, id, NULL, 0, 1, &rows, &count, &total);
+    return count ? block_json(req, &rows[0], clock_wall_ms()) : NULL;
 }
 
 void blocks_get_one(struct http_request *req)
 {
-    struct block_row *rows;
-    unsigned count = 0;
-    int64_t total, id = id_of(req);
+    json_t *block = block_by_id(req, api_id(req->params[0]));
+    struct why why;
 
-    if (id)
-        block_list(worker_of(req)->reader, &req->arena, id, NULL, 0, 1, &rows, &count, &total);
-    if (count)
-        reply_json(req, 200, block_json(req, &rows[0], clock_wall_ms()));
+    if (block)
+        reply_json(req, 200, block);
     else
-        missing(req);
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no block '%.40s'", req->params[0]), &why);
 }
 
 /* --- changes --- */
 
-/* Copies the members of `body` that an operation takes. False: the error response has been sent. */
-static bool args_read(struct http_request *req, const json_t *body, const char *const *texts, json_t *args)
+/* Replaces `expires` by `until_ms`. False: the error response has been sent. */
+static bool expiry_convert(struct http_request *req, json_t *args)
 {
-    const char *key;
-    json_t *value;
+    struct why why;
     int64_t until;
-    size_t i;
 
-    json_object_foreach ((json_t *)body, key, value) {
-        const char *expected = "a string";
-        bool text = false, good = true;
-        for (i = 0; texts[i]; i++)
-            text = text || strcmp(key, texts[i]) == 0;
-        if (text) {
-            good = json_is_string(value) || json_is_null(value);
-            if (json_is_string(value))
-                json_object_set(args, key, value);
-        } else if (strcmp(key, "expires") == 0) {
-            struct why why;
-            if (api_expiry(value, &until, &why)) {
-                reply_fail(req, ERR_BAD_REQUEST, &why);
-                return false;
-            }
-            json_object_set_new(args, "until_ms", json_integer((json_int_t)until));
-        } else { /* the schema allows only "exempt" besides */
-            json_t *name;
-            expected = "an array with names of repositories";
-            good = json_is_array(value);
-            json_array_foreach (value, i, name)
-                good = good && json_is_string(name);
-            json_object_set(args, key, value);
-        }
-        if (!good) {
-            reply_fail_text(req, ERR_BAD_REQUEST, "'%s' must be %s", key, expected);
-            return false;
-        }
+    if (api_expiry(json_object_get(args, "expires"), &until, &why) != OK) {
+        reply_fail(req, ERR_BAD_REQUEST, &why);
+        return false;
     }
+    if (json_object_del(args, "expires") == 0)
+        json_object_set_new(args, "until_ms", json_integer(until));
     return true;
 }
 
 /* Answers with the block as it was understood, or with its id alone if somebody has removed it already. */
 static void created(struct http_request *req, json_t *result)
 {
-    struct block_row *rows;
-    unsigned count;
-    int64_t total;
+    json_t *block = block_by_id(req, json_integer_value(json_object_get(result, "id")));
 
-    block_list(worker_of(req)->reader, &req->arena, json_integer_value(json_object_get(result, "id")), NULL,
-               0, 1, &rows, &count, &total);
-    reply_done(req, 201, count ? block_json(req, &rows[0], clock_wall_ms()) : json_incref(result));
+    reply_done(req, 201, block ? block : json_incref(result));
 }
 
 /* block.add itself refuses what package_read refuses. */
@@ -268,14 +230,11 @@ static bool package_make_plain(struct http_request *req, json_t *args)
     return true;
 }
 
-static void post_body(struct http_request *req, json_t *body)
+void blocks_post(struct http_request *req)
 {
-    static const char *const texts[] = {
-        "format", "package", "versions", "digest", "upstream", "reason", NULL
-    };
-    json_t *args = json_pack("{s:s}", "by", principal_of(req)->name);
+    json_t *args = api_with_body(req, json_pack("{s:s}", "by", principal_of(req)->name));
 
-    if (args_read(req, body, texts, args) && package_resolve(req, args) && package_make_plain(req, args)) {
+    if (expiry_convert(req, args) && package_resolve(req, args) && package_make_plain(req, args)) {
         advise_block(req, args);
         api_propose(req, "block.add", args, created);
     } else {
@@ -283,33 +242,26 @@ static void post_body(struct http_request *req, json_t *body)
     }
 }
 
-void blocks_post(struct http_request *req)
-{
-    if (may_everywhere(req))
-        api_body(req, post_body);
-}
-
-static void put_body(struct http_request *req, json_t *body)
-{
-    static const char *const texts[] = { "reason", NULL };
-    json_t *args = json_pack("{s:I}", "id", (json_int_t)id_of(req));
-
-    if (args_read(req, body, texts, args))
-        api_propose(req, "block.change", args, api_done_204);
-    else
-        json_decref(args);
-}
-
 void blocks_put(struct http_request *req)
 {
-    if (may_everywhere(req))
-        api_body(req, put_body);
+    static const char *const subject[] = { "format", "package", "versions", "digest", "upstream", NULL };
+    json_int_t id = api_id(req->params[0]);
+    json_t *shown = json_in(&req->arena, block_by_id(req, id)), *changes = api_changes(req, shown);
+
+    for (const char *const *key = subject; shown && *key; key++)
+        if (json_object_get(changes, *key)) {
+            reply_fail_text(req, ERR_BAD_REQUEST, "'%s' cannot be changed; add another block", *key);
+            return;
+        }
+    json_object_set_new(changes, "id", json_integer(id));
+    if (expiry_convert(req, changes))
+        api_propose(req, "block.change", json_copy(changes), api_done_204);
 }
 
 void blocks_delete(struct http_request *req)
 {
     if (may_everywhere(req))
-        api_propose(req, "block.remove", json_pack("{s:I}", "id", (json_int_t)id_of(req)), api_done_204);
+        api_propose(req, "block.remove", json_pack("{s:I}", "id", api_id(req->params[0])), api_done_204);
 }
 
 /* --- feeds of malicious packages --- */
@@ -321,19 +273,17 @@ static void imported(struct http_request *req, json_t *result)
 
 /* Other records than those of malware describe vulnerabilities of legitimate packages. Blocking those would
  * stop most builds. A withdrawn record has no blocks. */
-static void import_body(struct http_request *req, json_t *body)
+void blocks_import(struct http_request *req)
 {
     struct arena *a = &req->arena;
-    const json_t *list = json_object_get(body, "records"), *record;
+    const json_t *list = json_object_get(req->call->body, "records"), *record;
     json_t *records = json_in(a, json_array());
-    bool good = json_is_array(list);
     size_t i;
 
     json_array_foreach (list, i, record) {
         const char *id = json_string_value(json_object_get(record, "id"));
         bool withdrawn = json_is_string(json_object_get(record, "withdrawn"));
-        good = good && id;
-        if (id && format_osv_is_malware(record) && name_valid(id))
+        if (format_osv_is_malware(record) && name_valid(id))
             json_array_append_new(
                 records,
                 json_pack("{s:s, s:I, s:s+, s:o}", "id", id, "modified_ms",
@@ -342,14 +292,5 @@ static void import_body(struct http_request *req, json_t *body)
                           "reason", "MALICIOUS: see ", id, "blocks",
                           withdrawn ? json_array() : format_osv_subjects(a, record)));
     }
-    if (good)
-        api_propose(req, "block.feed", json_pack("{s:O}", "records", records), imported);
-    else
-        reply_fail_text(req, ERR_BAD_REQUEST, "expected {\"records\": [OSV records, each with an \"id\"]}");
-}
-
-void blocks_import(struct http_request *req)
-{
-    if (may_everywhere(req))
-        api_body(req, import_body);
+    api_propose(req, "block.feed", json_pack("{s:O}", "records", records), imported);
 }

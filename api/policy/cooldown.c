@@ -42,11 +42,13 @@ static void rule_understand(struct arena *a, json_t *rule)
     field_understand(a, FIELD_DURATION, rule, "minimum_allowed_age");
 }
 
-void cooldown_save(struct http_request *req, json_t *body)
+void cooldown_config_put(struct http_request *req)
 {
+    json_t *body = req->call->body;
     struct why why = { "" };
     const char *type;
-    json_t *rule;
+    json_t *rule, *now = cooldown_config_describe(setting_now(worker_of(req)->reader, COOLDOWN_SETTING));
+    settings_unless_shown(body, json_in(&req->arena, now));
     rule_understand(&req->arena, body);
     json_object_foreach (json_object_get(body, "repo_types"), type, rule)
         rule_understand(&req->arena, rule);
@@ -59,11 +61,6 @@ void cooldown_save(struct http_request *req, json_t *body)
         json_pack("{s:s, s:O, s:s}", "name", COOLDOWN_SETTING, "patch", body, "by", principal_of(req)->name);
     http_on_end(req, json_release, req->context);
     config_step(req, NULL);
-}
-
-void cooldown_config_put(struct http_request *req)
-{
-    api_body(req, cooldown_save);
 }
 
 /* --- what is blocked --- */
@@ -179,14 +176,10 @@ static bool repository_seen(struct http_request *req)
     return api_repository(req, req->params[0], &row);
 }
 
-static void unblock_body(struct http_request *req, json_t *body)
+void cooldown_unblock_post(struct http_request *req)
 {
-    bool bad = false;
-    const char *artifact = api_string(body, "artifact", &bad), *version = api_string(body, "version", &bad);
-    if (bad || !artifact) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'artifact' and 'version' are required and must be strings");
-        return;
-    }
+    json_t *body = req->call->body;
+    const char *artifact = json_string_at(body, "artifact"), *version = json_string_at(body, "version");
     struct repository_row repo;
     struct why why;
     if (!api_repository(req, req->params[0], &repo))
@@ -200,11 +193,6 @@ static void unblock_body(struct http_request *req, json_t *body)
         return;
     }
     api_propose(req, "cooldown.unblock", args, api_done_204);
-}
-
-void cooldown_unblock_post(struct http_request *req)
-{
-    api_body(req, unblock_body);
 }
 
 static void unblock_step(struct http_request *req, json_t *result)

@@ -63,7 +63,9 @@ bool may_everywhere(struct http_request *req)
 static bool repo_granted(struct http_request *req, const char *repo)
 {
     struct repository_row row;
-    return repo ? api_repository(req, repo, &row) : may_everywhere(req);
+    if (!repo)
+        return may_everywhere(req);
+    return call_assumes(req, "repository", repo) || api_repository(req, repo, &row);
 }
 
 struct trial {
@@ -107,19 +109,15 @@ static void created(struct http_request *req, json_t *result)
     reply_done(req, 201, json_incref(result));
 }
 
-static void post_body(struct http_request *req, json_t *body)
+void cooldown_exemptions_post(struct http_request *req)
 {
-    bool bad = false;
+    json_t *body = req->call->body;
     int64_t until;
     struct why why;
-    const char *repo = api_string(body, "repo", &bad);
-    const char *package = api_string(body, "package", &bad), *version = api_string(body, "version", &bad);
-    const char *reason = api_string(body, "reason", &bad);
-    if (bad || !package || !reason) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'package' and 'reason' are required; 'repo' and 'version' must "
-                        "be strings");
-    } else if (api_expiry(json_object_get(body, "expires"), &until, &why)) {
+    const char *repo = json_string_at(body, "repo");
+    const char *package = json_string_at(body, "package"), *version = json_string_at(body, "version");
+    const char *reason = json_string_at(body, "reason");
+    if (api_expiry(json_object_get(body, "expires"), &until, &why)) {
         reply_fail(req, ERR_BAD_REQUEST, &why);
     } else if (repo_granted(req, repo) &&
                understood(req, &(struct cooldown_exemption){
@@ -135,26 +133,20 @@ static void post_body(struct http_request *req, json_t *body)
     }
 }
 
-void cooldown_exemptions_post(struct http_request *req)
-{
-    api_body(req, post_body);
-}
-
 /* --- deleting an exemption --- */
 
 void cooldown_exemptions_delete(struct http_request *req)
 {
     struct cooldown_exemption *list;
     unsigned count, i = 0;
-    char *end;
     const char *text = req->params[0];
-    json_int_t id = strtoll(text, &end, 10);
+    json_int_t id = api_id(text);
     cooldown_exemptions(worker_of(req)->reader, &req->arena, 0, &list, &count);
     while (i < count && list[i].id != id)
         i++;
     if (!request_current(req))
         reply_fail(req, ERR_NOT_CURRENT, NULL);
-    else if (*text < '0' || *text > '9' || *end || i == count || !concerns(req->principal, &list[i]))
+    else if (i == count || !concerns(req->principal, &list[i]))
         reply_fail_text(req, ERR_NOT_FOUND, "there is no exemption '%.40s'", text);
     else if (repo_granted(req, list[i].repo))
         api_propose(req, "cooldown.unexempt",

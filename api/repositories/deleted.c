@@ -56,26 +56,18 @@ static void on_restored(struct http_request *req, enum err e, const struct why *
         reply_done(req, 200, json_pack("{s:I, s:b}", "files", (json_int_t)ret->files, "more", ret->more));
 }
 
-static void restore_body(struct http_request *req, json_t *body)
+void restore_files_post(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_WRITE);
     const struct format *format = repo ? format_find(repo->format) : NULL;
     struct restore_way *way = arena_alloc(&req->arena, sizeof *way);
-    bool bad = false;
-    const char *text = api_string(body, "path", &bad), *path;
+    const char *text = json_string_at(req->call->body, "path"), *path;
 
-    if (!format || !(path = artifacts_path(req, bad ? NULL : text, PATH_ANY)))
+    if (!format || !(path = artifacts_path(req, text, PATH_ANY)))
         return;
     if (format->rules.is_its_files)
         way->restored = format->restored;
     else
         *way = (struct restore_way){ format->import_digests, format->importable, format->import, NULL };
     package_restore(req, repo, path, way, on_restored);
-}
-
-/* Undoing a deletion needs the right to delete too, or any publisher could bring back a withdrawn file. */
-void restore_files_post(struct http_request *req)
-{
-    if (artifacts_repo(req, REPO_WRITE) && artifacts_repo(req, REPO_DELETE))
-        api_body(req, restore_body);
 }

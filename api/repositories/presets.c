@@ -10,29 +10,25 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/preset.h"
 
-enum { DESCRIPTION_MOST = 200 };
-
 void presets_list(struct http_request *req)
 {
     reply_json(req, 200, json_pack("{s:o}", "presets", preset_list(worker_of(req)->reader)));
 }
 
-static enum err values_check(json_t *body, struct why *why)
+void presets_get(struct http_request *req)
 {
-    const char *key;
-    json_t *value;
+    json_t *preset = preset_get(worker_of(req)->reader, req->params[0]);
+    struct why why;
 
-    json_object_foreach (body, key, value) {
-        if (!json_is_string(value))
-            return fail(why, ERR_BAD_REQUEST, "'%s' must be a string", key);
-    }
-    if (strlen(json_get_text(body, "description")) > DESCRIPTION_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'description' may have %d bytes", DESCRIPTION_MOST);
-    return OK;
+    if (preset)
+        reply_json(req, 200, preset);
+    else
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no preset '%.100s'", req->params[0]), &why);
 }
 
-static void put_body(struct http_request *req, json_t *body)
+void presets_put(struct http_request *req)
 {
+    json_t *body = req->call->body;
     struct arena *a = &req->arena;
     /* The list shares the URL with the body, so both get the tidied one. */
     json_t *remotes = json_in(a, json_pack("[{s:O*}]", "url", json_object_get(body, "url")));
@@ -40,7 +36,9 @@ static void put_body(struct http_request *req, json_t *body)
     struct why why = { "" };
     enum err e;
 
-    if ((e = values_check(body, &why)) || (e = api_format_of(a, body, &format, &why))) {
+    if (!name_valid(req->params[0])) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "the name of a preset must not contain any of / \\ %% ? # :");
+    } else if ((e = api_format_of(a, body, &format, &why))) {
         reply_fail(req, e, &why);
     } else if (remotes_understand(a, remotes, &why)) {
         reply_fail_text(req, ERR_BAD_REQUEST,
@@ -52,14 +50,6 @@ static void put_body(struct http_request *req, json_t *body)
                               principal_of(req)->name),
                     api_done_200);
     }
-}
-
-void presets_put(struct http_request *req)
-{
-    if (name_valid(req->params[0]))
-        api_body(req, put_body);
-    else
-        reply_fail_text(req, ERR_BAD_REQUEST, "the name of a preset must not contain any of / \\ %% ? # :");
 }
 
 void presets_delete(struct http_request *req)

@@ -41,22 +41,6 @@ void quickstart_get(struct http_request *req)
 
 /* --- reading the request --- */
 
-static enum err values_check(json_t *body, struct why *why)
-{
-    const char *key;
-    json_t *value;
-
-    json_object_foreach (body, key, value) {
-        bool is_text = strcmp(key, "format") == 0 || strcmp(key, "name") == 0 || strcmp(key, "preset") == 0 ||
-                       strcmp(key, "storage") == 0;
-        if (is_text && !json_is_string(value))
-            return fail(why, ERR_BAD_REQUEST, "'%s' must be a string", key);
-        if (strcmp(key, "force") == 0 && !json_is_boolean(value))
-            return fail(why, ERR_BAD_REQUEST, "'force' must be true or false");
-    }
-    return OK;
-}
-
 /* A group lets its readers read its members, so its creator must be allowed to read them. */
 static enum err names_check(struct http_request *req, const struct quickstart *q, struct why *why)
 {
@@ -111,7 +95,7 @@ static enum err quickstart_read(struct http_request *req, json_t *body, struct q
     struct repository_row proxy;
     enum err e;
 
-    if ((e = values_check(body, why)) || (e = api_format_of(a, body, &q->format, why)))
+    if ((e = api_format_of(a, body, &q->format, why)))
         return e;
     q->group = *name ? name : default_name(a, q->format);
     q->hosted = arena_printf(a, "%s-hosted", *name ? name : q->format->name);
@@ -188,7 +172,7 @@ static void on_tested(struct http_request *req, json_t *report)
         create(req);
 }
 
-static void post_body(struct http_request *req, json_t *body)
+void quickstart_post(struct http_request *req)
 {
     struct quickstart *q = arena_alloc(&req->arena, sizeof *q);
     struct why why = { "" };
@@ -196,16 +180,11 @@ static void post_body(struct http_request *req, json_t *body)
     *q = (struct quickstart){ .report =
                                   json_in(&req->arena, json_pack("{s:[], s:[]}", "remotes", "warnings")) };
     req->context = q;
-    enum err e = quickstart_read(req, body, q, &why);
+    enum err e = quickstart_read(req, req->call->body, q, &why);
     if (e)
         reply_refuse(req, e, &why);
     else if (q->remotes)
         remotes_test(req, q->format->name, q->remotes, NULL, on_tested);
     else
         create(req);
-}
-
-void quickstart_post(struct http_request *req)
-{
-    api_body(req, post_body);
 }

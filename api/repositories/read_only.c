@@ -25,36 +25,16 @@ void read_only_get(struct http_request *req)
     reply_json(req, 200, json_pack("{s:o}", "items", items));
 }
 
-static void begin(struct http_request *req, json_t *body)
-{
-    bool bad = false;
-    const char *reason = api_string(body, "reason", &bad);
-
-    if (bad || (reason && strlen(reason) > 200))
-        reply_fail_text(req, ERR_BAD_REQUEST, "reason: expected a text of at most 200 bytes");
-    else
-        api_propose(req, "read_only.put",
-                    json_pack("{s:s*, s:s*, s:s}", "name", req->params[0], "reason", reason, "by",
-                              principal_of(req)->name),
-                    api_done_204);
-}
-
-/* The request may name a repository; without one it is about all of them. */
-static bool may_change(struct http_request *req)
-{
-    struct repository_row row;
-
-    return !req->params[0] || api_repository(req, req->params[0], &row);
-}
-
+/* The path may name a repository; without one it is about all of them. */
 void read_only_put(struct http_request *req)
 {
-    if (may_change(req))
-        api_body(req, begin);
+    api_propose(
+        req, "read_only.put",
+        api_with_body(req, json_pack("{s:s*, s:s}", "name", req->params[0], "by", principal_of(req)->name)),
+        api_done_204);
 }
 
 void read_only_delete(struct http_request *req)
 {
-    if (may_change(req))
-        api_propose(req, "read_only.delete", json_pack("{s:s*}", "name", req->params[0]), api_done_204);
+    api_propose(req, "read_only.delete", json_pack("{s:s*}", "name", req->params[0]), api_done_204);
 }

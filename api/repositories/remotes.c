@@ -192,19 +192,17 @@ static void on_tested(struct http_request *req, json_t *report)
     reply_done(req, 200, json_incref(report));
 }
 
-static void test_body(struct http_request *req, json_t *body)
+void remotes_test_post(struct http_request *req)
 {
-    bool bad = false;
-    const char *type = api_string(body, "type", &bad), *name = api_string(body, "repository", &bad);
+    json_t *body = req->call->body;
+    const char *type = json_string_at(body, "type"), *name = json_string_at(body, "repository");
     json_t *remotes = json_object_get(body, "remotes");
     struct repository_row row;
     struct why why = { "" };
     enum err e = remotes_understand(&req->arena, remotes, &why);
 
     type = type ? text_lower(&req->arena, type) : NULL;
-    if (bad)
-        e = fail(&why, ERR_BAD_REQUEST, "'type' and 'repository' must be strings");
-    else if (type && !format_of_type(type, NULL))
+    if (type && !format_of_type(type, NULL))
         e = fail(&why, ERR_BAD_REQUEST, "'type' must be a format, or a format with -proxy");
     else if (name && !may(req->principal, PERM_REPO_UPDATE)) /* the test uses the repository's secrets */
         e = refusal(req->principal, PERM_REPO_UPDATE, &why);
@@ -214,11 +212,6 @@ static void test_body(struct http_request *req, json_t *body)
         remotes_test(req, type, remotes, NULL, on_tested);
     else if (api_repository(req, name, &row))
         remotes_test(req, type ? type : row.type, remotes, &row, on_tested);
-}
-
-void remotes_test_post(struct http_request *req)
-{
-    api_body(req, test_body);
 }
 
 /* --- after saving --- */

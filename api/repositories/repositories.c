@@ -47,13 +47,6 @@ enum err api_format_of(struct arena *a, const json_t *body, const struct format 
     return OK;
 }
 
-/* Needs no lease check, because the leader has acknowledged the write. */
-static void done_empty(struct http_request *req, json_t *result)
-{
-    (void)result;
-    http_reply(req, 200, NULL, NULL, 0);
-}
-
 /* --- list --- */
 
 struct list {
@@ -140,8 +133,6 @@ static enum err config_check(struct arena *a, const json_t *body, const char **r
     const struct format *format;
     enum err e;
 
-    if (!json_is_object(repo))
-        return fail(why, ERR_BAD_REQUEST, "'repo' is required and must be an object");
     if (!type)
         return fail(why, ERR_BAD_REQUEST, "'type' is required and must be a string");
     format = format_of_type(type, NULL);
@@ -168,9 +159,8 @@ struct put {
 static void saved(struct http_request *req)
 {
     const struct put *put = req->context;
-    const char *probe = query_get(&req->arena, req->query, "probe");
 
-    if (probe && strcmp(probe, "false") == 0)
+    if (json_is_false(json_object_get(req->call->query, "probe")))
         reply_done(req, 200, NULL);
     else
         remotes_probe(req, put->repo);
@@ -216,7 +206,7 @@ static void put_body(struct http_request *req, json_t *body)
 
 /* The needed permission depends on whether the repository exists. `expect` tells the operation what
  * was found here, so that the permission to update is never enough to create a repository. */
-void repositories_put(struct http_request *req)
+bool repositories_put_admits(struct http_request *req)
 {
     struct worker *w = worker_of(req);
     const char *name = req->params[0];
@@ -238,8 +228,14 @@ void repositories_put(struct http_request *req)
     } else {
         put->expect = create && update ? "any" : exists ? "update" : "create";
         req->context = put;
-        api_body(req, put_body);
+        return true;
     }
+    return false;
+}
+
+void repositories_put(struct http_request *req)
+{
+    put_body(req, req->call->body);
 }
 
 /* RFC 7396: objects are merged, null removes a key, and any other value replaces the old one. */
@@ -262,7 +258,7 @@ static void merge_patch(json_t *target, json_t *patch)
 }
 
 /* The secrets are masked, so that the operation keeps them by its usual rule. */
-static void patch_body(struct http_request *req, json_t *body)
+void repositories_patch(struct http_request *req)
 {
     struct arena *a = &req->arena;
     struct put *put = arena_alloc(a, sizeof *put);
@@ -272,15 +268,10 @@ static void patch_body(struct http_request *req, json_t *body)
         return;
     json_t *config = json_in(a, json_loads(row.config, 0, NULL));
     secrets_mask(a, cluster_seal_key(worker_of(req)->cluster), repository_aad(a, row.id), config);
-    merge_patch(config, body);
+    merge_patch(config, req->call->body);
     *put = (struct put){ .expect = "update", .based_on = row.config };
     req->context = put;
     put_body(req, config);
-}
-
-void repositories_patch(struct http_request *req)
-{
-    api_body(req, patch_body);
 }
 
 void repositories_delete(struct http_request *req)
@@ -288,20 +279,15 @@ void repositories_delete(struct http_request *req)
     const struct principal *p = req->principal;
     json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
 
-    api_propose(req, "repo.delete", args, done_empty);
+    api_propose(req, "repo.delete", args, api_done_200);
 }
 
-static void move_body(struct http_request *req, json_t *body)
+void repositories_move(struct http_request *req)
 {
     const struct principal *p = req->principal;
-    bool bad = false;
-    const char *new_name = api_string(body, "new_name", &bad);
+    const char *new_name = json_string_at(req->call->body, "new_name");
     struct why why;
 
-    if (bad || !new_name) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'new_name' is required and must be a string");
-        return;
-    }
     /* The operation answers for a repository that the caller may not read as for a missing one. */
     if (may_repo(p, req->params[0], REPO_READ) && grants_cover_rename(p, req->params[0], new_name, &why)) {
         reply_refuse(req, ERR_FORBIDDEN, &why);
@@ -309,12 +295,7 @@ static void move_body(struct http_request *req, json_t *body)
     }
     api_propose(req, "repo.move",
                 json_pack("{s:s, s:s, s:s}", "name", req->params[0], "new_name", new_name, "by", p->name),
-                done_empty);
-}
-
-void repositories_move(struct http_request *req)
-{
-    api_body(req, move_body);
+                api_done_200);
 }
 
 /* --- members --- */

@@ -8,6 +8,9 @@
 
 /* Finds a repository that the caller may read. False: there is none; the error response has been sent. */
 bool api_repository(struct http_request *req, const char *name, struct repository_row *ret);
+/* Checks the rights for repositories_put, and prepares req->context for it. False: the error has been
+ * sent. */
+bool repositories_put_admits(struct http_request *req);
 
 struct format;
 /* The format that the key "format" of a request names, in upper or lower case. BAD_REQUEST lists them. */

@@ -40,7 +40,7 @@ void retention_get(struct http_request *req)
 {
     const struct repo *repo = artifacts_repo(req, REPO_READ);
     const char *marker = query_get(&req->arena, req->query, "marker");
-    const char *kept = query_get(&req->arena, req->query, "kept");
+    const char *kept = json_string_at(req->call->query, "kept");
     const char *rules = query_get(&req->arena, req->query, "rules");
     json_t *draft = rules ? json_in(&req->arena, json_loads(rules, 0, NULL)) : NULL;
     struct why why;
@@ -51,8 +51,6 @@ void retention_get(struct http_request *req)
     marker = marker ? base64_decode(&req->arena, marker, strlen(marker), &size) : "";
     if (!marker)
         reply_fail_text(req, ERR_BAD_REQUEST, "'marker' is not one of this API's");
-    else if (kept && strcmp(kept, "all") != 0 && strcmp(kept, "spared") != 0)
-        reply_fail_text(req, ERR_BAD_REQUEST, "'kept' must be 'spared' or 'all'");
     else if (rules && !may(req->principal, PERM_REPO_UPDATE))
         reply_fail_text(req, ERR_FORBIDDEN, "trying other rules needs the permission to change repositories");
     else if (rules && retention_check(draft ? draft : json_null(), &why))

@@ -92,17 +92,17 @@ static void on_made(const char *fingerprint, enum err e, const struct why *why, 
     }
 }
 
-static void post_body(struct http_request *req, json_t *body)
+void signing_keys_post(struct http_request *req)
 {
-    bool bad = false;
-    const char *imported = api_string(body, "private_key", &bad);
-    const char *passphrase = api_string(body, "passphrase", &bad);
+    json_t *body = req->call->body;
+    const char *imported = json_string_at(body, "private_key");
+    const char *passphrase = json_string_at(body, "passphrase");
     struct repository_row row;
 
-    if (bad || (passphrase && !imported)) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'private_key' must be text: PEM, or the output of gpg --export-secret-keys --armor; "
-                        "'passphrase' is for that key");
+    if (passphrase && !imported) {
+        reply_fail_text(
+            req, ERR_BAD_REQUEST,
+            "'passphrase' needs a 'private_key': PEM, or the output of gpg --export-secret-keys --armor");
         return;
     }
     if (!api_repository(req, req->params[0], &row))
@@ -114,14 +114,6 @@ static void post_body(struct http_request *req, json_t *body)
                                   .audit = audit_envelope(req),
                                   .by = principal_of(req)->name };
     signer_make(worker_of(req), &order, on_made, changing_new(req, row.name));
-}
-
-void signing_keys_post(struct http_request *req)
-{
-    if (req->has_body)
-        api_body(req, post_body);
-    else
-        post_body(req, NULL);
 }
 
 static void on_deleted(struct http_request *req, json_t *result)

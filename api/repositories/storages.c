@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "api/handlers.h"
+#include "api/internal.h"
 #include "api/repositories/repositories.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
@@ -15,30 +16,51 @@
 #include "pantera/meta/secret.h"
 #include "pantera/registry.h"
 
-static void done_empty(struct http_request *req, json_t *result)
+static json_t *config_json(struct http_request *req, int64_t repo_id, const struct alias_row *row)
 {
-    (void)result;
-    http_reply(req, 200, NULL, NULL, 0);
+    struct arena *a = &req->arena;
+    json_t *config = json_loads(row->config, 0, NULL);
+
+    secrets_mask(a, cluster_seal_key(worker_of(req)->cluster),
+                 alias_aad(a, alias_store(a, repo_id, row->name)), config);
+    return config ? config : json_object();
 }
 
 static void list(struct http_request *req, int64_t repo_id)
 {
-    struct worker *w = worker_of(req);
-    struct arena *a = &req->arena;
     json_t *items = json_array();
     struct alias_row *rows;
     unsigned n;
 
-    alias_list(w->reader, a, repo_id, &rows, &n);
-    for (unsigned i = 0; i < n; i++) {
-        json_t *config = json_loads(rows[i].config, 0, NULL);
-        secrets_mask(a, cluster_seal_key(w->cluster), alias_aad(a, alias_store(a, repo_id, rows[i].name)),
-                     config);
-        json_array_append_new(
-            items, json_pack("{s:s, s:o}", "name", rows[i].name, "config", config ? config : json_object()));
-    }
+    alias_list(worker_of(req)->reader, &req->arena, repo_id, &rows, &n);
+    for (unsigned i = 0; i < n; i++)
+        json_array_append_new(items, json_pack("{s:s, s:o}", "name", rows[i].name, "config",
+                                               config_json(req, repo_id, &rows[i])));
     reply_json(req, 200, items);
 }
+
+/* For both paths: with a repository before the storage's name, and without. */
+void storages_get(struct http_request *req)
+{
+    const char *name = req->params[req->params[1] ? 1 : 0];
+    struct repository_row repo = { 0 };
+    struct alias_row row;
+    struct why why;
+
+    if (req->params[1] && !api_repository(req, req->params[0], &repo))
+        return;
+    if (alias_get(worker_of(req)->reader, &req->arena, repo.id, name, &row) == OK)
+        reply_json(req, 200, config_json(req, repo.id, &row));
+    else
+        reply_refuse(req, fail(&why, ERR_NOT_FOUND, "there is no storage '%.100s'", name), &why);
+}
+
+void repo_storages_get(struct http_request *req)
+{
+    storages_get(req);
+}
+
+enum { REPO_ASSUMED = -1 }; /* the id of a repository that exists only for a dry run */
 
 struct put {
     int64_t repo_id;
@@ -55,14 +77,10 @@ static void on_tested(struct blob_test *test)
 {
     struct testing *t = container_of(test, struct testing, test);
 
-    if (t->req && test->count) {
-        json_t *warnings = json_array();
-        for (unsigned i = 0; i < test->count; i++)
-            json_array_append_new(warnings, json_text_foreign(test->warnings[i], strlen(test->warnings[i])));
-        reply_json(t->req, 200, json_pack("{s:o}", "warnings", warnings));
-    } else if (t->req) {
-        done_empty(t->req, NULL);
-    }
+    for (unsigned i = 0; t->req && i < test->count; i++)
+        reply_warn(t->req, "%s", test->warnings[i]);
+    if (t->req)
+        reply_done(t->req, 200, NULL);
     blob_store_close(t->store);
     tether_free(t);
 }
@@ -87,39 +105,29 @@ static void on_saved(struct http_request *req, json_t *result)
     }
 }
 
-static void put_body(struct http_request *req, json_t *body)
-{
-    const struct put *put = req->context;
-    struct why why = { "" };
-    enum err e = blob_store_check(body, !cluster_alone(worker_of(req)->cluster), &why);
-
-    if (e) {
-        reply_fail(req, e, &why);
-        return;
-    }
-    api_propose(
-        req, "alias.put",
-        json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)put->repo_id, "name", put->name, "config", body),
-        blob_has_test(body) ? on_saved : done_empty);
-}
-
 static void put(struct http_request *req, int64_t repo_id, const char *name)
 {
-    struct put *p = arena_alloc(&req->arena, sizeof *p);
+    json_t *body = req->call->body;
+    struct why why = { "" };
+    enum err e = name_valid(name) ? blob_store_check(body, !cluster_alone(worker_of(req)->cluster), &why)
+                                  : fail(&why, ERR_BAD_REQUEST, "not a valid alias name");
 
-    if (!name_valid(name)) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "not a valid alias name");
-        return;
-    }
-    *p = (struct put){ repo_id, name };
-    req->context = p;
-    api_body(req, put_body);
+    req->context = arena_memdup(&req->arena, &(struct put){ repo_id, name }, sizeof(struct put));
+    if (e)
+        reply_fail(req, e, &why);
+    else if (repo_id == REPO_ASSUMED)
+        dry_run_reply(req, "create");
+    else
+        api_propose(
+            req, "alias.put",
+            json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)repo_id, "name", name, "config", body),
+            blob_has_test(body) ? on_saved : api_done_200);
 }
 
 static void delete (struct http_request *req, int64_t repo_id, const char *name)
 {
     api_propose(req, "alias.delete", json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo_id, "name", name),
-                done_empty);
+                api_done_200);
 }
 
 void storages_list(struct http_request *req)
@@ -149,7 +157,9 @@ void repo_storages_put(struct http_request *req)
 {
     struct repository_row row;
 
-    if (api_repository(req, req->params[0], &row))
+    if (call_assumes(req, "repository", req->params[0]))
+        put(req, REPO_ASSUMED, req->params[1]);
+    else if (api_repository(req, req->params[0], &row))
         put(req, row.id, req->params[1]);
 }
 

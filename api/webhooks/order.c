@@ -12,32 +12,27 @@
 #include "pantera/registry/repo_field.h"
 
 #define NAME_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-enum { NAME_MOST = 100, LIST_MOST = 256 };
+enum { NAME_MOST = 100 };
 
 /* Copies a list of texts without their margins. A missing list is empty. */
-static enum err list_read(struct arena *a, const json_t *body, const char *key, json_t **ret, struct why *why)
+static json_t *list_read(struct arena *a, const json_t *body, const char *key)
 {
-    const json_t *list = json_object_get(body, key), *item;
-    bool good = !list || json_is_null(list) || (json_is_array(list) && json_array_size(list) <= LIST_MOST);
+    json_t *list = json_in(a, json_array()), *item;
     size_t i;
 
-    *ret = json_in(a, json_array());
-    json_array_foreach (list, i, item)
-        good = good && json_array_append_new(*ret, json_string(typed_trim(a, json_string_value(item)))) == 0;
-    return good ? OK : fail(why, ERR_BAD_REQUEST, "'%s' must be a list of at most %d names", key, LIST_MOST);
+    json_array_foreach (json_object_get(body, key), i, item)
+        json_array_append_new(list, json_string(typed_trim(a, json_string_value(item))));
+    return list;
 }
 
 static enum err events_check(struct arena *a, json_t *events, struct why *why)
 {
-    json_t *types = json_in(a, event_types()), *item, *type;
-    size_t i, k;
+    json_t *types = json_in(a, event_types()), *item;
+    size_t i;
 
     json_array_foreach (events, i, item) {
-        bool known = false;
         json_string_set(item, typed_word(a, json_string_value(item)));
-        json_array_foreach (types, k, type)
-            known = known || json_equal(item, type);
-        if (!known)
+        if (!json_has_text(types, json_string_value(item)))
             return fail(why, ERR_BAD_REQUEST,
                         "'events': '%.40s' is not a type of events, like artifact_published or block_added; "
                         "GET /api/v1/webhooks lists them all",
@@ -56,6 +51,8 @@ static enum err repositories_check(struct http_request *req, const json_t *repos
         if (strncmp(name, WEBHOOK_DELETED, strlen(WEBHOOK_DELETED)) == 0)
             continue;
         const struct repo *repo = registry_repo(worker_of(req)->registry, name);
+        if (!repo && call_assumes(req, "repository", name))
+            continue;
         if (!repo || !may_repo(req->principal, name, REPO_READ))
             return fail(why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
         if (repository_kind(repo) == REPO_GROUP)
@@ -70,9 +67,7 @@ static enum err url_read(struct arena *a, const json_t *body, const char **ret, 
     struct client_url url;
     struct why cause;
 
-    if (!(*ret = typed_trim(a, json_string_value(json_object_get(body, "url")))))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'url' is required: the receiver's address, like https://host/path");
+    *ret = typed_trim(a, json_get_text(body, "url"));
     if (client_url(a, NULL, *ret, &url, &cause))
         return fail(why, ERR_BAD_REQUEST, "'url' must be like https://host/path: %.200s", cause.text);
     return OK;
@@ -81,11 +76,10 @@ static enum err url_read(struct arena *a, const json_t *body, const char **ret, 
 /* *ret NULL: the body has no secret. */
 static enum err secret_read(struct arena *a, const json_t *body, const char **ret, struct why *why)
 {
-    bool bad = false;
     size_t size;
 
-    *ret = typed_trim(a, api_string(body, "secret", &bad));
-    if (bad || (*ret && !webhook_secret_key(a, *ret, &size)))
+    *ret = typed_trim(a, json_string_at(body, "secret"));
+    if (*ret && !webhook_secret_key(a, *ret, &size))
         return fail(why, ERR_BAD_REQUEST,
                     "'secret' must be whsec_ and 24 to 64 bytes in base64; leave it out to get a new one");
     return OK;
@@ -95,20 +89,15 @@ enum err webhook_order_read(struct http_request *req, const json_t *body, json_t
 {
     struct arena *a = &req->arena;
     const char *name = req->params[0], *url = NULL, *secret = NULL;
-    json_t *events = NULL, *repositories = NULL;
-
-    field_understand(a, FIELD_SWITCH, (json_t *)body, "enabled");
+    json_t *events = list_read(a, body, "events"), *repositories = list_read(a, body, "repositories");
     const json_t *enabled = json_object_get(body, "enabled");
+
     if (strlen(name) > NAME_MOST || name[strspn(name, NAME_BYTES)] || *name == '.')
         return fail(why, ERR_BAD_REQUEST,
                     "the name of a webhook has up to %d letters, digits, '.', '_' and '-'", NAME_MOST);
-    if (enabled && !json_is_boolean(enabled))
-        return fail(why, ERR_BAD_REQUEST, "'enabled' must be true or false");
     enum err e = url_read(a, body, &url, why);
     e = e ? e : secret_read(a, body, &secret, why);
-    e = e ? e : list_read(a, body, "events", &events, why);
     e = e ? e : events_check(a, events, why);
-    e = e ? e : list_read(a, body, "repositories", &repositories, why);
     e = e ? e : repositories_check(req, repositories, why);
     if (!e)
         *ret_args =

@@ -90,54 +90,52 @@ void webhooks_get(struct http_request *req)
 
 /* --- saving: check → connect to the receiver → webhook.put --- */
 
-struct put {
-    json_t *args, *answer;
-};
-
+/* req->context: the arguments of webhook.put. */
 static void put_done(struct http_request *req, json_t *result)
 {
-    const struct put *put = req->context;
-    bool created = json_is_true(json_object_get(result, "created"));
+    bool created = json_flag_at(result, "created");
+    const char *secret = created ? json_string_at(req->context, "secret") : NULL;
 
-    if (created)
-        json_object_set(put->answer, "secret", json_object_get(put->args, "secret"));
-    reply_done(req, created ? 201 : 200, json_incref(put->answer));
+    reply_done(req, created ? 201 : 200, json_pack("{s:s, s:s*}", "name", req->params[0], "secret", secret));
 }
 
 /* A receiver may start later, so only a forbidden address is refused. */
 static void put_probed(struct http_request *req, const struct post *p)
 {
-    struct put *put = req->context;
-
     if (p->forbidden) {
         reply_fail_text(req, ERR_BAD_REQUEST, "'url': %s", p->message);
         return;
     }
-    put->answer = json_in(&req->arena, json_pack("{s:s}", "name", req->params[0]));
     if (*p->message)
-        json_object_set_new(put->answer, "warnings",
-                            json_pack("[o]", json_text_foreign(p->message, strlen(p->message))));
-    api_propose(req, "webhook.put", json_deep_copy(put->args), put_done);
+        reply_warn(req, "%s", p->message);
+    api_propose(req, "webhook.put", json_deep_copy(req->context), put_done);
 }
 
-static void put_body(struct http_request *req, json_t *body)
+/* A dry run connects only to a new address, to learn whether it is forbidden. */
+static bool needs_probe(struct http_request *req, const char *url)
 {
-    struct put *put = req->context = arena_alloc(&req->arena, sizeof *put);
+    struct webhook *old;
+
+    return !req->call->is_dry_run ||
+           !webhook_list(worker_of(req)->reader, &req->arena, req->params[0], &old) ||
+           strcmp(old->url, url) != 0;
+}
+
+void webhooks_put(struct http_request *req)
+{
+    json_t *args;
     struct why why;
-    enum err e = webhook_order_read(req, body, &put->args, &why);
+    enum err e = webhook_order_read(req, req->call->body, &args, &why);
 
     if (e) {
         reply_refuse(req, e, &why);
         return;
     }
     struct post *p = trial_new(req, put_probed);
-    if (!post_probe(worker_of(req), p, json_get_text(put->args, "url")))
+    const char *url = json_get_text(args, "url");
+    req->context = args;
+    if (!needs_probe(req, url) || !post_probe(worker_of(req), p, url))
         on_tried(p);
-}
-
-void webhooks_put(struct http_request *req)
-{
-    api_body(req, put_body);
 }
 
 void webhooks_delete(struct http_request *req)
@@ -152,17 +150,14 @@ static void secret_done(struct http_request *req, json_t *result)
     reply_done(req, 200, json_pack("{s:s}", "secret", (const char *)req->context));
 }
 
-static void secret_body(struct http_request *req, json_t *body)
+void webhooks_secret_post(struct http_request *req)
 {
-    const json_t *overlap = json_object_get(body, "overlap");
+    const json_t *overlap = json_object_get(req->call->body, "overlap");
     int64_t overlap_ms = OVERLAP_MS;
     struct why why;
 
-    if (json_object_size(body) > (overlap != NULL)) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "the only key is 'overlap': for how long the old secret signs too");
-    } else if (overlap && typed_duration_check("overlap", json_string_value(overlap), 0, OVERLAP_MOST_MS,
-                                               &overlap_ms, &why)) {
+    if (overlap &&
+        typed_duration_check("overlap", json_string_value(overlap), 0, OVERLAP_MOST_MS, &overlap_ms, &why)) {
         reply_fail(req, ERR_BAD_REQUEST, &why);
     } else {
         char *secret = req->context = webhook_secret_new(&req->arena);
@@ -171,11 +166,6 @@ static void secret_body(struct http_request *req, json_t *body)
                               (json_int_t)overlap_ms),
                     secret_done);
     }
-}
-
-void webhooks_secret_post(struct http_request *req)
-{
-    api_body(req, secret_body);
 }
 
 /* --- a test --- */
@@ -216,17 +206,12 @@ static json_t *delivery_json(const struct webhook *hook, const struct webhook_de
 
 void webhooks_deliveries_get(struct http_request *req)
 {
-    const char *state = typed_word(&req->arena, query_get(&req->arena, req->query, "state"));
+    const char *state = json_string_at(req->call->query, "state");
     const struct webhook *hook = webhook_of(req);
     struct webhook_delivery *rows;
 
     if (!hook)
         return;
-    if (state && strcmp(state, "delivered") != 0 && strcmp(state, "waiting") != 0 &&
-        strcmp(state, "failed") != 0) {
-        reply_fail_text(req, ERR_BAD_REQUEST, "'state' must be delivered, waiting or failed");
-        return;
-    }
     json_t *items = json_array();
     unsigned count =
         webhook_deliveries(worker_of(req)->reader, &req->arena, hook->id, state, DELIVERIES_SHOWN, &rows);
@@ -237,9 +222,7 @@ void webhooks_deliveries_get(struct http_request *req)
 
 void webhooks_retry_post(struct http_request *req)
 {
-    char *end;
-    json_int_t event = strtoll(req->params[1], &end, 10);
-
     api_propose(req, "webhook.retry",
-                json_pack("{s:s, s:I}", "name", req->params[0], "event", *end ? 0 : event), api_done_204);
+                json_pack("{s:s, s:I}", "name", req->params[0], "event", api_id(req->params[1])),
+                api_done_204);
 }

@@ -2,7 +2,8 @@
 /* pantera/api.h: helpers for the handlers of the management API.
  * What:     rows of api/routes.def, JSON bodies, paging, proposals from a handler. reply.h sends the
  *           responses.
- * Order:    route → (OPTIONS, 404, 405) → guard (401, 403, 429, 503) → body limit (413) → handler.
+ * Order:    route → (OPTIONS, 404, 405) → guard (401, 403, 429, 503) → body limit (413) → input
+ *           (400) → handler.
  * Threads:  the worker's loop.
  *
  *     ROUTE(GET, "/api/v1/users/:name", USER_READ, users_get, 0, "Get a user")
@@ -19,8 +20,9 @@
 #include <jansson.h>
 
 #include "pantera/auth.h"
+#include "pantera/base/json.h"
 #include "pantera/base/release.h"
-#include "pantera/http.h"
+#include "pantera/http/call.h"
 #include "pantera/reply.h"
 #include "pantera/worker.h"
 
@@ -33,14 +35,25 @@ struct api_route {
     const char *summary, *name;
 };
 
+/* --- for rows of api/routes.def, whose checked input is req->call --- */
+/* Adds the members of the body that are not null to `args`, and returns it. */
+json_t *api_with_body(struct http_request *req, json_t *args);
+/* The members of the body that differ from `shown`, the answer of GET. The request's. */
+json_t *api_changes(struct http_request *req, const json_t *shown);
+json_int_t api_id(const char *text);             /* a segment of the path; -1 if it is not a number */
+bool api_number(const char *text, int64_t *ret); /* false: NULL, or not a whole number */
+
+/* --- for dialects, which answer mistakes in their own way --- */
 /* Reads a JSON object from the request's body. On failure it answers by itself (400, 413) and
  * does not call `then`. `body` is a borrowed reference that is valid until the request ends. */
 void api_body(struct http_request *req, void (*then)(struct http_request *req, json_t *body));
-/* False: `body` has a member that the object `known` lacks, and the error has been sent. api_body does this
- * for routes whose schema is closed. */
-bool api_members_known(struct http_request *req, json_t *body, const json_t *known);
+/* schema_check. False: the error has been sent. */
+bool api_check(struct http_request *req, const json_t *schema, json_t *object);
+/* A query as an object of texts; the arena's. A parameter with several values becomes a list. */
+json_t *api_parameters(struct arena *a, const char *query);
 /* The string member `key`, or NULL if it is absent. Sets *ret_bad if the member is not a string. */
 const char *api_string(const json_t *object, const char *key, bool *ret_bad);
+
 /* Reads `expires`: a time, or a duration from now. *ret_ms 0: never. BAD_REQUEST. */
 enum err api_expiry(const json_t *value, int64_t *ret_ms, struct why *why);
 json_t *api_time(int64_t ms); /* RFC 3339; 0: null */

@@ -56,8 +56,9 @@ struct http_request {
     struct arena arena;
     enum http_method method;
     const char *method_text;
-    const char *target; /* the path as sent, without query, scheme and host */
-    const char *query;  /* after '?', or "" */
+    const char *target;      /* the path as sent, without query, scheme and host */
+    size_t empty_segment_at; /* where `target` has lost its last empty or "." segment, or 0 */
+    const char *query;       /* after '?', or "" */
     /* Behind a trusted proxy (http_trust_proxies), host, tls and peer describe the client, not
      * the proxy. */
     const char *host; /* from the Host header or the absolute-form; "" if none */
@@ -65,7 +66,6 @@ struct http_request {
     unsigned header_count;
     int64_t content_length; /* -1: chunked, 0: none */
     bool has_body;
-    bool had_empty_segment; /* `target` lacks an empty or "." segment that followed another segment */
     bool tls;
     char id[33];      /* request id: a valid X-Request-Id, else a random one */
     const char *peer; /* IP address as text */

@@ -11,6 +11,7 @@
 #include "pantera/auth/component.h"
 #include "pantera/auth/sso.h"
 #include "pantera/base/json.h"
+#include "pantera/http/call.h"
 #include "pantera/meta/accounts/project.h"
 #include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/accounts/token.h"
@@ -79,7 +80,7 @@ enum err roles_covered(struct http_request *req, const json_t *roles, struct why
         if (!name)
             return fail(why, ERR_BAD_REQUEST, "roles must be an array of strings");
         enum err e = role_covered(req, name, why);
-        if (e)
+        if (e && !(e == ERR_NOT_FOUND && call_assumes(req, "role", name)))
             return e == ERR_NOT_FOUND ? fail(why, ERR_BAD_REQUEST, "Role '%.100s' not found", name) : e;
     }
     return OK;

@@ -202,3 +202,23 @@ const json_t *json_get_nested(const json_t *object, const char *path)
         object = json_object_getn(object, path, (size_t)(dot - path));
     return json_object_get(object, path);
 }
+
+const char *json_string_at(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+bool json_flag_at(const json_t *object, const char *key)
+{
+    return json_is_true(json_object_get(object, key));
+}
+
+bool json_has_text(const json_t *list, const char *text)
+{
+    for (size_t i = 0; text && i < json_array_size(list); i++) {
+        const char *item = json_string_value(json_array_get(list, i));
+        if (item && strcmp(item, text) == 0)
+            return true;
+    }
+    return false;
+}

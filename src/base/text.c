@@ -3,10 +3,12 @@
  * only once, so that no two layers can read the same bytes differently. */
 #include "pantera/base/text.h"
 
+#include <limits.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "pantera/base/limits.h"
 #include "pantera/base/strbuf.h"
@@ -392,4 +394,30 @@ uint64_t hash_bytes(const void *data, size_t size)
 uint64_t hash_text(const char *s)
 {
     return hash_bytes(s, strlen(s));
+}
+
+static bool is_same_letter(char a, char b)
+{
+    return a == b || (strchr("-_", a) && strchr("-_", b));
+}
+
+unsigned text_distance(const char *a, const char *b)
+{
+    enum { WORD_MOST = 100 };
+    unsigned char errors[WORD_MOST + 1][WORD_MOST + 1]; /* between the first i bytes of a and j bytes of b */
+    size_t a_length = strlen(a), b_length = strlen(b);
+
+    if (a_length > WORD_MOST || b_length > WORD_MOST)
+        return UINT_MAX;
+    for (size_t i = 0; i <= WORD_MOST; i++)
+        errors[i][0] = errors[0][i] = (unsigned char)i;
+    for (size_t i = 1; i <= a_length; i++)
+        for (size_t j = 1; j <= b_length; j++) {
+            int fewest = errors[i - 1][j - 1] + !is_same_letter(a[i - 1], b[j - 1]);
+            fewest = MIN(fewest, MIN(errors[i - 1][j], errors[i][j - 1]) + 1);
+            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
+                fewest = MIN(fewest, errors[i - 2][j - 2] + 1);
+            errors[i][j] = (unsigned char)fewest;
+        }
+    return errors[a_length][b_length];
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* config/keys.c: finds rows of config.def by path or variable, and suggests names.
  * Not here: values (value.c), files (yaml.c). */
+#include "pantera/base/text.h"
 #include "src/config/keys.h"
 
 #include <ctype.h>
@@ -125,36 +126,9 @@ bool key_outside(const char *variable)
     return false;
 }
 
-/* Levenshtein distance; '-' and '_' count as the same. */
-static unsigned distance(const char *a, const char *b)
-{
-    enum { MAX = PATH_MAX_BYTES };
-    unsigned row[MAX + 1];
-    size_t n = strlen(b);
-    if (n > MAX || strlen(a) > MAX)
-        return MAX;
-    for (size_t j = 0; j <= n; j++)
-        row[j] = (unsigned)j;
-    for (size_t i = 1; a[i - 1]; i++) {
-        unsigned diagonal = row[0];
-        row[0] = (unsigned)i;
-        for (size_t j = 1; j <= n; j++) {
-            char x = a[i - 1] == '-' ? '_' : a[i - 1], y = b[j - 1] == '-' ? '_' : b[j - 1];
-            unsigned best = diagonal + (x != y);
-            diagonal = row[j];
-            if (row[j] + 1 < best)
-                best = row[j] + 1;
-            if (row[j - 1] + 1 < best)
-                best = row[j - 1] + 1;
-            row[j] = best;
-        }
-    }
-    return row[n];
-}
-
 bool key_resembles_hold(const char *variable)
 {
-    return distance(variable, "PANTERA_NODE_UPGRADE_HOLD") <= 2;
+    return text_distance(variable, "PANTERA_NODE_UPGRADE_HOLD") <= 2;
 }
 
 /* The largest distance that still looks like a typing error. */
@@ -175,7 +149,7 @@ void key_suggest(const char *section, const char *name, char ret[PATH_MAX_BYTES]
             continue;
         const char *s = keys[i].path + skip;
         snprintf(segment, sizeof segment, "%.*s", (int)strcspn(s, "."), s);
-        unsigned d = distance(name, segment);
+        unsigned d = text_distance(name, segment);
         if (d < best) {
             best = d;
             snprintf(ret, PATH_MAX_BYTES, "%s", segment);
@@ -184,7 +158,7 @@ void key_suggest(const char *section, const char *name, char ret[PATH_MAX_BYTES]
     /* Otherwise it may be the right name in the wrong section. */
     for (unsigned i = 0; !ret[0] && i < COUNT(keys); i++) {
         const char *last = strrchr(keys[i].path, '.');
-        if (last && distance(last + 1, name) == 0)
+        if (last && text_distance(last + 1, name) == 0)
             snprintf(ret, PATH_MAX_BYTES, "%s", keys[i].path);
     }
 }
@@ -196,7 +170,7 @@ void key_suggest_variable(const char *name, char ret[PATH_MAX_BYTES])
     for (unsigned i = 0; i < COUNT(keys); i++) {
         char variable[PATH_MAX_BYTES];
         key_variable(&keys[i], variable);
-        unsigned d = distance(name, variable);
+        unsigned d = text_distance(name, variable);
         if (d < best) {
             best = d;
             snprintf(ret, PATH_MAX_BYTES, "%s", variable);

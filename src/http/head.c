@@ -59,19 +59,22 @@ static enum err reduce_absolute(struct http_request *req, char **target, const c
 }
 
 /* Turns "/a//./b/" into "/a/b/", like other servers: apt asks so for files of flat repositories. Done here,
- * so that routes, permissions and the log use the same path. */
-static void tidy_path(char *target)
+ * so that routes, permissions and the log use the same path. Returns the place of the last removal. */
+static size_t tidy_path(char *target)
 {
-    char *out = target;
+    char *out = target, *removed = target;
 
     for (const char *in = target; *in; in++) {
         bool begins = out > target && out[-1] == '/'; /* a segment */
         if (begins && in[0] == '.' && in[1] == '/')
             in++;
-        else if (!begins || *in != '/')
+        if (begins && *in == '/')
+            removed = out;
+        else
             *out++ = *in;
     }
     *out = '\0';
+    return (size_t)(removed - target);
 }
 
 static enum err accept_target(struct exchange *ex, unsigned method, const char **ret_text)
@@ -93,9 +96,7 @@ static enum err accept_target(struct exchange *ex, unsigned method, const char *
     char *query = strchr(target, '?');
     if (query)
         *query++ = '\0';
-    const char *first_segment = target + strspn(target, "/");
-    req->had_empty_segment = strstr(first_segment, "//") || strstr(first_segment, "/./");
-    tidy_path(target);
+    req->empty_segment_at = tidy_path(target);
     req->target = target;
     req->query = query ? query : "";
     return OK;

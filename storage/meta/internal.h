@@ -29,7 +29,12 @@ struct txn {
     int64_t now_ms;
     const struct seal_key *key;
     struct arena arena;
+    bool is_discarded; /* the operation has succeeded, but its changes are rolled back */
 };
+
+/* config_object.c: runs an operation as its argument `_object` asks, if it has one. */
+enum err config_object_change(struct txn *t, meta_op *run, const json_t *args, json_t **ret_result,
+                              struct why *why);
 
 struct meta {
     struct connection connection;

@@ -232,12 +232,14 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     int64_t repo_id = changes_artifacts(&trace) ? arg_int(args, "repo_id", 0) : 0;
     int64_t before = repo_id ? quota_used(&t, repo_id) : 0;
     e = changes_artifacts(&trace) ? read_only_refuses(&t, repo_id, why) : OK;
-    e = e ? e : run(&t, args, &result, why);
+    e = e ? e : config_object_change(&t, run, args, &result, why);
     e = only_new_refuses(args, &trace, e, why);
     e = e || !repo_id ? e : quota_refuses(&t, repo_id, args, before, why);
-    audit_end(&t, args, result, !e && sqlite3_total_changes64(m->connection.db) != changes, &trace);
-    if (e) {
+    bool is_kept = !e && !t.is_discarded;
+    audit_end(&t, args, result, is_kept && sqlite3_total_changes64(m->connection.db) != changes, &trace);
+    if (!is_kept)
         sql_do(&t, "ROLLBACK TO op", "");
+    if (e) {
         json_decref(result);
         result = NULL;
     }

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/text.h"
+
 #define SECRET_DEPTH 16
 
 bool secret_key(const char *name)
@@ -50,6 +52,15 @@ static enum err open_one(struct arena *a, const struct seal_key *key, const char
         return e;
     *ret = arena_strndup(a, clear, size);
     return OK;
+}
+
+bool secret_equals(struct arena *a, const struct seal_key *key, const char *aad, const char *sealed,
+                   const char *clear)
+{
+    const char *stored;
+
+    return sealed && open_one(a, key, aad, sealed, &stored, NULL) == OK && strlen(stored) == strlen(clear) &&
+           equal_constant_time(stored, clear, strlen(clear));
 }
 
 /* The previous version of `element`: the one with the same url; without a url, the one at
@@ -191,7 +202,12 @@ static enum err visit_seal(const struct walk *w, const char *name, const char *v
 {
     if (looks_masked(value))
         return secret_keep(w, name, value, old, ret);
-    *ret = seal(w->arena, w->key, w->aad, value, strlen(value));
+    const char *sealed = json_string_value(old.value);
+    /* Each sealing gives another text, which would make an unchanged configuration look changed. */
+    if (secret_equals(w->arena, w->key, w->aad, sealed, value))
+        *ret = arena_strdup(w->arena, sealed);
+    else
+        *ret = seal(w->arena, w->key, w->aad, value, strlen(value));
     return OK;
 }
 

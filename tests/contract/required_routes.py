@@ -49,6 +49,7 @@ COMING = {}
 
 # Statuses that every row of their kind documents and that no case here provokes.
 EVERYWHERE = {
+    412: "If-Match on every route that has it: tests/integration/api/test_input.py",
     429: "attempts are counted by address and name: tests/integration/auth/test_mfa.py",
     503: "a node that is not current: tests/integration, and test_while_one_node_restarts",
 }
@@ -59,6 +60,7 @@ JOBS = "two jobs of a kind, and restoring: tests/integration/jobs/test_backup.py
 PROVIDER = "a real provider: tests/integration/sso/test_sso.py"
 UNREACHABLE = {
     "GET /auth/me: 403": "one's own name needs no right",
+    "GET /config/objects: 409": "a cluster that holds an older version: tests/compat",
     "PUT /users/{}: 404": MAKES,
     "PUT /roles/{}: 404": MAKES,
     "PUT /roles/default/{}: 404": MAKES,

@@ -8,6 +8,7 @@ import pytest
 
 import cases_identity  # noqa: F401  (registers its cases)
 import cases_jobs  # noqa: F401
+import cases_objects  # noqa: F401
 import cases_operation  # noqa: F401
 import cases_pages  # noqa: F401
 import cases_pypi  # noqa: F401

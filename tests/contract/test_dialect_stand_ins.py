@@ -261,7 +261,7 @@ def test_copy_and_move(admin):
         repository(admin, name, "docker")
     push_image(admin, "staging/app", "1")
     order = {"targetRepo": "images", "dockerRepository": "app", "tag": "1", "targetDockerRepository": "new"}
-    for slip in ({"copy": "true"}, {"copy": 1}, {"dryRun": True}, {"targetTag": 2}):
+    for slip in ({"copy": "yes"}, {"copy": 1}, {"dryRun": True}, {"targetTag": 2}):
         assert status(admin, "POST", f"{API}/docker/staging/v2/promote", json.dumps(order | slip)) == 400
     assert status(admin, "POST", f"{API}/move/to/e?to=/from&dryRun=1") == 400
     assert status(admin, "POST", f"{API}/docker/staging/v2/promote", json.dumps(order)) == 200

@@ -185,6 +185,16 @@ class Scene:
         return self.put(f"{API}/roles/{self.new}", ROLE, self.new)
 
     @once
+    def marked_role(self):
+        answer = self.world.admin.api("PUT", f"{API}/roles/{self.new}", ROLE, {"Pantera-Source": "classified"})
+        assert answer.status == 201
+        return self.new
+
+    @once
+    def preset(self):
+        return self.put(f"{API}/presets/{self.new}", {"format": "npm", "url": self.own_url}, self.new)
+
+    @once
     def providers_role(self):
         return self.put(f"{API}/roles/default/{self.new}", ROLE, self.new)
 
@@ -376,6 +386,7 @@ PARAMETERS = {
     "auth-providers/:id": "provider",
     "identities/:provider": "identity",
     "sessions/:id": "session_id",
+    "presets/:name": "preset",
     "blocks/:id": "block",
     "service-accounts/:name": "service_account",
     "trust-rules/:name": "trust_rule",
@@ -393,7 +404,9 @@ PARAMETERS = {
     "registries/:registry": "registry",
     "iocs/*value": "indicator",
 }
-CONSTANTS = {":format": "pypi", ":version": "1.0.0", ":type": "file", ":section": "http_client"}
+CONSTANTS = {
+    ":format": "pypi", ":version": "1.0.0", ":type": "file", ":section": "http_client", ":kind": "role",
+}
 REPOSITORY_TYPES = {
     **dict.fromkeys(
         ("packages_get", "packages_version_delete", "packages_yank_post", "packages_unyank_post",
@@ -413,7 +426,8 @@ def token_revocation(s):
 
 
 def second_factor_proof(s):
-    return Example({"password": s.password, "mfa_code": s.backup_code, "backupCode": s.backup_code})
+    key = "mfa_code" if s.route.table == "api" else "backupCode"
+    return Example({"password": s.password, key: s.backup_code})
 
 
 def read_only(s):
@@ -519,9 +533,7 @@ EXAMPLES = {
         {"format": "file", "name": f"hidden-{s.new}", "remotes": [{"url": s.own_url}], "force": True}
     ),
     "presets_put": lambda s: Example({"format": "npm", "url": s.own_url}, last=s.new),
-    "presets_delete": lambda s: Example(
-        last=s.put(f"{API}/presets/{s.new}", {"format": "npm", "url": s.own_url}, s.new)
-    ),
+    "config_objects_delete": lambda s: Example(last=s.marked_role),
     "restore_files_post": lambda s: Example({"path": s.deleted_file}),
     "read_only_put": read_only,
     "artifacts_get": FILE,
@@ -551,6 +563,7 @@ EXAMPLES = {
     "auth_callback_post": Example({"code": "x", "provider": "none", "callback_url": "x", "state": "x"}),
     "providers_post": lambda s: Example({"type": "keycloak", "config": s.provider_config}),
     "providers_test": lambda s: Example({"type": "keycloak", "config": s.provider_config}),
+    "providers_put": Example({"priority": 5}),
     "providers_toggle": Example({"enabled": False}),
     "providers_config": lambda s: Example(s.provider_config | {"realm": "another"}),
     "identities_put": lambda s: Example({"subject": f"another-{s.new}"}, last=s.provider and "keycloak"),

@@ -48,9 +48,9 @@ class Caller:
     def repo(self, method, path, body=None, headers=None):
         return self.send(self.connection.node.port, method, path, body, headers)
 
-    def api(self, method, path, body=None):
+    def api(self, method, path, body=None, headers=None):
         """`path` begins with /api/v1 or with a dialect's prefix."""
-        return self.send(self.connection.node.api_port, method, path, body)
+        return self.send(self.connection.node.api_port, method, path, body, headers)
 
     def must(self, method, path, body=None):
         response = self.api(method, path, body)

@@ -45,15 +45,10 @@ static bool target_read(struct http_request *req, struct copy_order *o)
 /* A misspelled "dry" would move the files. */
 static bool parameters_known(struct http_request *req)
 {
-    char *rest = arena_strdup(&req->arena, req->query ? req->query : "");
-    json_t *given = json_in(&req->arena, json_object());
+    json_t *schema =
+        json_pack("{s:{s:{}, s:{}, s:{}, s:{}}}", "properties", "to", "dry", "failFast", "suppressLayouts");
 
-    for (char *pair; (pair = strsep(&rest, "&"));)
-        if (*pair)
-            json_object_set_new(given, strsep(&pair, "="), json_true());
-    return api_members_known(
-        req, given,
-        json_in(&req->arena, json_pack("{s:n, s:n, s:n, s:n}", "to", "dry", "failFast", "suppressLayouts")));
+    return api_check(req, json_in(&req->arena, schema), api_parameters(&req->arena, req->query));
 }
 
 static void copy_begin(struct http_request *req, bool move)
@@ -92,9 +87,9 @@ void artifactory_move(struct http_request *req)
 /* --- images --- */
 
 /* Clients send "" for what stays the same. */
-static const char *text_or_null(const json_t *body, const char *key, bool *ret_bad)
+static const char *text_or_null(const json_t *body, const char *key)
 {
-    const char *text = api_string(body, key, ret_bad);
+    const char *text = json_string_at(body, key);
 
     return text && *text ? text : NULL;
 }
@@ -107,25 +102,22 @@ static void promote(struct http_request *req, json_t *body)
     *capital = (char)toupper((unsigned char)*capital);
     const char *image = arena_printf(&req->arena, "%sRepository", format);
     const char *to_image = arena_printf(&req->arena, "target%sRepository", capital);
-    const json_t *copy = json_object_get(body, "copy");
-    bool bad = copy && !json_is_boolean(copy);
+    json_t *text = json_in(&req->arena, json_pack("{s:[s, s]}", "type", "string", "null"));
+    json_t *schema =
+        json_pack("{s:{s:O, s:O, s:O, s:O, s:O, s:{s:s}}}", "properties", "targetRepo", text, image, text,
+                  "tag", text, to_image, text, "targetTag", text, "copy", "type", "boolean");
+    if (!api_check(req, json_in(&req->arena, schema), body))
+        return;
     const struct copy_order o = {
         .from = req->params[1],
-        .to = text_or_null(body, "targetRepo", &bad),
-        .package = text_or_null(body, image, &bad),
-        .version = text_or_null(body, "tag", &bad),
-        .to_package = text_or_null(body, to_image, &bad),
-        .to_version = text_or_null(body, "targetTag", &bad),
-        .move = !json_is_true(copy),
+        .to = text_or_null(body, "targetRepo"),
+        .package = text_or_null(body, image),
+        .version = text_or_null(body, "tag"),
+        .to_package = text_or_null(body, to_image),
+        .to_version = text_or_null(body, "targetTag"),
+        .move = !json_flag_at(body, "copy"),
     };
-    json_t *known = json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}", "targetRepo", image, "tag", to_image,
-                              "targetTag", "copy");
-    if (!api_members_known(req, body, json_in(&req->arena, known)))
-        return;
-    if (bad)
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'copy' must be true or false without quotes, and all other values texts");
-    else if (o.to && o.package && o.version)
+    if (o.to && o.package && o.version)
         format_copy(req, &o, on_copied);
     else
         reply_fail_text(req, ERR_BAD_REQUEST, "'targetRepo', '%.20sRepository' and 'tag' are required",

@@ -26,10 +26,10 @@ void trust_end(struct http_request *req, const char *token, account_done_cb *don
 /* The audience for clients of this format that ask for one; NULL: no rule has such a repository. */
 const char *trust_audience(struct http_request *req, const char *format);
 
-/* Checks a rule that an administrator sends, and makes the arguments of trust.put without the name. Both
- * results are the request's. BAD_REQUEST names the field. */
+/* Checks a rule that an administrator sends, and makes the arguments of trust.put without the name. The
+ * result is the request's. BAD_REQUEST names the field. */
 MUST_USE enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args,
-                                  json_t **ret_warnings, struct why *why);
+                                  struct why *why);
 /* Jobs that this node has accepted and refused since its start. Any thread. */
 void trust_metrics(struct buf *b);
 

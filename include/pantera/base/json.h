@@ -26,7 +26,10 @@ json_t *json_read_foreign(const char *data, size_t size, size_t flags, json_erro
 
 /* The member of an object if it is a string, otherwise "". */
 const char *json_get_text(const json_t *object, const char *key);
-void json_release(void *json); /* json_decref, as a callback */
+const char *json_string_at(const json_t *object, const char *key); /* the same, but otherwise NULL */
+bool json_flag_at(const json_t *object, const char *key);          /* the member is true */
+bool json_has_text(const json_t *list, const char *text);          /* both may be NULL */
+void json_release(void *json);                                     /* json_decref, as a callback */
 /* Gives `json` (or NULL) to the arena, which releases it, and returns it. */
 json_t *json_in(struct arena *a, json_t *json);
 /* A JSON string with the text, repaired in the same way. A new reference. */

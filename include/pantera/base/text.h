@@ -30,6 +30,9 @@ bool text_has_suffix(const char *s, const char *suffix);
 char *text_without_suffix(struct arena *a, const char *s, const char *suffix);
 /* Replaces each `from` by `to`, which is not searched again. */
 const char *text_replace(struct arena *a, const char *s, const char *from, const char *to);
+/* The number of typing errors between two words: a byte more, less or different, or two bytes swapped. '-'
+ * and '_' count as the same. Texts that are longer than any word are far from everything. */
+unsigned text_distance(const char *a, const char *b);
 
 /* Percent-decodes once. False on a broken escape. `ret` has room for `length` + 1. */
 bool percent_decode(const char *s, size_t length, char *ret, size_t *ret_length);

@@ -28,6 +28,9 @@ enum err secrets_seal(struct arena *a, const struct seal_key *key, const char *a
                       const json_t *old, struct why *why);
 enum err secrets_unseal(struct arena *a, const struct seal_key *key, const char *aad, json_t *config,
                         struct why *why);
+/* True if `sealed`, which may be NULL, holds the text `clear`. */
+bool secret_equals(struct arena *a, const struct seal_key *key, const char *aad, const char *sealed,
+                   const char *clear);
 /* Seals a text, or every secret in `config`, again with the first key. What cannot be opened stays. */
 const char *secret_reseal(struct arena *a, const struct seal_key *key, const char *aad, const char *sealed);
 void secrets_reseal(struct arena *a, const struct seal_key *key, const char *aad, json_t *config);

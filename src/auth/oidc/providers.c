@@ -9,61 +9,58 @@
 #include "src/auth/ldap/directory.h"
 #include "src/auth/oidc/oidc.h"
 
-enum { CONFIG_LIST = 500, CONFIG_TEXT = 2000 };
-
 /* --- checking a client's configuration --- */
 
-enum shape { TEXT, TEXTS, TEXT_OR_TEXTS, FLAG, NUMBER, GROUPS };
 enum { OKTA = 1, KEYCLOAK = 2, OIDC = 4, LDAP = 8, OPENID = OKTA | KEYCLOAK | OIDC, ALL = OPENID | LDAP };
 
+/* ProviderConfig in api/schemas/providers.json has the types and bounds of their values. */
 static const struct member {
     const char *name;
-    enum shape shape;
     unsigned types, required;
     int since;
 } members[] = {
-    { "issuer", TEXT, OKTA | OIDC, OKTA | OIDC, V0_1 },
-    { "url", TEXT, KEYCLOAK, KEYCLOAK, V0_1 },
-    { "realm", TEXT, KEYCLOAK, KEYCLOAK, V0_1 },
-    { "client-id", TEXT, OPENID, OPENID, V0_1 },
-    { "client-secret", TEXT, OPENID, 0, V0_1 },
-    { "client-password", TEXT, KEYCLOAK, 0, V0_1 },
-    { "redirect-uri", TEXT, OPENID, 0, V0_1 },
-    { "callback-urls", TEXTS, OPENID, 0, V0_1 },
-    { "scope", TEXT, OPENID, 0, V0_1 },
-    { "username-claim", TEXT, OPENID, 0, V0_1 },
-    { "groups-claim", TEXT, OPENID, 0, V0_1 },
-    { "allowed-groups", TEXTS, ALL, 0, V0_1 },
-    { "group-roles", GROUPS, ALL, 0, V0_1 },
-    { "default-role", TEXT, ALL, 0, V0_1 },
-    { "user-domains", TEXTS, OPENID, 0, V0_1 },
-    { "password-login", FLAG, OPENID, 0, V0_1 },
-    { "userinfo", FLAG, OPENID, 0, V0_3 },
-    { "authn-url", TEXT, OKTA, 0, V0_1 },
-    { "allow-http", FLAG, OPENID, 0, V0_1 },
-    { "ca-file", TEXT, ALL, 0, V0_1 },
-    { "url", TEXT_OR_TEXTS, LDAP, LDAP, V0_3 },
-    { "start-tls", FLAG, LDAP, 0, V0_3 },
-    { "client-cert-file", TEXT, LDAP, 0, V0_3 },
-    { "client-key-file", TEXT, LDAP, 0, V0_3 },
-    { "bind-dn", TEXT, LDAP, 0, V0_3 },
-    { "bind-password", TEXT, LDAP, 0, V0_3 },
-    { "schema", TEXT, LDAP, 0, V0_3 },
-    { "user-base", TEXT_OR_TEXTS, LDAP, LDAP, V0_3 },
-    { "user-filter", TEXT, LDAP, 0, V0_3 },
-    { "username-attribute", TEXT, LDAP, 0, V0_3 },
-    { "login-attributes", TEXT_OR_TEXTS, LDAP, 0, V0_3 },
-    { "id-attribute", TEXT, LDAP, 0, V0_3 },
-    { "email-attribute", TEXT, LDAP, 0, V0_3 },
-    { "groups-attribute", TEXT, LDAP, 0, V0_3 },
-    { "group-base", TEXT, LDAP, 0, V0_3 },
-    { "group-filter", TEXT, LDAP, 0, V0_3 },
-    { "member-attribute", TEXT, LDAP, 0, V0_3 },
-    { "member-value", TEXT, LDAP, 0, V0_3 },
-    { "nested-groups", FLAG, LDAP, 0, V0_3 },
-    { "timeout-seconds", NUMBER, LDAP, 0, V0_3 },
-    { "cache-seconds", NUMBER, LDAP, 0, V0_3 },
-    { "sync-seconds", NUMBER, LDAP, 0, V0_3 },
+    { "issuer", OKTA | OIDC, OKTA | OIDC, V0_1 },
+    { "url", KEYCLOAK, KEYCLOAK, V0_1 },
+    { "realm", KEYCLOAK, KEYCLOAK, V0_1 },
+    { "client-id", OPENID, OPENID, V0_1 },
+    { "client-secret", OPENID, 0, V0_1 },
+    { "client-password", KEYCLOAK, 0, V0_1 },
+    { "redirect-uri", OPENID, 0, V0_1 },
+    { "callback-urls", OPENID, 0, V0_1 },
+    { "scope", OPENID, 0, V0_1 },
+    { "username-claim", OPENID, 0, V0_1 },
+    { "groups-claim", OPENID, 0, V0_1 },
+    { "allowed-groups", ALL, 0, V0_1 },
+    { "group-roles", ALL, 0, V0_1 },
+    { "default-role", ALL, 0, V0_1 },
+    { "user-domains", OPENID, 0, V0_1 },
+    { "password-login", OPENID, 0, V0_1 },
+    { "userinfo", OPENID, 0, V0_3 },
+    { "authn-url", OKTA, 0, V0_1 },
+    { "allow-http", OPENID, 0, V0_1 },
+    { "ca-file", ALL, 0, V0_1 },
+    { "url", LDAP, LDAP, V0_3 },
+    { "start-tls", LDAP, 0, V0_3 },
+    { "client-cert-file", LDAP, 0, V0_3 },
+    { "client-key-file", LDAP, 0, V0_3 },
+    { "bind-dn", LDAP, 0, V0_3 },
+    { "bind-password", LDAP, 0, V0_3 },
+    { "schema", LDAP, 0, V0_3 },
+    { "user-base", LDAP, LDAP, V0_3 },
+    { "user-filter", LDAP, 0, V0_3 },
+    { "username-attribute", LDAP, 0, V0_3 },
+    { "login-attributes", LDAP, 0, V0_3 },
+    { "id-attribute", LDAP, 0, V0_3 },
+    { "email-attribute", LDAP, 0, V0_3 },
+    { "groups-attribute", LDAP, 0, V0_3 },
+    { "group-base", LDAP, 0, V0_3 },
+    { "group-filter", LDAP, 0, V0_3 },
+    { "member-attribute", LDAP, 0, V0_3 },
+    { "member-value", LDAP, 0, V0_3 },
+    { "nested-groups", LDAP, 0, V0_3 },
+    { "timeout-seconds", LDAP, 0, V0_3 },
+    { "cache-seconds", LDAP, 0, V0_3 },
+    { "sync-seconds", LDAP, 0, V0_3 },
 };
 
 static const struct provider_type {
@@ -121,80 +118,11 @@ bool provider_type_known(const char *type)
     return type_bit(type) != 0;
 }
 
-static bool text_good(const json_t *v)
+static enum err member_check(const char *name, unsigned type, struct why *why)
 {
-    return json_is_string(v) && json_string_length(v) > 0 && json_string_length(v) <= CONFIG_TEXT &&
-           strlen(json_string_value(v)) == json_string_length(v);
-}
-
-static bool texts_good(const json_t *v)
-{
-    size_t i;
-    const json_t *item;
-    if (!json_is_array(v) || json_array_size(v) > CONFIG_LIST)
-        return false;
-    json_array_foreach (v, i, item)
-        if (!text_good(item))
-            return false;
-    return true;
-}
-
-/* {"group": "role"}, {"group": ["role", …]}, or an array of such objects. */
-static bool groups_good(const json_t *v)
-{
-    const char *name;
-    json_t *role;
-    size_t i;
-    const json_t *item;
-    if (json_is_array(v)) {
-        json_array_foreach (v, i, item)
-            if (!json_is_object(item) || !groups_good(item))
-                return false;
-        return json_array_size(v) <= CONFIG_LIST;
-    }
-    if (!json_is_object(v) || json_object_size(v) > CONFIG_LIST)
-        return false;
-    json_object_foreach ((json_t *)(uintptr_t)v, name, role)
-        if (!text_good(role) && !texts_good(role))
-            return false;
-    return true;
-}
-
-static bool shape_good(enum shape shape, const json_t *v)
-{
-    switch (shape) {
-    case TEXT: return text_good(v);
-    case TEXTS: return texts_good(v);
-    case TEXT_OR_TEXTS: return text_good(v) || texts_good(v);
-    case FLAG: return json_is_boolean(v);
-    case NUMBER: return json_is_integer(v);
-    case GROUPS: break;
-    }
-    return groups_good(v);
-}
-
-static const char *shape_text(enum shape shape)
-{
-    switch (shape) {
-    case TEXT: return "a text";
-    case TEXTS: return "an array of texts";
-    case TEXT_OR_TEXTS: return "a text or an array of texts";
-    case FLAG: return "true or false";
-    case NUMBER: return "a whole number";
-    case GROUPS: break;
-    }
-    return "an object of groups and their roles";
-}
-
-static enum err member_check(const char *name, const json_t *value, unsigned type, struct why *why)
-{
-    for (size_t i = 0; i < sizeof members / sizeof *members; i++) {
-        if (strcmp(members[i].name, name) != 0 || !(members[i].types & type))
-            continue;
-        return shape_good(members[i].shape, value)
-                   ? OK
-                   : fail(why, ERR_BAD_REQUEST, "'%s' must be %s", name, shape_text(members[i].shape));
-    }
+    for (size_t i = 0; i < sizeof members / sizeof *members; i++)
+        if (strcmp(members[i].name, name) == 0 && (members[i].types & type))
+            return OK;
     return fail(why, ERR_BAD_REQUEST, "'%.100s' is not a setting of this provider", name);
 }
 
@@ -220,18 +148,16 @@ enum err provider_config_check(const char *type, const json_t *config, struct wh
     json_t *value;
     enum err e = OK;
     if (!bit)
-        return fail(why, ERR_BAD_REQUEST, "type must be okta, keycloak, oidc or ldap");
-    if (!json_is_object(config))
-        return fail(why, ERR_BAD_REQUEST, "config must be an object");
+        return fail(why, ERR_BAD_REQUEST, "'type' must be okta, keycloak, oidc or ldap");
     json_object_foreach ((json_t *)(uintptr_t)config, name, value)
-        if ((e = member_check(name, value, bit, why)))
+        if ((e = member_check(name, bit, why)))
             return e;
     for (size_t i = 0; i < sizeof members / sizeof *members; i++)
         if ((members[i].required & bit) && !json_object_get(config, members[i].name))
             return fail(why, ERR_BAD_REQUEST, "'%s' is missing", members[i].name);
     if (bit == LDAP)
         return directory_config_check(config, why);
-    const char *base = json_string_value(json_object_get(config, bit == KEYCLOAK ? "url" : "issuer"));
+    const char *base = json_get_text(config, bit == KEYCLOAK ? "url" : "issuer");
     const char *authn = json_string_value(json_object_get(config, "authn-url"));
     bool plain = json_is_true(json_object_get(config, "allow-http"));
     if (!address_good(base, plain) || strpbrk(base, "?# ") ||

@@ -6,7 +6,10 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/typed.h"
+#include "pantera/http/call.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/reply.h"
 #include "pantera/worker.h"
 #include "src/auth/trust/trust.h"
 
@@ -16,7 +19,7 @@ struct reading {
     struct http_request *req;
     struct arena *arena;
     const json_t *body;
-    json_t *config, *warnings;
+    json_t *config;
     struct why *why;
 };
 
@@ -115,9 +118,8 @@ static enum err claims_read(const struct reading *r)
             "'claims' must name an owner or a project, or everybody on the platform could publish: use "
             "repository_id, repository_owner_id, project_id, namespace_id, or sub without '*' in the owner");
     if (owner == OWNER_BY_NAME)
-        json_array_append_new(
-            r->warnings, json_string("somebody else can take a name after its owner has given it up; if the "
-                                     "platform has them, add repository_id or project_id to 'claims'"));
+        reply_warn(r->req, "somebody else can take a name after its owner has given it up; if the "
+                           "platform has them, add repository_id or project_id to 'claims'");
     return OK;
 }
 
@@ -138,13 +140,14 @@ static enum err repositories_read(const struct reading *r, const struct principa
         return ERR_BAD_REQUEST;
     json_object_foreach (repositories, name, actions) {
         bool writes = scope_covers(scope, "artifacts", name, "write");
+        if (call_assumes(r->req, "repository", name))
+            continue;
         if (!may_see(r->req->principal, name) ||
             repository_get(worker_of(r->req)->reader, r->arena, name, &row))
             return fail(r->why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
-        if (!may_repo(account, name, writes ? REPO_WRITE : REPO_READ))
-            json_array_append_new(r->warnings,
-                                  json_sprintf("the roles of '%s' do not grant '%s' on all of '%s'",
-                                               account->name, writes ? "write" : "read", name));
+        if (account && !may_repo(account, name, writes ? REPO_WRITE : REPO_READ))
+            reply_warn(r->req, "the roles of '%s' do not grant '%s' on all of '%s'", account->name,
+                       writes ? "write" : "read", name);
     }
     return OK;
 }
@@ -161,11 +164,22 @@ static enum err lifetime_read(const struct reading *r)
     return e;
 }
 
-enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args,
-                         json_t **ret_warnings, struct why *why)
+/* An account can be disabled after its rule was made, and the rule must stay savable. */
+static enum err disabled_account_check(struct http_request *req, const char *name, struct why *why)
+{
+    struct user user;
+
+    if (user_get(worker_of(req)->reader, &req->arena, name, &user, NULL) != OK ||
+        strcmp(user.provider, PROVIDER_SERVICE) != 0)
+        return fail(why, ERR_BAD_REQUEST, "'service_account': there is no service account '%.100s'", name);
+    reply_warn(req, "the service account '%.100s' is disabled, so jobs get no tokens", name);
+    return OK;
+}
+
+enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args, struct why *why)
 {
     struct arena *a = &req->arena;
-    struct reading r = { req, a, body, json_in(a, json_object()), json_in(a, json_array()), why };
+    struct reading r = { req, a, body, json_in(a, json_object()), why };
     const char *name = typed_trim(a, json_get_text(body, "service_account"));
     struct principal account;
 
@@ -173,12 +187,10 @@ enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **
     e = e ? e : issuer_read(&r);
     e = e ? e : claims_read(&r);
     e = e ? e : lifetime_read(&r);
-    if (!e && !*name)
-        e = fail(why, ERR_BAD_REQUEST, "'service_account' is required: the account as which jobs act");
-    if (!e && service_principal(req, name, &account, NULL))
-        e = fail(why, ERR_BAD_REQUEST, "'service_account': '%.100s' is not an enabled service account", name);
-    e = e ? e : repositories_read(&r, &account);
+    bool is_enabled = service_principal(req, name, &account, NULL) == OK;
+    if (!e && !is_enabled && !call_assumes(req, "service-account", name))
+        e = disabled_account_check(req, name, why);
+    e = e ? e : repositories_read(&r, is_enabled ? &account : NULL);
     *ret_args = json_in(a, json_pack("{s:s, s:O}", "account", name, "config", r.config));
-    *ret_warnings = r.warnings;
     return e;
 }

@@ -240,6 +240,11 @@ enum err op_provider_config(struct txn *t, const json_t *args, json_t **ret_resu
     json_t *old = json_loads(row.config, 0, NULL);
     e = config_write(t, row.id, config, old, why);
     json_decref(old);
+    if (!e && json_object_get(args, "enabled"))
+        e = op_provider_enable(t, args, ret_result, why);
+    if (!e)
+        e = sql_do(t, "UPDATE auth_provider SET priority = ? WHERE id = ?", "ii",
+                   arg_int(args, "priority", row.priority), row.id);
     return e;
 }
 

@@ -171,6 +171,8 @@ enum err op_role_put(struct txn *t, const json_t *args, json_t **ret_result, str
                " VALUES (?1, ?2, ?1 <> '" ROLE_ANONYMOUS "', ?3, ?3) ON CONFLICT (name)"
                " DO UPDATE SET permissions = excluded.permissions, updated_ms = excluded.updated_ms",
                "ssi", name, text, now);
+    if (!e && json_object_get(args, "enabled"))
+        e = op_role_enable(t, args, ret_result, why);
     if (!e && !(e = admin_kept(t, had_admin, why)))
         *ret_result = json_pack("{s:b}", "created", !found);
     return e;

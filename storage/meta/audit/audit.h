@@ -22,6 +22,7 @@ struct audit_family {
 };
 #define AUDIT_FAMILY(name) extern const struct audit_family audit_family_##name
 AUDIT_FAMILY(bootstrap);
+AUDIT_FAMILY(named);
 AUDIT_FAMILY(user);
 AUDIT_FAMILY(role);
 AUDIT_FAMILY(token);

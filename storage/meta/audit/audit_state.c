@@ -86,6 +86,12 @@ static json_t *bootstrap_read(struct txn *t, const json_t *args, bool after)
 }
 const struct audit_family audit_family_bootstrap = { named, bootstrap_read };
 
+static json_t *kind_read(struct txn *t, const json_t *args, bool after)
+{
+    return after ? NULL : json_pack("{s:s?}", "kind", arg_text(args, "kind"));
+}
+const struct audit_family audit_family_named = { named, kind_read };
+
 /* --- users and roles --- */
 
 json_t *audit_user(struct txn *t, const char *name)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -115,9 +116,15 @@ enum err op_webhook_put(struct txn *t, const json_t *args, json_t **ret_result, 
         e = row_add(t, name, &id, why);
     if (e)
         return e;
-    if (created || !json_is_true(json_object_get(args, "keep_secret")))
+    struct sql *q = sql_txn(t, "SELECT secret, resume_ms FROM webhook WHERE id = ?");
+    sql_bind(q, "i", id);
+    check(sql_row(q));
+    bool is_same_secret = secret_equals(a, txn_seal_key(t), webhook_aad(a, id), sql_str(q, 0, NULL), secret);
+    bool was_paused = sql_int(q, 1) != 0;
+    sql_end(q);
+    if (created || !(is_same_secret || json_flag_at(args, "keep_secret")))
         secret_set(t, id, secret, 0);
-    *ret_result = json_pack("{s:b}", "created", created);
+    *ret_result = json_pack("{s:b, s:b}", "created", created, "resumed", was_paused);
     return sql_do(t,
                   "UPDATE webhook SET url = ?, events = ?, repositories = ?, enabled = ?, resume_ms = 0 "
                   "WHERE id = ?",

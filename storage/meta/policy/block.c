@@ -323,14 +323,15 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
                   "ii", txn_settled(t) - KEPT_MS, (int64_t)ENDED_ROWS));
     block_subject_to_store(t, &s);
     id = same_block(t, &s, NULL);
-    if (id)
+    bool replaces = id != 0;
+    if (replaces)
         check(!sql_do(t, "DELETE FROM block WHERE id = ?", "i", id));
     else
         id = counter_next(t, "block");
     check(!sql_do(t, "INSERT INTO block (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", "issssssiis",
                   id, s.kind, s.key, s.package, s.versions, reason, exempt, until, txn_now(t),
                   arg_text(args, "by")));
-    *ret_result = json_pack("{s:I}", "id", (json_int_t)id);
+    *ret_result = json_pack("{s:I, s:b}", "id", (json_int_t)id, "replaced", replaces);
     return OK;
 }
 

@@ -20,16 +20,6 @@ from route_tables import STAND_INS, all_routes, formats_that_call
 
 __all__ = ["world"]
 
-# Version 0.2.0 ignored unknown keys in these bodies, and RFC 8693 demands that of the last one.
-IGNORING_UNKNOWN_KEYS = """admin_auth_settings_put artifacts_delete auth_callback_post auth_generate_post
-    auth_refresh_post auth_signing_key_post auth_token_post backups_post blocks_import check_post
-    cluster_members_post cluster_transfer_post cooldown_config_put cooldown_unblock_post devices_post
-    devices_put devices_token_post identities_put mfa_backup_codes_post mfa_confirm_post mfa_disable_post
-    mfa_enrol_post packages_delete packages_status_put packages_yank_post providers_config providers_post
-    providers_toggle read_only_put relocate_post remotes_test_post repo_storages_put repositories_move
-    restore_files_post restore_post roles_put settings_section_put signing_keys_post storages_put
-    users_password users_put auth_exchange_post"""
-
 # --- who may use what, by handler ---
 
 PUBLIC = """auth_token_post auth_refresh_post auth_session_delete devices_post devices_token_post health_get
@@ -62,7 +52,7 @@ OWN_ACCOUNT = """auth_sessions_get auth_me_get auth_generate_post auth_tokens_ge
     npm.npm_tokens_list npm.npm_tokens_post npm.npm_profile_get npm.npm_profile_post pakx.pakx_device_page
     pakx.pakx_device_answer pakx.pakx_tokens_list pakx.pakx_tokens_post pakx.pakx_export pakx.pakx_erase"""
 FOR_USERS = """dashboard_stats_get dashboard_types_get dashboard_requests_get repository_types_list
-    usage_traffic_get usage_repositories_get
+    usage_traffic_get usage_repositories_get config_objects_list
     repository_types_get read_only_get explain_get events_get denia_node denia_projects_list
     denia_projects_get denia_members_list denia_registries_list denia_registries_get denia_cache_gc
     panguard_events"""
@@ -243,8 +233,8 @@ def is_harmless(row, caller, route):
 
 
 def check_unknown_key(scene):
-    """A misspelled "dry_run" must not let a request run."""
-    if scene.route.table not in ("api", *STAND_INS) or scene.route.handler in IGNORING_UNKNOWN_KEYS.split():
+    """A misspelled "dry_run" must not let a request run. test_input.py has the rows of our own API."""
+    if scene.route.table not in STAND_INS:
         return
     target, body, headers = request_of(scene)
     if isinstance(body, dict):

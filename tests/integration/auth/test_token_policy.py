@@ -124,7 +124,7 @@ def what_is_wrong_is_refused(a, b):
     for key, value in (("access_token_expiry_seconds", 59), ("access_token_expiry_seconds", "60"),
                        ("access_token_expiry_seconds", 10**12), ("refresh_token_expiry_seconds", 0),
                        ("api_token_max_expiry_days", 0), ("api_token_max_expiry_days", True),
-                       ("allow_permanent_tokens", "true"), ("api_token_max_ttl_seconds", DAY + 1),
+                       ("allow_permanent_tokens", "yes"), ("api_token_max_ttl_seconds", DAY + 1),
                        ("access_token_ttl_seconds", "60x"), ("access_token_ttl_seconds", ""),
                        ("what", 1), ("allow_permanent_tokens", None)):
         r = a.api("PUT", POLICY, {"refresh_token_expiry_seconds": 4000, key: value})

@@ -496,7 +496,7 @@ def test_invalid_settings_name_the_field(world):
     ]:
         body = {"type": "ldap", "config": world.slapd.config() | {field: value}}
         r = world.admin.api("POST", "/auth-providers", body)
-        assert r.status == 400 and f"'{field}'" in r.json()["message"], (field, value, r)
+        assert r.status == 400 and f"{field}'" in r.json()["message"], (field, value, r)
 
 
 def test_the_stored_bind_password_stays_with_its_address(world):

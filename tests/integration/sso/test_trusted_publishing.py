@@ -211,7 +211,7 @@ def test_other_tokens_are_refused_on_every_node(site, nodes, changes, reason):
         ({"issuer": GITHUB, "claims": {"repository_id": 1, "ref": "v*"}}, "looks like refs/heads/main"),
         ({"claims": {"project_path": "https://gitlab.example/acme/app"}}, "looks like acme/app"),
         ({"claims": {"project_path": "acme/app.git"}}, "looks like acme/app"),
-        ({"service_account": None}, "'service_account' is required"),
+        ({"service_account": None}, "'service_account' must be a text"),
         ({"issuer": "http://issuer.example"}, "'issuer'"),
         ({"audience": "*"}, "'audience'"),
         ({"keys": {"keys": []}}, "'keys'"),

@@ -1,0 +1,166 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What all objects of the configuration have in common: ETag and If-Match, dry runs, and the mark of the file
+ * from which they come. The schema of a route names its kind of objects; the leader does the work
+ * (pantera/meta/config_object.h). */
+#include <string.h>
+
+#include "api/internal.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/base/typed.h"
+#include "pantera/meta/config_object.h"
+
+/* Tag and mark are shown to callers who may read the whole object. */
+static bool may_read_object(struct http_request *req, const char *kind, const char *name)
+{
+    static const struct {
+        const char *kind;
+        enum permission permission;
+    } readers[] = {
+        { "repository", PERM_REPO_GET },     { "repository-storage", PERM_ALIAS_READ },
+        { "storage", PERM_ALIAS_READ },      { "role", PERM_ROLE_READ },
+        { "provider", PERM_ROLE_READ },      { "setting", PERM_ROLE_READ },
+        { "user", PERM_USER_READ },          { "service-account", PERM_USER_READ },
+        { "preset", PERM_REPO_CREATE },      { "block", PERM_COOLDOWN_READ },
+        { "exemption", PERM_COOLDOWN_READ },
+    };
+    const struct principal *p = req->principal;
+    bool is_of_repository = strncmp(kind, "repository", strlen("repository")) == 0;
+
+    if (is_of_repository && !may_repo(p, arena_strndup(&req->arena, name, strcspn(name, "/")), REPO_READ))
+        return false;
+    if (strcmp(kind, "setting") == 0 && strcmp(name, "cooldown") == 0 && may(p, PERM_COOLDOWN_READ))
+        return true;
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++)
+        if (strcmp(readers[i].kind, kind) == 0)
+            return may(p, readers[i].permission);
+    return may(p, PERM_ADMIN);
+}
+
+const char *config_object_name(struct http_request *req)
+{
+    const struct api_route *route = req->route;
+    const char *fixed = strchr(json_get_text(req->call->description, "object"), '/');
+
+    if (fixed)
+        return fixed + 1;
+    if (strstr(route->pattern, "/default/"))
+        return arena_printf(&req->arena, "default/%s", req->params[0]);
+    if (req->params[1])
+        return arena_printf(&req->arena, "%s/%s", req->params[0], req->params[1]);
+    return req->params[0];
+}
+
+/* NULL: it is not percent-encoded UTF-8. */
+static const char *header_text(struct arena *a, const char *encoded)
+{
+    return query_get(a, arena_printf(a, "text=%s", typed_trim(a, encoded)), "text");
+}
+
+void dry_run_read(struct http_request *req)
+{
+    struct arena *a = &req->arena;
+    struct api_call *call = req->call;
+    bool on;
+
+    call->is_dry_run = json_get_nested(call->description, "query.properties.dry_run") &&
+                       typed_switch(json_string_at(call->query, "dry_run"), &on) == TYPED_GOOD && on;
+    if (!call->is_dry_run)
+        return;
+    char *rest = typed_trim(a, http_header(req, "pantera-assume"));
+    call->assumed = json_in(a, json_object());
+    for (char *entry; (entry = typed_trim(a, strsep(&rest, ",")));) {
+        const char *kind = strsep(&entry, ":"), *name = strsep(&entry, ":");
+        if (name)
+            json_object_update_recursive(
+                call->assumed,
+                json_in(a, json_pack("{s:{s:s}}", kind, header_text(a, name), entry ? entry : "")));
+    }
+}
+
+bool config_object_enter(struct http_request *req)
+{
+    struct arena *a = &req->arena;
+    struct api_call *call = req->call;
+    struct meta_reader *r = worker_of(req)->reader;
+    const char *described = json_string_at(call->description, "object");
+    struct why why;
+
+    if (!described)
+        return true;
+    const char *kind = arena_strndup(a, described, strcspn(described, "/")), *name = config_object_name(req);
+    const char *if_match = http_header(req, "if-match"), *source = http_header(req, "pantera-source");
+    bool is_shown = name && may_read_object(req, kind, name);
+    /* The tag is read before the handler reads the object, so it is never newer than the answer. */
+    struct config_object object = config_object_get(r, a, kind, is_shown ? name : NULL);
+    if (req->method == HTTP_M_GET || req->method == HTTP_M_HEAD) {
+        if (is_shown && object.tag)
+            http_set_header(req, "ETag", object.tag);
+        if (object.source)
+            http_set_header(req, "Pantera-Source", percent_encode(a, object.source, true));
+        return true;
+    }
+    if (source && (!(source = header_text(a, source)) || !*source || strlen(source) > LIMIT_PATH)) {
+        reply_fail_text(req, ERR_BAD_REQUEST, "Pantera-Source must be a short percent-encoded text");
+        return false;
+    }
+    /* A leader of 0.3.0 ignores the condition, so this node answers for what it sees. */
+    if (is_shown && meta_reader_schema(r) < V0_4 && config_object_matches(&object, if_match, &why) != OK) {
+        reply_refuse(req, ERR_PRECONDITION, &why);
+        return false;
+    }
+    call->object = json_in(a, json_pack("{s:s, s:s*, s:s*}", "kind", kind, "name", name, "source", source));
+    if (if_match)
+        json_object_set_new(call->object, "if_match", json_text_foreign(if_match, strlen(if_match)));
+    if (call->is_dry_run)
+        json_object_update_new(call->object,
+                               json_pack("{s:b, s:O}", "dry_run", true, "assumed", call->assumed));
+    return true;
+}
+
+void dry_run_reply(struct http_request *req, const char *change)
+{
+    reply_done(req, 200, json_pack("{s:b, s:s}", "dry_run", true, "change", change));
+}
+
+bool config_object_changed(struct http_request *req, json_t *result)
+{
+    const json_t *outcome = json_object_get(result, "_object");
+
+    if (req->call && req->call->is_dry_run) {
+        dry_run_reply(req, json_get_text(outcome, "change"));
+        return false;
+    }
+    if (json_string_at(outcome, "tag"))
+        http_set_header(req, "ETag", json_string_at(outcome, "tag"));
+    json_object_del(result, "_object");
+    return true;
+}
+
+/* --- marks --- */
+
+/* Clients ask this before a dry run, which a node of 0.3.0 would carry out for real. */
+void config_objects_list(struct http_request *req)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    json_t *mark;
+    size_t i;
+
+    if (meta_reader_schema(r) < V0_4) {
+        reply_refuse(
+            req, ERR_CONFLICT,
+            &(struct why){ "dry runs and marks need the cluster version 0.4.0; finish the upgrade first" });
+        return;
+    }
+    json_t *marks = json_in(&req->arena, config_objects_marked(r, &req->arena)), *items = json_array();
+    json_array_foreach (marks, i, mark)
+        if (may_read_object(req, json_get_text(mark, "kind"), json_get_text(mark, "name")))
+            json_array_append(items, mark);
+    reply_json(req, 200, json_pack("{s:o}", "items", items));
+}
+
+void config_objects_delete(struct http_request *req)
+{
+    api_propose(req, "object.unmark", json_pack("{s:s, s:s}", "kind", req->params[0], "name", req->rest),
+                api_done_204);
+}

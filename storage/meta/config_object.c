@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tags, marks and dry runs of the configuration's objects: pantera/meta/config_object.h. */
+#include "pantera/meta/config_object.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/release.h"
+#include "pantera/base/text.h"
+#include "storage/meta/internal.h"
+#include "storage/meta/ops.h"
+
+#define ACCOUNT_STATE                                                                                        \
+    "SELECT json_array(ifnull(email, ''), enabled, provider, must_change, version, ifnull(full_name, ''), "  \
+    "(SELECT json_group_object(role, 1) FROM user_role WHERE user = ?1)), created_ms FROM user WHERE name "  \
+    "= ?1"
+
+static const struct object_kind {
+    const char *name;
+    int since;
+    /* Gives everything that a request can change as JSON, and the time of creation, for the name ?1. */
+    const char *state;
+    const char *assume; /* makes an empty object with the name ?1 and the type ?2, or is NULL */
+} object_kinds[] = {
+    { "repository", V0_1, "SELECT config, created_ms FROM repository WHERE name = ?1",
+      "INSERT INTO repository (id, name, type, config, created_ms, updated_ms) "
+      "SELECT min(ifnull(min(id), 0), 0) - 1, ?1, ?2, '{}', 0, 0 FROM repository" },
+    { "storage", V0_1,
+      "SELECT config, created_ms FROM storage_alias WHERE repo = '' AND name = ?1 AND deleted_ms IS NULL",
+      "INSERT INTO storage_alias (repo, name, config, created_ms, updated_ms) "
+      "VALUES ('', ?1, json_object('type', ?2), 0, 0) ON CONFLICT DO UPDATE SET deleted_ms = NULL" },
+    { "repository-storage", V0_1,
+      "SELECT s.config, s.created_ms FROM storage_alias s JOIN repository r ON r.id = s.repo "
+      "WHERE r.name || '/' || s.name = ?1 AND s.deleted_ms IS NULL",
+      NULL },
+    { "role", V0_1, "SELECT json_array(enabled, json(permissions)), created_ms FROM role WHERE name = ?1",
+      "INSERT INTO role (name, permissions, created_ms, updated_ms) SELECT ?1, '{}', 0, 0 WHERE ?2 = ''" },
+    { "user", V0_3, ACCOUNT_STATE, NULL },
+    { "service-account", V0_3, ACCOUNT_STATE " AND provider = 'service'",
+      "INSERT INTO user (name, provider, created_ms, updated_ms) SELECT ?1, 'service', 0, 0 WHERE ?2 = ''" },
+    { "provider", V0_1,
+      "SELECT json_array(priority, enabled, json(config)), created_ms FROM auth_provider WHERE id = ?1",
+      NULL },
+    { "trust-rule", V0_3,
+      "SELECT json_array(account, json(config)), created_ms FROM trust_rule WHERE name = ?1", NULL },
+    { "webhook", V0_3,
+      "SELECT json_array(url, events, repositories, enabled, secret), created_ms FROM webhook WHERE name = "
+      "?1",
+      NULL },
+    { "block", V0_2, "SELECT json_array(reason, exempt, until_ms), created_ms FROM block WHERE id = ?1",
+      NULL },
+    { "exemption", V0_1, "SELECT '[]', created_ms FROM cooldown_exemption WHERE id = ?1", NULL },
+    { "preset", V0_1,
+      "SELECT p.value, 0 FROM setting s, json_each(s.value) p WHERE s.name = 'presets' AND p.key = ?1",
+      NULL },
+    { "setting", V0_1,
+      "SELECT ifnull((SELECT nullif(value, '[]') FROM setting "
+      "WHERE name = iif(?1 IN ('jwt', 'auth-settings'), 'auth_settings', ?1)), '{}'), 0",
+      NULL },
+    { 0 },
+};
+
+/* An unknown name gets the empty last row. */
+static const struct object_kind *kind_find(const char *name)
+{
+    const struct object_kind *kind = object_kinds;
+
+    while (kind->name && strcmp(kind->name, name) != 0)
+        kind++;
+    return kind;
+}
+
+/* The order of members does not count. An object that was deleted and made again has another tag. */
+static const char *tag_make(struct arena *a, const char *state, int64_t created_ms)
+{
+    json_t *value = json_pack("[o?, I]", json_loads(state, 0, NULL), (json_int_t)created_ms);
+    char *text = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS), hex[33];
+    unsigned char digest[32];
+
+    check(text != NULL);
+    sha256(text, strlen(text), digest);
+    hex_encode(digest, 16, hex);
+    free(text);
+    json_decref(value);
+    return arena_printf(a, "\"%s\"", hex);
+}
+
+/* The dialects delete objects without `_object`, so a mark holds only for the same time of creation. */
+static struct config_object object_read(struct txn *t, struct arena *a, const char *kind, const char *name)
+{
+    struct config_object object = { .kind = kind, .name = name };
+    struct sql *q = sql_txn(t, kind_find(kind)->state);
+
+    sql_bind(q, "s", name);
+    if (sql_row(q)) {
+        object.created_ms = sql_int(q, 1);
+        object.tag = tag_make(a, sql_str(q, 0, NULL), object.created_ms);
+    }
+    sql_end(q);
+    if (!object.tag || !txn_has(t, "object_mark"))
+        return object;
+    q = sql_txn(t, "SELECT source, made FROM object_mark WHERE kind = ? AND name = ? AND created_ms = ?");
+    sql_bind(q, "ssi", kind, name, object.created_ms);
+    if (sql_row(q)) {
+        object.source = sql_str(q, 0, a);
+        object.was_made = sql_int(q, 1);
+    }
+    sql_end(q);
+    return object;
+}
+
+struct config_object config_object_get(struct meta_reader *r, struct arena *a, const char *kind,
+                                       const char *name)
+{
+    struct config_object object = { .kind = kind, .name = name };
+
+    sql_snapshot_begin(r);
+    if (kind_find(kind)->name && kind_find(kind)->since <= meta_reader_schema(r))
+        object = object_read(&(struct txn){ .connection = &r->connection }, a, kind, name);
+    sql_snapshot_end(r);
+    return object;
+}
+
+json_t *config_objects_marked(struct meta_reader *r, struct arena *a)
+{
+    struct sql *q = sql_read(r, "SELECT kind, name FROM object_mark ORDER BY kind, name");
+    struct txn reading = { .connection = &r->connection };
+    json_t *marks = json_array();
+
+    while (sql_row(q)) {
+        struct config_object o = object_read(&reading, a, sql_str(q, 0, NULL), sql_str(q, 1, NULL));
+        if (o.source)
+            json_array_append_new(marks, json_pack("{s:s, s:s, s:s, s:b}", "kind", o.kind, "name", o.name,
+                                                   "source", o.source, "made", o.was_made));
+    }
+    sql_end(q);
+    return marks;
+}
+
+/* Weak tags fit too, because proxies that compress an answer make its tag weak. */
+enum err config_object_matches(const struct config_object *object, const char *if_match, struct why *why)
+{
+    if (!if_match || (object->tag && (strcmp(if_match, "*") == 0 || strstr(if_match, object->tag))))
+        return OK;
+    return fail(why, ERR_PRECONDITION, "this %s was changed or deleted after you read it; read it again",
+                object->kind);
+}
+
+/* --- changes --- */
+
+enum err op_object_unmark(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    check(sql_do(t, "DELETE FROM object_mark WHERE kind = ? AND name = ?", "ss", arg_text(args, "kind"),
+                 arg_text(args, "name")) == OK);
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "this object does not come from a file");
+}
+
+static void assumed_insert(struct txn *t, json_t *assumed)
+{
+    const char *name;
+    json_t *type;
+
+    for (const struct object_kind *kind = object_kinds; kind->name; kind++)
+        json_object_foreach (json_object_get(assumed, kind->name), name, type)
+            if (kind->assume) /* CONFLICT means that it exists already */
+                (void)sql_do(t, kind->assume, "ss", name, json_string_value(type));
+}
+
+/* Writes or removes the mark, and names the change. */
+static const char *change_settle(struct txn *t, const json_t *request, const struct config_object *before,
+                                 const struct config_object *after)
+{
+    const char *source = arg_text(request, "source");
+    bool is_marked_anew = source && (!after->source || strcmp(after->source, source) != 0);
+
+    if (!after->tag) {
+        if (before->source)
+            (void)op_object_unmark(t, request, NULL, NULL);
+        return "delete";
+    }
+    if (is_marked_anew)
+        check(
+            sql_do(
+                t,
+                "INSERT INTO object_mark (kind, name, created_ms, source, made) VALUES (?1, ?2, ?3, ?4, ?5) "
+                "ON CONFLICT DO UPDATE SET created_ms = ?3, source = ?4, made = ?5",
+                "ssisi", after->kind, after->name, after->created_ms, source,
+                (int64_t)(!before->tag || before->was_made)) == OK);
+    if (!before->tag)
+        return "create";
+    return is_marked_anew || strcmp(before->tag, after->tag) != 0 ? "update" : "none";
+}
+
+enum err config_object_change(struct txn *t, meta_op *run, const json_t *args, json_t **ret_result,
+                              struct why *why)
+{
+    const json_t *request = json_object_get(args, "_object");
+    const char *kind = json_get_text(request, "kind"), *name = arg_text(request, "name");
+    bool is_dry_run = json_flag_at(request, "dry_run");
+
+    if (!kind_find(kind)->name || kind_find(kind)->since > connection_schema(t->connection->db))
+        return run(t, args, ret_result, why);
+    struct config_object before = object_read(t, &t->arena, kind, name);
+    if (is_dry_run)
+        assumed_insert(t, json_object_get(request, "assumed"));
+    enum err e = run(t, args, ret_result, why);
+    /* A caller who may not see or change the object learns nothing about its tag. */
+    if (name && e != ERR_NOT_FOUND && e != ERR_FORBIDDEN &&
+        config_object_matches(&before, arg_text(request, "if_match"), why) != OK)
+        return ERR_PRECONDITION;
+    if (e)
+        return e;
+    if (!name)
+        name = arena_printf(&t->arena, "%lld", (long long)arg_int(*ret_result, "id", 0));
+    if (json_flag_at(*ret_result, "replaced"))
+        before.tag = "";
+    struct config_object after = object_read(t, &t->arena, kind, name);
+    const char *change = change_settle(t, request, &before, &after);
+    t->is_discarded = is_dry_run || (strcmp(change, "none") == 0 && !json_flag_at(*ret_result, "resumed"));
+    if (!*ret_result)
+        *ret_result = json_object();
+    json_object_set_new(*ret_result, "_object", json_pack("{s:s, s:s*}", "change", change, "tag", after.tag));
+    return OK;
+}
