@@ -83,32 +83,6 @@ bool arguments_split(struct cli *cli, int argc, char **argv, struct arguments *r
 
 /* --- suggestions --- */
 
-static unsigned word_distance(const char *a, const char *b)
-{
-    enum { MAX = 128 };
-    unsigned row[MAX + 1];
-    size_t n = strlen(b);
-    if (n > MAX || strlen(a) > MAX)
-        return MAX;
-    for (size_t j = 0; j <= n; j++)
-        row[j] = (unsigned)j;
-    for (size_t i = 1; a[i - 1]; i++) {
-        unsigned diagonal = row[0];
-        row[0] = (unsigned)i;
-        for (size_t j = 1; j <= n; j++) {
-            int x = a[i - 1] == '-' ? '_' : a[i - 1], y = b[j - 1] == '-' ? '_' : b[j - 1];
-            unsigned best = diagonal + (x != y);
-            diagonal = row[j];
-            if (row[j] + 1 < best)
-                best = row[j] + 1;
-            if (row[j - 1] + 1 < best)
-                best = row[j - 1] + 1;
-            row[j] = best;
-        }
-    }
-    return row[n];
-}
-
 struct suggestion {
     const char *typed;
     const char *best; /* NULL: nothing is similar */
@@ -117,7 +91,7 @@ struct suggestion {
 
 static void suggestion_offer(struct suggestion *s, const char *known)
 {
-    unsigned distance = word_distance(s->typed, known);
+    unsigned distance = text_distance(s->typed, known);
     size_t tolerated = strlen(s->typed) < 4 ? strlen(s->typed) / 2 : 2;
     bool is_shortened = strlen(s->typed) >= 3 && strncmp(known, s->typed, strlen(s->typed)) == 0;
 

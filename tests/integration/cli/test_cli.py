@@ -513,6 +513,15 @@ def test_the_roles_of_a_user(cli):
     assert cli.json("user", "get", "rolf") == before | {"roles": ["second"]}
 
 
+def test_a_disabled_role_survives_get_and_put(cli):
+    cli("role", "put", "resting", "*=read")
+    cli("role", "disable", "resting")
+    saved = cli("role", "get", "resting", "--json")
+    cli("role", "delete", "resting")
+    cli("role", "put", "resting", "-f", "-", stdin=saved)
+    assert [row[-1] for row in rows(cli("role", "list", "--q", "resting"))] == ["ENABLED", "no"]
+
+
 def test_yank_block_and_delete_versions(cli):
     cli("repo", "create", "wheels", "pypi")
     for version in ("1.0", "1.1", "1.2"):
@@ -556,6 +565,8 @@ def test_dry_runs_say_so(cli):
     assert cli.json("repo", "restore", "dry", "/-n") == {"files": 1}
     cli("file", "move", "--dry-run", "--", "dry", "-n", "dry", "b")
     assert "dry run" in cli.err
+    assert "would delete" in cli("repo", "delete", "dry", "--dry-run") and "dry run" in cli.err
+    cli("repo", "delete", "never-made", "--dry-run", code=NOT_FOUND)
     assert [row["name"] for row in cli.json("file", "list", "dry", "")] == ["-n"]
 
 
