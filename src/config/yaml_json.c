@@ -6,6 +6,7 @@
 
 #include "pantera/base/budget.h"
 #include "pantera/base/buf.h"
+#include "pantera/base/json.h"
 #include "pantera/config/yaml.h"
 
 enum { DEPTH = 64, COPIES = 100000, COPY_BYTES = 64, ANCHORS = 4096 };
@@ -21,10 +22,109 @@ struct convert {
     unsigned depth, anchor_count;
     size_t copies; /* values copied for aliases, and 1 for each COPY_BYTES of text */
     struct anchor *anchors;
+    struct yaml_file *file; /* NULL for yaml_to_json */
+    const char *text;       /* of `file` */
 };
+
+/* --- lines, which only yaml_file_read notes --- */
+
+/* Takes the message. */
+static void mistake_note(struct convert *c, yaml_mark_t at, json_t *message)
+{
+    json_array_append_new(c->file->mistakes,
+                          json_pack("{s:i, s:o}", "line", (int)at.line + 1, "message", message));
+}
+
+/* The address of a node is the key of its place. */
+static void place_note(struct convert *c, const json_t *node, yaml_mark_t at, bool plain)
+{
+    uintptr_t key = (uintptr_t)node;
+
+    json_object_setn_new_nocheck(c->file->places, (const char *)&key, sizeof key,
+                                 json_pack("[i, b]", (int)at.line + 1, plain));
+}
+
+struct yaml_place yaml_place_of(const struct yaml_file *file, const json_t *node)
+{
+    uintptr_t key = (uintptr_t)node;
+    const json_t *place = json_object_getn(file->places, (const char *)&key, sizeof key);
+
+    return (struct yaml_place){ (int)json_integer_value(json_array_get(place, 0)),
+                                json_is_true(json_array_get(place, 1)) };
+}
+
+static void syntax_note(struct convert *c, const char *what)
+{
+    const yaml_parser_t *p = &c->parser;
+    yaml_mark_t at =
+        p->error == YAML_SCANNER_ERROR || p->error == YAML_PARSER_ERROR ? p->problem_mark : p->mark;
+
+    if (p->error == YAML_READER_ERROR) {
+        at.line = 0;
+        for (size_t i = 0; i < p->problem_offset; i++)
+            at.line += c->text[i] == '\n';
+        mistake_note(c, at, json_sprintf("%s; save the file as UTF-8", what));
+        return;
+    }
+    if (p->error == YAML_SCANNER_ERROR && *p->buffer.pointer == '\t')
+        mistake_note(c, at, json_string("not valid YAML: indent with spaces, not with tabs"));
+    else if (p->context)
+        mistake_note(c, at,
+                     json_sprintf("not valid YAML: %s, %s from line %zu. Check the indentation, and put "
+                                  "quotes around texts with any of * @ { } :",
+                                  what, p->context, p->context_mark.line + 1));
+    else
+        mistake_note(c, at, json_sprintf("not valid YAML: %s", what));
+}
+
+/* Other tools decrypt or include by tags, so a value without its tag would be wrong. */
+static void node_note(struct convert *c, const yaml_event_t *event, const yaml_char_t *tag,
+                      const json_t *node)
+{
+    bool plain = event->type == YAML_SCALAR_EVENT && event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+
+    if (tag && strcmp((const char *)tag, YAML_STR_TAG) != 0)
+        mistake_note(c, event->start_mark,
+                     json_string("tags are not supported; put quotes around a text that begins with !"));
+    place_note(c, node, event->start_mark, plain && !tag);
+}
+
+static void member_note(struct convert *c, const json_t *object, const yaml_event_t *key,
+                        const yaml_event_t *event, const json_t *item)
+{
+    const char *name = (const char *)key->data.scalar.value;
+    const json_t *earlier = json_object_get(object, name);
+
+    if (earlier)
+        mistake_note(
+            c, key->start_mark,
+            json_sprintf("the key '%s' is also in line %d", name, yaml_place_of(c->file, earlier).line));
+    if (event->type != YAML_ALIAS_EVENT)
+        place_note(c, item, key->start_mark, yaml_place_of(c->file, item).plain);
+}
+
+/* A mapping's own keys win, and then those of earlier mappings. */
+static void merge_resolve(struct convert *c, json_t *object, yaml_mark_t at)
+{
+    json_t *merged = json_object_get(object, "<<"), *one;
+    size_t i;
+
+    if (!merged)
+        return;
+    bool good = json_is_array(merged) || json_object_update_missing(object, merged) == 0;
+    json_array_foreach (merged, i, one)
+        good = good && json_object_update_missing(object, one) == 0;
+    if (!good)
+        mistake_note(c, at, json_string("'<<' takes a mapping, such as *NAME, or a list of mappings"));
+    json_object_del(object, "<<");
+}
+
+/* --- events --- */
 
 static enum err bad(struct convert *c, const char *what)
 {
+    if (c->file)
+        syntax_note(c, what);
     return fail(c->why, ERR_BAD_REQUEST, "not valid YAML: %s (line %zu)", what, c->parser.mark.line + 1);
 }
 
@@ -85,7 +185,7 @@ static enum err alias(struct convert *c, const yaml_char_t *name, json_t **ret)
             continue;
         if (!count_values(c, c->anchors[i].value, c->depth))
             return bad(c, "aliases make it too large or nest too deep");
-        *ret = json_deep_copy(c->anchors[i].value);
+        *ret = c->file ? json_incref(c->anchors[i].value) : json_deep_copy(c->anchors[i].value);
         return OK;
     }
     return bad(c, "an alias without an anchor");
@@ -98,7 +198,7 @@ static enum err scalar(struct convert *c, const yaml_event_t *e, json_t **ret)
     const char *text = (const char *)e->data.scalar.value;
     size_t n = e->data.scalar.length;
 
-    if (e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE) {
+    if (!c->file && e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE) {
         if (strcmp(text, "true") == 0 || strcmp(text, "True") == 0 || strcmp(text, "TRUE") == 0)
             *ret = json_true();
         else if (strcmp(text, "false") == 0 || strcmp(text, "False") == 0 || strcmp(text, "FALSE") == 0)
@@ -108,7 +208,7 @@ static enum err scalar(struct convert *c, const yaml_event_t *e, json_t **ret)
     }
     if (!*ret)
         *ret = strlen(text) == n ? json_stringn(text, n) : NULL;
-    return *ret ? OK : bad(c, "a text that is not UTF-8");
+    return *ret ? OK : bad(c, "a text that is not UTF-8, or has a NUL character");
 }
 
 static enum err mapping(struct convert *c, json_t *object)
@@ -131,6 +231,8 @@ static enum err mapping(struct convert *c, json_t *object)
         }
         item = NULL;
         e = value(c, &event, &item);
+        if (!e && c->file)
+            member_note(c, object, &key, &event, item);
         if (!e && json_object_set_new(object, (const char *)key.data.scalar.value, item))
             e = bad(c, "a key that is not UTF-8");
         else if (e)
@@ -177,12 +279,14 @@ static enum err collection(struct convert *c, const yaml_event_t *event, json_t 
     *ret = map ? json_object() : json_array();
     e = map ? mapping(c, *ret) : sequence(c, *ret);
     c->depth--;
+    if (!e && c->file)
+        merge_resolve(c, *ret, event->start_mark);
     return e;
 }
 
 static enum err value(struct convert *c, const yaml_event_t *event, json_t **ret)
 {
-    const yaml_char_t *anchor = NULL;
+    const yaml_char_t *anchor = NULL, *tag = NULL;
     enum err e = budget_check("the YAML document", c->why);
 
     if (e)
@@ -191,18 +295,23 @@ static enum err value(struct convert *c, const yaml_event_t *event, json_t **ret
     case YAML_ALIAS_EVENT: return alias(c, event->data.alias.anchor, ret);
     case YAML_SCALAR_EVENT:
         anchor = event->data.scalar.anchor;
+        tag = event->data.scalar.tag;
         e = scalar(c, event, ret);
         break;
     case YAML_MAPPING_START_EVENT:
         anchor = event->data.mapping_start.anchor;
+        tag = event->data.mapping_start.tag;
         e = collection(c, event, ret);
         break;
     case YAML_SEQUENCE_START_EVENT:
         anchor = event->data.sequence_start.anchor;
+        tag = event->data.sequence_start.tag;
         e = collection(c, event, ret);
         break;
     default: return bad(c, "something else was expected");
     }
+    if (!e && c->file)
+        node_note(c, event, tag, *ret);
     return e ? e : anchor_set(c, anchor, *ret);
 }
 
@@ -238,6 +347,16 @@ static int on_input(void *arg, unsigned char *buffer, size_t room, size_t *ret_s
     return !budget_spent();
 }
 
+static void convert_end(struct convert *c)
+{
+    yaml_parser_delete(&c->parser);
+    for (unsigned i = 0; i < c->anchor_count; i++) {
+        free(c->anchors[i].name);
+        json_decref(c->anchors[i].value);
+    }
+    free(c->anchors);
+}
+
 enum err yaml_to_json(const char *text, size_t size, json_t **ret, struct why *why)
 {
     struct cursor input = cursor_of(text, size);
@@ -250,15 +369,34 @@ enum err yaml_to_json(const char *text, size_t size, json_t **ret, struct why *w
     yaml_parser_set_input(&c.parser, on_input, &input);
     budget_begin(size);
     e = budget_end(document(&c, &result), "the YAML document", why);
-    yaml_parser_delete(&c.parser);
-    for (unsigned i = 0; i < c.anchor_count; i++) {
-        free(c.anchors[i].name);
-        json_decref(c.anchors[i].value);
-    }
-    free(c.anchors);
+    convert_end(&c);
     if (e)
         json_decref(result);
     else
         *ret = result;
     return e;
+}
+
+struct yaml_file yaml_file_read(struct arena *a, const char *text, size_t size)
+{
+    struct yaml_file file = { json_in(a, json_array()), json_in(a, json_array()), json_in(a, json_object()) };
+    struct convert c = { .file = &file, .text = text };
+    yaml_event_type_t previous = YAML_NO_EVENT;
+    yaml_event_t event;
+    enum err e = OK;
+
+    check(yaml_parser_initialize(&c.parser));
+    yaml_parser_set_input_string(&c.parser, (const unsigned char *)text, size);
+    while (e == OK && previous != YAML_STREAM_END_EVENT && (e = next(&c, &event)) == OK) {
+        json_t *root = NULL;
+        if (previous == YAML_DOCUMENT_START_EVENT && (e = value(&c, &event, &root)) == OK)
+            json_array_append(file.documents, root);
+        json_decref(root);
+        previous = event.type;
+        yaml_event_delete(&event);
+    }
+    if (e == ERR_TOO_BIG)
+        syntax_note(&c, "it needs too much memory");
+    convert_end(&c);
+    return file;
 }

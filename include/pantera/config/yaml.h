@@ -10,11 +10,30 @@
 
 #include <jansson.h>
 #include <stddef.h>
+#include <stdio.h>
 
+#include "pantera/base/arena.h"
 #include "pantera/base/err.h"
 
 /* Converts the first document. *ret: a new reference. BAD_REQUEST: not YAML, or over a limit;
  * TOO_BIG: over the budget. */
 MUST_USE enum err yaml_to_json(const char *text, size_t size, json_t **ret, struct why *why);
+
+/* A file that a person wrote, for a caller that knows the types of its values and names the lines of
+ * mistakes. Every scalar is a string, merge keys (<<) are resolved, and an alias shares the value of its
+ * anchor. */
+struct yaml_file {
+    json_t *documents; /* an array; it ends before a document that is not YAML */
+    json_t *mistakes;  /* [{"line", "message"}]: syntax, repeated keys, tags. They quote no value */
+    json_t *places;    /* private */
+};
+struct yaml_place {
+    int line;   /* for a member of a mapping: that of its key */
+    bool plain; /* a scalar without quotes */
+};
+/* `text` is UTF-8. The arena owns the result. */
+struct yaml_file yaml_file_read(struct arena *a, const char *text, size_t size);
+struct yaml_place yaml_place_of(const struct yaml_file *file, const json_t *node);
+bool yaml_file_write(FILE *to, json_t *document); /* false: an error of writing */
 
 #endif
