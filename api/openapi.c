@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "api/internal.h"
+#include "api/settings.h"
 
 /* --- the sources, merged: {"schemas": {}, "queries": {}, "handlers": {}} --- */
 
@@ -28,6 +29,7 @@ static json_t *sources_merge(const char **ret_bad)
                 json_object_update(json_object_get(all, parts[p]), json_object_get(one, parts[p]));
         json_decref(one);
     }
+    json_object_set_new(json_object_get(all, "schemas"), "SettingsSections", settings_schema());
     return all;
 }
 

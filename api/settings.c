@@ -93,6 +93,32 @@ static const struct row *row_find(const char *section, const char *key)
     return NULL;
 }
 
+static json_t *row_schema(const struct row *row)
+{
+    if (row->kind == BOOL)
+        return json_pack("{s:[s, s]}", "type", "boolean", "null");
+    if (row->kind == PATH || row->kind == LEVEL)
+        return json_pack("{s:[s, s]}", "type", "string", "null");
+    const char *duration = row->kind == COUNT ? NULL : "string";
+    return json_pack("{s:[s, s*, s], s:I, s:I}", "type", "integer", duration, "null", "minimum",
+                     (json_int_t)row->least, "maximum", (json_int_t)row->most);
+}
+
+json_t *settings_schema(void)
+{
+    json_t *sections = json_object();
+
+    for (const struct row *row = rows; row < rows + ROWS; row++) {
+        if (row->kind == FIXED)
+            continue;
+        json_t *one = json_pack("{s:{s:s, s:{s:o}}}", row->section, "type", "object", "properties", row->key,
+                                row_schema(row));
+        json_object_update_recursive(sections, one);
+        json_decref(one);
+    }
+    return json_pack("{s:s, s:o}", "type", "object", "properties", sections);
+}
+
 /* The current value; a new reference. */
 static json_t *value_of(const struct worker *w, const struct row *row)
 {

@@ -22,4 +22,6 @@ json_t *settings_unless_shown(json_t *body, const json_t *now);
 /* Changes keys of a stored setting, and answers. Takes `patch`. */
 void settings_merge(struct http_request *req, const char *name, json_t *patch);
 
+json_t *settings_schema(void); /* the writable keys of each section; a new reference */
+
 #endif

@@ -119,7 +119,8 @@ void blocks_get(struct http_request *req)
 
     api_page(req, 20, &page);
     block_list(worker_of(req)->reader, &req->arena, 0, query_get(&req->arena, req->query, "search"),
-               page.page * page.size, page.size, &rows, &count, &total);
+               !json_is_false(json_object_get(req->call->query, "feeds")), page.page * page.size, page.size,
+               &rows, &count, &total);
     for (unsigned i = 0; i < count; i++)
         json_array_append_new(items, block_json(req, &rows[i], now));
     reply_json(req, 200, api_page_json(&page, items, total));
@@ -133,7 +134,7 @@ static json_t *block_by_id(struct http_request *req, int64_t id)
     int64_t total;
 
     if (id > 0)
-        block_list(worker_of(req)->reader, &req->arena, id, NULL, 0, 1, &rows, &count, &total);
+        block_list(worker_of(req)->reader, &req->arena, id, NULL, true, 0, 1, &rows, &count, &total);
     return count ? block_json(req, &rows[0], clock_wall_ms()) : NULL;
 }
 

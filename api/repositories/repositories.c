@@ -279,6 +279,7 @@ void repositories_delete(struct http_request *req)
     const struct principal *p = req->principal;
     json_t *args = json_pack("{s:s, s:s}", "name", req->params[0], "by", p->name);
 
+    json_object_set(args, "if_empty", json_object_get(req->call->query, "if_empty"));
     api_propose(req, "repo.delete", args, api_done_200);
 }
 

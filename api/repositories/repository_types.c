@@ -44,7 +44,7 @@ static json_t *standard_json(const struct repo_field *f)
 static void field_add(const struct repo_field *f, void *arg)
 {
     json_t *item = json_pack("{s:s, s:s, s:s, s:b}", "name", f->name, "type", field_type_names[f->type],
-                             "help", f->help, "required", f->required);
+                             "help", f->help ? f->help : "", "required", f->required);
 
     if (f->standard)
         json_object_set_new(item, "default", standard_json(f));
@@ -55,6 +55,12 @@ static void field_add(const struct repo_field *f, void *arg)
     json_array_append_new(arg, item);
 }
 
+static void form_field_add(const struct repo_field *f, void *arg)
+{
+    if (f->help)
+        field_add(f, arg);
+}
+
 void repository_types_get(struct http_request *req)
 {
     const char *type = req->params[0];
@@ -62,7 +68,8 @@ void repository_types_get(struct http_request *req)
     json_t *fields = json_array();
 
     if (format) {
-        repository_fields(type, format->fields, field_add, fields);
+        bool all = json_is_true(json_object_get(req->call->query, "all"));
+        repository_fields(type, format->fields, all ? field_add : form_field_add, fields);
         reply_json(req, 200,
                    json_pack("{s:s, s:s, s:o}", "type", type, "format", format->name, "fields", fields));
     } else {

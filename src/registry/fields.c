@@ -337,7 +337,7 @@ void repository_fields(const char *type, const struct repo_field *more,
 
     for (unsigned t = 0; t < 2; t++)
         for (const struct repo_field *f = c.tables[t]; f && f->name; f++) {
-            if (!f->help || !(f->kinds & c.kind))
+            if (!(f->kinds & c.kind))
                 continue;
             struct repo_field field = *f;
             field.since = field_find(&c, f->name, &inner)->since; /* a format can have had a key earlier */

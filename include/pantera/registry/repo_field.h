@@ -57,7 +57,7 @@ enum err repository_check(const json_t *repo, const struct repo_field *more, str
 /* Notes the marks of the keys that `repo` has, with those of its remotes and retention rules. */
 void repository_needs(const json_t *repo, const struct repo_field *more, struct version_need *need);
 /* Calls `each` for the keys that a repository of this type can have, in the order in which people fill them
- * in. */
+ * in. A row without help is not for forms, and can repeat the key of another row. */
 void repository_fields(const char *type, const struct repo_field *more,
                        void (*each)(const struct repo_field *f, void *arg), void *arg);
 

@@ -120,15 +120,35 @@ void blocks_of(struct meta_reader *r, const char *kind, const char *key,
     "(package LIKE ?4 ESCAPE '\\' OR versions LIKE ?4 ESCAPE '\\' OR reason LIKE ?4 ESCAPE '\\') "           \
     "UNION ALL SELECT id FROM block WHERE " OF_FEED " AND package = ?5 "                                     \
     "UNION ALL SELECT id FROM block WHERE created_by = '" FEED "' || ?5)"
+#define WITHOUT_FEEDS " WHERE id IN (SELECT id FROM block INDEXED BY block_by_date WHERE " NOT_OF_FEED ")"
 #define COUNT(where) "SELECT count(*), ?5 FROM block" where /* ?5: so that all take the same parameters */
 #define PAGE(where)                                                                                          \
     "SELECT " COLUMNS ", (SELECT json_group_array(r.name) FROM repository r WHERE b.exempt <> '' AND "       \
     "instr(b.exempt, ',' || r.id || ',')), ?5 FROM block b" where " ORDER BY id DESC LIMIT ?1 OFFSET ?2"
 
-void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, int64_t offset,
-                int64_t limit, struct block_row **ret, unsigned *ret_count, int64_t *ret_total)
+struct list_queries {
+    const char *count, *page;
+};
+
+static struct list_queries list_queries_for(bool by_id, bool by_text, bool feeds)
+{
+    if (by_id)
+        return (struct list_queries){ COUNT(BY_ID), PAGE(BY_ID) };
+    if (by_text && feeds)
+        return (struct list_queries){ COUNT(BY_TEXT), PAGE(BY_TEXT) };
+    if (by_text)
+        return (struct list_queries){ COUNT(BY_TEXT " AND " NOT_OF_FEED), PAGE(BY_TEXT " AND " NOT_OF_FEED) };
+    if (!feeds)
+        return (struct list_queries){ COUNT(WITHOUT_FEEDS), PAGE(WITHOUT_FEEDS) };
+    return (struct list_queries){ COUNT(""), PAGE("") };
+}
+
+void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, bool feeds,
+                int64_t offset, int64_t limit, struct block_row **ret, unsigned *ret_count,
+                int64_t *ret_total)
 {
     const char *like = sql_like(a, search && *search ? search : NULL);
+    struct list_queries queries = list_queries_for(id != 0, like != NULL, feeds);
     struct block_row *rows = arena_alloc(a, (size_t)(limit + 1) * sizeof *rows);
     unsigned n = 0;
 
@@ -138,12 +158,12 @@ void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *
     if (!blocks_ready(r))
         return;
     sql_snapshot_begin(r);
-    struct sql *q = sql_read(r, id ? COUNT(BY_ID) : like ? COUNT(BY_TEXT) : COUNT(""));
+    struct sql *q = sql_read(r, queries.count);
     sql_bind(q, "iiiss", limit, offset, id, like, search);
     if (sql_row(q))
         *ret_total = sql_int(q, 0);
     sql_end(q);
-    q = sql_read(r, id ? PAGE(BY_ID) : like ? PAGE(BY_TEXT) : PAGE(""));
+    q = sql_read(r, queries.page);
     sql_bind(q, "iiiss", limit, offset, id, like, search);
     while (n < limit && sql_row(q)) {
         rows[n].block = row_read(q, a);

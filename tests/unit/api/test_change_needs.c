@@ -65,6 +65,8 @@ static void arguments_have_their_marks(void **state)
 
 static void field_try(const struct repo_field *field, void *arg)
 {
+    if (!field->help)
+        return;
     const char *type = *(const char **)arg;
     json_t *repo = with_member(field->name);
     enum format_caps kind;

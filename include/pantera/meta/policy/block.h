@@ -66,13 +66,14 @@ bool blocks_exist(struct meta_reader *r, const char *kind);
 
 /* Lists the newest first, with the names of exempt repositories. Strings are the arena's. `search`: in
  * package, versions and reason; for blocks of feeds the whole name of the package or the record; NULL: all.
- * `id` 0: all. */
+ * `id` 0: all. `feeds` false: without the blocks of feeds. */
 struct block_row {
     struct block block;
     json_t *exempt; /* an array of names, for the caller */
 };
-void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, int64_t offset,
-                int64_t limit, struct block_row **ret, unsigned *ret_count, int64_t *ret_total);
+void block_list(struct meta_reader *r, struct arena *a, int64_t id, const char *search, bool feeds,
+                int64_t offset, int64_t limit, struct block_row **ret, unsigned *ret_count,
+                int64_t *ret_total);
 /* False while the replica has an older schema. */
 bool blocks_ready(struct meta_reader *r);
 
