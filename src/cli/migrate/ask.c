@@ -194,14 +194,3 @@ void migration_fail(struct migration *m, const char *fmt, ...)
     cli_say("%s", text);
     m->failed++;
 }
-
-bool texts_have(const json_t *array, const char *text)
-{
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach (array, i, item)
-        if (json_is_string(item) && strcmp(json_string_value(item), text) == 0)
-            return true;
-    return false;
-}

@@ -132,13 +132,22 @@ static bool role_create(struct migration *m, const char *name, json_t *permissio
 
 /* --- users --- */
 
+json_t *account_body(const char *collection, const json_t *account)
+{
+    json_t *body = json_pack("{s:O*, s:O*}", "roles", json_object_get(account, "roles"), "email",
+                             json_object_get(account, "email"));
+
+    if (strcmp(collection, "users") == 0)
+        json_object_set_new(body, "password_at_old_server", json_true());
+    return body;
+}
+
 static void account_create(struct migration *m, const char *collection, const json_t *account,
                            const json_t *bad_roles)
 {
     const char *name = json_get_text(account, "name");
     json_t *roles = json_object_get(account, "roles"), *role, *found;
-    bool is_person = strcmp(collection, "users") == 0,
-         enabled = !json_is_false(json_object_get(account, "enabled"));
+    bool enabled = !json_is_false(json_object_get(account, "enabled"));
     size_t i;
 
     json_array_foreach (roles, i, role)
@@ -148,9 +157,9 @@ static void account_create(struct migration *m, const char *collection, const js
         }
     /* A disabled account gets its roles last, so that a killed run never leaves it with rights. */
     const char *path = cli_path(m->cli, collection, name, "");
-    json_t *body = json_pack("{s:O*, s:O*, s:O*}", "roles", enabled ? roles : NULL, "email",
-                             json_object_get(account, "email"), "password_at_old_server",
-                             is_person ? json_true() : NULL);
+    json_t *body = account_body(collection, account);
+    if (!enabled)
+        json_object_del(body, "roles");
     enum outcome outcome = create(m, path, body, false, &found);
     if (outcome == EXISTS)
         difference_say(account_difference(&m->cli->arena, collection, account, found));

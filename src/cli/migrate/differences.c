@@ -4,47 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/strbuf.h"
-#include "pantera/base/typed.h"
 #include "src/cli/migrate/migrate.h"
-
-static bool text_means(struct arena *a, const char *planned, const json_t *found)
-{
-    const char *text = json_string_value(found);
-    int64_t number, other;
-    bool on;
-
-    if (json_is_boolean(found))
-        return typed_switch(planned, &on) == TYPED_GOOD && on == json_is_true(found);
-    if (json_is_integer(found))
-        return typed_size(planned, &number) == TYPED_GOOD && number == json_integer_value(found);
-    if (!text)
-        return false;
-    if (typed_duration(planned, &number) == TYPED_GOOD && typed_duration(text, &other) == TYPED_GOOD)
-        return number == other;
-    bool masked = strstr(text, "***") != NULL;
-    return masked || strcmp(planned, text) == 0 || strcmp(typed_trim(a, planned), text) == 0 ||
-           strcmp(typed_word(a, planned), text) == 0;
-}
-
-static bool value_means(struct arena *a, json_t *planned, const json_t *found)
-{
-    const char *key;
-    json_t *value;
-    size_t i;
-
-    if (json_is_string(planned))
-        return text_means(a, json_string_value(planned), found);
-    if (!json_is_object(planned) && !json_is_array(planned))
-        return json_equal(planned, found);
-    bool same = found && json_typeof(planned) == json_typeof(found) &&
-                json_object_size(planned) == json_object_size(found) &&
-                json_array_size(planned) == json_array_size(found);
-    json_object_foreach (planned, key, value)
-        same = same && value_means(a, value, json_object_get(found, key));
-    json_array_foreach (planned, i, value)
-        same = same && value_means(a, value, json_array_get(found, i));
-    return same;
-}
 
 static void key_add(struct strbuf *keys, const char *key)
 {
@@ -77,7 +37,7 @@ const char *entry_difference(struct arena *a, const json_t *entry, const json_t 
     const char *key;
 
     json_object_foreach (planned, key, value)
-        if (!value_means(a, value, json_object_get(here, key)))
+        if (!cli_value_means(a, value, json_object_get(here, key)))
             key_add(&keys, key);
     json_object_foreach (here, key, value)
         if (!json_object_get(planned, key))
@@ -123,7 +83,7 @@ const char *account_difference(struct arena *a, const char *collection, const js
     if (json_is_false(json_object_get(account, "enabled")) !=
         json_is_false(json_object_get(found, "enabled")))
         key_add(&keys, "enabled");
-    if (*email && !text_means(a, email, json_object_get(found, "email")))
+    if (*email && !cli_value_means(a, json_in(a, json_string(email)), json_object_get(found, "email")))
         key_add(&keys, "email");
     return difference(a, collection, json_get_text(account, "name"), &keys,
                       "the account, because no run changes an existing one");

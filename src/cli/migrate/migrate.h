@@ -17,6 +17,7 @@
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
 #include "src/cli/import/import.h"
+#include "src/cli/planned.h"
 
 struct old_server;
 struct registry_end;
@@ -74,7 +75,6 @@ struct answer api_ask(struct cli *cli, struct arena *a, const char *method, cons
 json_t *api_get(struct cli *cli, struct arena *a, const char *path); /* prints the error */
 /* Prints an error or a difference, and counts it. */
 void migration_fail(struct migration *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
-bool texts_have(const json_t *array, const char *text);
 
 /* --- plan.c --- */
 enum entry_kind { ENTRY_HOSTED, ENTRY_PROXY, ENTRY_GROUP };
@@ -147,6 +147,7 @@ json_t *packages_read(struct cli *cli, struct arena *a, const char *repo); /* th
 /* create.c. False: the repository is not there as planned, so nothing may be copied into it. */
 bool entry_create(struct migration *m, const json_t *entry);
 void groups_create(struct migration *m);
+json_t *account_body(const char *collection, const json_t *account); /* a new reference */
 void accounts_create(struct migration *m);
 int passwords_period_set(struct cli *cli, const char *url, const char *period);
 void entry_copy(struct migration *m, struct import *im, const json_t *entry); /* copy.c */

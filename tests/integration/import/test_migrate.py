@@ -305,13 +305,15 @@ ACCOUNT = {"name": "dora", "roles": []}
     (REGISTRY | {"repositories": [IMAGES | {"image_names": []}]}, '"image_names" is empty'),
     ({"repositories": [ENTRY | {"image_names": ["app"]}]}, '"image_names" has no effect'),
     ({"repositories": [ENTRY | {"name": "My Images"}]}, "for example 'my-images'"),
-    ({"repositories": [ENTRY | {"repo": FILES | {"write_polcy": "once"}}]}, 'unknown key "write_polcy"'),
-    ({"repositories": [ENTRY | {"repo": FILES | {"write_policy": "one"}}]}, "one of: allow, once, never"),
-    ({"repositories": [ENTRY | {"repo": FILES | {"storage": "fast"}}]}, "there is no storage 'fast'"),
-    ({"repositories": [ENTRY | {"repo": {"type": "file"}}]}, '"storage" is missing'),
-    ({"repositories": [GROUP | {"repo": {"type": "files"}}]}, "no repository type 'files'"),
-    ({"repositories": [ENTRY, GROUP]}, "the member b is neither in the plan nor here"),
-    ({"users": [ACCOUNT | {"roles": ["reader", "taem"]}]}, "the role taem is neither in the plan nor here"),
+    ({"repositories": [ENTRY | {"repo": FILES | {"write_polcy": "once"}}]}, "a: 'write_polcy'"),
+    ({"repositories": [ENTRY | {"repo": FILES | {"write_policy": "one"}}]}, "one of: allow once never"),
+    ({"repositories": [ENTRY | {"repo": FILES | {"storage": "fast"}}]}, "'fast' does not exist"),
+    ({"repositories": [ENTRY | {"repo": {"type": "file"}}]}, "'storage' is required"),
+    ({"repositories": [GROUP | {"repo": {"type": "files"}}]}, "type 'files' is not supported"),
+    ({"repositories": [ENTRY, GROUP]}, "g: member repository 'b' does not exist"),
+    ({"users": [ACCOUNT | {"roles": ["reader", "taem"]}]}, "dora: Role 'taem' not found"),
+    ({"repositories": [ENTRY | {"repo": FILES | {"quota": "much"}}]}, "a: 'quota' must be"),
+    ({"roles": {"new": {"a": ["raed"]}}}, "new: unknown action 'raed'"),
 ])
 def test_a_mistake_in_the_plan_is_named(pantera, change, message):
     plan = {"source": {"kind": "nexus", "url": "http://127.0.0.1:1"}, "repositories": [ENTRY]}
