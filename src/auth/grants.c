@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/auth/loss.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -527,6 +528,36 @@ static const char *lacking(const struct grants *have, const struct grants *want,
         return w->repo;
     }
     return NULL;
+}
+
+static struct grants *grants_of_roles(const json_t *roles)
+{
+    struct grants *g = grants_new();
+    const json_t *permissions;
+    size_t i;
+
+    json_array_foreach (roles, i, permissions) {
+        json_t *canonical = NULL;
+        bool is_valid = role_permissions_parse(permissions, &canonical, NULL) == OK;
+        char *text = json_dumps(is_valid ? canonical : permissions, JSON_ENCODE_ANY);
+        check(text != NULL);
+        grants_add(g, text);
+        free(text);
+        json_decref(canonical);
+    }
+    grants_seal(g);
+    return g;
+}
+
+bool grants_are_lost(const json_t *before, const json_t *after)
+{
+    struct grants *had = grants_of_roles(before), *has = grants_of_roles(after);
+    const char *pattern;
+    bool lost = lacking(has, had, &pattern) != NULL;
+
+    grants_unref(had);
+    grants_unref(has);
+    return lost;
 }
 
 enum err grants_cover(const struct principal *p, const char *text, struct why *why)

@@ -20,7 +20,8 @@ enum cli_exit {
     CLI_USAGE,
     CLI_SIGN_IN, /* 401: sign in first */
     CLI_NOT_FOUND,
-    CLI_UNAVAILABLE /* no answer, or 503: try again */
+    CLI_UNAVAILABLE, /* no answer, or 503: try again */
+    CLI_DIFFERS      /* `config diff` has found differences */
 };
 
 #define CLI_DEFAULT_USER "admin"
@@ -69,6 +70,8 @@ json_t *cli_option_list(const struct cli *cli, const char *name);
 /* --days: a number of days, or a duration like 2w. Leaves *ret_days if the option is missing. False: the
  * error was printed. */
 bool cli_option_days(const struct cli *cli, json_int_t *ret_days);
+/* RFC 3339, also with a blank for the T, without seconds, and without an offset, which means UTC. */
+bool cli_time_parse(struct arena *a, const char *text, int64_t *ret_ms);
 /* A date, a time, or a duration before now. Leaves *ret_ms if the option is missing or empty. False: the
  * error was printed. */
 bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms);
@@ -80,6 +83,8 @@ bool cli_confirm(struct cli *cli, const char *warning, const char *name);
 /* The JSON object in a file as editors save it, or in standard input for "-"; the arena's. NULL: the error
  * was printed. */
 json_t *cli_file_object(struct cli *cli, const char *path);
+/* The text of such a file, converted if it is in UTF-16; the arena's. Prints nothing. */
+enum err cli_file_text(struct cli *cli, const char *path, const char **ret, struct why *why);
 
 /* --- requests: http.c --- */
 enum { CLI_HEADERS = 6 };

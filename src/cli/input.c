@@ -37,8 +37,7 @@ bool cli_option_days(const struct cli *cli, json_int_t *ret_days)
     return ms % DAY == 0;
 }
 
-/* RFC 3339, also with a blank for the T, without seconds, and without an offset, which means UTC. */
-static bool time_parse(struct arena *a, const char *text, int64_t *ret_ms)
+bool cli_time_parse(struct arena *a, const char *text, int64_t *ret_ms)
 {
     enum { DATE_END = sizeof "2026-01-31" - 1, MINUTES_END = sizeof "2026-01-31T12:00" - 1 };
 
@@ -68,7 +67,7 @@ bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms)
     }
     if (duration == TYPED_GOOD) {
         ms = clock_wall_ms() - ms;
-    } else if (!time_parse(&cli->arena, text, &ms)) {
+    } else if (!cli_time_parse(&cli->arena, text, &ms)) {
         cli_say("--%s must be like 2026-01-31, 2026-01-31T12:00:00+01:00, or 24h for a day ago", name);
         return false;
     }
@@ -101,7 +100,7 @@ bool cli_confirm(struct cli *cli, const char *warning, const char *name)
     return false;
 }
 
-static bool file_read(const char *path, struct buf *ret)
+static bool file_read(const char *path, struct buf *ret, struct why *why)
 {
     FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
     char piece[4096];
@@ -111,29 +110,43 @@ static bool file_read(const char *path, struct buf *ret)
         ;
     bool good = file && !ferror(file) && !buf_err(ret);
     if (!good)
-        cli_say("%s: %s", path, buf_err(ret) ? "the file is too large" : strerror(errno));
+        fail(why, ERR_IO, "%s", buf_err(ret) ? "the file is too large" : strerror(errno));
     if (file && file != stdin)
         (void)fclose(file);
     return good;
 }
 
-/* Windows PowerShell writes UTF-16 with a byte order mark. Leaves all other texts as they are. */
-static void utf16_convert(struct arena *a, char **text, size_t *size)
+enum err cli_file_text(struct cli *cli, const char *path, const char **ret, struct why *why)
 {
-    if (charset_detect(*text, *size) == CHARSET_UTF8)
-        return;
-    struct strbuf converted = charset_decode_any(a, *text, *size);
-    *text = converted.text;
-    *size = converted.length;
+    struct buf content;
+
+    buf_init(&content, MIB(16));
+    bool was_read = file_read(path, &content, why);
+    struct strbuf text = strbuf_in(&cli->arena);
+    const char *data = content.length ? content.data : "";
+    size_t mark = typed_mark(data, content.length);
+    if (charset_detect(data, content.length) == CHARSET_UTF8)
+        strbuf_add(&text, data + mark, content.length - mark);
+    else /* Windows PowerShell writes UTF-16 */
+        text = charset_decode_any(&cli->arena, data, content.length);
+    buf_free(&content);
+    *ret = text.text;
+    if (strlen(text.text) != text.length)
+        return fail(why, ERR_BAD_REQUEST, "expected a text, but it has a NUL character");
+    return was_read ? OK : ERR_IO;
 }
 
-static json_t *object_parse(struct cli *cli, const char *path, char *text, size_t size)
+json_t *cli_file_object(struct cli *cli, const char *path)
 {
+    const char *text;
     json_error_t at;
+    struct why why;
 
-    utf16_convert(&cli->arena, &text, &size);
-    size_t mark = typed_mark(text, size);
-    json_t *value = json_in(&cli->arena, json_loadb(text + mark, size - mark, JSON_REJECT_DUPLICATES, &at));
+    if (cli_file_text(cli, path, &text, &why) != OK) {
+        cli_say("%s: %s", path, why.text);
+        return NULL;
+    }
+    json_t *value = json_in(&cli->arena, json_loads(text, JSON_REJECT_DUPLICATES, &at));
     if (json_is_object(value))
         return value;
     if (value)
@@ -141,18 +154,4 @@ static json_t *object_parse(struct cli *cli, const char *path, char *text, size_
     else
         cli_say("%s:%d:%d: expected JSON in UTF-8: %s", path, at.line, at.column, at.text);
     return NULL;
-}
-
-json_t *cli_file_object(struct cli *cli, const char *path)
-{
-    char nothing[] = "";
-    struct buf content;
-
-    buf_init(&content, MIB(16));
-    json_t *object =
-        file_read(path, &content)
-            ? object_parse(cli, path, content.length ? (char *)content.data : nothing, content.length)
-            : NULL;
-    buf_free(&content);
-    return object;
 }

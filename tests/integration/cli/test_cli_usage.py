@@ -102,6 +102,7 @@ def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
     for name in ("report.pdf", "secret.json", "ldap.json", "cluster.key"):
         (tmp_path / name).write_text("{}")
     (tmp_path / "MAL-1.json").write_text(json.dumps(ADVISORY))
+    (tmp_path / "registry.yaml").write_text("roles: {}")
     (tmp_path / "old-repository").mkdir()
     for row, words in commands(cli):
         options = {option["name"] for option in row["options"]}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Carries out one step of the plan. After a stop at any request, the next plan has what is left to do. */
+#include "pantera/base/text.h"
+#include "src/cli/config/config.h"
+
+void config_warn(struct config_run *run, const struct config_item *o, const json_t *warnings)
+{
+    const json_t *warning;
+    size_t i;
+
+    json_array_foreach (warnings, i, warning)
+        if (json_is_string(warning))
+            cli_say("warning: %s: %s", config_title(run, o),
+                    config_without_secrets(run, o, json_string_value(warning)));
+}
+
+static void answer_take(struct config_run *run, struct config_item *o, struct config_answer answer)
+{
+    if (run->failure)
+        return;
+    config_warn(run, o, answer.warnings);
+    o->etag = answer.etag;
+    if (answer.status / 100 == 2)
+        return;
+    run->failure = CLI_FAILED;
+    if (answer.status == 412)
+        config_mistake(run, o, NULL,
+                       "somebody changed it after it was checked; look at `pantera config diff`");
+    else
+        config_mistake(run, o, NULL, "%s (%d)",
+                       config_without_secrets(run, o, json_get_text(answer.body, "message")), answer.status);
+}
+
+/* `value` NULL deletes the object. Files without a named source take no object away from another source. */
+static void value_write(struct config_run *run, struct config_item *o, json_t *value)
+{
+    struct cli_request request = config_request(run, o, value, false);
+    const json_t *mark = config_mark(run, o);
+    const char *source = mark && !run->source_is_named ? json_get_text(mark, "source") : run->source;
+
+    if (value)
+        request.headers[1] = arena_printf(run->arena, "Pantera-Source: %s", cli_escape(run->cli, source));
+    answer_take(run, o, config_send(run, request, config_body(run, o, value)));
+}
+
+static void mark_remove(struct config_run *run, struct config_item *o)
+{
+    const char *name = percent_encode(run->arena, o->id ? o->id : o->name, true);
+    const char *path = arena_printf(run->arena, "/config/objects/%s/%s", config_kinds[o->kind].name, name);
+
+    answer_take(run, o, config_send(run, (struct cli_request){ .method = "DELETE", .path = path }, NULL));
+}
+
+static const char *any_global_storage(struct config_run *run)
+{
+    config_list(run, CONFIG_STORAGE, true);
+    if (config_find_or_add(run, CONFIG_STORAGE, "default")->listed)
+        return "default";
+    for (size_t i = 0; i < run->objects.count; i++) {
+        const struct config_item *o = run->objects.items[i];
+        if (o->kind == CONFIG_STORAGE && (o->listed || o->wanted))
+            return o->name;
+    }
+    return "default";
+}
+
+/* A repository must exist before its own storage, so it begins with a global one. */
+static void repository_create_with_storage(struct config_run *run, struct config_item *o,
+                                           struct config_item *storage)
+{
+    json_t *first = json_in(run->arena, json_copy(o->wanted));
+
+    json_object_set_new(first, "storage", json_string(any_global_storage(run)));
+    value_write(run, o, first);
+    value_write(run, storage, storage->wanted);
+    value_write(run, o, o->wanted);
+}
+
+/* True for an own storage that is created or deleted in the step of its repository. */
+static bool goes_with_owner(struct config_run *run, const struct config_item *o)
+{
+    if (o->kind != CONFIG_OWN_STORAGE)
+        return false;
+    const struct config_item *owner = config_find_or_add(run, CONFIG_REPOSITORY, config_owner_name(run, o));
+    return owner->change == CONFIG_DELETE ||
+           (owner->change == CONFIG_CREATE && config_own_storage(run, owner, owner->wanted) == o);
+}
+
+void config_write(struct config_run *run, struct config_item *o)
+{
+    struct config_item *own_storage = config_own_storage(run, o, o->wanted);
+
+    if (goes_with_owner(run, o))
+        return;
+    if (o->change == CONFIG_UPDATE && config_kinds[o->kind].immutable)
+        value_write(run, o, NULL);
+    if (o->change == CONFIG_CREATE && own_storage)
+        repository_create_with_storage(run, o, own_storage);
+    else if (o->change != CONFIG_RELEASE)
+        value_write(run, o, o->wanted);
+    if (!o->file && o->change != CONFIG_DELETE && config_may_release(run))
+        mark_remove(run, o);
+    if (!run->failure && o->change == CONFIG_CREATE && o->kind == CONFIG_WEBHOOK &&
+        !*json_get_text(o->wanted, "secret"))
+        cli_say("warning: %s has a random secret; `pantera webhook secret` makes one that you know",
+                config_title(run, o));
+}

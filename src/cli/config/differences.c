@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists the keys in which an object differs, for people to read. The dry run has decided that it differs. */
+#include <string.h>
+
+#include "src/cli/config/config.h"
+
+struct comparison {
+    struct config_run *run;
+    struct config_item *object;
+    bool exact; /* other spellings count, and so do secrets, of which only the masks are known */
+};
+
+struct compared {
+    const char *path, *key;
+    json_t *from, *to, *written; /* each may be NULL */
+};
+
+static bool is_list_of_texts(const json_t *value)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (value, i, item)
+        if (!json_is_string(item))
+            return false;
+    return true;
+}
+
+static bool node_has_reference(struct arena *a, json_t *node)
+{
+    return config_has_reference(json_text(a, json_incref(node)));
+}
+
+static void difference_add(struct comparison *c, struct compared at)
+{
+    json_t *difference = json_pack("{s:s}", "key", *at.path ? at.path : c->object->name);
+    bool is_secret =
+        config_is_secret(c->object, at.key) && (json_is_string(at.from) || json_is_string(at.to));
+    bool is_hidden = is_secret || node_has_reference(c->run->arena, at.written);
+
+    if (at.from)
+        json_object_set_new(difference, "from", is_hidden ? json_string("***") : json_incref(at.from));
+    if (at.to)
+        json_object_set_new(difference, "to", is_hidden ? json_string("***") : json_incref(at.to));
+    json_array_append_new(c->object->differences, difference);
+}
+
+static void values_compare(struct comparison *c, struct compared at);
+
+static void member_compare(struct comparison *c, struct compared at, const char *key)
+{
+    const char *path = arena_printf(c->run->arena, "%s%s%s", at.path, *at.path ? "." : "", key);
+
+    values_compare(c, (struct compared){ path, key, json_object_get(at.from, key),
+                                         json_object_get(at.to, key), json_object_get(at.written, key) });
+}
+
+static bool has_parts(const json_t *value)
+{
+    return json_object_size(value) || !is_list_of_texts(value);
+}
+
+static void values_compare(struct comparison *c, struct compared at)
+{
+    const char *key, *unseen = config_kinds[c->object->kind].unseen_secret;
+    json_t *child;
+
+    if (json_is_null(at.to) && !at.written) /* a default */
+        at.to = NULL;
+    if (json_equal(at.from, at.to) ||
+        (!at.to && (!at.from || (json_is_null(at.from) && !strchr(at.path, '.')))))
+        return;
+    if (!c->exact &&
+        (cli_value_means(c->run->arena, at.to, at.from) || (unseen && strcmp(unseen, at.path) == 0)))
+        return;
+    if (!has_parts(at.from) && !has_parts(at.to)) {
+        if (c->object->current || at.written)
+            difference_add(c, at);
+        return;
+    }
+    json_object_foreach (at.to, key, child)
+        member_compare(c, at, key);
+    json_object_foreach (at.from, key, child)
+        if (!json_object_get(at.to, key))
+            member_compare(c, at, key);
+    for (size_t i = 0; i < json_array_size(at.from) || i < json_array_size(at.to); i++) {
+        const char *path = arena_printf(c->run->arena, "%s[%zu]", at.path, i);
+        values_compare(c, (struct compared){ path, at.key, json_array_get(at.from, i),
+                                             json_array_get(at.to, i), json_array_get(at.written, i) });
+    }
+}
+
+void config_differences(struct config_run *run, struct config_item *o)
+{
+    struct compared whole = { "", "", o->current, o->wanted, o->written };
+
+    o->differences = json_in(run->arena, json_array());
+    values_compare(&(struct comparison){ run, o, .exact = false }, whole);
+    if (!json_array_size(o->differences))
+        values_compare(&(struct comparison){ run, o, .exact = true }, whole);
+}
