@@ -107,6 +107,15 @@ backup:
   storage: "backups"
   # Number of backups that stay.
   keep: 14
+configuration:
+  # Repositories, roles and the rest, as `pantera config export` writes them. A job applies them after each installation, upgrade and rollback. As a text (`--set-file`), Helm changes no value in it.
+  document: null
+  # Delete what an earlier document of this release made and this one lacks. A repository with files makes the job fail instead.
+  prune: false
+  # Names of secrets whose keys are the variables for `${NAME}` in the document.
+  secrets: []
+  # A secret whose key `token` is an API token for the job. Default: the first administrator's password.
+  existingSecret: ""
 jobs:
   # A secret whose key `token` has at least 32 random characters: the credential of the jobs for backups and resizing. Default: a random one, unless `admin.existingSecret` is set and the certificates are not `generated`.
   existingSecret: ""

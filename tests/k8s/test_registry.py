@@ -213,3 +213,33 @@ def test_hold_rollback_and_finalize(registry):
                                                  for pod in (1, 2, 3)))
     assert load.result["failures"] == []
     other.uninstall()
+
+
+def test_one_install_gives_repositories_and_roles(registry, tmp_path):
+    """Without --wait, so the job waits for the nodes itself. An upgrade prunes, and a mistake fails it."""
+    def helm(command, document, **options):
+        values = {"storage": {"prefix": "declared"},
+                  "configuration": {"document": document, "prune": True, "secrets": ["passwords"]}}
+        (tmp_path / "values.json").write_text(json.dumps(values))
+        run("helm", command, "declared", CHART, "-f", registry.values, "-f", f"{tmp_path}/values.json",
+            **options)
+        kubectl("rollout", "status", "statefulset/declared-pantera", "--timeout=180s")
+        exported = kubectl("exec", "declared-pantera-2", "--", "pantera", "config", "export", "--json")
+        found = json.loads(exported)
+        del found["repositories"]["files"]  # the first start makes it
+        return found
+
+    kubectl("create", "secret", "generic", "passwords", "--from-literal=DORA=Walnut-Tree-81")
+    repositories = {"all": {"type": "npm-group", "members": ["own"]},
+                    "own": {"type": "npm", "storage": "default", "quota": 10_000_000_000}}
+    document = {"repositories": repositories, "roles": {"team": {"permissions": {"own": ["read"]}}},
+                "users": {"dora": {"roles": ["team"], "initial_password": "${DORA}"}}}
+    found = helm("install", document)
+    assert found["repositories"] == repositories and found["roles"]["team"] == document["roles"]["team"]
+    assert found["users"]["dora"]["roles"] == ["team"]
+    del repositories["all"]
+    assert helm("upgrade", document)["repositories"] == repositories
+    assert "dora" in helm("upgrade", {"user": {}}, check=False)["users"]
+    assert json.loads(run("helm", "status", "declared", "-o", "json"))["info"]["status"] == "failed"
+    assert "document.yaml:1: unknown key 'user'" in kubectl("logs", "job/declared-pantera-apply")
+    run("helm", "uninstall", "declared", "--wait")

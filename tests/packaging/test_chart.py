@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Helm chart, without a cluster. tests/k8s runs it on a real one."""
+import base64
 import json
 import os
 import re
@@ -8,6 +9,7 @@ import subprocess
 import pytest
 import yaml
 
+from command_line import Cli
 from helm_kit import sdk  # noqa: F401 (fixture)
 from pantera import ROOT, Node
 from tools import helm_program
@@ -251,3 +253,36 @@ def test_a_rendered_release_gets_no_random_token(render):
     """Argo CD would replace it at each sync, while the nodes keep the old one."""
     assert render(*BACKUP, *OWN_SECRETS) == render(*BACKUP, *OWN_SECRETS)
     assert set(secrets_in(pods(render(*BACKUP, *OWN_SECRETS))[1]).values()) == {"boss"}
+
+
+def test_the_job_applies_the_document(render, make_node, tmp_path):
+    """Its command line runs here against a node."""
+    assert "Job/r-pantera-apply" not in render(*S3)
+    objects = render(*S3, "configuration.prune=true", "configuration.document.repositories.libs.type=maven",
+                     "configuration.document.repositories.libs.quota=10000000000")
+    job = objects["Job/r-pantera-apply"]
+    assert job["metadata"]["annotations"]["helm.sh/hook"] == "post-install,post-upgrade,post-rollback"
+    container, = job["spec"]["template"]["spec"]["containers"]
+    assert "--prune" in container["command"] and "PANTERA_USER_PASS" in [e["name"] for e in container["env"]]
+    folder = tmp_path / "mounted"
+    folder.mkdir()
+    for name, data in objects["Secret/r-pantera-document"]["data"].items():
+        (folder / name).write_bytes(base64.b64decode(data))
+    node = make_node()
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").login()
+    mount = container["volumeMounts"][0]["mountPath"]
+    cli(*[str(folder) if word == mount else word for word in container["command"][1:]])
+    assert node.admin().must("GET", "/repositories/libs")["repo"]["quota"] == 10_000_000_000
+
+
+def test_the_document_as_a_text_with_secrets(render):
+    objects = render(*S3, "configuration.document=source: 1.10", "configuration.secrets={one,two}",
+                     "configuration.existingSecret=applier", "tls.existingSecret=web")
+    assert base64.b64decode(objects["Secret/r-pantera-document"]["data"]["document.yaml"]) == b"source: 1.10"
+    pod = objects["Job/r-pantera-apply"]["spec"]["template"]["spec"]
+    container, = pod["containers"]
+    assert "--prune" not in container["command"]
+    assert [source["secretRef"]["name"] for source in container["envFrom"]] == ["one", "two"]
+    assert container["env"][-1]["valueFrom"]["secretKeyRef"] == {"name": "applier", "key": "token"}
+    assert [volume["secret"]["secretName"] for volume in pod["volumes"]] == ["web", "r-pantera-document"]
+    assert [mount["name"] for mount in container["volumeMounts"]] == ["tls", "document"]
