@@ -2,22 +2,39 @@
 // Calls the management API. The session is in cookies that scripts cannot read (src/auth/cookie.c).
 
 export class Failure extends Error {
-  constructor(status, message) {
+  // `field`: the path of the faulty value in the request, such as "repo.remotes[0].url".
+  constructor(status, message, field) {
     super(message);
+    this.field = field;
     this.status = status;
   }
 }
 
 const request = (method, path, body, headers) => fetch(`/api/v1${path}`, {
   method,
-  headers: {...headers, ...(body && {'Content-Type': 'application/json'})},
+  headers: {Prefer: 'handling=strict', ...headers, ...(body && {'Content-Type': 'application/json'})},
   body: body && JSON.stringify(body),
 });
 
 let refreshing = null;  // several requests that find the session expired share one refresh
 
-/** @type {(method: string, path: string, body?: Json, headers?: object) => Promise<Json>} */
-export async function call(method, path, body, headers) {
+let hearWarnings = null;
+
+// `listener(method, path, texts)` gets the warnings of each successful request, also if there are none.
+export function onWarnings(listener) { hearWarnings = listener; }
+
+// `header`: all lines of Pantera-Warning. The body of a GET describes an object, so its screen shows it.
+function reportWarnings(method, path, value, header) {
+  const inHeader = header?.split(', ').map(decodeURIComponent) ?? [];
+  const inBody = method === 'GET' ? [] : [value?.warnings ?? [], value?.warning ?? []].flat();
+  hearWarnings?.(method, path, [...new Set([...inBody, ...inHeader])]);
+}
+
+/**
+ * @type {(method: string, path: string, body?: Json, headers?: object) => Promise<{value: Json, headers:
+ *     Headers}>}
+ */
+export async function exchange(method, path, body, headers) {
   let response = await request(method, path, body, headers);
   if (response.status === 401 && !path.startsWith('/auth/token')) {
     refreshing ??= request('POST', '/auth/refresh?cookie=true').finally(() => {
@@ -27,8 +44,27 @@ export async function call(method, path, body, headers) {
   }
   const type = response.headers.get('Content-Type') ?? '';
   const value = type.startsWith('application/json') ? await response.json() : await response.text();
-  if (!response.ok) throw new Failure(response.status, value?.message ?? response.statusText);
-  return value;
+  if (!response.ok) throw new Failure(response.status, value?.message ?? response.statusText, value?.field);
+  reportWarnings(method, path, value, response.headers.get('Pantera-Warning'));
+  return {value, headers: response.headers};
+}
+
+/** @type {(method: string, path: string, body?: Json, headers?: object) => Promise<Json>} */
+export const call = async (method, path, body, headers) =>
+    (await exchange(method, path, body, headers)).value;
+
+/**
+ * The items of all pages of a list.
+ * @type {(path: string, filters?: Record<string, string>) => Promise<Json[]>}
+ */
+export async function allPages(path, filters) {
+  const all = [];
+  for (let page = 0, more = true; more; page += 1) {
+    const {items, hasMore} = await get(`${path}?${new URLSearchParams({...filters, size: 100, page})}`);
+    all.push(...items);
+    more = hasMore;
+  }
+  return all;
 }
 
 export const get = (path) => call('GET', path);
@@ -53,7 +89,10 @@ export const upload = (repository, path, file, progress) => new Promise((resolve
   xhr.onload = () => xhr.status < 300 ?
       resolve(xhr.response) :
       reject(new Failure(xhr.status, xhr.response?.message ?? xhr.statusText));
+  xhr.onloadend = () => reportWarnings(
+      'PUT', encodePath(`/${repository}/${path}`), xhr.response, xhr.getResponseHeader('Pantera-Warning'));
   xhr.onerror = () => reject(new Failure(0, 'the connection was lost'));
   xhr.setRequestHeader('Content-Type', file.type || 'application/octet-stream');
+  xhr.setRequestHeader('Prefer', 'handling=strict');
   xhr.send(file);
 });

@@ -5,6 +5,7 @@
 // 'section' folds its `fields` away. An error appears at the field that it names.
 import {action, attempt, dialog} from './components.js';
 import {h} from './dom.js';
+import {putAt, same, valueAt} from './edits.js';
 import {t, translated} from './texts.js';
 
 const labelOf = (field) => field.label ?? translated(`field.${field.name}`) ?? field.name;
@@ -33,11 +34,14 @@ function input(type, properties, {show = (value) => value, read = (text) => text
   };
 }
 
+// A stored value is always among the choices, so that the form shows the truth.
+const choicesWith = (field, stored) => [...new Set([...field.values, ...stored.map(String)])];
+
 function choice(field, value) {
   const given = value ?? (field.required ? (field.default ?? field.values[0]) : undefined);
   const element = h(
       'select',
-      null,
+      {required: field.required},
       !field.required &&
           h(
               'option',
@@ -45,7 +49,10 @@ function choice(field, value) {
               field.default === undefined ? field.none ?? t('default') :
                                             t('default is', {value: valueText(field.default)}),
               ),
-      field.values.map((v) => h('option', {value: v, selected: v === String(given)}, valueText(v))),
+      choicesWith(field, given === undefined ? [] : [given])
+          .map(
+              (v) =>
+                  h('option', {value: v, selected: v === String(given)}, field.textOf?.(v) ?? valueText(v))),
   );
   return {element, read: () => element.value || undefined};
 }
@@ -57,10 +64,14 @@ function toggle(field, value) {
     return {element, read: () => (read() ? read() === 'true' : undefined)};
   }
   const element = h('input', {type: 'checkbox', checked: value ?? field.default});
-  return {element, read: () => (element.checked === field.default ? undefined : element.checked)};
+  return {
+    element,
+    read: () => (value === undefined && element.checked === field.default ? undefined : element.checked)
+  };
 }
 
-function lines(field, value) {
+function lines(field, stored) {
+  const value = typeof stored === 'string' ? [stored] : stored;
   const element = h(
       'textarea',
       {
@@ -88,16 +99,21 @@ function lines(field, value) {
 }
 
 function checks(field, value = []) {
-  const boxes = field.values.map(
-      (v) => h('input', {type: 'checkbox', value: v, checked: value.includes(v)}),
-  );
+  const boxes = choicesWith(field, value)
+                    .map(
+                        (v) => h('input', {type: 'checkbox', value: v, checked: value.includes(v)}),
+                    );
   const element = h(
       'fieldset',
       {class: 'checks'},
       h('legend', null, labelOf(field)),
       boxes.map((box) => h('label', null, box, box.value)),
   );
-  return {element, group: true, read: () => boxes.filter((box) => box.checked).map((box) => box.value)};
+  function read() {
+    const ticked = boxes.filter((box) => box.checked).map((box) => box.value);
+    return [...new Set([...value.filter((one) => ticked.includes(one)), ...ticked])];  // in the stored order
+  }
+  return {element, group: true, read};
 }
 
 function json(field, value) {
@@ -127,20 +143,6 @@ const widgets = {
 
 // --- the form ---
 
-const at = (object, name) => name.split('.').reduce((value, key) => value?.[key], object);
-
-function put(object, [key, ...rest], value) {
-  if (rest.length) {
-    object[key] ??= {};
-    put(object[key], rest, value);
-    if (!Object.keys(object[key]).length) delete object[key];
-  } else if (value === undefined) {
-    delete object[key];
-  } else {
-    object[key] = value;
-  }
-}
-
 let ids = 0;
 
 // An error that belongs to the field with this name.
@@ -158,7 +160,17 @@ function forgetErrors(element) {
 
 // A widget with its label, its help and a place for its error.
 function labelled(field, value) {
-  const {element, read, more, group} = (field.widget ?? widgets[field.type])(field, at(value, field.name));
+  const keys = field.name.split('.');
+  const stored = valueAt(value, keys);
+  const {element, read, more, group} =
+      (field.widget ?? widgets[field.type])(field, field.toWidget ? field.toWidget(stored) : stored);
+  const first = structuredClone(read());
+  // A widget cannot show every value exactly, so only an edit replaces a stored value.
+  function writeTo(result) {
+    const entered = read();
+    if (same(entered, first) && (stored !== undefined || entered === undefined)) return;
+    putAt(result, keys, field.fromWidget ? field.fromWidget(entered) : entered);
+  }
   const id = `field-${(ids += 1)}`;
   const help = field.hint ?? translated(`help.${field.name}`) ?? field.help;
   const error = h('p', {id: `${id}-error`, class: 'error', role: 'alert'});
@@ -173,20 +185,19 @@ function labelled(field, value) {
         help && h('small', {id: `${id}-help`}, help));
   const controls = () =>
       (group ? [...element.querySelectorAll('input, select, textarea, button')] : [element]);
-  // Inside a group, the error goes to the control that it names: "rule 2: 'older_than' is …".
-  function namedBy(text) {
-    const named = controls().filter(({name}) => name && text.includes(`'${name}'`));
-    return named[(text.match(/ (\d+): /)?.[1] ?? 1) - 1] ?? controls()[0];
+  // The control of a value inside this field, such as ['1', 'older_than'].
+  function controlAt([index, key]) {
+    return controls().filter(({name}) => name === key)[index] ?? controls().find(({disabled}) => !disabled) ??
+        element;
   }
   box.addEventListener('input', () => forgetErrors(box));
-  function complain(text, control = namedBy(text)) {
-    (control.checkValidity() ? error : control.closest('.field').querySelector(':scope > .error'))
-        .textContent = text;
+  function complain(text, control) {
+    control.closest('.field').querySelector(':scope > .error').textContent = text;
     if (control.localName !== 'button') control.ariaInvalid = 'true';
-    control.closest('details')?.setAttribute('open', '');
+    for (const inner of [box, control]) inner.closest('details')?.setAttribute('open', '');
     control.focus();
   }
-  return {field, read, box, controls, complain};
+  return {field, writeTo, box, controls, controlAt, complain};
 }
 
 const folded = (field, boxes) =>
@@ -205,9 +216,9 @@ export function fieldset(fields, value) {
   const elements = fields.map(place);
   const read = () => {
     const result = structuredClone(value);
-    for (const {field, read: one} of made) {
+    for (const {field, writeTo} of made) {
       try {
-        put(result, field.name.split('.'), one());
+        writeTo(result);
       } catch (error) {
         throw new FieldError(field.name, error.message);
       }
@@ -217,51 +228,81 @@ export function fieldset(fields, value) {
   return {elements, read, made};
 }
 
-// Shows an error at its field, and returns false if it has no field. The server names a key at the start of
-// its message or in quotes; people know that key by its label. 412 answers create() for a name that is taken.
+// The members of requests that hold all fields of a form.
+const WRAPPERS = ['repo', 'config'];
+
+// Shows an error at its field, and returns false if it has no field. 412 answers create() for a name that is
+// taken.
 function blame(made, error) {
-  const exact = error.field ?? (error.status === 412 ? 'name' : null);
-  const mention = ({field}) => {
-    const key = `(?:repo\\.)?${field.name.replaceAll('.', '\\.')}`;
-    return new RegExp(`^${key}(?![\\w-])|['"\`]${key}['"\`]`);
-  };
-  const longestFirst = made.toSorted((a, b) => b.field.name.length - a.field.name.length);
-  const guilty =
-      longestFirst.find((one) => (exact ? one.field.name === exact : mention(one).test(error.message)));
-  guilty?.complain(
-      exact ? error.message : error.message.replace(mention(guilty), () => labelOf(guilty.field)));
-  return Boolean(guilty);
+  const path = error.field ?? (error.status === 412 ? 'name' : '');
+  const keys = path.split(/[.[\]]/).filter(Boolean);
+  if (keys.length > 1 && WRAPPERS.includes(keys[0])) keys.shift();
+  for (let length = keys.length; length > 0; length -= 1) {
+    const name = keys.slice(0, length).join('.');
+    const guilty = made.find(({field}) => field.name === name || field.fills?.includes(name));
+    if (!guilty) continue;
+    guilty.complain(error.message, guilty.controlAt(keys.slice(length)));
+    return true;
+  }
+  return false;
 }
 
 // Applies the browser's own checks, such as `required`. The first wrong field ends up with the focus.
-function valid(made) {
-  const wrong = made.map((one) => [one, one.controls().find((control) => !control.checkValidity())])
-                    .filter(([, control]) => control);
+// `excused(control)`: its value is the stored one, which only the server judges.
+function valid(made, excused) {
+  const wrong =
+      made.map(
+              (one) => [one, one.controls().find((control) => !control.checkValidity() && !excused(control))])
+          .filter(([, control]) => control);
   for (const [one, control] of wrong.reverse())
     one.complain(control.validity.valueMissing ? t('required') : control.validationMessage, control);
   return !wrong.length;
 }
 
 /**
- * `value` has the present values; members without a field stay as they are. `submit(value)` gets the new
- * ones. `buttons`: more of them. `inline`: the fields are next to each other.
- * @param {{fields: Field[], value?: Json, label?: string, submit: (value: Json, form: HTMLElement) =>
- *     unknown, buttons?: Content, inline?: boolean}} options
+ * `value` has the first values; members without a field stay as they are. `submit(value)` gets the new
+ * ones. With `stored`, the form shows that object and saves the edits itself, in place of `submit`.
+ * `done(value, result)` follows both. `trial`: a second button that checks the fields and passes them to
+ * `run`. `buttons`: more of them. `inline`: the fields are next to each other.
+ * @param {{fields: Field[], value?: Json, stored?: import('./stored.js').Stored|null, label?: string,
+ *     submit?: (value: Json) => unknown, done?: (value: Json, result: Json) => unknown,
+ *     trial?: {label: string, run: (value: Json) => unknown}, buttons?: Content, inline?: boolean}} options
  */
-export function form({fields, value = {}, label = t('save'), submit, buttons, inline}) {
-  const part = fieldset(fields, value);
+export function form({fields, value = {}, stored, label = t('save'), submit, done, trial, buttons, inline}) {
+  const part = fieldset(fields, stored?.value ?? value);
+  // The member `trial` holds the fields that only the trial uses.
+  function readForSaving() {
+    const result = part.read();
+    if (trial) delete result.trial;
+    return result;
+  }
+  const before = readForSaving();
+  const firstTexts =
+      new Map(part.made.flatMap((one) => one.controls()).map((control) => [control, control.value]));
+  const excused = (control) =>
+      stored && !control.validity.badInput && firstTexts.get(control) === control.value;
+  async function save() {
+    const after = readForSaving();
+    const result = await (stored ? stored.save(after, before) : submit(after));
+    await done?.(after, result);
+  }
   const general = h('p', {role: 'alert', class: 'error'});
-  function onsubmit(event) {
-    event.preventDefault();
+  function checkAndRun(work) {
     forgetErrors(element);
-    if (!valid(part.made)) return;
-    attempt(element, () => submit(part.read(), element), (text, error) => {
+    if (!valid(part.made, excused)) return;
+    attempt(element, work, (text, error) => {
       if (!blame(part.made, error)) general.textContent = text;
     });
   }
+  function onsubmit(event) {
+    event.preventDefault();
+    checkAndRun(save);
+  }
+  const trialButton = trial && action(trial.label, () => checkAndRun(() => trial.run(part.read())));
   const element =
-      h('form', {class: inline ? 'form inline' : 'form', novalidate: true, onsubmit}, part.elements, general,
-        h('div', {class: 'buttons'}, h('button', {type: 'submit'}, label), buttons));
+      h('form', {class: inline ? 'form inline' : 'form', novalidate: true, onsubmit}, stored?.sourceNotice(),
+        part.elements, general,
+        h('div', {class: 'buttons'}, h('button', {type: 'submit'}, label), trialButton, buttons));
   return element;
 }
 

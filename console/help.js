@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // Helps people whose client does not work: tells why a request is answered as it is.
-import {get} from './api.js';
+import {allPages, get} from './api.js';
 import {action, row, screen, tag} from './components.js';
 import {h} from './dom.js';
 import {form} from './form.js';
 import {t, translated} from './texts.js';
 import {icon} from './ui/icons.js';
 import {card} from './ui/parts.js';
+
+// A shared link can have further parameters, which the server would refuse.
+const PARAMETERS = ['url', 'repository', 'package'];
 
 const verdicts = {
   passed: 'good',
@@ -31,8 +34,9 @@ const stepRow = (reader) => ({step, verdict, repository, text, fix}) => row(
     tag(t(`verdict.${verdict}`), verdicts[verdict]));
 
 export async function explain(_, query, reader) {
-  const result = query.size > 0 && await get(`/explain?${query}`);
-  const {items} = await get('/repositories?size=100');
+  const parameters = new URLSearchParams([...query].filter(([key]) => PARAMETERS.includes(key)));
+  const result = parameters.size > 0 && await get(`/explain?${parameters}`);
+  const items = await allPages('/repositories');
   return screen(
       {title: t('explain'), lead: t('about explain')}, form({
         fields: [

@@ -17,17 +17,18 @@ import {
 import {h} from './dom.js';
 import {form} from './form.js';
 import {roleNames} from './screens/access/links.js';
+import {sourceTags, Stored} from './stored.js';
 import {t} from './texts.js';
 
 const head = (reader) => menuTabs('people', reader);
 
-const providerFields = (type, names) =>
+const providerFields = (type, names, isNew) =>
     [...(type === 'keycloak' ?
              [{name: 'url', type: 'url', required: true}, {name: 'realm', type: 'text', required: true}] :
              [{name: 'issuer', type: 'url', required: true}]),
      {name: 'client-id', type: 'text', required: true},
      {name: 'client-secret', type: 'password'},
-     {name: 'redirect-uri', type: 'url', required: true, default: `${location.origin}/console/callback`},
+     {name: 'redirect-uri', type: 'url', required: isNew, default: `${location.origin}/console/callback`},
      {name: 'default-role', type: 'word', values: names},
      {name: 'group-roles', type: 'object'},
      {name: 'allowed-groups', type: 'list'},
@@ -37,7 +38,7 @@ const providerFields = (type, names) =>
 ];
 
 export async function providers(_, query, reader) {
-  const {providers: all} = await get('/auth-providers');
+  const [{providers: all}, sourceTag] = await Promise.all([get('/auth-providers'), sourceTags('provider')]);
   const admin = reader.may('api_admin_permissions', 'admin');
   const free = ['oidc', 'okta', 'keycloak', 'ldap'].filter((type) => !all.some((p) => p.type === type));
   return page(
@@ -45,7 +46,7 @@ export async function providers(_, query, reader) {
       rows(all.map(
           (p) => row(
               p.type === 'local' || !admin ? p.type : h('a', {href: `/console/providers/${p.type}`}, p.type),
-              !p.enabled && tag(t('disabled'), 'warn'),
+              !p.enabled && tag(t('disabled'), 'warn'), sourceTag(p.id),
               h('span', {class: 'quiet'},
                 p.type === 'local' ? t('local provider') :
                                      p.config.issuer ?? [p.config.url].flat().join(', '))))),
@@ -62,14 +63,10 @@ export async function provider([type], query, reader) {
   const done = () => reader.go('/console/providers');
   return below(
       [t('providers'), '/console/providers'], type, form({
-        fields: providerFields(type, await roleNames(reader)),
-        value: known?.config,
-        submit: async (config) => {
-          const {warning} = known ? await call('PUT', `${path}/config`, config) :
-                                    await call('POST', '/auth-providers', {type, config});
-          tell(warning ?? t('saved'), warning ? 'bad' : '');
-          await done();
-        },
+        fields: providerFields(type, await roleNames(reader), !known),
+        stored: known && await Stored.open(path, {member: 'config'}),
+        submit: (config) => call('POST', '/auth-providers', {type, config}).then(() => tell(t('saved'))),
+        done,
       }),
       known &&
           buttons(

@@ -18,6 +18,7 @@ import {
 } from './components.js';
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
+import {sourceTags, Stored} from './stored.js';
 import {t, translated} from './texts.js';
 import {formatBadge} from './ui/formats.js';
 import {icon} from './ui/icons.js';
@@ -75,7 +76,7 @@ export async function blocked(_, query, reader) {
 async function newBlock(reader) {
   const formats = (await get('/repository-types')).types.filter((type) => !/-(proxy|group)$/.test(type));
   const fields = [
-    {name: 'subject', type: 'text', required: true},
+    {name: 'subject', type: 'text', required: true, fills: ['package', 'digest', 'upstream']},
     {name: 'format', type: 'word', values: formats},
     {name: 'versions', type: 'text'},
     {name: 'reason', type: 'text', required: true},
@@ -93,7 +94,7 @@ async function newBlock(reader) {
   });
 }
 
-const blockRow = (reader) => (item) => {
+const blockRow = (reader, sourceTag) => (item) => {
   const name = item.package ?? item.digest ?? item.upstream;
   const remove = () => reader.send('DELETE', `/blocks/${item.id}`);
   return row(
@@ -101,7 +102,7 @@ const blockRow = (reader) => (item) => {
       subject(
           h('strong', null, name), item.versions, item.reason, ' · ', t('by', {name: item.created_by}),
           until(item.expires)),
-      !item.active && tag(t('expired'), 'warn'),
+      sourceTag(item.id), !item.active && tag(t('expired'), 'warn'),
       item.problem ? tag(t('block.problem'), 'bad', item.problem) :
                      item.package && tag(t('block.matches', {n: item.matches})),
       mayChange(reader) &&
@@ -111,9 +112,10 @@ const blockRow = (reader) => (item) => {
 };
 
 export async function blocks(_, query, reader) {
+  const sourceTag = await sourceTags('block');
   const list = (text) => endless(
-      (last, n) => get(`/blocks?size=100&page=${n}&search=${encodeURIComponent(text)}`), blockRow(reader),
-      nothing(text, 'none.blocks', 'none.blocks.why'));
+      (last, n) => get(`/blocks?size=100&page=${n}&search=${encodeURIComponent(text)}`),
+      blockRow(reader, sourceTag), nothing(text, 'none.blocks', 'none.blocks.why'));
   return policyScreen(
       reader, 'about blocks', adder('new block', newBlock, reader),
       await filtered(t('filter.blocks'), list, ({type}) => type.startsWith('block')));
@@ -132,21 +134,22 @@ const newExemption = async (reader) => formDialog(
     ],
     (value) => reader.send('POST', '/cooldown/exemptions', value));
 
-const exemptionRow = (reader) => (item) =>
-    row(badge(),
-        subject(
-            h('strong', null, item.package), item.version, item.reason, ' · ',
-            t('by', {name: item.created_by ?? '?'}), until(item.expires)),
-        tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
-        mayChange(reader) &&
-            carefully(
-                t('delete'), t('ask.delete', {name: item.package}),
-                () => reader.send('DELETE', `/cooldown/exemptions/${item.id}`),
-                {kind: 'quiet', name: `${t('delete')}: ${item.package}`}));
+const exemptionRow = (reader, sourceTag) => (item) => row(
+    badge(),
+    subject(
+        h('strong', null, item.package), item.version, item.reason, ' · ',
+        t('by', {name: item.created_by ?? '?'}), until(item.expires)),
+    sourceTag(item.id), tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
+    mayChange(reader) &&
+        carefully(
+            t('delete'), t('ask.delete', {name: item.package}),
+            () => reader.send('DELETE', `/cooldown/exemptions/${item.id}`),
+            {kind: 'quiet', name: `${t('delete')}: ${item.package}`}));
 
 export async function exemptions(_, query, reader) {
   const list = endless(
-      (last, n) => get(`/cooldown/exemptions?size=100&page=${n}`), exemptionRow(reader),
+      (last, n) => get(`/cooldown/exemptions?size=100&page=${n}`),
+      exemptionRow(reader, await sourceTags('exemption')),
       nothing('', 'none.exemptions', 'none.exemptions.why'));
   await list.first;
   return policyScreen(reader, 'about exemptions', adder('new exemption', newExemption, reader), list.element);
@@ -163,9 +166,8 @@ const ruleFields = [
 ];
 
 export async function rules(_, query, reader) {
-  const [config, {repos}] = await Promise.all([get('/cooldown/config'), get('/cooldown/overview')]);
-  const submit = (value) => reader.send(
-      'PUT', '/cooldown/config', {enabled: false, frozen_at: null, release_contact: null, ...value});
+  const [stored, {repos}] =
+      await Promise.all([Stored.open('/cooldown/config', {partial: true}), get('/cooldown/overview')]);
   const proxyRow = (r) =>
       row(badge(r.type),
           subject(
@@ -175,6 +177,7 @@ export async function rules(_, query, reader) {
   return policyScreen(
       reader, 'about rules', null,
       h('div', {class: 'grid'},
-        mayChange(reader) && card(t('all repositories'), form({fields: ruleFields, value: config, submit})),
+        mayChange(reader) &&
+            card(t('all repositories'), form({fields: ruleFields, stored, done: reader.reload})),
         card(t('repositories with rules'), rows(repos.map(proxyRow), t('none.rules')))));
 }

@@ -6,6 +6,7 @@ import {h} from './dom.js';
 import {menuLinks} from './features.js';
 import {language, languages, t} from './texts.js';
 import {icon, mark} from './ui/icons.js';
+import {warnings} from './ui/warnings.js';
 
 const SEARCH = '/console/search';
 const MENUS = ['main', 'govern', 'operate'];
@@ -149,7 +150,8 @@ export function makeShell(reader) {
     navigation.replaceChildren(...(known ? places(reader) : []));
     self.replaceChildren(...(reader.me ? identity(reader) : []));
     document.title = `${view.title} · Pantera`;
-    main.replaceChildren(...h('div', null, view.content).childNodes);
+    if (!reader.me || reader.me.anonymous) warnings.replaceChildren();
+    main.replaceChildren(warnings, ...h('div', null, view.content).childNodes);
     if (typing) return;
     search.input.value = searching ? new URLSearchParams(location.search).get('q') ?? '' : '';
     /** @type {HTMLElement} */ (main.querySelector('[autofocus]') ?? main).focus({preventScroll: true});

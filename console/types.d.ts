@@ -27,6 +27,9 @@ interface View {
 /** `parts`: the variable parts of the address. */
 type ScreenMaker = (parts: string[], query: URLSearchParams, reader: Reader) => Promise<View>;
 
+/** The mark of the object with this name or id, if it comes from a file. */
+type SourceTag = (name: string|number) => Content;
+
 type Tone = ''|'good'|'warn'|'bad'|'info';
 
 /** A link of a menu, from a feature.json. */
@@ -57,6 +60,11 @@ interface Field {
   name: string;
   type?: string;
   widget?: (field: Field, value: Json) => Widget;
+  /** Turn the stored value into the widget's value, and back. */
+  toWidget?: (stored: Json) => Json;
+  fromWidget?: (entered: Json) => Json;
+  /** Further keys of the request that this field fills. Their errors appear at this field. */
+  fills?: string[];
   [option: string]: Json;
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The addresses of users and roles, and the small parts that show them on several screens.
-import {encodePath, get} from '../../api.js';
+import {allPages, encodePath} from '../../api.js';
 import {h} from '../../dom.js';
 
 /** @param {string} name */
@@ -22,7 +22,5 @@ export const avatar = (name) => h('span', {class: 'avatar', 'aria-hidden': 'true
  */
 export async function roleNames(reader) {
   if (!reader.may('api_role_permissions', 'read')) return [];
-  const {items} = await get('/roles?size=100');
-  return items.map((/** @type {Json} */ role) => role.name)
-      .filter((/** @type {string} */ name) => name !== 'anonymous');
+  return (await allPages('/roles')).map((role) => role.name).filter((name) => name !== 'anonymous');
 }

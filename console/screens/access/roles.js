@@ -1,19 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 // The list of roles, and the page of one role: its permissions as a grid, and the users who have it.
-import {call, create, get} from '../../api.js';
-import {action, carefully, endless, filtered, menuTabs, row, screen, table, tag} from '../../components.js';
+import {allPages, call, create, get} from '../../api.js';
+import {
+  action,
+  attempt,
+  carefully,
+  endless,
+  filtered,
+  menuTabs,
+  row,
+  screen,
+  table,
+  tag
+} from '../../components.js';
 import {h} from '../../dom.js';
+import {putAt, valueAt} from '../../edits.js';
 import {formDialog} from '../../form.js';
-import {number, t, translated} from '../../texts.js';
+import {sourceTags, Stored} from '../../stored.js';
+import {number, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card, notice} from '../../ui/parts.js';
 
+import {actionOf, ACTIONS, grantsAll, grantsOf, plainGrant, wordsFor} from './grants.js';
 import {roleApi, roleUrl} from './links.js';
 import {userRow} from './users.js';
 
-/** @typedef {Record<string, string[]>} Permissions */
-
-const REPOSITORY = ['read', 'write', 'delete'];
+/** @typedef {import('./grants.js').Grant} Grant */
 
 /** @param {Reader} reader */
 const newRole = (reader) => formDialog(
@@ -22,35 +34,31 @@ const newRole = (reader) => formDialog(
       await reader.go(roleUrl(name));
     });
 
-/** @param {string} key */
-const nameOf = (key) => (key === '*' ? t('all repositories') : translated(`domain.${key}`) ?? key);
-
-/** @param {Permissions} permissions */
-const grantsAll = (permissions) => permissions['*']?.includes('*') || 'all_permission' in permissions;
-
-/** @param {Permissions} permissions */
+/** @param {Json} permissions */
 function summary(permissions) {
   if (grantsAll(permissions)) return t('grants all');
-  const parts = Object.entries(permissions)
-                    .map(
-                        ([key, actions]) => `${nameOf(key)}: ${
-                            Array.isArray(actions) ? actions.map((a) => t(`may.${a}`)).join(', ') : '…'}`);
+  const parts = grantsOf(permissions).filter(({words}) => words.length).map((grant) => {
+    const actions = new Set(grant.words.map((word) => t(`may.${actionOf(grant, word)}`)));
+    return `${grant.label}: ${[...actions].join(', ')}`;
+  });
   return [...parts.slice(0, 4), ...(parts.length > 4 ? ['…'] : [])].join(' · ') || t('access.grants nothing');
 }
 
-/** @param {Json} role */
-const roleRow = ({name, permissions}) =>
+/** @type {(sourceTag: SourceTag) => (role: Json) => HTMLElement} */
+const roleRow = (sourceTag) => ({name, permissions, enabled}) =>
     row(h('span', {class: 'symbol'}, icon(name === 'anonymous' ? 'people' : 'key')),
         h('span', {class: 'stack grow'},
-          h('span', {class: 'chips'}, h('a', {class: 'plain', href: roleUrl(name)}, name)),
+          h('span', {class: 'chips'}, h('a', {class: 'plain', href: roleUrl(name)}, name),
+            enabled === false && tag(t('disabled'), 'warn'), sourceTag(name)),
           h('small', null, summary(permissions))));
 
 /** @type {ScreenMaker} */
 export async function roles(_, query, reader) {
+  const sourceTag = await sourceTags('role');
   const list = (/** @type {string} */ text) => endless(
       (/** @type {Json} */ last, /** @type {number} */ n) =>
           get(`/roles?size=100&page=${n}&q=${encodeURIComponent(text)}`),
-      roleRow, t(text ? 'none.results' : 'none.roles'));
+      roleRow(sourceTag), t(text ? 'none.results' : 'none.roles'));
   const actions = reader.may('api_role_permissions', 'create') &&
       action(t('new role'), () => newRole(reader), {kind: 'first'});
   return screen(
@@ -58,60 +66,90 @@ export async function roles(_, query, reader) {
 }
 
 /**
- * A checkbox that changes `permissions`, in which "*" stands for all actions that `exist` for the key.
- * @type {(permissions: Permissions, key: string, exist: string[], what: string) => HTMLElement}
+ * A checkbox for each of the `actions` of a grant. They change `permissions`.
+ * @type {(permissions: Json, grant: Grant, actions: string[]) => HTMLInputElement[]}
  */
-function checkbox(permissions, key, exist, what) {
-  const has = (/** @type {string} */ one) =>
-      permissions[key]?.includes(one) || permissions[key]?.includes('*');
-  const box =
-      h('input', {type: 'checkbox', 'aria-label': `${nameOf(key)}: ${t(`may.${what}`)}`, checked: has(what)});
-  box.addEventListener('change', () => {
-    permissions[key] = exist.filter((one) => (one === what ? box.checked : has(one)));
-    if (!permissions[key].length) delete permissions[key];
+function checkboxes(permissions, grant, actions) {
+  /** @type {string[]} */
+  const present = valueAt(permissions, grant.keys) ?? [];
+  function onchange() {
+    const words = wordsFor(grant, actions.filter((what, i) => boxes[i].checked), actions);
+    putAt(permissions, grant.keys, words.length ? words : undefined);
+  }
+  const boxes = actions.map((what) => {
+    const checked = present.some((word) => word === '*' || actionOf(grant, word) === what);
+    return h(
+        'input', {type: 'checkbox', 'aria-label': `${grant.label}: ${t(`may.${what}`)}`, checked, onchange});
   });
-  return box;
+  return boxes;
 }
+
+/** @type {(permissions: Json, kind: string) => Grant[]} */
+const grantsOfKind = (permissions, kind) => grantsOf(permissions).filter((grant) => grant.kind === kind);
+
+/** @type {(permissions: Json, grants: Grant[], actions: string[]) => HTMLElement} */
+const grantTable = (permissions, grants, actions) => table(
+    t(`access.${grants[0].kind} rights`), ['', ...actions.map((what) => t(`may.${what}`))],
+    grants.map((grant) => [grant.label, ...checkboxes(permissions, grant, actions)]));
 
 /**
  * The grid of repositories, and a field that adds a line to it.
- * @param {Permissions} permissions
+ * @param {Json} permissions
  * @param {string[]} actions
  */
 async function repositoriesCard(permissions, actions) {
-  const {items} = await get('/repositories?size=100');
-  const named = Object.keys(permissions)
-                    .filter((key) => Array.isArray(permissions[key]) && !translated(`domain.${key}`));
-  const keys = new Set(['*', ...named]);
-  const make = () => table(t('access.repository rights'), ['', ...actions.map((what) => t(`may.${what}`))], [
-    ...keys
-  ].map((key) => [nameOf(key), ...actions.map((what) => checkbox(permissions, key, actions, what))]));
-  let shown = make();
+  const items = await allPages('/repositories');
+  const grants = grantsOfKind(permissions, 'repository');
+  const isListed = (/** @type {string} */ key) => grants.some(({keys}) => keys.at(-1) === key);
+  if (!isListed('*')) grants.unshift(plainGrant('*'));
+  let shown = grantTable(permissions, grants, actions);
   const add = h('input', {id: 'repository', list: 'known', 'aria-describedby': 'patterns'});
   add.addEventListener('change', () => {
-    if (add.value.trim()) keys.add(add.value.trim());
+    const key = add.value.trim();
+    if (key && !isListed(key)) grants.push(plainGrant(key));
     add.value = '';
-    shown.replaceWith(shown = make());
+    shown.replaceWith(shown = grantTable(permissions, grants, actions));
   });
   return card(
       t('repositories'), shown,
       h('div', {class: 'field'}, h('label', {'for': 'repository'}, t('add repository')), add,
         h('small', {id: 'patterns'}, t('access.about patterns')),
-        h('datalist', {id: 'known'}, items.map((/** @type {Json} */ r) => h('option', {value: r.name})))));
+        h('datalist', {id: 'known'}, items.map((r) => h('option', {value: r.name})))));
 }
 
 /**
- * Each area has other actions, so a line lists only its own.
- * @type {(permissions: Permissions, reader: Reader) => Content}
+ * The rights that count only for container clients, if the role has any.
+ * @param {Json} permissions
+ */
+const containerCards = (permissions) => ['image', 'registry'].map((kind) => {
+  const grants = grantsOfKind(permissions, kind);
+  return grants.length > 0 &&
+      card(t(`access.${kind} rights`), grantTable(permissions, grants, ACTIONS[kind]));
+});
+
+/**
+ * A line for each area, with the actions that the role has or that the reader can pass on.
+ * @type {(permissions: Json, reader: Reader) => Content}
  */
 function administrationCard(permissions, reader) {
-  const areas = /** @type {[string, string[]][]} */ (Object.entries(reader.me.permissions))
-                    .filter(([, actions]) => Array.isArray(actions) && actions.length);
-  const line = (/** @type {[string, string[]]} */[key, exist]) => row(
-      h('strong', {class: 'area'}, nameOf(key)),
-      h('span', {class: 'checks grow'},
-        exist.map((what) => h('label', null, checkbox(permissions, key, exist, what), t(`may.${what}`)))));
-  return card(t('administration'), h('ul', {class: 'rows'}, areas.map(line)));
+  const granted = grantsOfKind(permissions, 'area');
+  const offered = Object.entries(reader.me.permissions)
+                      .map(([key, words]) => plainGrant(key, words))
+                      .filter(({kind}) => kind === 'area');
+  /** @type {(grant: Grant, own: string[]) => Content} */
+  function line(grant, own) {
+    const actions = [...new Set([...own, ...grant.words])].filter((word) => word !== '*' || !own.length);
+    const boxes = checkboxes(permissions, grant, actions);
+    const labels = actions.map((what, i) => h('label', null, boxes[i], t(`may.${what}`)));
+    return labels.length > 0 &&
+        row(h('strong', {class: 'area'}, grant.label), h('span', {class: 'checks grow'}, labels));
+  }
+  const lines = offered.map((area) => {
+    const grants = granted.filter(({label}) => label === area.label);
+    return (grants.length ? grants : [{...area, words: []}]).map((grant) => line(grant, area.words));
+  });
+  const others = granted.filter((grant) => !offered.some(({label}) => label === grant.label));
+  return card(t('administration'), h('ul', {class: 'rows'}, lines, others.map((grant) => line(grant, []))));
 }
 
 /** @param {string} name */
@@ -129,7 +167,12 @@ async function usersCard(name) {
 
 /** @type {ScreenMaker} */
 export async function role([name], query, reader) {
-  const {permissions, enabled} = await get(roleApi(name));
+  const stored = await Stored.open(roleApi(name), {member: 'permissions'});
+  const {permissions, enabled} = structuredClone(stored.whole);
+  const refusal = h('div', {role: 'alert'});
+  const save = () => attempt(
+      refusal, () => stored.save(permissions).then(reader.reload),
+      (text) => refusal.replaceChildren(notice('bad', h('p', {class: 'error'}, text))));
   const may = (/** @type {string} */ what) => reader.may('api_role_permissions', what);
   const isPublic = name === 'anonymous';
   const remove = async () => {
@@ -142,8 +185,7 @@ export async function role([name], query, reader) {
         action(
             t(enabled ? 'disable' : 'enable'),
             () => reader.send('POST', `${roleApi(name)}/${enabled ? 'disable' : 'enable'}`)),
-    may('update') &&
-        action(t('save'), () => reader.send('PUT', roleApi(name), {permissions}), {kind: 'first'}),
+    may('update') && action(t('save'), save, {kind: 'first'}),
   ];
   return screen(
       {
@@ -152,10 +194,10 @@ export async function role([name], query, reader) {
         beside: !enabled && tag(t('disabled'), 'warn'),
         actions
       },
-      grantsAll(permissions) && notice('warn', t('grants all')),
+      refusal, stored.sourceNotice(), grantsAll(permissions) && notice('warn', t('grants all')),
       isPublic && notice('info', t('access.about anonymous')),
       h('div', {class: 'columns'},
-        h('div', null, await repositoriesCard(permissions, isPublic ? ['read'] : REPOSITORY),
-          !isPublic && administrationCard(permissions, reader)),
+        h('div', null, await repositoriesCard(permissions, isPublic ? ['read'] : ACTIONS.repository),
+          containerCards(permissions), !isPublic && administrationCard(permissions, reader)),
         !isPublic && reader.may('api_user_permissions', 'read') && await usersCard(name)));
 }

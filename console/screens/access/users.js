@@ -4,6 +4,7 @@ import {call, create, get} from '../../api.js';
 import {action, carefully, endless, filtered, menuTabs, row, screen, tag, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {form, formDialog} from '../../form.js';
+import {sourceTags, Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {card, grid} from '../../ui/parts.js';
 import {tokenTable} from '../account/tokens.js';
@@ -25,28 +26,30 @@ const newUser = async (reader) => formDialog(
       await reader.go(userUrl(name));
     });
 
-/** @type {(user: Json, roles?: Content) => HTMLElement} */
-export const userRow = ({name, email, enabled, type}, roles) =>
+/** @type {(user: Json, roles?: Content, mark?: Content) => HTMLElement} */
+export const userRow = ({name, email, enabled, type}, roles, mark) =>
     row(avatar(name),
         h('span', {class: 'stack grow'},
           h('span', {class: 'chips'}, h('a', {class: 'plain', href: userUrl(name)}, name),
-            !enabled && tag(t('locked'), 'bad'), type !== 'plain' && tag(type, 'info')),
+            !enabled && tag(t('locked'), 'bad'), type !== 'plain' && tag(type, 'info'), mark),
           email && h('small', null, email)),
         roles);
 
-/** @param {Json} user */
-const withRoles = (user) => userRow(
+/** @type {(sourceTag: SourceTag) => (user: Json) => HTMLElement} */
+const withRoles = (sourceTag) => (user) => userRow(
     user,
     h('span', {class: 'chips'},
       user.roles.length ? user.roles.map((/** @type {string} */ name) => tag(name)) :
-                          h('small', null, t('access.no roles'))));
+                          h('small', null, t('access.no roles'))),
+    sourceTag(user.name));
 
 /** @type {ScreenMaker} */
 export async function users(_, query, reader) {
+  const sourceTag = await sourceTags('user');
   const list = (/** @type {string} */ text) => endless(
       (/** @type {Json} */ last, /** @type {number} */ n) =>
           get(`/users?size=100&page=${n}&q=${encodeURIComponent(text)}`),
-      withRoles, t('none.users'));
+      withRoles(sourceTag), t('none.users'));
   const actions = reader.may('api_user_permissions', 'create') &&
       action(t('new user'), () => newUser(reader), {kind: 'first'});
   return screen(
@@ -102,17 +105,15 @@ function accessCard(name, about, reader) {
 
 /** @type {ScreenMaker} */
 export async function user([name], query, reader) {
-  const [about, {tokens}, roles] =
-      await Promise.all([get(userApi(name)), get(`${userApi(name)}/tokens`), roleNames(reader)]);
+  const [stored, {tokens}, roles] = await Promise.all(
+      [Stored.open(userApi(name), {partial: true}), get(`${userApi(name)}/tokens`), roleNames(reader)]);
+  const about = stored.value;
   const mayChange = reader.may('api_user_permissions', 'update');
   const profile = mayChange ?
       form({
-        fields: [
-          {name: 'email', type: 'text'},
-          {name: 'roles', type: 'checks', values: [...new Set([...roles, ...about.roles])]}
-        ],
-        value: {email: about.email, roles: about.roles},
-        submit: (value) => reader.send('PUT', userApi(name), {email: null, ...value}),
+        fields: [{name: 'email', type: 'text'}, {name: 'roles', type: 'checks', values: roles}],
+        stored,
+        done: reader.reload,
       }) :
       h('p', null, `${t('roles')}: ${about.roles.join(', ') || t('access.no roles')}`);
   return screen(

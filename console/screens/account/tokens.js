@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // API tokens: their list with scope and last use, and the dialog that makes one.
-import {call, get} from '../../api.js';
+import {allPages, call} from '../../api.js';
 import {action, buttons, carefully, tag, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
@@ -97,16 +97,6 @@ export function tokenTable(tokens, path, reader, maker = null) {
   return sortableTable({label: t('token.list'), columns, items: tokens});
 }
 
-async function allRepositories() {
-  const all = [];
-  for (let page = 0, more = true; more; page += 1) {
-    const {items, hasMore} = await get(`/repositories?size=100&page=${page}`);
-    all.push(...items);
-    more = hasMore;
-  }
-  return all;
-}
-
 /**
  * One line for each repository, with the actions that the reader has there.
  * @type {(repository: Json, reader: Reader) => {name: string, boxes: HTMLInputElement[], element:
@@ -159,7 +149,7 @@ function scopePicker(repositories, reader) {
 
 /** @param {Reader} reader */
 export async function newToken(reader, maker = '/auth/token/generate') {
-  const repositories = Object.keys(reader.me.repositories).length ? await allRepositories() : [];
+  const repositories = Object.keys(reader.me.repositories).length ? await allPages('/repositories') : [];
   formDialog(
       t('new token'),
       [

@@ -4,10 +4,10 @@ import {call, get} from '../../api.js';
 import {action, carefully, screen, table, tag, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {form} from '../../form.js';
+import {Stored} from '../../stored.js';
 import {t, translated} from '../../texts.js';
 import {card, notice} from '../../ui/parts.js';
-
-const LISTS = ['url', 'user-base', 'login-attributes'];  // the API also takes a single text for each
+import {roleNames} from '../access/links.js';
 
 /** @type {(name: string, type?: string, more?: Json) => Field} */
 const field = (name, type = 'text', more = {}) =>
@@ -71,44 +71,26 @@ const report = ({ok, steps}) => card(
 
 /** @type {ScreenMaker} */
 export async function directory(_parts, _query, reader) {
-  /** @type {[{providers: Json[]}, {items: Json[]}]} */
-  const [{providers}, {items}] = await Promise.all([get('/auth-providers'), get('/roles?size=100')]);
+  /** @type {[{providers: Json[]}, string[]]} */
+  const [{providers}, roles] = await Promise.all([get('/auth-providers'), roleNames(reader)]);
   const known = providers.find((p) => p.type === 'ldap');
-  const roles = items.map((r) => r.name).filter((name) => name !== 'anonymous');
   const path = `/auth-providers/${known?.id}`;
-  const value = {...known?.config};
-  for (const name of LISTS.filter((list) => list in value)) value[name] = [value[name]].flat();
   const result = h('div', {role: 'status'});
   const leave = () => reader.go('/console/providers');
 
-  /** @type {(config: Json, trial: Json) => Promise<void>} */
-  async function test(config, trial) {
+  /** @type {(value: Json) => Promise<void>} */
+  async function test({trial, ...config}) {
     result.replaceChildren();
     result.append(report(await call('POST', '/auth-providers/test', {type: 'ldap', config, ...trial})));
     result.scrollIntoView({block: 'nearest'});
   }
 
-  /** @type {(config: Json) => Promise<void>} */
-  async function save(config) {
-    const {warning} = known ? await call('PUT', `${path}/config`, config) :
-                              await call('POST', '/auth-providers', {type: 'ldap', config});
-    await leave();
-    tell(warning ?? t('saved'), warning ? 'bad' : '');
-  }
-
-  // Both buttons submit the form, so that both check its fields and show an error at its field.
-  let testing = false;
   const settings = form({
     fields: fieldsOf(roles),
-    value,
-    submit: ({trial, ...config}) => (testing ? test(config, trial) : save(config)),
-    buttons: action(
-        t('ldap.test'),
-        () => {
-          testing = true;
-          settings.requestSubmit();
-          testing = false;
-        }),
+    stored: known && await Stored.open(path, {member: 'config'}),
+    submit: (config) => call('POST', '/auth-providers', {type: 'ldap', config}).then(() => tell(t('saved'))),
+    done: leave,
+    trial: {label: t('ldap.test'), run: test},
   });
   const actions = known && [
     action(

@@ -7,8 +7,10 @@ import {h} from '../../dom.js';
 import {size, t, when} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
+import {liveStorages} from '../system/live.js';
 import {readMetrics} from '../system/metrics.js';
 import {obstacleText} from '../system/upgrade.js';
+
 
 /** @typedef {{tone: Tone, icon: string, title: string, text: string, href?: string}} Problem */
 /** @typedef {import('../system/metrics.js').Metrics} Metrics */
@@ -53,6 +55,24 @@ function backups(metrics) {
     icon: 'archive',
     title: t(last ? 'attention.old backup' : 'attention.no backup'),
     text: last ? t('attention.old backup.why', {when: when(last * 1000)}) : t('attention.no backup.why'),
+    href: '/console/system/backups',
+  }];
+}
+
+/** @type {(all: Json[]) => Promise<Problem[]>} */
+async function backupsBesideFiles(all) {
+  /** @type {{items: Json[]}} */
+  const {items} = await get('/jobs');
+  const isRecent = (/** @type {Json} */ job) => daysUntil(Date.parse(job.updated) / 1000) > -BACKUP_DAYS;
+  const recent = items.filter((job) => job.kind === 'backup' && job.state === 'done' && isRecent(job));
+  if (!recent.length) return [];
+  const live = await liveStorages(all);
+  if (recent.some((job) => !live.includes(job.options.storage))) return [];
+  return [{
+    tone: 'warn',
+    icon: 'archive',
+    title: t('attention.live backup'),
+    text: t('backup.live', {name: recent[0].options.storage}),
     href: '/console/system/backups',
   }];
 }
@@ -115,12 +135,14 @@ function waitingUpgrade({upgrade}) {
 /** @type {(all: Json[], stats: Json, reader: Reader) => Promise<{count: number, card: HTMLElement}>} */
 export async function attention(all, stats, reader) {
   const operator = reader.may('api_admin_permissions', 'admin');
-  const [metrics, status] = await Promise.all([operator && readMetrics(reader), operator && get('/cluster')]);
+  const [metrics, status, unsafeBackups] = await Promise.all([
+    operator && readMetrics(reader), operator && get('/cluster'), operator ? backupsBesideFiles(all) : []
+  ]);
   const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
     ...upstreams(all), ...suspendedRules(all, reader),
     ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
-    ...(metrics ? checks.flatMap((check) => check(metrics)) : [])
+    ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];
   const items = problems.map(
       ({tone, icon: name, title, text, href}) =>

@@ -4,6 +4,7 @@ import {call, create, get} from '../../api.js';
 import {action, carefully, endless, menuTabs, row, screen, tag} from '../../components.js';
 import {h} from '../../dom.js';
 import {form, formDialog} from '../../form.js';
+import {sourceTags, Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {card, emptyState} from '../../ui/parts.js';
 import {avatar, roleNames} from '../access/links.js';
@@ -14,15 +15,10 @@ const USERS = 'api_user_permissions';
 /** @param {string} name */
 const pathOf = (name) => `/service-accounts/${encodeURIComponent(name)}`;
 
-/** @type {(reader: Reader, own?: string[]) => Promise<Field[]>} */
-const fieldsFor = async (reader, own = []) =>
-    [{name: 'description', type: 'text', label: t('machine.description')},
-     {
-       name: 'roles',
-       type: 'checks',
-       label: t('machine.roles'),
-       values: [...new Set([...await roleNames(reader), ...own])]
-     },
+/** @type {(reader: Reader) => Promise<Field[]>} */
+const fieldsFor = async (reader) =>
+    [{name: 'description', type: 'text', label: t('machine.description'), fromWidget: (text) => text ?? ''},
+     {name: 'roles', type: 'checks', label: t('machine.roles'), values: await roleNames(reader)},
 ];
 
 /** @param {Reader} reader */
@@ -33,12 +29,12 @@ const newAccount = async (reader) => formDialog(
       await reader.go(`/console${pathOf(value.name)}`);
     });
 
-/** @param {Json} account */
-const accountRow = ({name, description, roles, enabled}) =>
+/** @type {(sourceTag: SourceTag) => (account: Json) => HTMLElement} */
+const accountRow = (sourceTag) => ({name, description, roles, enabled}) =>
     row(avatar(name),
         h('span', {class: 'stack grow'},
           h('span', {class: 'chips'}, h('a', {class: 'plain', href: `/console${pathOf(name)}`}, name),
-            !enabled && tag(t('locked'), 'bad')),
+            !enabled && tag(t('locked'), 'bad'), sourceTag(name)),
           description && h('small', null, description)),
         h('span', {class: 'chips'}, roles.map((/** @type {string} */ role) => tag(role))));
 
@@ -48,7 +44,7 @@ export async function all(parts, query, reader) {
   const list = endless(
       (/** @type {Json} */ last, /** @type {number} */ page) =>
           get(`/service-accounts?size=100&page=${page}`),
-      accountRow, empty);
+      accountRow(await sourceTags('service-account')), empty);
   await list.first;
   const actions =
       reader.may(USERS, 'create') && action(t('machine.new'), () => newAccount(reader), {kind: 'first'});
@@ -59,7 +55,8 @@ export async function all(parts, query, reader) {
 /** @type {ScreenMaker} */
 export async function one([name], query, reader) {
   const path = pathOf(name);
-  const [account, {tokens}] = await Promise.all([get(path), get(`${path}/tokens`)]);
+  const [stored, {tokens}] = await Promise.all([Stored.open(path, {partial: true}), get(`${path}/tokens`)]);
+  const account = stored.value;
   const changes = reader.may(USERS, 'update');
   async function remove() {
     await call('DELETE', path);
@@ -75,11 +72,7 @@ export async function one([name], query, reader) {
   const add = changes && account.enabled &&
       action(t('new token'), () => newToken(reader, `${path}/tokens`), {kind: 'first'});
   const settings = changes ?
-      form({
-        fields: await fieldsFor(reader, account.roles),
-        value: account,
-        submit: (value) => reader.send('PUT', path, {description: '', ...value})
-      }) :
+      form({fields: await fieldsFor(reader), stored, done: reader.reload}) :
       h('p', {class: 'chips'}, account.roles.map((/** @type {string} */ role) => tag(role)));
   return screen(
       {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // Trust rules: the list, and the form of one rule.
-import {call, create, get} from '../../api.js';
-import {carefully, menuTabs, screen, tag, tell} from '../../components.js';
+import {allPages, call, create, get} from '../../api.js';
+import {carefully, menuTabs, screen, tag} from '../../components.js';
 import {h} from '../../dom.js';
-import {FieldError, form} from '../../form.js';
+import {valueAt} from '../../edits.js';
+import {form} from '../../form.js';
+import {sourceTags, Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {card, emptyState, linkButton} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
@@ -23,7 +25,7 @@ function claimsOf(lines) {
   const claims = new Map();
   for (const line of lines) {
     const [, name, value] = line.match(/^([^=]+?)\s*=\s*(.+)$/) ?? [];
-    if (!name) throw new FieldError('claims', t('trust.not a claim', {line}));
+    if (!name) throw new Error(t('trust.not a claim', {line}));
     claims.set(name, [...claims.get(name) ?? [], value]);
   }
   return Object.fromEntries(claims);
@@ -31,7 +33,7 @@ function claimsOf(lines) {
 
 /** @type {ScreenMaker} */
 export async function all(parts, query, reader) {
-  const {items} = await get('/trust-rules');
+  const [{items}, sourceTag] = await Promise.all([get('/trust-rules'), sourceTags('trust-rule')]);
   const add = [t('trust.new'), '/console/new-trust-rule'];
   /** @type {import('../../ui/table.js').Column[]} */
   const columns = [
@@ -39,7 +41,9 @@ export async function all(parts, query, reader) {
       title: t('field.name'),
       sort: (rule) => rule.name,
       cell: (rule) =>
-          h('span', {class: 'stack'}, h('a', {href: `/console${pathOf(rule.name)}`}, rule.name),
+          h('span', {class: 'stack'},
+            h('span', {class: 'chips'}, h('a', {href: `/console${pathOf(rule.name)}`}, rule.name),
+              sourceTag(rule.name)),
             h('small', null, rule.issuer))
     },
     {
@@ -57,8 +61,15 @@ export async function all(parts, query, reader) {
   return screen({title: t('trust.rules'), actions}, menuTabs('people', reader), card(null, content));
 }
 
-/** @param {string[]} accounts */
-const fieldsFor = (accounts) =>
+/**
+ * A repository that the rule has already keeps its actions.
+ * @type {(names: string[], rule: Json) => Json}
+ */
+const repositoriesOf = (names, rule) => Object.fromEntries(
+    names.map((name) => [name, valueAt(rule, ['repositories', name]) ?? ['read', 'write']]));
+
+/** @type {(accounts: string[], rule: Json) => Field[]} */
+const fieldsFor = (accounts, rule) =>
     [{name: 'issuer', type: 'text', label: t('trust.issuer'), help: t('trust.issuer help'), required: true},
      {
        name: 'audience',
@@ -67,13 +78,23 @@ const fieldsFor = (accounts) =>
        help: t('trust.audience help'),
        required: true
      },
-     {name: 'claims', type: 'list', label: t('trust.claims'), help: t('trust.claims help'), required: true},
+     {
+       name: 'claims',
+       type: 'list',
+       label: t('trust.claims'),
+       help: t('trust.claims help'),
+       required: true,
+       toWidget: claimLines,
+       fromWidget: claimsOf
+     },
      {name: 'service_account', type: 'word', label: t('trust.account'), values: accounts, required: true},
      {
        name: 'repositories',
        type: 'list',
        label: t('trust.repositories'),
        help: t('trust.repositories help'),
+       toWidget: Object.keys,
+       fromWidget: (names) => repositoriesOf(names, rule),
        required: true
      },
      {
@@ -90,11 +111,9 @@ const fieldsFor = (accounts) =>
 /** @type {ScreenMaker} */
 export async function edit([name], query, reader) {
   const blank = {audience: [location.hostname], claims: {}, repositories: {}};
-  const [{items}, rule] =
-      await Promise.all([get('/service-accounts?size=100'), name ? get(pathOf(name)) : blank]);
-  const accounts =
-      [...new Set([rule.service_account, ...items.map((/** @type {Json} */ one) => one.name)])].filter(
-          Boolean);
+  const [items, stored] =
+      await Promise.all([allPages('/service-accounts'), name ? Stored.open(pathOf(name)) : null]);
+  const accounts = items.map((one) => one.name);
   const above = [[t('trust.rules'), '/console/trust-rules']];
   if (!accounts.length) {
     const next = [t('machine.accounts'), '/console/service-accounts'];
@@ -102,27 +121,16 @@ export async function edit([name], query, reader) {
         {title: t('trust.new'), above},
         card(null, emptyState({icon: 'key', title: t('trust.account first'), next})));
   }
-  /**
-   * A repository that the rule has already keeps its actions.
-   * @param {Json} value
-   */
-  async function submit(value) {
-    const actions = value.repositories.map(
-        (/** @type {string} */ one) =>
-            [one, Object.hasOwn(rule.repositories, one) ? rule.repositories[one] : ['read', 'write']]);
-    const body = {...value, claims: claimsOf(value.claims), repositories: Object.fromEntries(actions)};
-    const {warnings} = await (name ? call('PUT', pathOf(name), body) : create(pathOf(value.name), body));
-    await reader.go('/console/trust-rules');
-    for (const warning of warnings) tell(warning, 'warn');
-  }
-  async function remove() {
-    await call('DELETE', pathOf(name));
-    await reader.go('/console/trust-rules');
-  }
-  const fields = [...(name ? [] : [{name: 'name', type: 'text', required: true}]), ...fieldsFor(accounts)];
-  const value = {...rule, claims: claimLines(rule.claims), repositories: Object.keys(rule.repositories)};
+  const submit = (/** @type {Json} */ value) => create(pathOf(value.name), value);
+  const leave = () => reader.go('/console/trust-rules');
+  const remove = () => call('DELETE', pathOf(name)).then(leave);
+  const fields = [
+    ...(name ? [] : [{name: 'name', type: 'text', required: true}]), ...fieldsFor(accounts, stored?.value)
+  ];
   const actions = name && carefully(t('delete'), t('trust.delete?', {name}), remove);
   return screen(
       {title: name ?? t('trust.new'), above, lead: t('trust.about'), actions},
-      card(null, form({fields, value, label: t(name ? 'save' : 'create'), submit})));
+      card(
+          null,
+          form({fields, value: blank, stored, label: t(name ? 'save' : 'create'), submit, done: leave})));
 }

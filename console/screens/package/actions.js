@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What people can do with one version. The server says which actions the reader has.
-import {call, encodePath} from '../../api.js';
+import {allPages, call, encodePath} from '../../api.js';
 import {action, buttons, dialog, packageUrl, repositoryUrl, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
@@ -67,7 +67,7 @@ function copy({about, version, reader, name}) {
     tell(t(move ? 'package.moved' : 'package.copied', {name, to}));
   }
   return action(t('package.copy'), async () => {
-    const {items} = await call('GET', `/repositories?type=${encodeURIComponent(about.type)}&size=100`);
+    const items = await allPages('/repositories', {type: about.type});
     const fits = (/** @type {Json} */ item) =>
         item.type === about.type && item.name !== about.repository && reader.mayRepo(item.name, 'write');
     const targets = items.filter(fits).map((/** @type {Json} */ item) => item.name);

@@ -4,6 +4,7 @@ import {call, create, get} from '../../api.js';
 import {action, carefully, repositoryUrl, row, rows, screen, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {form, formDialog} from '../../form.js';
+import {Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {formatOf, kindOf} from '../../ui/formats.js';
 import {card} from '../../ui/parts.js';
@@ -11,12 +12,6 @@ import {card} from '../../ui/parts.js';
 import {fieldsOf} from './fields.js';
 import {repositoryApi, repositoryScreen} from './frame.js';
 import {formatTiles, kindTiles} from './tiles.js';
-
-/** @param {Json} answer */
-function confirm(answer) {
-  answer?.warnings?.forEach((/** @type {string} */ warning) => tell(warning, 'bad'));
-  tell(t('saved'));
-}
 
 /** @type {ScreenMaker} */
 export async function newRepository(_, query, reader) {
@@ -26,7 +21,8 @@ export async function newRepository(_, query, reader) {
   const place = h('div');
   /** @param {Json} value */
   async function submit({name, ...repo}) {
-    confirm(await create(repositoryApi(name), {repo}));
+    await create(repositoryApi(name), {repo});
+    tell(t('saved'));
     await reader.go(repositoryUrl(name));
   }
   /** @type {(format: string, kind: string) => Promise<void>} */
@@ -94,13 +90,11 @@ function management(name, readOnly, reader) {
 
 /** @type {ScreenMaker} */
 export async function settings([name], query, reader) {
-  const [{repo}, {items}] = await Promise.all([get(repositoryApi(name)), get('/read-only')]);
-  /** @param {Json} value */
-  async function submit(value) {
-    confirm(await call('PUT', repositoryApi(name), {repo: value}));
-    await reader.reload();
-  }
-  const editor = card(null, form({fields: await fieldsOf(repo.type, name, reader), value: repo, submit}));
+  const route = {method: 'PATCH', partial: true, member: 'repo'};
+  const [stored, {items}] = await Promise.all([Stored.open(repositoryApi(name), route), get('/read-only')]);
+  const repo = stored.value;
+  const editor =
+      card(null, form({fields: await fieldsOf(repo.type, name, reader), stored, done: reader.reload}));
   const readOnly = items.some((/** @type {Json} */ item) => item.repository === name);
   return repositoryScreen(
       name, repo, reader, h('div', {class: 'narrow'}, editor, management(name, readOnly, reader)));

@@ -5,6 +5,7 @@ import {get} from '../../api.js';
 import {t} from '../../texts.js';
 import {formatName, formatOf, kindOf} from '../../ui/formats.js';
 
+import {repositoryApi} from './frame.js';
 import {membersWidget} from './members.js';
 import {allRepositories, mayCreate} from './overview.js';
 import {remotesWidget} from './remotes.js';
@@ -27,25 +28,40 @@ const sectionOf = (field) =>
          'main' :
          SECTIONS.find(([, names]) => names.test(field.name))?.[0]);
 
+/**
+ * Gradle and Maven share a layout, so their groups take repositories of both.
+ * @param {string} type
+ */
+const familyOf = (type) => formatOf(type).replace('gradle', 'maven');
+
+/**
+ * The storages of the server, and the repository's own.
+ * @type {(repository: string|undefined) => Promise<string[]>}
+ */
+async function storageNames(repository) {
+  const lists =
+      await Promise.all([get('/storages'), repository ? get(`${repositoryApi(repository)}/storages`) : []]);
+  return lists.flat().map((storage) => storage.name);
+}
+
 /** @type {(type: string, repository: string|undefined, reader: Reader) => Promise<Record<string, object>>} */
 async function additions(type, repository, reader) {
   const format = formatOf(type);
   const [storages, all, saved] = await Promise.all([
-    reader.may('api_alias_permissions', 'read') ? get('/storages') : [],
+    reader.may('api_alias_permissions', 'read') ? storageNames(repository) : [],
     kindOf(type) === 'group' ? allRepositories(reader) : [],
     kindOf(type) === 'proxy' && !repository && mayCreate(reader) ? get('/presets') : {presets: []},
   ]);
-  const candidates = all.filter((r) => formatOf(r.type) === format && r.name !== repository);
+  const candidates = all.filter((r) => familyOf(r.type) === familyOf(type) && r.name !== repository);
   const presets = saved.presets.filter((/** @type {Json} */ preset) => preset.format === format);
   return {
     description: {hint: ''},
-    storage: storages.length ? {type: 'word', values: storages.map((/** @type {Json} */ s) => s.name)} :
-                               {type: 'text'},
+    storage: storages.length ? {type: 'word', values: storages} : {type: 'text'},
     members: {widget: membersWidget, candidates},
     upload_to: {
       type: 'word',
       none: t('no uploads'),
-      values: candidates.filter((r) => r.type === format).map((r) => r.name)
+      values: candidates.filter((r) => kindOf(r.type) === 'hosted').map((r) => r.name)
     },
     remotes: {widget: remotesWidget, format, repository, presets},
     retention: {widget: retentionWidget, repository, hint: t('about retention')},

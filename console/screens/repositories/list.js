@@ -2,6 +2,7 @@
 // The table of all repositories.
 import {filtered, screen} from '../../components.js';
 import {h} from '../../dom.js';
+import {sourceTags} from '../../stored.js';
 import {number, size, t} from '../../texts.js';
 import {copyField} from '../../ui/copy.js';
 import {formatName, kindOf, kindTag} from '../../ui/formats.js';
@@ -20,13 +21,13 @@ import {
 /** @param {Json} r */
 const isGroup = (r) => kindOf(r.type) === 'group';
 
-/** @type {(all: Json[]) => import('../../ui/table.js').Column[]} */
-const nameColumns = (all) =>
+/** @type {(all: Json[], sourceTag: SourceTag) => import('../../ui/table.js').Column[]} */
+const nameColumns = (all, sourceTag) =>
     [{
       title: t('field.name'),
       sort: (r) => r.name,
-      cell: (r) =>
-          repositoryLink(r, isGroup(r) ? membersOf(r, all).map((m) => m.name).join(' → ') : r.description)
+      cell: (r) => repositoryLink(
+          r, isGroup(r) ? membersOf(r, all).map((m) => m.name).join(' → ') : r.description, sourceTag(r.name))
     },
      {title: t('format'), minor: true, sort: (r) => formatName(r.type), cell: (r) => formatName(r.type)},
      {title: t('kind'), minor: true, sort: (r) => t(`kind.${kindOf(r.type)}`), cell: (r) => kindTag(r.type)},
@@ -66,12 +67,14 @@ const noRepositories = (reader) => emptyState({
 
 /** @type {ScreenMaker} */
 export async function repositories(_, query, reader) {
-  let all = await allRepositories(reader);
+  const load = () =>
+      Promise.all([allRepositories(reader), reader.me.anonymous ? () => null : sourceTags('repository')]);
+  let [all, sourceTag] = await load();
   let stale = false;
   const order = {column: 0, descending: false};
   /** @param {string} text */
   async function table(text) {
-    if (stale) [stale, all] = [false, await allRepositories(reader)];
+    if (stale) [stale, [all, sourceTag]] = [false, await load()];
     const words = text.toLowerCase().split(/\s+/);
     const items = all.filter((r) => {
       const haystack = [
@@ -81,7 +84,8 @@ export async function repositories(_, query, reader) {
     });
     if (!items.length)
       return all.length ? emptyState({icon: 'search', title: t('none.results')}) : noRepositories(reader);
-    const columns = [...nameColumns(all), ...(reader.me.anonymous ? [] : [...figureColumns, urlColumn])];
+    const columns =
+        [...nameColumns(all, sourceTag), ...(reader.me.anonymous ? [] : [...figureColumns, urlColumn])];
     return sortableTable({label: t('repositories'), columns, items, order});
   }
   const list = (/** @type {string} */ text) => {

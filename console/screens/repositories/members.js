@@ -90,6 +90,6 @@ export function membersWidget(field, value = []) {
   return {
     element: h('fieldset', null, h('legend', null, t('field.members')), list, more),
     group: true,
-    read: () => chosen
+    read: () => [...chosen]
   };
 }

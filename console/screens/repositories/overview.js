@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // The repositories with their figures, and the small parts that show them on several screens.
-import {get} from '../../api.js';
+import {allPages, get} from '../../api.js';
 import {repositoryUrl, tag} from '../../components.js';
 import {h} from '../../dom.js';
 import {t, when} from '../../texts.js';
@@ -13,12 +13,13 @@ import {linkButton} from '../../ui/parts.js';
  * @returns {Promise<Json[]>}
  */
 export async function allRepositories(reader) {
+  if (reader.me.anonymous) return allPages('/repositories');
   const all = [];
-  for (let page = 0, more = true; more; page += 1) {
+  for (let more = true; more;) {
     const after = encodeURIComponent(all.at(-1)?.name ?? '');
     const part = await get(
-        reader.me.anonymous ? `/repositories?size=100&page=${page}` :
-                              `/dashboard/repositories?after=${after}`);
+
+        `/dashboard/repositories?after=${after}`);
     all.push(...part.items);
     more = part.hasMore;
   }
@@ -56,8 +57,9 @@ export const healthTag = ({upstream}) => upstream &&
     tag(t(`health.${upstream.state}`), HEALTH_TONES[upstream.state],
         upstream.time && t('health.asked', {when: when(upstream.time)}));
 
-/** @type {(repository: Json, note?: Content) => HTMLElement} */
-export const repositoryLink = ({name, type}, note) =>
+/** @type {(repository: Json, note?: Content, mark?: Content) => HTMLElement} */
+export const repositoryLink = ({name, type}, note, mark) =>
     h('span', {class: 'line'}, formatBadge(type),
-      h('span', {class: 'stack'}, h('a', {class: 'plain', href: repositoryUrl(name)}, name),
+      h('span', {class: 'stack'},
+        h('span', null, h('a', {class: 'plain', href: repositoryUrl(name)}, name), mark && [' ', mark]),
         note && h('small', null, note)));

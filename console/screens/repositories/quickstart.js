@@ -5,6 +5,7 @@ import {call, create, get} from '../../api.js';
 import {action, carefully, repositoryUrl, row, rows, screen, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {FieldError, form, formDialog} from '../../form.js';
+import {sourceTags} from '../../stored.js';
 import {t} from '../../texts.js';
 import {copyField} from '../../ui/copy.js';
 import {formatBadge, KIND_ICONS} from '../../ui/formats.js';
@@ -24,8 +25,9 @@ const plan = (name) => [['group', name], ['hosted', `${name}-hosted`], ['proxy',
 /** @param {string} name */
 const presetApi = (name) => `/presets/${encodeURIComponent(name)}`;
 
-/** @type {(presets: Json[], formats: string[], reader: Reader) => HTMLElement} */
-function presetCard(presets, formats, reader) {
+/** @type {(presets: Json[], formats: string[], reader: Reader) => Promise<HTMLElement>} */
+async function presetCard(presets, formats, reader) {
+  const sourceTag = await sourceTags('preset');
   const fields = [
     {name: 'name', type: 'text', required: true},
     {name: 'format', label: t('format'), type: 'word', required: true, values: formats},
@@ -37,7 +39,7 @@ function presetCard(presets, formats, reader) {
   });
   const items = presets.map(
       ({name, format, url}) =>
-          row(formatBadge(format, 'small'), h('span', {class: 'grow', title: url}, name),
+          row(formatBadge(format, 'small'), h('span', {class: 'grow', title: url}, name), sourceTag(name),
               carefully(
                   t('delete'), t('ask.delete', {name}), () => reader.send('DELETE', presetApi(name)),
                   {kind: 'quiet', name: `${t('delete')}: ${name}`})));
@@ -61,10 +63,7 @@ function quickstartForm({format, upstream_command: command}, presets, name, read
           error;
     });
     await reader.go(`${repositoryUrl(made.group)}/setup`);
-    tell([
-      made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'),
-      ...made.warnings
-    ].join('\n'));
+    tell(made.created.length ? t('created', {names: made.created.join(', ')}) : t('nothing created'));
   }
   return form(
       {fields, value: {format, name, remotes: [{url: own[0]?.url}]}, label: t('create and set up'), submit});
@@ -100,5 +99,5 @@ export async function quickstart(_, query, reader) {
       },
       h('div', {class: 'columns'}, card(null, formatTiles(names, first, choose), place),
         h('div', null, card(t('plan'), planned),
-          reader.may('api_admin_permissions', 'admin') && presetCard(presets, names, reader))));
+          reader.may('api_admin_permissions', 'admin') && await presetCard(presets, names, reader))));
 }

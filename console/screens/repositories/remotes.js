@@ -22,7 +22,8 @@ function upstream(field, remote, remove) {
   const secrets = [
     {name: 'username', type: 'text'}, {name: 'password', type: 'password'}, {name: 'token', type: 'password'}
   ];
-  const fields = field.single ? secrets : [...secrets, {name: 'priority', type: 'number'}];
+  const fields =
+      field.single ? secrets : [...secrets, {name: 'priority', type: 'number', attributes: {min: null}}];
   const rest =
       fieldset([{type: 'section', label: t('credentials'), hint: t('about credentials'), fields}], remote);
   const input = address.elements[0].querySelector('input');

@@ -4,7 +4,7 @@ import {get} from '../../api.js';
 import {action, attempt, buttons, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {fieldset} from '../../form.js';
-import {number, size, t} from '../../texts.js';
+import {dateTime, number, size, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
@@ -30,9 +30,10 @@ const COLUMNS = [
 /** @type {(repository: string, rules: Json[]) => Promise<Content[]>} */
 async function preview(repository, rules) {
   const query = new URLSearchParams({rules: JSON.stringify(rules)});
-  const {items, kept, hasMore} = await get(`${repositoryApi(repository)}/retention?${query}`);
+  const {items, kept, hasMore, warnings = []} = await get(`${repositoryApi(repository)}/retention?${query}`);
   const bytes = items.reduce((/** @type {number} */ sum, /** @type {Json} */ v) => sum + v.size, 0);
   return [
+    warnings.map((/** @type {string} */ text) => notice('warn', text)),
     notice(
         items.length ? 'warn' : 'good',
         t('preview.result', {n: number(items.length), size: size(bytes), kept: number(kept.length)}),
@@ -43,13 +44,15 @@ async function preview(repository, rules) {
 }
 
 /**
- * Names the stored rules that are suspended, and unfolds their section. The answer can take a while, so the
- * form neither waits for it nor fails with it.
+ * Says when the stored rules run next. Names those that are suspended, and unfolds their section. The answer
+ * can take a while, so the form neither waits for it nor fails with it.
  * @type {(repository: string, place: HTMLElement) => Promise<void>}
  */
-async function showSuspended(repository, place) {
-  const {warnings = []} = await get(`${repositoryApi(repository)}/retention`).catch(() => ({}));
+async function showSchedule(repository, place) {
+  const {warnings = [], next_run: next} =
+      await get(`${repositoryApi(repository)}/retention`).catch(() => ({}));
   place.append(...warnings.map((/** @type {string} */ text) => notice('warn', text)));
+  if (next) place.append(notice('info', t('retention.next run', {time: dateTime(next)})));
   if (warnings.length) place.closest('details')?.setAttribute('open', '');
 }
 
@@ -88,10 +91,10 @@ export function retentionWidget(field, value = []) {
       },
         t('preview'));
   value.forEach(add);
-  const suspended = h('div', {role: 'status'});
+  const schedule = h('div', {role: 'status'});
   const element =
-      h('fieldset', null, h('legend', null, t('field.retention')), suspended, list,
+      h('fieldset', null, h('legend', null, t('field.retention')), schedule, list,
         buttons(adder, field.repository && previewer), result);
-  if (field.repository && value.length) showSuspended(field.repository, suspended);
+  if (field.repository && value.length) showSchedule(field.repository, schedule);
   return {element, group: true, read: () => (rules().length ? rules() : undefined)};
 }

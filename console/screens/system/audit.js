@@ -94,14 +94,15 @@ async function verify() {
 }
 
 /** @type {ScreenMaker} */
-export async function audit(_, query, reader) {
+export async function audit(_, address, reader) {
+  const filters = ['actor', 'action', 'resource', 'from', 'to'];
+  const query = new URLSearchParams([...address].filter(([key]) => filters.includes(key)));
   const list = endless(
       (/** @type {Json} */ last, /** @type {number} */ n) => get(`/audit?size=100&page=${n}&${query}`),
       auditRow, t('none.audit'));
   await list.first;
   const filter = form({
-    fields: ['actor', 'action', 'resource', 'from', 'to'].map(
-        (name) => ({name, type: ['from', 'to'].includes(name) ? 'time' : 'text'})),
+    fields: filters.map((name) => ({name, type: ['from', 'to'].includes(name) ? 'time' : 'text'})),
     value: Object.fromEntries(query),
     inline: true,
     label: t('filter'),

@@ -5,10 +5,13 @@ import {action, screen, tabs, tag, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
 import {dateTime, t} from '../../texts.js';
-import {card, emptyState, linkButton} from '../../ui/parts.js';
+import {command} from '../../ui/copy.js';
+import {card, emptyState, linkButton, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
+import {allRepositories} from '../repositories/overview.js';
 
 import {jobList} from './jobs.js';
+import {liveStorages} from './live.js';
 
 /** @param {string} storage */
 const address = (storage) => `/console/system/backups?${new URLSearchParams({storage})}`;
@@ -40,15 +43,21 @@ const columns = (storage, reader) =>
      },
 ];
 
-/** @type {(names: string[], storage: string, reader: Reader) => void} */
-function newBackup(names, storage, reader) {
+/** @type {(names: string[], live: string[], storage: string, reader: Reader) => void} */
+function newBackup(names, live, storage, reader) {
+  /** @param {string} name */
+  function textOf(name) {
+    if (!name) return t('backup.choose');
+    return live.includes(name) ? t('backup.live choice', {name}) : name;
+  }
   const fields = [
     {
       name: 'storage',
       type: 'word',
       required: true,
-      values: names,
-      default: storage,
+      values: ['', ...names],
+      default: live.includes(storage) ? '' : storage,
+      textOf,
       hint: t('about backup storage')
     },
     {name: 'metadata_only', type: 'switch', default: false},
@@ -61,13 +70,21 @@ function newBackup(names, storage, reader) {
   }, t('start'));
 }
 
+/** @param {string} storage */
+const restoreCard = (storage) => card(
+    t('backup.key'), h('p', null, t('backup.key.why')),
+    command('umask 077\npanterad -f /etc/pantera/pantera.yml --print-cluster-key > cluster.key'),
+    h('p', null, t('backup.restore')), command(`pantera backup restore ${storage} --key-file cluster.key`));
+
 /** @type {ScreenMaker} */
 export async function backups(_, query, reader) {
-  const [storages, jobs] = await Promise.all([get('/storages'), get('/jobs')]);
+  const [storages, jobs, live] =
+      await Promise.all([get('/storages'), get('/jobs'), allRepositories(reader).then(liveStorages)]);
   /** @type {string[]} */
   const names = storages.map((/** @type {Json} */ s) => s.name);
   const wanted = query.get('storage') ?? jobs.items.find(concernsBackups)?.options?.storage;
-  const storage = names.find((name) => name === wanted) ?? names[0];
+  const storage =
+      names.find((name) => name === wanted) ?? names.find((name) => !live.includes(name)) ?? names[0];
   const place = h('div');
   async function list() {
     const {items} = await get(`/backups?${new URLSearchParams({storage})}`);
@@ -91,9 +108,11 @@ export async function backups(_, query, reader) {
       {
         title: t('backups'),
         lead: t('about backups'),
-        actions: action(t('new backup'), () => newBackup(names, storage, reader), {kind: 'first'})
+        actions: action(t('new backup'), () => newBackup(names, live, storage, reader), {kind: 'first'})
       },
       names.length > 1 &&
           tabs(t('storages'), ...names.map((name) => [name, address(name), name === storage])),
-      h('div', {class: 'spaced'}, place), card(t('jobs'), recent));
+      h('div', {class: 'spaced'}, live.includes(storage) && notice('warn', t('backup.live', {name: storage})),
+        place),
+      restoreCard(storage), card(t('jobs'), recent));
 }

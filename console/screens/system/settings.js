@@ -4,6 +4,7 @@ import {get} from '../../api.js';
 import {action, screen, tag} from '../../components.js';
 import {h} from '../../dom.js';
 import {form, formDialog} from '../../form.js';
+import {Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {card} from '../../ui/parts.js';
 
@@ -26,29 +27,29 @@ const LEVELS = ['debug', 'info', 'warn', 'error'];
 /** The server writes a duration as "PT60S", and also reads "60s". @param {Json} value */
 const readable = (value) => (typeof value === 'string' ? value.replace(/^PT(\d+)S$/, '$1s') : value);
 
-/** @type {(section: string, stored: Json, reader: Reader) => HTMLElement} */
-function sectionCard(section, stored, reader) {
-  const present = Object.fromEntries(Object.entries(stored).map(([key, value]) => [key, readable(value)]));
+/**
+ * The keys that nobody has changed keep following each node's configuration.
+ * @type {(section: string) => Promise<HTMLElement>}
+ */
+async function sectionCard(section) {
+  const stored = await Stored.open(`/settings/${section}`, {partial: true});
   const fields =
       Object.entries(SECTIONS[section]).map(([name, type]) => ({
                                               name,
                                               type,
                                               label: t(`setting.${section}.${name}`),
                                               hint: '',
+                                              toWidget: readable,
                                               ...(type === 'switch' && {default: false}),
                                               ...(type === 'word' && {required: true, values: LEVELS}),
                                             }));
-  /**
-   * Sends only what has changed, so that the other keys keep following each node's
-   * configuration. @param {Json} value
-   */
-  function submit(value) {
-    const entries = fields.map(({name, type}) => [name, value[name] ?? (type === 'switch' ? false : null)]);
-    return reader.send(
-        'PUT', `/settings/${section}`,
-        Object.fromEntries(entries.filter(([name, now]) => now !== present[name])));
+  // The other cards stay, because they can have unsaved input.
+  async function done() {
+    const fresh = await sectionCard(section);
+    editor.closest('.card')?.replaceWith(fresh);
+    fresh.querySelector('button')?.focus({preventScroll: true});
   }
-  const editor = form({fields, value: present, submit});
+  const editor = form({fields, stored, done});
   editor.querySelector('[type=submit]')
       ?.setAttribute('aria-label', `${t('save')}: ${t(`setting.${section}`)}`);
   return card({title: t(`setting.${section}`), lead: t(`setting.${section}.why`)}, editor);
@@ -70,10 +71,9 @@ function readOnlyCard(order, reader) {
 
 /** @type {ScreenMaker} */
 export async function settings(_, query, reader) {
-  const [all, {items}] = await Promise.all([get('/settings'), get('/read-only')]);
+  const [{items}, ...cards] =
+      await Promise.all([get('/read-only'), ...Object.keys(SECTIONS).map(sectionCard)]);
   return screen(
-      {title: t('server settings'), lead: t('about settings')},
-      h('div', {class: 'settings'},
-        Object.keys(SECTIONS).map((section) => sectionCard(section, all[section], reader))),
+      {title: t('server settings'), lead: t('about settings')}, h('div', {class: 'settings'}, cards),
       readOnlyCard(items.find((/** @type {Json} */ item) => !item.repository), reader));
 }

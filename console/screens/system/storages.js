@@ -4,6 +4,7 @@ import {call, create, get} from '../../api.js';
 import {carefully, row, rows, screen, tag, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {form} from '../../form.js';
+import {sourceTags, Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {linkButton} from '../../ui/parts.js';
@@ -17,7 +18,7 @@ const FIELDS = {
     {name: 'bucket', type: 'text', required: true},
     {name: 'region', type: 'text'},
     {name: 'endpoint', type: 'url'},
-    {name: 'path-style', type: 'switch', default: false},
+    {name: 'path-style', type: 'switch', none: t('storage.path-style default')},
     {name: 'prefix', type: 'text'},
     {
       name: 'credentials.type',
@@ -33,13 +34,13 @@ const FIELDS = {
 /** @param {string} name */
 const storageApi = (name) => `/storages/${encodeURIComponent(name)}`;
 
-/** @param {Json} storage */
-const storageRow = ({name, config}) =>
+/** @type {(sourceTag: SourceTag) => (storage: Json) => HTMLElement} */
+const storageRow = (sourceTag) => ({name, config}) =>
     row(h('span', {class: 'symbol'}, icon(config.type === 's3' ? 'cloud' : 'folder')),
         h('span', {class: 'stack grow'},
           h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
           h('small', null, config.path ?? config.bucket)),
-        config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
+        sourceTag(name), config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
 
 /** @type {ScreenMaker} */
 export async function storages(_, query, reader) {
@@ -49,19 +50,18 @@ export async function storages(_, query, reader) {
               linkButton(t(`storage.${type}`), `/console/system/new-storage?type=${type}`, {icon: 'plus'}));
   return screen(
       {title: t('storages'), lead: t('about storages'), actions},
-      rows((await get('/storages')).map(storageRow), t('none.storages')));
+      rows((await get('/storages')).map(storageRow(await sourceTags('storage'))), t('none.storages')));
 }
 
 /** @type {ScreenMaker} */
 export async function storage([name], query, reader) {
-  const known = name && (await get('/storages')).find((/** @type {Json} */ s) => s.name === name);
-  const type = known?.config.type ?? (query.get('type') === 's3' ? 's3' : 'fs');
+  const known = name ? await Stored.open(storageApi(name)) : null;
+  const type = known?.value.type ?? (query.get('type') === 's3' ? 's3' : 'fs');
   const nameField = {name: 'name', type: 'text', required: true, attributes: {autofocus: true}};
   /** @param {Json} value */
   async function submit({name: given, ...config}) {
-    const answer = await (known ? call('PUT', storageApi(name), config) : create(storageApi(given), config));
-    tell([t('saved'), ...answer?.warnings ?? []].join('\n'), answer?.warnings ? 'bad' : '');
-    await reader.go(LIST);
+    await create(storageApi(given), config);
+    tell(t('saved'));
   }
   async function remove() {
     await call('DELETE', storageApi(name));
@@ -75,8 +75,10 @@ export async function storage([name], query, reader) {
       },
       form({
         fields: [...(known ? [] : [nameField]), ...FIELDS[type]],
-        value: known?.config ?? {type},
+        value: {type},
+        stored: known,
         submit,
+        done: () => reader.go(LIST),
         buttons: known && reader.may('api_alias_permissions', 'delete') &&
             carefully(t('delete'), t('ask.delete', {name}), remove, {kind: 'bad'}),
       }));

@@ -4,6 +4,7 @@ import {call, create, get} from '../../api.js';
 import {action, buttons, carefully, dialog, facts, screen, tag, tell, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {form} from '../../form.js';
+import {sourceTags, Stored} from '../../stored.js';
 import {t} from '../../texts.js';
 import {copyField} from '../../ui/copy.js';
 import {card, emptyState, linkButton, notice} from '../../ui/parts.js';
@@ -42,13 +43,15 @@ function showSecret(secret) {
 
 /** @type {ScreenMaker} */
 export async function all() {
-  const {items} = await get('/webhooks');
+  const [{items}, sourceTag] = await Promise.all([get('/webhooks'), sourceTags('webhook')]);
   const add = [t('hook.new'), '/console/new-webhook'];
   /** @type {import('../../ui/table.js').Column[]} */
   const columns = [
     {
       title: t('field.name'),
-      cell: (hook) => h('a', {href: `/console${pathOf(hook.name)}`}, hook.name),
+      cell: (hook) =>
+          h('span', {class: 'chips'}, h('a', {href: `/console${pathOf(hook.name)}`}, hook.name),
+            sourceTag(hook.name)),
       sort: (hook) => hook.name
     },
     {title: t('hook.url'), cell: (hook) => hook.url, minor: true},
@@ -64,24 +67,23 @@ export async function all() {
 
 /** @type {ScreenMaker} */
 export async function edit([name], query, reader) {
-  const [{event_types: types}, hook] = await Promise.all([get('/webhooks'), name ? get(pathOf(name)) : {}]);
+  const [{event_types: types}, stored] =
+      await Promise.all([get('/webhooks'), name ? Stored.open(pathOf(name)) : null]);
   const fields = [
     ...(name ? [] : [{name: 'name', type: 'text', required: true}]),
     {name: 'url', type: 'url', label: t('hook.url'), required: true},
     {name: 'events', type: 'checks', label: t('hook.events'), help: t('hook.events help'), values: types},
     {name: 'repositories', type: 'list', label: t('hook.repositories'), help: t('hook.repositories help')},
   ];
-  /** @param {Json} value */
-  async function submit(value) {
-    const path = pathOf(value.name);
-    const {secret, warnings = []} = await (name ? call('PUT', path, value) : create(path, value));
-    await reader.go(`/console${path}`);
-    for (const warning of warnings) tell(warning, 'warn');
-    if (secret) showSecret(secret);
+  const submit = (/** @type {Json} */ value) => create(pathOf(value.name), value);
+  /** @type {(value: Json, created: Json) => Promise<void>} */
+  async function done(value, created) {
+    await reader.go(`/console${pathOf(value.name)}`);
+    if (created?.secret) showSecret(created.secret);
   }
   return screen(
       {title: name ?? t('hook.new'), above: above()},
-      card(null, form({fields, value: hook, label: t(name ? 'save' : 'create'), submit})));
+      card(null, form({fields, stored, label: t(name ? 'save' : 'create'), submit, done})));
 }
 
 /** @type {(path: string, items: Json[], reader: Reader) => Content} */
@@ -112,8 +114,9 @@ function deliveries(path, items, reader) {
                         h('p', {class: 'nothing'}, t('hook.no deliveries'));
 }
 
-/** @type {(hook: Json, reader: Reader) => Content} */
-function actionsFor(hook, reader) {
+/** @type {(stored: Stored, reader: Reader) => Content} */
+function actionsFor(stored, reader) {
+  const hook = stored.value;
   const path = pathOf(hook.name);
   async function test() {
     const {delivered, message} = await call('POST', `${path}/test`);
@@ -128,7 +131,7 @@ function actionsFor(hook, reader) {
     linkButton(t('hook.edit'), `/console${path}/edit`),
     action(
         t(hook.enabled ? 'disable' : 'enable'),
-        () => reader.send('PUT', path, {...hook, enabled: !hook.enabled})),
+        () => stored.save({...hook, enabled: !hook.enabled}).then(reader.reload)),
     carefully(
         t('hook.replace'), t('hook.replace?'),
         async () => showSecret((await call('POST', `${path}/secret`, {})).secret)),
@@ -139,10 +142,11 @@ function actionsFor(hook, reader) {
 /** @type {ScreenMaker} */
 export async function one([name], query, reader) {
   const path = pathOf(name);
-  const [hook, {items}] = await Promise.all([get(path), get(`${path}/deliveries`)]);
+  const [stored, {items}] = await Promise.all([Stored.open(path), get(`${path}/deliveries`)]);
+  const hook = stored.value;
   return screen(
-      {title: name, above: above(), beside: stateTag(stateOf(hook)), actions: actionsFor(hook, reader)},
-      hook.problem && notice('bad', hook.problem),
+      {title: name, above: above(), beside: stateTag(stateOf(hook)), actions: actionsFor(stored, reader)},
+      stored.sourceNotice(), hook.problem && notice('bad', hook.problem),
       card(
           null,
           facts(

@@ -204,6 +204,7 @@ async function system() {
   await follow('Backups');
   await see('This storage has no backups.');
   await press('Back up');
+  await page.getByRole('dialog').getByRole('combobox').selectOption('default');
   await press('Start');
   await page.getByRole('button', { name: /^Verify: / }).waitFor();
   await inspect('backups');

@@ -37,6 +37,9 @@ page.on('request', (request) => {
   const { origin } = new URL(request.url());
   if (isOurs() && ![home, order.repositories, order.provider].includes(origin)) problems.push(`loads ${request.url()}`);
 });
+page.on('response', (response) => { // some screens go on without an answer, which would hide a wrong parameter
+  if (response.status() === 400 && response.request().method() === 'GET') problems.push(`refused: ${response.url()}`);
+});
 if (order.consoles.length > 1) {
   await page.route(`${home}/api/**`, async (route) => {
     if (route.request().headers().accept === 'text/event-stream') return route.continue(); // it never ends

@@ -13,7 +13,7 @@ await run(async () => {
   await fill('Password of the service account', order.settings['bind-password']);
   await fill('Where the users are', 'people');
   await press('Test');
-  await see('Where the users are must be a whole DN');
+  await page.locator('.field:has([name=user-base]) .error', { hasText: 'must be a whole DN' }).waitFor();
   await fill('Where the users are', order.settings['user-base']);
   await press('Test');
   await see('TLS failed');
