@@ -191,6 +191,16 @@ static void *run(void *arg)
     return NULL;
 }
 
+void disk_home_is_full(void)
+{
+    for (struct disk *d = next_of(NULL); d; d = next_of(d))
+        if (d->ballast) {
+            pthread_mutex_lock(&d->measuring);
+            judge(d);
+            pthread_mutex_unlock(&d->measuring);
+        }
+}
+
 /* --- watching --- */
 
 /* The thread runs until the process ends. */

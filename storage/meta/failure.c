@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Ends the process after an error of SQLite. Tells a damaged replica, which a copy can replace, from a full
  * disk or a defect of the program, which a copy would not cure. */
+#include <errno.h>
+#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
+#include "pantera/base/disk.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/scrub.h"
@@ -12,6 +16,33 @@
 
 static void (*_Atomic damage_handler)(const char *dir);
 static _Thread_local bool expects_fit;
+
+/* Another program can fill the volume between two measurements, and SQLite cannot repeat a failed COMMIT. */
+static ssize_t pwrite_with_reserve(int fd, const void *data, size_t size, off_t offset)
+{
+    ssize_t written = pwrite(fd, data, size, offset);
+
+    if (written >= 0 || errno != ENOSPC)
+        return written;
+    disk_home_is_full();
+    return pwrite(fd, data, size, offset);
+}
+
+static void pwrite_replace(void)
+{
+    sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
+
+    /* SQLite's build decides which of the two it calls. */
+    vfs->xSetSystemCall(vfs, "pwrite", (sqlite3_syscall_ptr)pwrite_with_reserve);
+    vfs->xSetSystemCall(vfs, "pwrite64", (sqlite3_syscall_ptr)pwrite_with_reserve);
+}
+
+void connections_use_reserve(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+    pthread_once(&once, pwrite_replace);
+}
 
 void meta_on_damage(void (*handler)(const char *dir))
 {

@@ -60,6 +60,7 @@ struct meta_reader {
 
 /* Ends the process, because the disk or the replica is damaged. */
 void connection_die(sqlite3 *db, const char *what) __attribute__((noreturn));
+void connections_use_reserve(void); /* a write that finds the volume full frees the ballast and tries again */
 bool connection_is_damaged(sqlite3 *db); /* by its last error */
 /* While this is set, this thread runs statements that fit every sound replica, so any error means damage. */
 void connection_expect_fit(bool on);

@@ -117,6 +117,7 @@ struct meta *meta_open(const char *dir)
     struct meta *m = calloc(1, sizeof *m);
     check(m != NULL);
     sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* avoids a global lock per allocation */
+    connections_use_reserve();
     m->dir = strdup(dir);
     if (mkdir(dir, 0700) && access(dir, W_OK))
         log_fatal("storage", "cannot make the data folder '%s'", dir);

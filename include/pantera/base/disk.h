@@ -43,6 +43,8 @@ uint64_t disk_shortage(const struct disk *d, uint64_t size);
  * NULL ends that, and waits for a running call. */
 void disk_on_shortage(struct disk *d, void (*relieve)(uint64_t bytes, void *arg), void *arg);
 
+/* After ENOSPC in the data folder: measures at once, and so deletes the ballast. May block. */
+void disk_home_is_full(void);
 /* The volume of the data folder. False: it has not been measured yet. */
 bool disk_home(uint64_t *ret_free_bytes, uint64_t *ret_size_bytes);
 /* `names` false: leaves out stores whose names contain a repository. */

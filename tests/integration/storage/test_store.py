@@ -180,6 +180,15 @@ def test_a_full_volume_refuses_uploads_and_nothing_else(make_node, small_disk):
     wait_until("the reserve is back", lambda: os.path.exists(f"{volume}/data/reserve"))
 
 
+def test_a_node_survives_a_volume_that_fills_between_two_measurements(make_node, small_disk):
+    volume = small_disk(250)
+    admin = make_node({"home": f"{volume}/data"}).admin()
+    large = {f"{'r' * 200}{n}": ["read"] for n in range(3000)}  # the replica's files must grow
+    leave(volume, 0)
+    for n in range(8):
+        assert admin.api("PUT", f"/roles/role-{n}", large).status in (201, 507)
+
+
 def test_a_full_member_stands_aside(make_cluster, small_disk):
     """It hands over, gets neither lease nor log, and returns by itself. If the majority needs it, writes are
     refused with its name, because it would end without room for the log."""
