@@ -57,16 +57,17 @@ static void put_done(struct http_request *req, json_t *result)
 void trust_rules_put(struct http_request *req)
 {
     const char *name = req->params[0];
-    json_t *args = NULL;
+    json_t *args = NULL, *warnings = json_in(&req->arena, json_array());
     struct why why;
     enum err e = name_valid(name)
                      ? typed_name_check(name, &why)
                      : fail(&why, ERR_BAD_REQUEST, "the name of a trust rule can't have / \\ %% ? # :");
 
-    if (e || (e = trust_rule_read(req, req->call->body, &args, &why))) {
+    if (e || (e = trust_rule_read(req, req->call->body, &args, warnings, &why))) {
         reply_refuse(req, e, &why);
         return;
     }
+    reply_warn_each(req, warnings);
     advise_scope(req, json_get_nested(args, "config.repositories"));
     json_object_set_new(args, "name", json_string(name));
     api_propose(req, "trust.put", json_deep_copy(args), put_done);

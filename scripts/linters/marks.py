@@ -23,6 +23,8 @@ RELEASES = "include/pantera/base/releases.def"
 ARGUMENTS = "storage/meta/arguments.def"
 STORED_SETTINGS = "api/change_needs.c"
 GROUP_WALK = "storage/meta/repositories/group.c"  # it reads keys of repositories, which have their own marks
+# These name the object of `_object`. Rows for "*" would cover them in every operation.
+OBJECT_IDENTITY = {"kind", "name", "id"}
 
 MARK = re.compile(r"\bV\d+_\d+\b")
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)'""", re.S)
@@ -139,7 +141,7 @@ def arguments_of(sources: Sources) -> dict[str, set[str]]:
     graph = CallGraph(sources)
     operations = re.findall(r'^OP\((\w+),\s*"([^"]+)"', sources["storage/meta/ops.def"], re.M)
     read = {name: graph.members_read(f"op_{suffix}") for suffix, name in operations}
-    read["*"] = graph.members_read("meta_batch_run")
+    read["*"] = graph.members_read("meta_batch_run") - OBJECT_IDENTITY
     for path, text in sources.items():
         if path.startswith("src/jobs/"):
             read["job.start"].update(JOB_ARGS_READ.findall(text))

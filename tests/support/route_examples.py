@@ -186,8 +186,8 @@ class Scene:
 
     @once
     def marked_role(self):
-        answer = self.world.admin.api("PUT", f"{API}/roles/{self.new}", ROLE, {"Pantera-Source": "classified"})
-        assert answer.status == 201
+        mark = {"Pantera-Source": "classified"}
+        assert self.world.admin.api("PUT", f"{API}/roles/{self.new}", ROLE, mark).status == 201
         return self.new
 
     @once

@@ -27,9 +27,9 @@ void trust_end(struct http_request *req, const char *token, account_done_cb *don
 const char *trust_audience(struct http_request *req, const char *format);
 
 /* Checks a rule that an administrator sends, and makes the arguments of trust.put without the name. The
- * result is the request's. BAD_REQUEST names the field. */
+ * result is the request's. Adds texts to `warnings`. BAD_REQUEST names the field. */
 MUST_USE enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args,
-                                  struct why *why);
+                                  json_t *warnings, struct why *why);
 /* Jobs that this node has accepted and refused since its start. Any thread. */
 void trust_metrics(struct buf *b);
 

@@ -9,7 +9,6 @@
 #include "pantera/http/call.h"
 #include "pantera/meta/accounts/user.h"
 #include "pantera/meta/repositories/repository.h"
-#include "pantera/reply.h"
 #include "pantera/worker.h"
 #include "src/auth/trust/trust.h"
 
@@ -19,7 +18,7 @@ struct reading {
     struct http_request *req;
     struct arena *arena;
     const json_t *body;
-    json_t *config;
+    json_t *config, *warnings;
     struct why *why;
 };
 
@@ -118,8 +117,9 @@ static enum err claims_read(const struct reading *r)
             "'claims' must name an owner or a project, or everybody on the platform could publish: use "
             "repository_id, repository_owner_id, project_id, namespace_id, or sub without '*' in the owner");
     if (owner == OWNER_BY_NAME)
-        reply_warn(r->req, "somebody else can take a name after its owner has given it up; if the "
-                           "platform has them, add repository_id or project_id to 'claims'");
+        json_array_append_new(
+            r->warnings, json_sprintf("somebody else can take a name after its owner has given it up; if the "
+                                      "platform has them, add repository_id or project_id to 'claims'"));
     return OK;
 }
 
@@ -146,8 +146,9 @@ static enum err repositories_read(const struct reading *r, const struct principa
             repository_get(worker_of(r->req)->reader, r->arena, name, &row))
             return fail(r->why, ERR_BAD_REQUEST, "'repositories': repository '%.100s' not found", name);
         if (account && !may_repo(account, name, writes ? REPO_WRITE : REPO_READ))
-            reply_warn(r->req, "the roles of '%s' do not grant '%s' on all of '%s'", account->name,
-                       writes ? "write" : "read", name);
+            json_array_append_new(r->warnings,
+                                  json_sprintf("the roles of '%s' do not grant '%s' on all of '%s'",
+                                               account->name, writes ? "write" : "read", name));
     }
     return OK;
 }
@@ -165,21 +166,23 @@ static enum err lifetime_read(const struct reading *r)
 }
 
 /* An account can be disabled after its rule was made, and the rule must stay savable. */
-static enum err disabled_account_check(struct http_request *req, const char *name, struct why *why)
+static enum err disabled_account_check(const struct reading *r, const char *name)
 {
     struct user user;
 
-    if (user_get(worker_of(req)->reader, &req->arena, name, &user, NULL) != OK ||
+    if (user_get(worker_of(r->req)->reader, r->arena, name, &user, NULL) != OK ||
         strcmp(user.provider, PROVIDER_SERVICE) != 0)
-        return fail(why, ERR_BAD_REQUEST, "'service_account': there is no service account '%.100s'", name);
-    reply_warn(req, "the service account '%.100s' is disabled, so jobs get no tokens", name);
+        return fail(r->why, ERR_BAD_REQUEST, "'service_account': there is no service account '%.100s'", name);
+    json_array_append_new(
+        r->warnings, json_sprintf("the service account '%.100s' is disabled, so jobs get no tokens", name));
     return OK;
 }
 
-enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args, struct why *why)
+enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **ret_args, json_t *warnings,
+                         struct why *why)
 {
     struct arena *a = &req->arena;
-    struct reading r = { req, a, body, json_in(a, json_object()), why };
+    struct reading r = { req, a, body, json_in(a, json_object()), warnings, why };
     const char *name = typed_trim(a, json_get_text(body, "service_account"));
     struct principal account;
 
@@ -189,7 +192,7 @@ enum err trust_rule_read(struct http_request *req, const json_t *body, json_t **
     e = e ? e : lifetime_read(&r);
     bool is_enabled = service_principal(req, name, &account, NULL) == OK;
     if (!e && !is_enabled && !call_assumes(req, "service-account", name))
-        e = disabled_account_check(req, name, why);
+        e = disabled_account_check(&r, name);
     e = e ? e : repositories_read(&r, is_enabled ? &account : NULL);
     *ret_args = json_in(a, json_pack("{s:s, s:O}", "account", name, "config", r.config));
     return e;

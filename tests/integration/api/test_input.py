@@ -147,12 +147,16 @@ def test_wrong_input_is_named_and_changes_nothing(world, document, route):
     ("DELETE", "/repositories/open-file", {"dry_run": True}, "dry_run"),
     ("POST", "/retention", b"dry_run=true", "dry_run"),
     ("POST", "/retention?repository=open-file", None, "repository"),
+    *[("POST", "/auth-providers", {"type": "oidc", "config": {key: value}}, f"config.{key}{place}")
+      for key, value, place in (("callback-urls", [7], "[0]"), ("group-roles", {"g": 7}, ".g"),
+                                ("group-roles", ["g"], "[0]"), ("group-roles", [{"g": [[]]}], "[0].g[0]"))],
     # The schema cannot see these mistakes.
     ("PUT", "/users/new", {"pass": PASSWORD, "roles": ["admin", "missing"]}, "roles[1]"),
     ("PUT", "/repositories/new", {"repo": {"type": "file", "storage": "missing"}}, "repo.storage"),
     ("PUT", "/repositories/new", {"repo": {"type": "file"}}, "repo.storage"),
     ("PUT", "/repositories/new",
-     {"repo": {"type": "file", "storage": "default", "retention": [{"older_than": "9d"}, {"older_than": "x"}]}},
+     {"repo": {"type": "file", "storage": "default",
+               "retention": [{"older_than": "9d"}, {"older_than": "x"}]}},
      "repo.retention[1].older_than"),
 ])
 def test_a_limit_or_a_mistake_is_not_ignored(world, method, path, body, field):

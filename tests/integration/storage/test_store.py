@@ -183,10 +183,12 @@ def test_a_full_volume_refuses_uploads_and_nothing_else(make_node, small_disk):
 def test_a_node_survives_a_volume_that_fills_between_two_measurements(make_node, small_disk):
     volume = small_disk(250)
     admin = make_node({"home": f"{volume}/data"}).admin()
-    large = {f"{'r' * 200}{n}": ["read"] for n in range(3000)}  # the replica's files must grow
-    leave(volume, 0)
-    for n in range(8):
-        assert admin.api("PUT", f"/roles/role-{n}", large).status in (201, 507)
+    for attempt in range(2):  # the second one follows a measurement, so the next is far away
+        filler = leave(volume, 0)
+        assert admin.api("PUT", f"/roles/role-{attempt}", {}).status in (201, 507)
+        wait_until("the reserve is used", lambda: not os.path.exists(f"{volume}/data/reserve"))
+        os.unlink(filler)
+        wait_until("the reserve is back", lambda: os.path.getsize(f"{volume}/data/reserve") >= 32 << 20)
 
 
 def test_a_full_member_stands_aside(make_cluster, small_disk):

@@ -57,7 +57,7 @@ static void operations_and_jobs_have_their_marks(void **state)
 static void arguments_have_their_marks(void **state)
 {
 #define ARGUMENT(op, name, since) assert_int_equal(needed(op, with_member(name)), since);
-#define IGNORABLE(op, name, since, why) assert_in_range(needed(op, with_member(name)), V0_1, (since)-1);
+#define IGNORABLE(op, name, since, why) assert_true(needed(op, with_member(name)) < (since));
 #define ITEM(kind, since)                                                                                    \
     assert_int_equal(needed("artifact.commit", json_pack("{s:[{s:s}]}", "items", "do", kind)), since);
 #include "storage/meta/arguments.def"

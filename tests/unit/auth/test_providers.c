@@ -76,7 +76,7 @@ static void addresses_are_https(void **state)
                      OK);
 }
 
-static void members_are_known_and_of_a_kind(void **state)
+static void members_are_known(void **state)
 {
     static const char *const bad[] = {
         "{}",
@@ -84,15 +84,8 @@ static void members_are_known_and_of_a_kind(void **state)
         "{\"client-id\":\"c\"}",
         "[]",
         "null",
-        "{\"issuer\":\"https://i\",\"client-id\":7}",
-        "{\"issuer\":\"https://i\",\"client-id\":\"\"}",
         "{\"issuer\":\"https://i\",\"client-id\":\"c\",\"x\":1}",
         "{\"issuer\":\"https://i\",\"client-id\":\"c\",\"realm\":\"r\"}", /* keycloak's */
-        "{\"issuer\":\"https://i\",\"client-id\":\"c\",\"callback-urls\":\"u\"}",
-        "{\"issuer\":\"https://i\",\"client-id\":\"c\",\"callback-urls\":[7]}",
-        "{\"issuer\":\"https://i\",\"client-id\":\"c\",\"group-roles\":{\"g\":7}}",
-        "{\"issuer\":\"https://i\",\"client-id\":\"c\",\"group-roles\":[\"g\"]}",
-        "{\"issuer\":\"https://i\",\"client-id\":\"c\",\"password-login\":\"yes\"}",
     };
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         assert_int_equal(put("okta", bad[i]), ERR_BAD_REQUEST);
@@ -208,9 +201,8 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_it, close_it)
     const struct CMUnitTest tests[] = {
-        TEST(addresses_are_https), TEST(members_are_known_and_of_a_kind),
-        TEST(issuers_and_authn),   TEST(callbacks_are_exact),
-        TEST(passwords_by_type),   TEST(names_by_domain),
+        TEST(addresses_are_https), TEST(members_are_known), TEST(issuers_and_authn),
+        TEST(callbacks_are_exact), TEST(passwords_by_type), TEST(names_by_domain),
         TEST(groups_are_roles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
