@@ -75,9 +75,8 @@ bool cli_time_parse(struct arena *a, const char *text, int64_t *ret_ms);
 /* A date, a time, or a duration before now. Leaves *ret_ms if the option is missing or empty. False: the
  * error was printed. */
 bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms);
-/* Notes the key of "KEY=VALUE" or "KEY" in the object `seen`. False: it was there with another value; the
- * error was printed. */
-bool cli_key_once(struct cli *cli, json_t *seen, const char *assignment);
+/* Warns if `seen` has another assignment to the key of this KEY=VALUE, and adds this one. */
+void cli_key_note(struct cli *cli, json_t *seen, const char *assignment);
 /* Warns a person at a terminal, who must then type `name`. True also with --yes, or without a terminal. */
 bool cli_confirm(struct cli *cli, const char *warning, const char *name);
 /* The JSON object in a file as editors save it, or in standard input for "-"; the arena's. NULL: the error

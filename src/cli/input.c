@@ -75,16 +75,14 @@ bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms)
     return true;
 }
 
-bool cli_key_once(struct cli *cli, json_t *seen, const char *assignment)
+void cli_key_note(struct cli *cli, json_t *seen, const char *assignment)
 {
     const char *key = arena_strndup(&cli->arena, assignment, strcspn(assignment, "="));
 
-    if (json_object_get(seen, key) && strcmp(json_get_text(seen, key), assignment) != 0) {
-        cli_say("'%s' was given twice; write a list as JSON, like [\"a\",\"b\"]", key);
-        return false;
-    }
+    if (json_object_get(seen, key) && strcmp(json_get_text(seen, key), assignment) != 0)
+        cli_say("warning: '%s' was given twice, and only the last value counts; a list is like [\"a\",\"b\"]",
+                key);
     json_object_set_new(seen, key, json_string(assignment));
-    return true;
 }
 
 bool cli_confirm(struct cli *cli, const char *warning, const char *name)

@@ -28,8 +28,7 @@ static json_t *values_read(struct cli *cli, int argc, char **argv)
         return NULL;
     json_t *seen = json_in(&cli->arena, json_object());
     for (int i = 0; i < argc; i++)
-        if (!cli_key_once(cli, seen, argv[i]))
-            return NULL;
+        cli_key_note(cli, seen, argv[i]);
     cli->lenient = true;
     bool good = file || argc;
     for (int i = 0; good && i < argc; i++)

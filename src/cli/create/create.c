@@ -36,8 +36,7 @@ static bool keys_set(struct cli *cli, json_t *repo)
             cli_say("expected --set KEY=VALUE or --unset KEY; `pantera repo types TYPE` lists the keys");
             return false;
         }
-        if (!cli_key_once(cli, seen, text))
-            return false;
+        cli_key_note(cli, seen, text);
         json_t *value = sets ? json_loads(equal + 1, JSON_DECODE_ANY, NULL) : json_null();
         key_set(a, repo, arena_strndup(a, text, strcspn(text, "=")), value ? value : json_string(equal + 1));
     }

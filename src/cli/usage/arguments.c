@@ -210,8 +210,9 @@ static bool option_check(struct cli *cli, const struct cli_command *command, con
         return false;
     }
     if (!(option.rules & OPTION_LIST) && strcmp(cli_option(cli, given->name), given->value) != 0) {
-        cli_say("%s was given twice, but takes only one value", label);
-        return false;
+        cli_say("warning: %s was given twice, and only the last value counts",
+                label); /* wrappers rely on that */
+        return true;
     }
     return !option.value || value_check(cli, label, option.rules, given->value);
 }

@@ -151,11 +151,11 @@ def test_mistyped_empty_and_repeated_options(cli, stub, step):
             if option["value"] in ("NUMBER", "PERCENT"):
                 refuses(cli, [*words, flag, "1x"], "must be a whole number")
             if not option["repeatable"]:
-                refuses(cli, [*words, flag, "1", flag, "2"], f"{flag} was given twice")
+                refuses(cli, [*words, flag, "1", flag, "2", "--user", ""], f"{flag} was given twice")
     refuses(cli, ["package", "move", "a", "b", "1", "c", "--to-version", "--dry-run"], "takes a value")
     assert not stub.requests
-    refuses(cli, ["cooldown", "set", "enabled=true", "enabled=false"], "given twice")
-    refuses(cli, ["repo", "create", "a", "file", "--set", "quota=1GB", "--unset", "quota"], "given twice")
+    for words in (["cooldown", "set", "enabled=true", "enabled=false"], ["repo", "list", "--q=a", "--q=b"]):
+        assert "only the last value counts" in cli(*words).stderr
 
 
 def test_a_name_cannot_lead_to_another_object(cli, stub):
