@@ -79,7 +79,10 @@ static void cors_preflight(struct http_request *req)
 static bool lacks_name(const struct http_request *req)
 {
     bool only_reads = req->method == HTTP_M_GET || req->method == HTTP_M_HEAD;
-    return !only_reads && req->empty_segment_at > strlen("/api/v1/");
+    const char *version = strstr(req->untidy_target, "v1/");
+    const char *path = version ? version + strlen("v1/") : req->untidy_target;
+    path += strspn(path, "/");
+    return !only_reads && (strstr(path, "//") || strstr(path, "/./"));
 }
 
 static void entered(struct http_request *req)

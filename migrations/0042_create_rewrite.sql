@@ -25,3 +25,12 @@ CREATE TABLE object_mark (
     made INTEGER NOT NULL,                  -- 0 if the object existed before its first mark
     PRIMARY KEY (kind, name)
 ) WITHOUT ROWID;
+
+-- Folders without files (pantera/meta/artifacts/made_folder.h).
+CREATE TABLE made_folder (
+    repo_id INTEGER NOT NULL,
+    path TEXT NOT NULL,
+    made_ms INTEGER NOT NULL,
+    PRIMARY KEY (repo_id, path)
+) WITHOUT ROWID;
+CREATE INDEX made_folder_age ON made_folder (made_ms);

@@ -56,9 +56,9 @@ struct http_request {
     struct arena arena;
     enum http_method method;
     const char *method_text;
-    const char *target;      /* the path as sent, without query, scheme and host */
-    size_t empty_segment_at; /* where `target` has lost its last empty or "." segment, or 0 */
-    const char *query;       /* after '?', or "" */
+    const char *target;        /* the path as sent, without query, scheme and host */
+    const char *untidy_target; /* the same with its empty and "." segments, which `target` lacks */
+    const char *query;         /* after '?', or "" */
     /* Behind a trusted proxy (http_trust_proxies), host, tls and peer describe the client, not
      * the proxy. */
     const char *host; /* from the Host header or the absolute-form; "" if none */

@@ -59,22 +59,19 @@ static enum err reduce_absolute(struct http_request *req, char **target, const c
 }
 
 /* Turns "/a//./b/" into "/a/b/", like other servers: apt asks so for files of flat repositories. Done here,
- * so that routes, permissions and the log use the same path. Returns the place of the last removal. */
-static size_t tidy_path(char *target)
+ * so that routes, permissions and the log use the same path. */
+static void tidy_path(char *target)
 {
-    char *out = target, *removed = target;
+    char *out = target;
 
     for (const char *in = target; *in; in++) {
         bool begins = out > target && out[-1] == '/'; /* a segment */
         if (begins && in[0] == '.' && in[1] == '/')
             in++;
-        if (begins && *in == '/')
-            removed = out;
-        else
+        else if (!begins || *in != '/')
             *out++ = *in;
     }
     *out = '\0';
-    return (size_t)(removed - target);
 }
 
 static enum err accept_target(struct exchange *ex, unsigned method, const char **ret_text)
@@ -96,7 +93,10 @@ static enum err accept_target(struct exchange *ex, unsigned method, const char *
     char *query = strchr(target, '?');
     if (query)
         *query++ = '\0';
-    req->empty_segment_at = tidy_path(target);
+    bool is_tidy = !strstr(target, "//") && !strstr(target, "/./");
+    req->untidy_target = is_tidy ? target : arena_strdup(&req->arena, target);
+    if (!is_tidy)
+        tidy_path(target);
     req->target = target;
     req->query = query ? query : "";
     return OK;

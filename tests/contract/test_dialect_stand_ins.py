@@ -343,6 +343,39 @@ def test_aql(admin):
         assert answer.status == 400 and b"AQL, at byte" in answer.body, query
 
 
+def test_a_made_folder_is_a_folder(admin):
+    repository(admin, "made", files=["app/file"])
+    team = user(admin, "makers", {"made/ours/**": ["read", "write", "delete"]})
+
+    def children(caller, path):
+        return [child["uri"] for child in caller.get(f"{API}/storage/made/{path}").json()["children"]]
+
+    for folder, expected in ("app/1.0", 201), ("app/1.0/deep", 201), ("app/1.01", 201), ("app/file", 409):
+        assert status(admin, "PUT", f"/artifactory/made/{folder}/") == expected
+    admin.put("/artifactory/made/app/1.0/a", b"a")
+    assert children(admin, "app") == ["/1.0", "/1.01", "/file"]
+    assert children(admin, "app/1.01") == children(team, "") == []
+    assert status(team, "DELETE", "/artifactory/made/app/1.01") in (403, 404)
+    for folder, left in ("app/1.0", ["/1.01", "/file"]), ("app/1.01", ["/file"]):
+        assert status(admin, "DELETE", f"/artifactory/made/{folder}") == 204
+        assert children(admin, "app") == left
+
+
+@covers(f"PATCH {API}/metadata/:repo/*path")
+def test_properties_keep_addresses_and_can_be_patched(admin):
+    repository(admin, "patched", files=["a;url=https://git.example/./a;old=1"])
+    change = json.dumps({"props": {"old": None, "one": "1", "two": ["x", "y"]}})
+    assert status(admin, "PATCH", f"{API}/metadata/patched/a?recursive=0", change) == 204
+    assert admin.get(f"{API}/storage/patched/a?properties").json()["properties"] == {
+        "url": ["https://git.example/./a"], "one": ["1"], "two": ["x", "y"]}
+
+
+def test_the_newest_jar_is_not_its_sources(admin):
+    repository(admin, "jars", "maven", [f"com/acme/lib/1.0/lib-1.0{end}.jar" for end in ("-sources", "")])
+    r = admin.repo("GET", f"{REST}/search/assets/download?repository=jars&maven.extension=jar&sort=version")
+    assert r.headers["Location"].endswith("/lib-1.0.jar")
+
+
 def test_rights_on_names_hold_for_every_list_and_change(admin):
     repository(admin, "shared", files=["ours/a;k=v", "theirs/b;k=v"])
     caller = user(admin, "team", {"shared/ours/**": ["read", "write", "delete"]})

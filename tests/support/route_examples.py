@@ -598,6 +598,7 @@ EXAMPLES = {
     "artifactory_storage_get": lambda s: Example(last=file_if_any(s)),
     "artifactory_properties_put": lambda s: Example(query="properties=a=1", last=file_if_any(s)),
     "artifactory_properties_delete": lambda s: Example(query="properties=a", last=file_if_any(s)),
+    "artifactory_metadata_patch": Example({"props": {"a": "1"}}, last="dir/f"),
     "artifactory_copy": lambda s: Example(query=f"to={other_repository(s)}/{s.new}", last=file_if_any(s)),
     "artifactory_move": lambda s: Example(query=f"to={other_repository(s)}/{s.new}", last=file_if_any(s)),
     "artifactory_promote": lambda s: Example(

@@ -90,7 +90,11 @@ static bool stored_delete(struct http_request *req, const struct repo *repo, con
     bool is_file = layout_has(req, repo, path);
     if (!is_file && !layout_has_folder(req, repo, name))
         return false;
-    artifacts_remove(req, repo, name, !is_file, reply_changed);
+    if (is_file || layout_has_files_in(req, repo, name))
+        artifacts_remove(req, repo, name, !is_file, reply_changed);
+    else if (reach_admits_deletion(req, repo, name, true, reply_fail))
+        api_propose(req, "folder.forget",
+                    json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo->id, "path", name), api_done_204);
     return true;
 }
 

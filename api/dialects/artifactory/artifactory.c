@@ -113,6 +113,18 @@ const char *artifactory_matrix(const struct http_request *req)
     return req->params[0];
 }
 
+/* The end of the target from a semicolon on, with the double slashes that an address in a value has. */
+static const char *as_sent(const struct http_request *req, const char *end)
+{
+    if (req->method != HTTP_M_PUT) /* only uploads read the values */
+        return end;
+    const char *sent = req->untidy_target + strlen(req->untidy_target);
+
+    for (; (end = strchr(end, ';')); end++)
+        sent = memrchr(req->untidy_target, ';', (size_t)(sent - req->untidy_target));
+    return sent;
+}
+
 /* Matrix parameters follow the repository's name, the whole path, or both. They are cut off before the path
  * is decoded, so "%3B" stays a part of a name. `address` is the end of req->target. */
 static void matrix_cut(struct http_request *req, const char *address)
@@ -122,7 +134,7 @@ static void matrix_cut(struct http_request *req, const char *address)
 
     if (first == path && !*last)
         return;
-    req->params[0] = arena_printf(&req->arena, "%.*s%s", (int)(path - first), first, last);
+    req->params[0] = arena_printf(&req->arena, "%.*s%s", (int)(path - first), first, as_sent(req, last));
     req->target = arena_printf(&req->arena, "%.*s%.*s", (int)(first - req->target), req->target,
                                (int)(last - path), path);
 }

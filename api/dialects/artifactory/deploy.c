@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "api/artifacts/artifacts.h"
 #include "api/dialects/artifactory/artifactory.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
@@ -315,11 +316,30 @@ static bool takes_any_bytes(const struct repo *repo)
     return kind == MODEL_PLAIN_FILES || kind == MODEL_GRAPH;
 }
 
-/* A folder exists as soon as it has a file. jf makes one before it copies files there. */
+/* req->context: the deploy. */
+static void folder_made(struct http_request *req, json_t *result)
+{
+    const struct deploy *d = req->context;
+
+    reply_json(req, 201, artifactory_item_json(req, d->asked_repo, d->path, NULL));
+}
+
+/* jf makes a folder before it copies files there, so the request also succeeds where none can be stored. */
 static void folder_make(struct deploy *d)
 {
-    if (upload_repo(d->req, d->asked_repo))
-        reply_json(d->req, 201, artifactory_item_json(d->req, d->asked_repo, d->path, NULL));
+    struct http_request *req = d->req;
+    const struct repo *repo = upload_repo(req, d->asked_repo);
+    const char *path = repo ? artifacts_path(req, d->path, PATH_ROOT_TOO) : NULL;
+
+    req->context = d;
+    if (!path)
+        return;
+    if (*path && reach_shows_folder(req->reach, worker_of(req), repo, path) &&
+        meta_op_available(worker_of(req)->reader, "folder.make"))
+        api_propose(req, "folder.make",
+                    json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo->id, "path", path), folder_made);
+    else
+        folder_made(req, NULL);
 }
 
 void artifactory_deploy(struct http_request *req, const struct repo *repo, const char *path)

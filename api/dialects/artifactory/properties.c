@@ -79,23 +79,18 @@ static json_t *keys_read(struct arena *a, const char *at)
     return keys;
 }
 
-/* A change of a folder is recursive unless the request says otherwise. */
-static void properties_change(struct http_request *req, const char *member,
-                              json_t *(*read)(struct arena *a, const char *text))
+/* A change of a folder is recursive unless the request says otherwise. `change` has "set" and "remove". */
+static void properties_change(struct http_request *req, json_t *change)
 {
     struct arena *a = &req->arena;
     const struct repo *repo = artifacts_part(req, REPO_WRITE);
     const char *path = repo ? artifacts_path(req, req->rest ? req->rest : "", PATH_ROOT_TOO) : NULL;
-    const char *text = query_get(a, req->query, "properties"),
-               *recursive = query_get(a, req->query, "recursive");
+    const char *recursive = query_get(a, req->query, "recursive");
 
     if (!path)
         return;
-    if (!text || !*text) {
-        reply_fail_text(req, ERR_BAD_REQUEST,
-                        "'properties' is required: a=1,2;b=3 to set them, a,b to remove them");
-        return;
-    }
+    if (!recursive)
+        recursive = query_get(a, req->query, "recursiveProperties");
     bool deep = !layout_has(req, repo, path) &&
                 !(recursive && (strcmp(recursive, "0") == 0 || strcmp(recursive, "false") == 0));
     if (!deep && layout_has_folder(req, repo, path) && !req->reach) {
@@ -103,19 +98,57 @@ static void properties_change(struct http_request *req, const char *member,
                         "only files have properties: change those in this folder with recursive=1");
         return;
     }
+    json_object_update_new(change, json_pack("{s:I, s:s, s:b}", "repo_id", (json_int_t)repo->id, "path", path,
+                                             "recursive", deep));
     if (reach_admits_deletion(req, repo, path, deep, reply_fail))
-        api_propose(req, "property.change",
-                    json_pack("{s:I, s:s, s:b, s:o}", "repo_id", (json_int_t)repo->id, "path", path,
-                              "recursive", deep, member, read(a, text)),
-                    api_done_204);
+        api_propose(req, "property.change", json_copy(change), api_done_204);
+}
+
+static void query_change(struct http_request *req, const char *member,
+                         json_t *(*read)(struct arena *a, const char *text))
+{
+    const char *text = query_get(&req->arena, req->query, "properties");
+
+    if (text && *text)
+        properties_change(req, json_in(&req->arena, json_pack("{s:o}", member, read(&req->arena, text))));
+    else if (artifacts_part(req, REPO_WRITE))
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "'properties' is required: a=1,2;b=3 to set them, a,b to remove them");
+}
+
+/* {"props": {"a": "1", "b": ["x", "y"], "gone": null}} */
+static void metadata_change(struct http_request *req, json_t *body)
+{
+    struct arena *a = &req->arena;
+    json_t *schema =
+        json_pack("{s:{s:{s:s}}, s:[s]}", "properties", "props", "type", "object", "required", "props");
+    json_t *set = json_in(a, json_object()), *removed = json_in(a, json_array()), *value;
+    const char *key;
+
+    if (!api_check(req, json_in(a, schema), body))
+        return;
+    json_object_foreach (json_object_get(body, "props"), key, value) {
+        if (json_is_null(value))
+            json_array_append_new(removed, json_string(key));
+        else
+            json_object_set_new(set, key,
+                                json_is_array(value) ? json_incref(value) : json_pack("[O]", value));
+    }
+    properties_change(req, json_in(a, json_pack("{s:O, s:O}", "set", set, "remove", removed)));
+}
+
+void artifactory_metadata_patch(struct http_request *req)
+{
+    if (artifacts_part(req, REPO_WRITE))
+        api_body(req, metadata_change);
 }
 
 void artifactory_properties_put(struct http_request *req)
 {
-    properties_change(req, "set", set_read);
+    query_change(req, "set", set_read);
 }
 
 void artifactory_properties_delete(struct http_request *req)
 {
-    properties_change(req, "remove", keys_read);
+    query_change(req, "remove", keys_read);
 }

@@ -20,6 +20,7 @@ struct hit {
     const char *key, *type;
     const char *place; /* of its last file: the token of a page that ends here */
     unsigned number;   /* in the order of the walk */
+    bool is_attached;  /* has a classifier, as sources do. A download prefers the main file */
     bool is_refused;   /* by the policy. A download leads there only if nothing else matches */
 };
 
@@ -72,6 +73,7 @@ static bool on_asset(const struct catalog_item *item, void *arg)
         return true;
     const struct artifact_label file = { item->path, item->row->name, item->row->version, false };
     struct hit hit = hit_of(s, &asset);
+    hit.is_attached = s->wanted == DOWNLOAD && asset.names.classifier && *asset.names.classifier;
     hit.is_refused = s->wanted == DOWNLOAD && !offers_version(item->shelf->offers, c->reader,
                                                               item->shelf->members[item->member], &file);
     return hit_add(s, hit,
@@ -155,6 +157,8 @@ static int hit_compare(const void *left, const void *right, void *arg)
         order = compare(x->key, y->key);
     if (order)
         return (order < 0) != f->descending ? -1 : 1;
+    if (x->is_attached != y->is_attached)
+        return x->is_attached ? 1 : -1;
     return x->number < y->number ? -1 : x->number > y->number;
 }
 

@@ -5,6 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/artifacts/made_folder.h"
+#include "pantera/registry/document.h"
+#include "pantera/registry/reach.h"
+#include "pantera/worker.h"
+
 struct collecting {
     struct arena *arena;
     struct folder *folder;
@@ -37,6 +42,46 @@ static int entry_compare(const void *left, const void *right)
     return strcmp(((const struct folder_entry *)left)->name, ((const struct folder_entry *)right)->name);
 }
 
+/* A made folder that has files is there twice. */
+static void entries_sort(struct folder *f)
+{
+    unsigned kept = 0;
+
+    if (f->count)
+        qsort(f->entries, f->count, sizeof *f->entries, entry_compare);
+    for (const struct folder_entry *e = f->entries; e && e < f->entries + f->count; e++) {
+        const struct folder_entry *last = kept ? &f->entries[kept - 1] : NULL;
+        if (!last || !last->is_folder || !e->is_folder || entry_compare(last, e) != 0)
+            f->entries[kept++] = *e;
+    }
+    f->count = kept;
+}
+
+static void made_folders_add(struct http_request *req, struct arena *a, struct folder *f)
+{
+    struct worker *w = worker_of(req);
+    const struct repo *repo = registry_repo(w->registry, f->repo);
+    json_t *made = made_folders(w->reader, &req->arena,
+                                repo ? registry_upload_target(w->registry, repo)->id : 0, f->path),
+           *made_ms;
+    const char *path;
+
+    json_object_foreach (made, path, made_ms) {
+        const char *name = path + strlen(f->path) + (path[strlen(f->path)] == '/');
+        if (!reach_shows_folder(req->reach, w, repo, path))
+            continue;
+        f->exists = true;
+        if (!*name || f->without_folders)
+            continue;
+        f->entries = arena_grow(a, f->entries, f->count, sizeof *f->entries);
+        f->entries[f->count++] = (struct folder_entry){
+            .name = arena_strndup(a, name, strcspn(name, f->deep ? "" : "/")),
+            .is_folder = true,
+            .modified_ms = json_integer_value(made_ms),
+        };
+    }
+}
+
 static enum err folder_read(struct catalog *c, struct why *why)
 {
     struct folder *f = c->arg;
@@ -47,11 +92,10 @@ static enum err folder_read(struct catalog *c, struct why *why)
 
     if (!shelf)
         return OK;
-    f->exists = !*f->path;
+    f->exists = f->exists || !*f->path;
     if (!catalog_walk(c, shelf, &range, entry_add, &(struct collecting){ c->arena, f, strlen(range.start) }))
         return ERR_TOO_BIG;
-    if (f->count)
-        qsort(f->entries, f->count, sizeof *f->entries, entry_compare);
+    entries_sort(f);
     if (f->exists)
         f->write(c, f);
     return OK;
@@ -76,5 +120,6 @@ void folder_list(struct http_request *req, const struct folder *asked)
     struct folder *f = c->arg = arena_memdup(c->arena, asked, sizeof *asked);
     f->repo = arena_strdup(c->arena, asked->repo);
     f->path = arena_strdup(c->arena, asked->path);
+    made_folders_add(req, c->arena, f);
     catalog_start(c, folder_read, folder_done);
 }

@@ -6,6 +6,7 @@
 #include "pantera/format.h"
 #include "pantera/format/clients.h"
 #include "pantera/meta/artifacts/artifact.h"
+#include "pantera/meta/artifacts/made_folder.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 
@@ -23,13 +24,19 @@ const char *layout_translate(struct http_request *req, const struct repo *repo, 
     return foreign->foreign_path ? foreign->foreign_path(req, repo, path) : path;
 }
 
-bool layout_has_folder(struct http_request *req, const struct repo *repo, const char *path)
+bool layout_has_files_in(struct http_request *req, const struct repo *repo, const char *path)
 {
     struct registry_entry *first;
     unsigned count;
     bool more;
 
     return !registry_list(worker_of(req)->registry, &req->arena, repo, path, NULL, 1, &first, &count, &more);
+}
+
+bool layout_has_folder(struct http_request *req, const struct repo *repo, const char *path)
+{
+    return layout_has_files_in(req, repo, path) ||
+           json_object_size(made_folders(worker_of(req)->reader, &req->arena, repo->id, path));
 }
 
 static void stored_send(struct http_request *req, const struct repo *repo, const struct repo *holder,

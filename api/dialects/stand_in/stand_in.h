@@ -54,6 +54,8 @@ const char *after_start(const char *text, const char *start);
 
 /* True if a hosted repository or a proxy has a file at `path` that is not hidden. */
 bool layout_has(struct http_request *req, const struct repo *repo, const char *path);
+bool layout_has_files_in(struct http_request *req, const struct repo *repo, const char *path);
+/* Also true for an empty folder that a client has made. */
 bool layout_has_folder(struct http_request *req, const struct repo *repo, const char *path);
 /* Our path for the file or index that Nexus or Artifactory has at `path`; `path` itself if they agree. */
 const char *layout_translate(struct http_request *req, const struct repo *repo, const char *path);

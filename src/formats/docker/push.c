@@ -216,6 +216,10 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
         oci_fail(req, 400, "MANIFEST_INVALID", "%s", why_text(why, e));
     else if (e == ERR_TOO_BIG)
         oci_fail(req, 413, "SIZE_INVALID", "a manifest has at most %zu bytes", MANIFEST_LIMIT);
+    else if (e == ERR_CONFLICT && strstr(why_text(why, e), "write_policy"))
+        oci_fail(req, 403, "DENIED",
+                 "the tag exists, and the repository's write_policy is once; write_policy_except can free "
+                 "tags, such as cosign's sha256-*");
     else if (e == ERR_CONFLICT)
         oci_fail(req, 403, "DENIED", "the tag exists, and you may not overwrite it");
     else if (e != ERR_NOT_FOUND || oci_repo(req->context))

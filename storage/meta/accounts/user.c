@@ -213,8 +213,8 @@ static enum err user_update(struct txn *t, const json_t *args, const char *name)
 }
 
 /* Only the passwords of local users are checked, so an unlinked user of a provider becomes local. That takes
- * an administrator: "old" marks a change by the user, for example with a mail. */
-static enum err password_prepare(struct txn *t, const json_t *args, const char *name, struct why *why)
+ * an administrator: a change by the user, for example with a mail, has `old_hash`. */
+static enum err password_prepare(struct txn *t, const char *old_hash, const char *name, struct why *why)
 {
     if (is_service_account(t, name))
         return fail(why, ERR_BAD_REQUEST, "'%.100s' is a service account, which has tokens and no password",
@@ -222,7 +222,7 @@ static enum err password_prepare(struct txn *t, const json_t *args, const char *
     if (sql_exists(t,
                    "SELECT 1 FROM user WHERE name = ?1 AND provider <> 'local' "
                    "AND (?2 IS NOT NULL OR name IN (SELECT user FROM user_link))",
-                   "ss", name, arg_text(args, "old")))
+                   "ss", name, old_hash))
         return fail(why, ERR_BAD_REQUEST,
                     "'%.100s' signs in with a provider, and has no password here. To make the user local, "
                     "unlink the identity, then set the password",
@@ -246,7 +246,7 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
                     old.found ? "update" : "create");
     if (!old.found && (e = typed_name_check(name, why)))
         return e;
-    if (arg_text(args, "password") && (e = password_prepare(t, args, name, why)))
+    if (arg_text(args, "password") && (e = password_prepare(t, NULL, name, why)))
         return e;
     if (json_is_true(json_object_get(args, "must_change")) &&
         sql_exists(t, "SELECT 1 FROM user WHERE name = ? AND provider <> ? AND NOT must_change", "ss", name,
@@ -396,7 +396,7 @@ enum err op_user_password(struct txn *t, const json_t *args, json_t **ret_result
     current_read(t, name, &old);
     if (!old.found)
         return fail(why, ERR_NOT_FOUND, "User '%s' not found", name);
-    if ((e = password_prepare(t, args, name, why)))
+    if ((e = password_prepare(t, verified, name, why)))
         return e;
     if (old.password && strcmp(old.password, password) == 0) { /* a retry: each hash has its own salt */
         if (json_object_get(args, "session"))

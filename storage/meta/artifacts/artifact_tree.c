@@ -67,6 +67,8 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
         bytes += rows[i].size;
     }
     stats_add(t, repo_id, -(int64_t)n, -bytes);
+    if (txn_has(t, "made_folder"))
+        check(op_folder_forget(t, args, NULL, why) == OK);
     *ret_result = json_pack("{s:i, s:b}", "deleted", (int)n, "more", n == (unsigned)limit);
     return OK;
 }

@@ -396,9 +396,10 @@ int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *r
  * change. */
 void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config)
 {
-    const json_t *rules = json_get_nested(config, "repo.retention");
+    const json_t *rules = json_object_get(json_object_get(config, "repo"), "retention");
 
-    if (json_array_size(rules) && !json_equal(rules, json_get_nested(old, "repo.retention")) &&
+    if (json_array_size(rules) &&
+        !json_equal(rules, json_object_get(json_object_get(old, "repo"), "retention")) &&
         txn_has(t, "retention"))
         check(sql_do(t,
                      "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, '', ?2) "

@@ -1,15 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """A docker repository at the root of a port or a host name, and as a mirror."""
 import json
+import os
 import re
 import subprocess
+import tempfile
 from types import SimpleNamespace
 from urllib.parse import urlsplit
 
 import pytest
 
 from oci import Skopeo, make_repo, push_image, sha, tags
-from pantera import PASSWORD, USER, Client, Node, binary, free_port
+from pantera import PASSWORD, USER, Client, Node, binary, free_port, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -84,3 +86,40 @@ def test_skopeo_pushes_to_a_port_and_pulls_through_it_as_a_mirror(site, tmp_path
     skopeo.run("copy", f"docker://{origin}/a/pushed:1", "dir:pulled")
     assert json.loads((tmp_path / "pulled/manifest.json").read_text())["layers"]
     site.admin.must("DELETE", "/repositories/images/packages", {"path": "a"})
+
+
+def test_a_tag_that_the_write_policy_protects_says_so(site):
+    site.admin.must("PUT", "/repositories/final", {"repo": {
+        "type": "docker", "storage": "default", "write_policy": "once", "write_policy_except": ["sha256-*"]}})
+    attestation = f"sha256-{'a' * 64}.att"
+    for tag, layer in ("1", b"first"), (attestation, b"first"), (attestation, b"second"):
+        data = push_image(site.admin, "final/app", tag, layer)
+    refused = site.admin.repo("PUT", "/v2/final/app/manifests/1", data,
+                              {"Content-Type": json.loads(data)["mediaType"]})
+    assert refused.status == 403 and b"write_policy is once" in refused.body
+
+
+@pytest.mark.long
+def test_containerd_pulls_through_a_mirror(site, make_node, tmp_path):
+    """hosts.toml and `mirrors` are as in docs/formats/docker.md. The image's own registry is down."""
+    registry = f"127.0.0.1:{free_port()}"
+    mirror = make_node({"docker": {"mirrors": [f"{registry}=hub"]}})
+    remote = {"url": f"http://127.0.0.1:{site.port}", "username": USER, "password": PASSWORD}
+    mirror.admin().must("PUT", "/repositories/hub",
+                        {"repo": {"type": "docker-proxy", "storage": "default", "remotes": [remote]}})
+    (tmp_path / "certs.d" / registry).mkdir(parents=True)
+    (tmp_path / "certs.d" / registry / "hosts.toml").write_text(f'[host."http://127.0.0.1:{mirror.port}"]\n')
+    (tmp_path / "config.toml").write_text(
+        'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri", "io.containerd.internal.v1.opt"]\n')
+    with tempfile.TemporaryDirectory() as run:  # the path of a socket must be short
+        address = ["--address", f"{run}/socket"]
+        daemon = subprocess.Popen(["containerd", "--config", tmp_path / "config.toml", *address,
+                                   "--root", tmp_path / "root", "--state", f"{run}/state"])
+        try:
+            wait_until("containerd listens", lambda: os.path.exists(address[1]))
+            subprocess.run(["ctr", *address, "content", "fetch", "--hosts-dir", tmp_path / "certs.d",
+                            "--user", f"{USER}:{PASSWORD}", f"{registry}/team/app:1"], timeout=60, check=True)
+            assert subprocess.check_output(["ctr", *address, "content", "get", sha(b"images")]) == b"images"
+        finally:
+            daemon.terminate()
+            daemon.wait()

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Folders that a client has made before their files. Clients of Artifactory make a folder and then ask
+ * whether their target is one; without it they would store each file under the folder's name. Other folders
+ * exist only through their files, so a made one is forgotten after a day.
+ *
+ *   folder.make {repo_id, path}      CONFLICT: there is a file with this path
+ *   folder.forget {repo_id, path}    also those below it */
+#ifndef PANTERA_META_MADE_FOLDER_H
+#define PANTERA_META_MADE_FOLDER_H
+
+#include <jansson.h>
+
+#include "pantera/meta.h"
+
+/* The made folders at and below `path` ("" is the root), as {path: time of creation}. The arena's. */
+json_t *made_folders(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path);
+
+#endif

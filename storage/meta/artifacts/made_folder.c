@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Remembers empty folders for a day: pantera/meta/artifacts/made_folder.h. */
+#include "pantera/meta/artifacts/made_folder.h"
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "storage/meta/ops.h"
+#include "storage/meta/sql.h"
+
+#define KEPT_MS (24LL * 3600 * 1000)
+/* Stored paths have a slash at each end, and '0' is the byte after the slash. */
+#define AT_OR_BELOW                                                                                          \
+    "repo_id = ?1 AND path >= rtrim('/' || ?2, '/') || '/' AND path < rtrim('/' || ?2, '/') || '0'"
+
+json_t *made_folders(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
+{
+    json_t *folders = json_in(a, json_object());
+
+    if (!reader_has(r, "made_folder"))
+        return folders;
+    struct sql *q = sql_read(r, "SELECT trim(path, '/'), made_ms FROM made_folder WHERE " AT_OR_BELOW
+                                " AND made_ms > ?3 LIMIT 1000");
+    sql_bind(q, "isi", repo_id, path, (int64_t)(clock_wall_ms() - KEPT_MS));
+    while (sql_row(q))
+        json_object_set_new(folders, sql_str(q, 0, NULL), json_integer(sql_int(q, 1)));
+    sql_end(q);
+    return folders;
+}
+
+enum err op_folder_make(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *path = json_get_text(args, "path");
+
+    check(sql_do(t,
+                 "DELETE FROM made_folder WHERE (repo_id, path) IN "
+                 "(SELECT repo_id, path FROM made_folder WHERE made_ms < ? LIMIT 10)",
+                 "i", (int64_t)(txn_now(t) - KEPT_MS)) == OK);
+    check(sql_do(t,
+                 "INSERT INTO made_folder (repo_id, path, made_ms) SELECT ?1, '/' || ?2 || '/', ?3 "
+                 "WHERE NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 AND path = ?2) "
+                 "ON CONFLICT DO UPDATE SET made_ms = ?3",
+                 "isi", arg_int(args, "repo_id", 0), path, txn_now(t)) == OK);
+    return sql_changes(t) ? OK
+                          : fail(why, ERR_CONFLICT, "'%.200s' is a file, so it cannot be a folder", path);
+}
+
+enum err op_folder_forget(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    return sql_do(t,
+                  "DELETE FROM made_folder WHERE repo_id = ?1 AND path IN (SELECT path FROM made_folder "
+                  "WHERE " AT_OR_BELOW " LIMIT 1000)",
+                  "is", arg_int(args, "repo_id", 0), arg_text(args, "path"));
+}
