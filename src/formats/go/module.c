@@ -4,15 +4,12 @@
 #include "src/formats/go/module.h"
 
 #include <ctype.h>
-#include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
-#include <wchar.h>
-#include <wctype.h>
 
 #include "pantera/base/text.h"
+#include "pantera/base/unicode.h"
 #include "src/formats/common/semver.h"
 
 /* --- escapes --- */
@@ -115,71 +112,11 @@ static bool reserved_on_windows(const char *element, size_t length)
            element[3] >= '1' && element[3] <= '9';
 }
 
-static locale_t unicode;
-static uv_once_t unicode_once = UV_ONCE_INIT;
-
-static void unicode_make(void)
-{
-    unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
-}
-
-/* Decodes one character of well-formed UTF-8. */
-static wchar_t wide_of(const char *c, size_t length)
-{
-    wchar_t wide = (unsigned char)*c;
-
-    if (length > 1)
-        wide &= 0x7f >> length;
-    for (size_t i = 1; i < length; i++)
-        wide = wide << 6 | ((unsigned char)c[i] & 0x3f);
-    return wide;
-}
-
-static bool is_letter(const char *c, size_t length)
-{
-    uv_once(&unicode_once, unicode_make);
-    return unicode && iswalpha_l((wint_t)wide_of(c, length), unicode);
-}
-
-static size_t utf8_put(char *to, wint_t c)
-{
-    size_t n = c < 0x80 ? 1 : c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-
-    if (n == 1) {
-        *to = (char)c;
-        return 1;
-    }
-    for (size_t i = n; i-- > 1; c >>= 6)
-        to[i] = (char)(0x80 | (c & 0x3f));
-    to[0] = (char)(0xf00 >> n | c);
-    return n;
-}
-
-const char *go_fold(struct arena *a, const char *path)
-{
-    size_t size = strlen(path);
-    char *folded = arena_alloc(a, 2 * size + 1), *to = folded;
-
-    uv_once(&unicode_once, unicode_make);
-    for (size_t i = 0, n; i < size; i += n) {
-        n = utf8_sequence(path + i, size - i);
-        if (n < 2 || !unicode) {
-            n = 1;
-            *to++ = (char)tolower((unsigned char)path[i]);
-            continue;
-        }
-        /* To upper case, then to lower case: like Go's EqualFold, this makes 'ſ' equal to 's'. */
-        wint_t wide = towlower_l(towupper_l((wint_t)wide_of(path + i, n), unicode), unicode);
-        to += utf8_put(to, wide);
-    }
-    return folded;
-}
-
 /* The characters that module.CheckFilePath allows, or CheckPath for a module's path. */
 static bool character_good(const char *c, size_t length, bool file)
 {
     if (length > 1)
-        return file && is_letter(c, length);
+        return file && unicode_is_letter(c, length);
     if (isalnum((unsigned char)*c))
         return true;
     return strchr(file ? "!#$%&()+,-.=@[]^_{}~ " : "-._~", *c) != NULL && *c;

@@ -30,8 +30,6 @@ enum err go_path_judge(const struct go_path *p, struct why *why);
 enum err go_module_check(const char *module, const char *version, struct why *why);
 /* BAD_REQUEST: some systems cannot store this path. */
 enum err go_file_check(const char *path, struct why *why);
-/* Folds case: paths that differ only in case become equal. */
-const char *go_fold(struct arena *a, const char *path);
 
 /* --- semantic versions with a leading v --- */
 struct go_version {

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/unicode.h"
 #include "pantera/archive.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/text.h"
@@ -40,7 +41,7 @@ static void name_add(struct zip *z, const char *path, bool folder)
         z->names = realloc(z->names, z->room * sizeof *z->names);
         check(z->names != NULL);
     }
-    z->names[z->count++] = (struct name){ go_fold(&z->arena, path), path, folder };
+    z->names[z->count++] = (struct name){ unicode_fold(&z->arena, path), path, folder };
 }
 
 /* Adds a path and its folders, except those that the previous path already added. */

@@ -2,6 +2,7 @@
 /* Go's pure parts: escapes, paths, names of files and modules, the order of versions, go.mod. */
 #include <string.h>
 
+#include "pantera/base/unicode.h"
 #include "src/formats/go/module.h"
 
 #include "pantera/base/clock.h"
@@ -98,12 +99,12 @@ static void files_have_names_for_every_system(void **state)
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         if (!go_file_check(bad[i], NULL))
             fail_msg("taken: %s", bad[i]);
-    assert_string_equal(go_fold(&arena, "\xc3\x89"
-                                        "A"),
-                        go_fold(&arena, "\xc3\xa9"
-                                        "a"));
-    assert_string_equal(go_fold(&arena, "\xe2\x84\xaa"), "k"); /* the sign of Kelvin */
-    assert_string_equal(go_fold(&arena, "\xc5\xbf"), "s");     /* a long s */
+    assert_string_equal(unicode_fold(&arena, "\xc3\x89"
+                                             "A"),
+                        unicode_fold(&arena, "\xc3\xa9"
+                                             "a"));
+    assert_string_equal(unicode_fold(&arena, "\xe2\x84\xaa"), "k"); /* the sign of Kelvin */
+    assert_string_equal(unicode_fold(&arena, "\xc5\xbf"), "s");     /* a long s */
 }
 
 static void versions_are_in_order(void **state)
