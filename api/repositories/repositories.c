@@ -3,6 +3,8 @@
  * repositories; the operation checks what depends on other rows, such as members and storage. */
 #include <string.h>
 
+#include "pantera/base/clock.h"
+#include "pantera/meta/accounts/name_uses.h"
 #include "pantera/api.h"
 #include "pantera/auth/patterns.h"
 #include "pantera/base/json.h"
@@ -283,20 +285,55 @@ void repositories_delete(struct http_request *req)
     api_propose(req, "repo.delete", args, api_done_200);
 }
 
+/* Clients still use the name of an earlier repository, so taking that name publishes to them. A name that is
+ * in use is refused here too, because it could be given up before the operation runs. */
+static enum err rename_check(struct http_request *req, const char *name, const char *new_name,
+                             struct why *why)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct repository_row row;
+
+    if (grants_cover_rename(req->principal, name, new_name, why) != OK)
+        return ERR_FORBIDDEN;
+    if (may_repo(req->principal, new_name, REPO_WRITE) || repository_get(r, &req->arena, name, &row) != OK)
+        return OK;
+    if (repository_get(r, &req->arena, new_name, &row) == OK)
+        return fail(why, ERR_CONFLICT, "Repository '%.100s' exists already", new_name);
+    if (name_was_given_up(r, new_name))
+        return fail(why, ERR_FORBIDDEN, "clients may still use the name '%.100s', so you need 'write' on it",
+                    new_name);
+    return OK;
+}
+
+static void name_uses_warn(struct http_request *req, const char *name, const char *consequence)
+{
+    struct name_uses uses = name_uses_count(worker_of(req)->reader, name, clock_wall_ms());
+
+    if (uses.roles || uses.trust_rules || uses.tokens)
+        reply_warn(req, "rights on '%s' %s (roles: %u, trust rules: %u, limited tokens: %u)", name,
+                   consequence, uses.roles, uses.trust_rules, uses.tokens);
+}
+
+static void renamed(struct http_request *req, json_t *result)
+{
+    name_uses_warn(req, req->params[0], "stay with that name, and will apply to its next repository");
+    name_uses_warn(req, json_string_at(req->call->body, "new_name"), "now apply to this repository");
+    api_done_200(req, result);
+}
+
 void repositories_move(struct http_request *req)
 {
     const struct principal *p = req->principal;
-    const char *new_name = json_string_at(req->call->body, "new_name");
+    const char *name = req->params[0], *new_name = json_string_at(req->call->body, "new_name");
     struct why why;
 
     /* The operation answers for a repository that the caller may not read as for a missing one. */
-    if (may_repo(p, req->params[0], REPO_READ) && grants_cover_rename(p, req->params[0], new_name, &why)) {
-        reply_refuse(req, ERR_FORBIDDEN, &why);
-        return;
-    }
-    api_propose(req, "repo.move",
-                json_pack("{s:s, s:s, s:s}", "name", req->params[0], "new_name", new_name, "by", p->name),
-                api_done_200);
+    enum err e = may_repo(p, name, REPO_READ) ? rename_check(req, name, new_name, &why) : OK;
+    if (e)
+        reply_refuse(req, e, &why);
+    else
+        api_propose(req, "repo.move",
+                    json_pack("{s:s, s:s, s:s}", "name", name, "new_name", new_name, "by", p->name), renamed);
 }
 
 /* --- members --- */

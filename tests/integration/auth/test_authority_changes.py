@@ -36,6 +36,21 @@ def api_token(client, **more):
 # --- renaming ---
 
 
+def test_only_a_writer_puts_a_repository_in_the_place_of_another(admin):
+    rights = {"api_repository_permissions": ["move"], "*": ["read"], "own": ["write"]}
+    admin.put_role("mover", rights)
+    admin.put_user("mover", roles=["mover"])
+    mover = admin.login("mover")
+    for name in ("prod", "own", "deleted"):
+        admin.put_repo(name)
+    admin.must("DELETE", "/repositories/deleted")
+    for old, new, status in [("own", "prod", 409), ("prod", "away", 200), ("own", "prod", 403),
+                             ("own", "deleted", 403), ("own", "detour", 200), ("detour", "prod", 403)]:
+        assert mover.api("PUT", f"/repositories/{old}/move", {"new_name": new}).status == status, (old, new)
+    admin.put_role("mover", rights | {"*": ["read", "write"]})
+    mover.must("PUT", "/repositories/detour/move", {"new_name": "prod"})
+
+
 @pytest.mark.parametrize(
     "on_old, on_new, on_images, status",
     [

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Rights name repositories, so they outlast a rename or a deletion. These functions tell what a name still
+ * means.
+ * Threads: the reader's. */
+#ifndef PANTERA_META_NAME_USES_H
+#define PANTERA_META_NAME_USES_H
+
+#include "pantera/meta.h"
+
+struct name_uses {
+    unsigned roles, trust_rules, tokens; /* tokens: valid limited ones, without those of jobs */
+};
+struct name_uses name_uses_count(struct meta_reader *r, const char *name, int64_t now_ms);
+/* True if the audit log has a repository of this name that was renamed or deleted. */
+bool name_was_given_up(struct meta_reader *r, const char *name);
+
+#endif

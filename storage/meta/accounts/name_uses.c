@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What still refers to the name of a repository (pantera/meta/accounts/name_uses.h). */
+#include "pantera/meta/accounts/name_uses.h"
+
+#include "storage/meta/sql.h"
+
+static unsigned count_read(struct sql *q)
+{
+    unsigned count = sql_row(q) ? (unsigned)sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return count;
+}
+
+struct name_uses name_uses_count(struct meta_reader *r, const char *name, int64_t now_ms)
+{
+    struct name_uses uses = { 0 };
+    struct sql *q = sql_read(r, "SELECT count(DISTINCT r.name) FROM role r, json_each(r.permissions) kind,"
+                                " json_each(kind.value) repo WHERE instr(r.permissions, ?1)"
+                                " AND kind.type = 'object' AND instr(repo.key || '/', ?1 || '/') = 1");
+
+    sql_bind(q, "s", name);
+    uses.roles = count_read(q);
+    if (!reader_has(r, "trust_rule"))
+        return uses;
+    q = sql_read(r, "SELECT count(*) FROM trust_rule, json_each(config, '$.repositories') WHERE key = ?");
+    sql_bind(q, "s", name);
+    uses.trust_rules = count_read(q);
+    q = sql_read(r, "SELECT count(*) FROM token WHERE instr(scope, 'artifacts:' || ?1 || ':')"
+                    " AND origin IS NULL AND revoked_ms IS NULL"
+                    " AND ifnull(expires_ms, 0) NOT BETWEEN 1 AND ?2");
+    sql_bind(q, "si", name, now_ms);
+    uses.tokens = count_read(q);
+    return uses;
+}
+
+bool name_was_given_up(struct meta_reader *r, const char *name)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM audit INDEXED BY audit_by_resource WHERE resource = ?"
+                                " AND action IN ('repo.move', 'repo.delete') LIMIT 1");
+
+    sql_bind(q, "s", name);
+    return count_read(q) != 0;
+}
