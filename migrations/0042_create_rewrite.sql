@@ -34,3 +34,13 @@ CREATE TABLE made_folder (
     PRIMARY KEY (repo_id, path)
 ) WITHOUT ROWID;
 CREATE INDEX made_folder_age ON made_folder (made_ms);
+
+-- What the provider last said about an identity, as JSON (pantera/meta/accounts/link_state.h).
+ALTER TABLE user_link ADD COLUMN state TEXT;
+
+-- Has a row while the comparison of users with a directory keeps failing.
+CREATE TABLE comparison_failure (
+    provider INTEGER PRIMARY KEY,
+    since_ms INTEGER NOT NULL,
+    message TEXT NOT NULL
+);

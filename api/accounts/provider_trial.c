@@ -61,7 +61,8 @@ static void on_saved_tested(struct http_request *req, bool ok, json_t *steps)
         else if (!problem)
             problem = json_get_text(step, "detail");
     }
-    saved_reply(req, req->context, usable ? "one of the servers fails" : "nobody can sign in yet", problem);
+    saved_reply(req, req->context, usable ? "a base or one of the servers fails" : "nobody can sign in yet",
+                problem);
 }
 
 void provider_saved(struct http_request *req, const char *type, int status, json_t *answer)

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/accounts/link_state.h"
+#include "pantera/base/clock.h"
 #include "api/accounts/sign_in.h"
 #include "api/internal.h"
 #include "api/settings.h"
@@ -67,7 +69,14 @@ void providers_get(struct http_request *req)
 
 void providers_list(struct http_request *req)
 {
-    reply_json(req, 200, json_pack("{s:o}", "providers", providers_describe(req)));
+    json_t *answer = json_pack("{s:o}", "providers", providers_describe(req));
+    struct comparison_failure failure;
+    char since[32];
+    if (comparison_failure_get(worker_of(req)->reader, &req->arena, &failure))
+        json_object_set_new(answer, "comparison_failure",
+                            json_pack("{s:s, s:s}", "since", clock_rfc3339(failure.since_ms, since),
+                                      "message", failure.message));
+    reply_json(req, 200, answer);
 }
 
 /* --- changing --- */

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/parse/charset.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
 #include "src/auth/internal.h"
@@ -21,8 +22,13 @@ static enum err basic_parse(struct arena *a, const char *text, struct credential
 {
     size_t size;
     char *pair = base64_decode(a, text, strlen(text), &size);
+    if (pair && !utf8_valid(pair, size) &&
+        !memchr(pair, '\0', size)) { /* pip sends ISO-8859-1 (RFC 7617 §B.2) */
+        pair = charset_decode(a, CHARSET_WINDOWS_1252, pair, size).text;
+        size = strlen(pair);
+    }
     char *colon = pair ? memchr(pair, ':', size) : NULL;
-    if (!colon || memchr(pair, '\0', size) || !utf8_valid(pair, size))
+    if (!colon || memchr(pair, '\0', size))
         return fail(why, ERR_UNAUTHORIZED, "malformed Basic credentials");
     *colon = '\0';
     ret->user = pair;
@@ -80,7 +86,7 @@ enum err credentials_of(struct http_request *req, bool keys, struct credentials 
         *ret = (struct credentials){ .token = req->signature, .form = KEY_SIGNED };
         return OK;
     }
-    if (value && strlen(value) > 2 * LIMIT_TOKEN)
+    if (value && strlen(value) > LIMIT_HEADERS)
         return fail(why, ERR_UNAUTHORIZED, "the credentials are too long");
     if (basic)
         return basic_parse(&req->arena, basic, ret, why);

@@ -193,6 +193,7 @@ static struct credential *credential_copy(const struct credential *c)
     n->expires_ms = n->principal.expires_ms = c->expires_ms;
     memcpy(n->kid, c->kid, sizeof n->kid);
     n->secret = c->secret;
+    n->chosen_for = c->chosen_for;
     n->remote = c->remote;
     n->encoded = c->encoded ? strdup(c->encoded) : NULL;
     return n;
@@ -219,13 +220,30 @@ enum err credential_current(struct auth *a, struct credential *c, struct credent
     return e;
 }
 
+/* The user name in Basic credentials (RFC 7617) must be the token's user, a name of that user in the
+ * directory, or "__token__", which Python's clients send with every token. A job's token works with any
+ * name. */
+static bool token_takes_name(struct auth *a, const struct credential *c, const char *typed)
+{
+    char folded[LIMIT_NAME + 1];
+    bool found = false;
+    if (c->secret || strcmp(typed, "__token__") == 0 || strcmp(typed, c->principal.name) == 0)
+        return true;
+    name_fold(typed, folded);
+    struct identity *i = identity_get(a, c->principal.name);
+    for (size_t n = 0; !found && n < json_array_size(i->login_names); n++)
+        found = strcmp(json_string_value(json_array_get(i->login_names, n)), folded) == 0;
+    identity_unref(i);
+    return found;
+}
+
 enum err signed_token_check(struct auth *a, struct http_request *req, const char *user, const char *text,
                             bool refresh, struct credential **ret, struct why *why)
 {
     unsigned char key[32];
     size_t length = strlen(text);
     enum err e = OK;
-    if (length > LIMIT_TOKEN)
+    if (length > JOB_TOKEN_MOST)
         return fail(why, ERR_UNAUTHORIZED, INVALID_TOKEN);
     credential_key(a, text, length, key);
     struct credential *c = credential_find(a, key);
@@ -235,9 +253,7 @@ enum err signed_token_check(struct auth *a, struct http_request *req, const char
         credential_keep(a, c);
         credential_unref(c);
     }
-    /* The user name in Basic credentials (RFC 7617) must be the token's user, or "__token__", which
-     * Python's clients send with every token. A job's token works with any name. */
-    if (user && !c->secret && strcmp(user, "__token__") != 0 && strcmp(user, c->principal.name) != 0)
+    if (user && !token_takes_name(a, c, user))
         return fail(why, ERR_UNAUTHORIZED, "Invalid credentials");
     if (refresh != (c->principal.via == TOKEN_REFRESH))
         return fail(why, ERR_UNAUTHORIZED,
@@ -338,7 +354,7 @@ static struct credential *key_check(struct auth *a, struct http_request *req, co
         e = signature_check(a, req, given->token, &c, NULL);
     else if (!secret_check(a, req, given->token, &c, &e, NULL))
         e = signed_token_check(a, req, NULL, given->token, false, &c, NULL);
-    return !e && takes(req, &c->principal, given->form, arg) ? c : NULL;
+    return !e && !trust_must_choose(req, c) && takes(req, &c->principal, given->form, arg) ? c : NULL;
 }
 
 const char *auth_token_id(struct auth *a, struct http_request *req)
@@ -410,6 +426,7 @@ void auth_guard(struct auth *a, struct http_request *req, enum permission need, 
         e = signed_token_check(a, req, given.user, given.token, false, &c, &why);
     else if (!e && ((need != PERM_SCOPED && need != PERM_READER) || !(c = anonymous(a))))
         e = fail(&why, ERR_UNAUTHORIZED, req->signature ? INVALID_SIGNATURE : "Authentication required");
-    if (e != ERR_UNAUTHORIZED || !trust_guard(req, given.token, need, done, arg))
+    bool asks_rules = e == ERR_UNAUTHORIZED || (!e && trust_must_choose(req, c));
+    if (!asks_rules || !trust_guard(req, given.token, need, done, arg))
         guard_finish(a, req, need, e, &why, c, done, arg);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/cache.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/text.h"
@@ -28,6 +29,7 @@ void identity_unref(struct identity *i)
     free(i->name);
     free(i->password);
     free(i->provider);
+    json_decref(i->login_names);
     free(i);
 }
 
@@ -46,6 +48,18 @@ static void anonymous_read(struct auth *a, struct arena *arena, struct identity 
         grants_add_reading(i->grants, role.permissions);
     components_grant_public(a->o.reader, i->grants);
     i->exists = i->enabled = !grants_empty(i->grants);
+}
+
+static json_t *login_names_read(struct auth *a, struct arena *arena, const struct user *user)
+{
+    char folded[LIMIT_NAME + 1];
+    const json_t *state = link_state_get(a->o.reader, arena, user->name, PROVIDER_LDAP);
+    if (!state && strcmp(user->provider, PROVIDER_LDAP) != 0)
+        return NULL;
+    name_fold(user->name, folded);
+    json_t *names = json_pack("[s]", folded);
+    json_array_extend(names, json_object_get(state, "names"));
+    return names;
 }
 
 static struct identity *identity_read(struct auth *a, const char *name)
@@ -76,6 +90,7 @@ static struct identity *identity_read(struct auth *a, const char *name)
         i->epoch_ms = user.epoch_ms;
         i->password = copy(user.password);
         i->provider = copy(user.provider);
+        i->login_names = login_names_read(a, &arena, &user);
         role_list_of_user(a->o.reader, &arena, name, user.provider, &roles, &count);
         for (unsigned n = 0; n < count; n++)
             (strcmp(roles[n].name, ROLE_ANONYMOUS) != 0 ? grants_add : grants_add_reading)(

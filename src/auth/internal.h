@@ -128,6 +128,7 @@ struct identity {
     bool exists, enabled, must_change, second_factor, anonymous;
     int64_t epoch_ms;
     char *name, *password, *provider;
+    json_t *login_names; /* folded; NULL: the user is not from the directory */
     struct grants *grants;
 };
 /* The identity of requests without credentials; no user can have this name. It exists while the role
@@ -156,6 +157,7 @@ struct credential {
     char *encoded;              /* the argon2id hash that the password matched, or NULL */
     struct remote_proof remote; /* of a password that another server has accepted */
     bool secret;                /* a token with a secret instead of a signature (meta/accounts/token.h) */
+    uint64_t chosen_for;        /* of a job that fits several trust rules: the need that chose the rule */
     bool has_connected;         /* audit_first_use has nothing more to do */
     int64_t use_due_ms;         /* until then audit_token_use has nothing to do */
     char text[];

@@ -25,11 +25,16 @@ attributetype ( 1.2.840.113556.1.4.2 NAME 'objectGUID' EQUALITY octetStringMatch
   SYNTAX 1.3.6.1.4.1.1466.115.121.1.40 )
 attributetype ( 1.2.840.113556.1.4.8 NAME 'userAccountControl' EQUALITY integerMatch
   SYNTAX 1.3.6.1.4.1.1466.115.121.1.27 )
+attributetype ( 1.2.840.113556.1.4.159 NAME 'accountExpires' SUP name )
+attributetype ( 1.2.840.113556.1.4.1853 NAME 'msDS-UserAccountDisabled' SUP name )
+attributetype ( 2.16.840.1.113730.3.1.610 NAME 'nsAccountLock' SUP name )
+attributetype ( 2.16.840.1.113719.1.301.4.6.1 NAME 'krbPrincipalExpiration' SUP name )
 objectclass ( 1.2.840.113556.1.5.9 NAME 'user' AUXILIARY
   MAY ( sAMAccountName $ objectCategory $ objectGUID $ userAccountControl ) )
 modulepath /usr/lib/ldap
 moduleload back_mdb
 moduleload memberof
+moduleload ppolicy
 allow bind_anon_dn
 sizelimit size.soft=500 size.hard=500 size.prtotal=unlimited
 TLSCertificateFile {folder}/server.crt
@@ -44,16 +49,17 @@ directory {folder}
 dbnosync
 maxsize 33554432
 overlay memberof
+overlay ppolicy
 access to attrs=userPassword by anonymous auth
 access to * by dn.exact="{service}" read by anonymous auth
 """
 
 
-def certificate(folder, name):
-    """Makes NAME.crt and NAME.key for 127.0.0.1. The certificate is its own authority."""
+def certificate(folder, name, address="127.0.0.1"):
+    """Makes NAME.crt and NAME.key for the address. The certificate is its own authority."""
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-        + ["-subj", f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1"]
+        + ["-subj", f"/CN={name}", "-addext", f"subjectAltName=IP:{address}"]
         + ["-keyout", f"{name}.key", "-out", f"{name}.crt"],
         cwd=folder,
         check=True,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What needs attention: failing upstreams, suspended retention rules, and for operators also backups,
-// certificates, disks, members and upgrades.
+// certificates, disks, members, upgrades and the directory.
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
@@ -132,15 +132,29 @@ function waitingUpgrade({upgrade}) {
   }];
 }
 
+/** @type {() => Promise<Problem[]>} */
+async function failingComparison() {
+  const {comparison_failure: failure} = await get('/auth-providers');
+  if (!failure) return [];
+  return [{
+    tone: 'bad',
+    icon: 'lock',
+    title: t('attention.directory'),
+    text: t('attention.directory.why', {when: when(failure.since), message: failure.message}),
+    href: '/console/providers/ldap',
+  }];
+}
+
 /** @type {(all: Json[], stats: Json, reader: Reader) => Promise<{count: number, card: HTMLElement}>} */
 export async function attention(all, stats, reader) {
   const operator = reader.may('api_admin_permissions', 'admin');
-  const [metrics, status, unsafeBackups] = await Promise.all([
-    operator && readMetrics(reader), operator && get('/cluster'), operator ? backupsBesideFiles(all) : []
+  const [metrics, status, unsafeBackups, directory] = await Promise.all([
+    operator && readMetrics(reader), operator && get('/cluster'), operator ? backupsBesideFiles(all) : [],
+    operator && reader.may('api_role_permissions', 'read') ? failingComparison() : []
   ]);
   const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
-    ...upstreams(all), ...suspendedRules(all, reader),
+    ...directory, ...upstreams(all), ...suspendedRules(all, reader),
     ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];

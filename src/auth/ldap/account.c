@@ -3,6 +3,7 @@
  * directory is asked far more often than people change, so an update without a change is left out. */
 #include <string.h>
 
+#include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/json.h"
 #include "src/auth/internal.h"
 #include "src/auth/ldap/directory.h"
@@ -54,6 +55,9 @@ static const char *user_in_step(struct meta_reader *r, struct arena *a, const st
         user_get(r, a, link.user, &user, NULL) || !user.enabled ||
         (who->email && (!user.email || strcmp(who->email, user.email) != 0)))
         return NULL;
+    const json_t *state = link_state_get(r, a, user.name, PROVIDER_LDAP);
+    if (state && !json_equal(state, json_object_get(args, "state")))
+        return NULL;
     if (!who->groups)
         return user.name;
     const json_t *stored = link.groups ? json_in(a, json_loads(link.groups, 0, NULL)) : NULL;
@@ -83,6 +87,9 @@ bool account_follow(struct auth *a, struct account_update *u, const struct direc
     arena_init(&arena);
     struct sso_identity who = person_identity(&arena, d, person);
     u->refusal = sso_sign_in_args(&d->provider, &who, &args, &u->why);
+    json_t *state = json_object_get(args, "state");
+    json_object_set_new(state, "base", json_string(person->base));
+    json_object_set_new(state, "names", json_deep_copy(person->login_names));
     const char *user = args ? user_in_step(a->o.reader, &arena, &who, args) : NULL;
     /* A refused person without a user has no roles to lose. */
     bool write = args && !user &&

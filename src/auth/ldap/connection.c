@@ -182,6 +182,22 @@ static enum err tls_start(struct connection *c, struct why *why)
 
 /* --- binding --- */
 
+/* Active Directory has one result code for all refusals, and gives the reason in its text: the time of day,
+ * the workstation, an expired password, a disabled or expired account, a password that must change, a
+ * lock. */
+static bool server_blames_account(struct connection *c)
+{
+    static const char *const reasons[] = { "data 530,", "data 531,", "data 532,", "data 533,",
+                                           "data 701,", "data 773,", "data 775," };
+    char *text = NULL;
+    bool found = false;
+    ldap_get_option(c->handle, LDAP_OPT_DIAGNOSTIC_MESSAGE, (void *)&text);
+    for (size_t i = 0; text && !found && i < sizeof reasons / sizeof *reasons; i++)
+        found = strstr(text, reasons[i]) != NULL;
+    ldap_memfree(text);
+    return found;
+}
+
 enum err connection_bind(struct connection *c, const char *dn, const char *password, struct why *why)
 {
     struct berval secret = { .bv_len = password ? strlen(password) : 0, .bv_val = (char *)password };
@@ -191,16 +207,19 @@ enum err connection_bind(struct connection *c, const char *dn, const char *passw
         return fail(why, ERR_UNAUTHORIZED, "the password is empty");
     int code = ldap_sasl_bind_s(c->handle, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
     enum err e = err_from_ldap(c, code, arena_printf(c->arena, "bind as %s", dn ? dn : "anonymous"), why);
-    /* Servers report locked, expired and disabled accounts in these ways. */
-    bool refused = code == LDAP_INVALID_CREDENTIALS || code == LDAP_INAPPROPRIATE_AUTH ||
-                   code == LDAP_CONSTRAINT_VIOLATION || code == LDAP_UNWILLING_TO_PERFORM;
-    return refused ? ERR_UNAUTHORIZED : e;
+    /* 389 Directory Server reports locked and disabled accounts with these codes. */
+    if (code == LDAP_CONSTRAINT_VIOLATION || code == LDAP_UNWILLING_TO_PERFORM)
+        return ERR_FORBIDDEN;
+    if (code == LDAP_INVALID_CREDENTIALS || code == LDAP_INAPPROPRIATE_AUTH)
+        return server_blames_account(c) ? ERR_FORBIDDEN : ERR_UNAUTHORIZED;
+    return e;
 }
 
 enum err connection_bind_service(struct connection *c, struct why *why)
 {
     enum err e = connection_bind(c, c->directory->bind_dn, c->directory->bind_password, why);
-    return e == ERR_UNAUTHORIZED ? ERR_UPSTREAM : e; /* it says nothing about the user's password */
+    /* A refusal of the service account says nothing about the user. */
+    return e == ERR_UNAUTHORIZED || e == ERR_FORBIDDEN ? ERR_UPSTREAM : e;
 }
 
 /* --- several servers --- */
@@ -217,6 +236,7 @@ static _Atomic uint64_t *shunned_of(const struct directory_server *s)
 static enum err server_visit(struct connection *c, directory_talk *talk, void *arg, struct why *why)
 {
     const struct directory *d = c->directory;
+    c->base_problem = (struct why){ "" };
     enum err e = step_note(c, "connect", tcp_open(c, why), why, c->server->url);
     if (!e && (c->server->ldaps || d->start_tls))
         e = step_note(c, "tls", tls_start(c, why), why, "the certificate is trusted and names the host");
@@ -330,9 +350,12 @@ static enum err page_read(struct connection *c, const struct search *s, struct b
     if (s->base_only && (code == LDAP_NO_SUCH_OBJECT || code == LDAP_REFERRAL))
         code = LDAP_SUCCESS;
     enum err e = err_from_ldap(c, code, arena_printf(c->arena, "search in %s", s->base), why);
+    if (s->ret_no_base)
+        *s->ret_no_base = code == LDAP_NO_SUCH_OBJECT;
+    unsigned left = s->most ? s->most : UINT_MAX; /* Samba ignores the size limit */
     /* ldap_first_entry passes over the references that Active Directory adds to searches from the root. */
-    for (LDAPMessage *m = e ? NULL : ldap_first_entry(c->handle, result); m && !e;
-         m = ldap_next_entry(c->handle, m))
+    for (LDAPMessage *m = e ? NULL : ldap_first_entry(c->handle, result); m && !e && left;
+         m = ldap_next_entry(c->handle, m), left--)
         e = s->on_entry(c, &(struct entry){ c, m }, s->arg, why);
     if (!e && !s->most)
         cookie_advance(c, result, cookie);

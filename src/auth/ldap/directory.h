@@ -13,7 +13,7 @@ struct directory_server {
     bool ldaps;
 };
 bool server_parse(struct arena *a, const char *url, struct directory_server *ret);
-/* The spelling by which DNs are compared: RFC 4514, ASCII letters in lower case. NULL: not a DN. */
+/* The spelling by which DNs are compared: RFC 4514, in lower case. NULL: not a DN. */
 const char *dn_normalise(struct arena *a, const char *dn);
 bool attribute_valid(const char *name);
 bool filter_valid(const char *filter); /* RFC 4515 */
@@ -55,6 +55,7 @@ struct connection {
     json_t *steps; /* of a test; NULL: none are recorded */
     struct ldap *handle;
     const struct directory_server *server;
+    struct why base_problem; /* why the search in a user-base has failed; "": none has */
 };
 /* Connects, binds as the service account and calls `talk`. After UNAVAILABLE it tries the next server. */
 typedef enum err directory_talk(struct connection *c, void *arg, struct why *why);
@@ -62,7 +63,8 @@ enum err directory_visit(struct connection *c, directory_talk *talk, void *arg, 
 /* Records a step of a test, with `why` if it has failed, and returns `e`. */
 enum err step_note(struct connection *c, const char *step, enum err e, const struct why *why,
                    const char *success);
-/* UNAUTHORIZED: the server refuses the password. */
+/* UNAUTHORIZED: the server refuses the password. FORBIDDEN: it refuses the account, for example a locked
+ * one. */
 enum err connection_bind(struct connection *c, const char *dn, const char *password, struct why *why);
 enum err connection_bind_service(struct connection *c, struct why *why);
 
@@ -74,6 +76,7 @@ struct search {
     unsigned most;                 /* stops after so many entries; 0: reads all, in pages */
     enum err (*on_entry)(struct connection *c, const struct entry *entry, void *arg, struct why *why);
     void *arg;
+    bool *ret_no_base; /* may be NULL; tells whether the error is that the server has no such base */
 };
 enum err connection_search(struct connection *c, const struct search *s, struct why *why);
 const char *entry_dn(const struct entry *entry);
@@ -85,14 +88,33 @@ unsigned entry_values(const struct entry *entry, const char *attribute, struct e
 /* True if the server has sent only a range of the attribute's values, as Active Directory does with many. */
 bool entry_is_cut(const struct entry *entry, const char *attribute);
 
+/* --- standing.c: what an entry says about its account; from good to bad --- */
+enum standing {
+    STANDING_ACTIVE,
+    STANDING_LOCKED, /* by wrong passwords, which anybody can send; so tokens stay */
+    STANDING_EXPIRED,
+    STANDING_DISABLED,
+};
+enum { STANDING_ATTRIBUTES = 8 };
+void standing_attributes(const char *ret[STANDING_ATTRIBUTES]);
+/* *ret_attribute gets the attribute that decides, unless the account is active. */
+enum standing standing_of(const struct entry *entry, const char **ret_attribute);
+
 /* --- people.c: blocks --- */
 struct person {
     const char *dn, *id, *name, *email; /* name: as in the entry; email may be NULL */
     json_t *groups;                     /* the arena's; normalised DNs. NULL: not read */
+    json_t *member_names;               /* all values of username-attribute */
+    json_t *login_names;                /* those and the values of login-attributes, folded */
+    const char *base;                   /* the narrowest user-base that has the entry */
+    enum standing standing;
 };
-/* NOT_FOUND: no entry. CONFLICT: several entries. */
+/* Both functions give the verdict on a person for sign-ins, comparisons and tests. NOT_FOUND: the entry is
+ * gone. FORBIDDEN: the account is disabled or has expired. CONFLICT: several entries match. Other errors say
+ * nothing about the person. `last_base`: the person's base at the last look, or NULL. */
 enum err person_by_name(struct connection *c, const char *typed, struct person *ret, struct why *why);
-enum err person_by_id(struct connection *c, const char *id, struct person *ret, struct why *why);
+enum err person_by_id(struct connection *c, const char *id, const char *last_base, struct person *ret,
+                      struct why *why);
 /* Completes person->groups; the connection must be bound as the service account. */
 enum err person_groups(struct connection *c, struct person *person, struct why *why);
 /* OK if the service account sees at least one user with a name and an id. Otherwise UPSTREAM. */

@@ -8,7 +8,7 @@
 #include "pantera/base/text.h"
 #include "src/auth/ldap/directory.h"
 
-enum { GROUPS = 5000, ID_BYTES = 255, EMAIL_BYTES = 320 };
+enum { GROUPS = 5000, ID_BYTES = 255, EMAIL_BYTES = 320, NAMESAKES = 20, NAMES_PER_ATTRIBUTE = 32 };
 #define MEMBER_IN_CHAIN ":1.2.840.113556.1.4.1941:" /* Active Directory follows nested groups by itself */
 
 /* --- groups --- */
@@ -77,7 +77,9 @@ enum err person_groups(struct connection *c, struct person *person, struct why *
     const struct directory *d = c->directory;
     bool walk = d->nested && !(d->active_directory && d->group_base);
     json_t *groups = json_in(c->arena, json_array());
-    enum err e = groups_of(c, d->member_is_name ? person->name : person->dn, groups, why);
+    enum err e = d->member_is_name ? OK : groups_of(c, person->dn, groups, why);
+    for (size_t i = 0; d->member_is_name && !e && i < json_array_size(person->member_names); i++)
+        e = groups_of(c, json_string_value(json_array_get(person->member_names, i)), groups, why);
     for (size_t i = 0; walk && !e && i < json_array_size(groups); i++) /* the array grows meanwhile */
         e = groups_of(c, json_string_value(json_array_get(groups, i)), groups, why);
     if (!e)
@@ -88,8 +90,12 @@ enum err person_groups(struct connection *c, struct person *person, struct why *
 /* --- people --- */
 
 struct finding {
-    const char *typed; /* folded; NULL: the search is not by name */
+    const char *typed;     /* folded; NULL: the search is not by name */
+    const char *last_base; /* see person_by_id */
+    const char *base;      /* of the running search */
+    unsigned matches;      /* in that base */
     struct person person;
+    const char *standing_attribute;
     bool spelled; /* the entry has `typed` in one of the attributes that were searched */
 };
 
@@ -130,34 +136,101 @@ static bool entry_spells(const struct entry *entry, const char *attribute, const
     return false;
 }
 
-static enum err on_person(struct connection *c, const struct entry *entry, void *arg, struct why *why)
+static void names_add(json_t *names, const struct entry *entry, const char *attribute, bool fold)
+{
+    struct entry_value *values;
+    char folded[LIMIT_NAME + 1];
+    unsigned count = entry_values(entry, attribute, &values);
+    for (unsigned i = 0; i < count && i < NAMES_PER_ATTRIBUTE; i++) {
+        name_fold(values[i].bytes, folded);
+        if (strlen(values[i].bytes) == values[i].size)
+            json_array_append_new(names, json_string(fold ? folded : values[i].bytes));
+    }
+}
+
+static bool has_left(enum standing standing)
+{
+    return standing == STANDING_EXPIRED || standing == STANDING_DISABLED;
+}
+
+static void person_read(struct connection *c, const struct entry *entry, struct finding *f)
 {
     const struct directory *d = c->directory;
-    struct finding *f = arg;
-    const char *dn = entry_dn(entry);
-    if (f->person.dn && strcmp(f->person.dn, dn) != 0) /* bases may overlap */
-        return fail(why, ERR_CONFLICT, "several entries match: %.100s and %.100s", f->person.dn, dn);
     f->person = (struct person){
-        .dn = dn,
+        .dn = entry_dn(entry),
         .id = id_of(c, entry),
         .name = text_of(entry, d->name_attribute, LIMIT_NAME),
         .email = text_of(entry, d->email_attribute, EMAIL_BYTES),
+        .member_names = json_in(c->arena, json_array()),
+        .login_names = json_in(c->arena, json_array()),
+        .base = f->base,
+        .standing = standing_of(entry, &f->standing_attribute),
     };
-    if (!f->person.id || !f->person.name)
-        return fail(why, ERR_CONFLICT, "%.150s has no usable %.60s", dn,
-                    f->person.id ? d->name_attribute : d->id_attribute);
+    names_add(f->person.member_names, entry, d->name_attribute, false);
+    names_add(f->person.login_names, entry, d->name_attribute, true);
     f->spelled = !f->typed || entry_spells(entry, d->name_attribute, f->typed);
-    for (unsigned i = 0; i < d->login_attributes.count && !f->spelled; i++)
-        f->spelled = entry_spells(entry, d->login_attributes.items[i], f->typed);
+    for (unsigned i = 0; i < d->login_attributes.count; i++) {
+        names_add(f->person.login_names, entry, d->login_attributes.items[i], true);
+        f->spelled = f->spelled || entry_spells(entry, d->login_attributes.items[i], f->typed);
+    }
+}
+
+/* An old account often keeps its mail address, so an account that has ended gives way to an active one. */
+static enum err on_person(struct connection *c, const struct entry *entry, void *arg, struct why *why)
+{
+    struct finding *f = arg;
+    const char *dn = entry_dn(entry), *attribute;
+    if (++f->matches == NAMESAKES)
+        return fail(why, ERR_CONFLICT, "%d or more entries match", NAMESAKES);
+    if (f->person.dn && strcmp(f->person.dn, dn) == 0) { /* bases may overlap */
+        if (strlen(f->base) > strlen(f->person.base))
+            f->person.base = f->base;
+    } else if (!f->person.dn || has_left(f->person.standing)) {
+        person_read(c, entry, f);
+    } else if (!has_left(standing_of(entry, &attribute))) {
+        return fail(why, ERR_CONFLICT, "several entries match: %.100s and %.100s", f->person.dn, dn);
+    }
     return OK;
 }
 
-/* Searches all bases for users that meet `condition`. most 1: any one will do; 2: there must be only one. */
+/* A base that fails does not stop the others, but the person may be in it. If the server says that the base
+ * does not exist, it may only be renamed or hidden; then only people who were in another base can count as
+ * gone. */
+static enum err bases_search(struct connection *c, struct search s, struct finding *f, struct why *why)
+{
+    const struct texts *bases = &c->directory->user_bases;
+    bool no_base = false, any_failed = false, any_missing = false, last_base_answered = false;
+    s.ret_no_base = &no_base;
+    for (unsigned i = 0; i < bases->count && !(s.most == 1 && f->person.dn); i++) {
+        s.base = bases->items[i];
+        f->base = dn_normalise(c->arena, s.base);
+        f->matches = 0;
+        enum err e = connection_search(c, &s, why);
+        if (e == ERR_UPSTREAM) {
+            c->base_problem = *why;
+            any_missing = any_missing || no_base;
+            any_failed = any_failed || !no_base;
+        } else if (e) {
+            return e;
+        } else if (f->last_base && strcmp(f->last_base, f->base) == 0) {
+            last_base_answered = true;
+        }
+    }
+    if (f->person.dn)
+        return OK;
+    if (any_failed || (any_missing && !last_base_answered))
+        return fail(why, ERR_UPSTREAM, "%s", c->base_problem.text);
+    return fail(why, ERR_NOT_FOUND, "no entry in 'user-base' matches %.200s", s.filter);
+}
+
+/* Finds the user that meets `condition`, and gives the verdict. most 1: any user will do. */
 static enum err person_find(struct connection *c, const char *condition, unsigned most, struct finding *f,
                             struct why *why)
 {
     const struct directory *d = c->directory;
-    const char *attributes[DIRECTORY_LIST + 4] = { d->name_attribute, d->id_attribute, d->email_attribute };
+    const char *attributes[3 + STANDING_ATTRIBUTES + DIRECTORY_LIST + 1] = { d->name_attribute,
+                                                                             d->id_attribute,
+                                                                             d->email_attribute };
     struct search s = {
         .filter = arena_printf(c->arena, "(&%s%s)", d->user_filter, condition),
         .attributes = attributes,
@@ -165,14 +238,20 @@ static enum err person_find(struct connection *c, const char *condition, unsigne
         .on_entry = on_person,
         .arg = f,
     };
-    enum err e = OK;
-    memcpy(attributes + 3, d->login_attributes.items, d->login_attributes.count * sizeof *attributes);
-    for (unsigned i = 0; i < d->user_bases.count && !e && !(most == 1 && f->person.dn); i++) {
-        s.base = d->user_bases.items[i];
-        e = connection_search(c, &s, why);
-    }
-    return e || f->person.dn ? e
-                             : fail(why, ERR_NOT_FOUND, "no entry in 'user-base' matches %.200s", s.filter);
+    standing_attributes(attributes + 3);
+    memcpy(attributes + 3 + STANDING_ATTRIBUTES, d->login_attributes.items,
+           d->login_attributes.count * sizeof *attributes);
+    enum err e = bases_search(c, s, f, why);
+    if (e)
+        return e;
+    if (!f->person.id || !f->person.name)
+        return fail(why, ERR_CONFLICT, "%.150s has no usable %.60s", f->person.dn,
+                    f->person.id ? d->name_attribute : d->id_attribute);
+    if (has_left(f->person.standing))
+        return fail(why, ERR_FORBIDDEN, "the account %.150s %s (%s)", f->person.dn,
+                    f->person.standing == STANDING_EXPIRED ? "has expired" : "is disabled",
+                    f->standing_attribute);
+    return OK;
 }
 
 enum err person_by_name(struct connection *c, const char *typed, struct person *ret, struct why *why)
@@ -186,7 +265,7 @@ enum err person_by_name(struct connection *c, const char *typed, struct person *
     for (unsigned i = 0; i < d->login_attributes.count; i++)
         strbuf_puts(&any, filter_equal(c->arena, d->login_attributes.items[i], folded, strlen(folded)));
     strbuf_puts(&any, ")");
-    enum err e = person_find(c, any.text, 2, &f, why);
+    enum err e = person_find(c, any.text, NAMESAKES, &f, why);
     /* Servers also match look-alikes such as full-width letters. Each would get its own failed attempts. */
     if (!e && !f.spelled)
         e = fail(why, ERR_NOT_FOUND, "%.150s spells the name differently", f.person.dn);
@@ -194,15 +273,16 @@ enum err person_by_name(struct connection *c, const char *typed, struct person *
     return e;
 }
 
-enum err person_by_id(struct connection *c, const char *id, struct person *ret, struct why *why)
+enum err person_by_id(struct connection *c, const char *id, const char *last_base, struct person *ret,
+                      struct why *why)
 {
     const char *attribute = c->directory->id_attribute;
     unsigned char guid[16];
-    struct finding f = { 0 };
+    struct finding f = { .last_base = last_base };
     const char *condition = id_is_guid(c->directory) && guid_parse(id, guid)
                                 ? filter_equal(c->arena, attribute, guid, sizeof guid)
                                 : filter_equal(c->arena, attribute, id, strlen(id));
-    enum err e = person_find(c, condition, 2, &f, why);
+    enum err e = person_find(c, condition, NAMESAKES, &f, why);
     *ret = f.person;
     return e;
 }
@@ -213,7 +293,10 @@ enum err people_visible(struct connection *c, struct why *why)
     struct finding f = { 0 };
     struct person again;
     enum err e = person_find(c, arena_printf(c->arena, "(%s=*)", d->name_attribute), 1, &f, why);
-    if (!e && f.person.id) /* a server may show ids but refuse to search by them */
-        e = person_by_id(c, f.person.id, &again, why);
+    if ((e == OK || e == ERR_FORBIDDEN) &&
+        f.person.id) /* a server may show ids but refuse to search by them */
+        e = person_by_id(c, f.person.id, NULL, &again, why);
+    if (e == ERR_FORBIDDEN) /* a disabled account is visible too */
+        return OK;
     return e == ERR_NOT_FOUND || e == ERR_CONFLICT ? ERR_UPSTREAM : e;
 }

@@ -12,10 +12,8 @@ static const struct schema {
     const char *name, *user_filter, *name_attribute, *group_filter;
 } schemas[] = {
     { "openldap", "(objectClass=person)", "uid", "(objectClass=*)" },
-    /* Bit 2 of userAccountControl marks a disabled account, which thus counts as gone. */
-    { "active-directory",
-      "(&(objectCategory=person)(objectClass=user)(!(userAccountControl:1.2.840.113556.1.4.803:=2)))",
-      "sAMAccountName", "(objectClass=group)" },
+    { "active-directory", "(&(objectCategory=person)(objectClass=user))", "sAMAccountName",
+      "(objectClass=group)" },
 };
 enum { OPENLDAP, ACTIVE_DIRECTORY };
 

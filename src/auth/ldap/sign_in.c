@@ -57,7 +57,9 @@ static enum err talk(struct connection *c, void *arg, struct why *why)
     struct attempt *t = arg;
     /* A linked user is found by id, because the name may have changed or passed to another person. */
     enum err e =
-        t->id ? person_by_id(c, t->id, &t->person, why) : person_by_name(c, t->name, &t->person, why);
+        t->id ? person_by_id(c, t->id, NULL, &t->person, why) : person_by_name(c, t->name, &t->person, why);
+    if (e == ERR_NOT_FOUND && t->id)
+        return fail(why, e, "the user with this name is linked to the entry %.100s, which is gone", t->id);
     if (e || (e = connection_bind(c, t->person.dn, t->password, why)) ||
         !provider_uses_groups(&t->directory.provider))
         return e;
@@ -83,8 +85,9 @@ static void attempt_end(struct attempt *t, enum err e, const struct why *why, co
     bool refused = e == ERR_UNAUTHORIZED || e == ERR_NOT_FOUND || e == ERR_CONFLICT || e == ERR_FORBIDDEN ||
                    e == ERR_BAD_REQUEST;
     /* Of the refusals, only a wrong password is remembered, because only that can lock an account. A new
-     * colleague can thus sign in as soon as the entry or the group is there. */
-    bool keep = !e || e == ERR_UNAUTHORIZED;
+     * colleague can thus sign in as soon as the entry or the group is there. OpenLDAP calls every
+     * password of a locked account wrong. */
+    bool keep = !e || (e == ERR_UNAUTHORIZED && t->person.standing != STANDING_LOCKED);
     directory_count(!e ? DIRECTORY_ACCEPTED : refused ? DIRECTORY_REFUSED : DIRECTORY_UNAVAILABLE);
     remote_answer(t->question,
                   &(struct remote_answer){ .err = refused ? ERR_UNAUTHORIZED : e,

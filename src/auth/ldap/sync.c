@@ -5,9 +5,12 @@
  *
  * Nobody is disabled until all have been looked up, and only if the answers are plausible. A new leader
  * simply begins a new pass. */
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
@@ -15,10 +18,18 @@
 #include "src/auth/internal.h"
 #include "src/auth/ldap/directory.h"
 
-enum { BATCH = 200, RETRY_MS = 30000, FEW = 5, UPDATES_PER_TURN = 50 };
+enum {
+    BATCH = 200,
+    RETRY_MS = 30000,
+    FEW = 5,
+    UPDATES_PER_TURN = 50,
+    UNANSWERED_MOST = 20,
+    REPORT_AFTER_FAILURES = 2
+};
 
 struct lookup {
-    enum err err; /* OK, NOT_FOUND, or a fault of this one entry */
+    const char *last_base;
+    enum err err; /* the verdict of person_by_id, or a fault of this one entry */
     struct person person;
 };
 
@@ -34,33 +45,97 @@ struct pass {
     struct provider_link *links; /* of enabled users */
     struct lookup *lookups;      /* one for each link */
     json_t *group_texts;         /* maps each DN to a string with it */
-    unsigned count, looked, applied;
-    bool spare_missing, waits, failed;
+    unsigned count, looked, applied, unanswered;
+    bool spare_missing, waits;
+    bool is_stuck;      /* a server that works has not answered the search for the next person */
+    struct why problem; /* the first one; "": there was none */
     enum err err;
     struct why why;
 };
 
 static struct { /* only the worker that calls directory_tick uses it */
     bool running;
+    unsigned failures; /* in a row */
     uint64_t stamp, due_ms;
 } schedule;
+
+static void problem_note(struct pass *p, const char *format, ...) PRINTF_LIKE(2, 3);
+
+static void problem_note(struct pass *p, const char *format, ...)
+{
+    struct why problem;
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(problem.text, sizeof problem.text, format, arguments);
+    va_end(arguments);
+    log_warn("auth", "%s", problem.text);
+    if (!*p->problem.text)
+        p->problem = problem;
+}
+
+static void pass_free(struct pass *p)
+{
+    schedule.running = false;
+    arena_release(&p->arena);
+    free(p);
+}
+
+/* If the report is lost, the next pass repeats it. */
+static void on_reported(struct proposal *proposal)
+{
+    json_decref(proposal->result);
+    pass_free(container_of(proposal, struct pass, proposal));
+}
+
+/* The arguments of provider.report, by which all nodes learn of a lasting failure. NULL: there is no news. */
+static json_t *report_args(struct pass *p)
+{
+    struct comparison_failure known;
+    bool is_known = comparison_failure_get(p->auth->o.reader, &p->arena, &known);
+    if (!schedule.failures)
+        return is_known ? json_object() : NULL;
+    json_t *message = json_in(&p->arena, json_text_foreign(p->problem.text, strlen(p->problem.text)));
+    if (schedule.failures < REPORT_AFTER_FAILURES ||
+        (is_known && strcmp(known.message, json_string_value(message)) == 0))
+        return NULL;
+    return json_pack("{s:O}", "message", message);
+}
 
 static void pass_end(struct pass *p, enum err e, const struct why *why)
 {
     uint64_t pause_ms = p->directory.sync_s * 1000ULL;
     if (e)
-        log_warn("auth", "users were not compared with the directory: %s", why_text(why, e));
-    directory_count(e || p->failed ? DIRECTORY_SYNC_FAILED : DIRECTORY_SYNCED);
-    schedule.running = false;
-    schedule.due_ms = p->began_ms + (e && pause_ms > RETRY_MS ? RETRY_MS : pause_ms);
-    arena_release(&p->arena);
-    free(p);
+        problem_note(p, "users were not compared with the directory: %s", why_text(why, e));
+    schedule.failures = *p->problem.text ? schedule.failures + 1 : 0;
+    directory_count(schedule.failures ? DIRECTORY_SYNC_FAILED : DIRECTORY_SYNCED);
+    bool retries_soon = e || schedule.failures == 1;
+    schedule.due_ms = p->began_ms + (retries_soon && pause_ms > RETRY_MS ? RETRY_MS : pause_ms);
+    json_t *args = e == ERR_AGAIN ? NULL : report_args(p);
+    if (!args) {
+        pass_free(p);
+        return;
+    }
+    p->proposal = (struct proposal){
+        .op = "provider.report", .args = args, .home = p->auth->o.loop, .on_done = on_reported
+    };
+    cluster_propose(p->auth->o.cluster, &p->proposal);
 }
 
 /* --- applying the results --- */
 
 static void apply_next(struct task *task);
 static void on_proposed(struct proposal *proposal);
+
+/* A wrong filter or a wrong clock gives these verdicts too, so apply_begin counts them. */
+static bool is_missing(const struct lookup *l)
+{
+    return l->err == ERR_NOT_FOUND || (l->err == ERR_FORBIDDEN && l->person.standing == STANDING_EXPIRED);
+}
+
+static bool is_disabled(const struct lookup *l)
+{
+    return l->err == ERR_FORBIDDEN && l->person.standing == STANDING_DISABLED;
+}
 
 static void propose(struct pass *p, const char *op)
 {
@@ -80,15 +155,13 @@ static void on_proposed(struct proposal *proposal)
     const char *user = p->links[p->applied - 1].user;
     json_decref(proposal->result);
     if (proposal->err == ERR_CONFLICT) { /* the last administrator stays enabled, but loses the tokens */
-        log_warn("auth", "'%s' has left the directory, but is the last administrator", user);
-        p->failed = true;
+        problem_note(p, "'%s' has left the directory, but is the last administrator", user);
         propose(p, "user.revoke");
         return;
     }
     if (proposal->err) {
-        log_warn("auth", "'%s' has left the directory, but is not disabled yet: %s", user,
-                 why_text(&proposal->why, proposal->err));
-        p->failed = true;
+        problem_note(p, "'%s' has left the directory, but is not disabled yet: %s", user,
+                     why_text(&proposal->why, proposal->err));
     } else if (strcmp(proposal->op, "user.enable") == 0) {
         log_info("auth", "'%s' has left the directory and is disabled", user);
         directory_count(DIRECTORY_DISABLED);
@@ -100,9 +173,8 @@ static void on_followed(struct account_update *u, enum err e, const struct why *
 {
     struct pass *p = container_of(u, struct pass, update);
     if (e && e != ERR_FORBIDDEN) {
-        log_warn("auth", "'%s' was not updated from the directory: %s", p->links[p->applied - 1].user,
-                 why_text(why, e));
-        p->failed = true;
+        problem_note(p, "'%s' was not updated from the directory: %s", p->links[p->applied - 1].user,
+                     why_text(why, e));
     }
     if (p->waits)
         apply_next(&p->task);
@@ -126,7 +198,7 @@ static void apply_next(struct task *task)
                                &link) ||
             strcmp(link.user, listed->user) != 0)
             continue;
-        if (l->err == ERR_NOT_FOUND && !p->spare_missing) {
+        if (is_disabled(l) || (is_missing(l) && !p->spare_missing)) {
             propose(p, "user.enable");
             return;
         }
@@ -144,13 +216,13 @@ static void apply_begin(struct pass *p)
 {
     unsigned missing = 0;
     for (unsigned i = 0; i < p->count; i++)
-        missing += p->lookups[i].err == ERR_NOT_FOUND;
+        missing += is_missing(&p->lookups[i]);
     if (missing > FEW && missing > p->count / 2) {
-        log_warn("auth",
-                 "%u of %u users are missing in the directory, so nobody is disabled: check the settings, or "
-                 "disable those who have left",
-                 missing, p->count);
-        p->spare_missing = p->failed = true;
+        problem_note(p,
+                     "%u of %u users are missing or expired in the directory, so they stay enabled: "
+                     "check the settings, or disable those who have left",
+                     missing, p->count);
+        p->spare_missing = true;
     }
     p->task.run = apply_next;
     p->update.done = on_followed;
@@ -172,18 +244,21 @@ static struct person person_keep(struct pass *p, const struct person *found)
     return (struct person){ .id = arena_strdup(&p->arena, found->id),
                             .name = arena_strdup(&p->arena, found->name),
                             .email = arena_strdup_or_null(&p->arena, found->email),
+                            .login_names = json_in(&p->arena, json_incref(found->login_names)),
+                            .base = arena_strdup(&p->arena, found->base),
                             .groups = groups };
 }
 
-static enum err person_look_up(struct connection *c, struct pass *p, const char *id, struct person *ret,
+static enum err person_look_up(struct connection *c, struct pass *p, const char *id, struct lookup *l,
                                struct why *why)
 {
     struct person found;
-    enum err e = person_by_id(c, id, &found, why);
+    enum err e = person_by_id(c, id, l->last_base, &found, why);
     if (!e && provider_uses_groups(&p->directory.provider))
         e = person_groups(c, &found, why);
     if (!e)
-        *ret = person_keep(p, &found);
+        l->person = person_keep(p, &found);
+    l->person.standing = found.standing;
     arena_reset(c->arena);
     return e;
 }
@@ -192,15 +267,16 @@ static enum err talk(struct connection *c, void *arg, struct why *why)
 {
     struct pass *p = arg;
     enum err e = people_visible(c, why);
+    if (!e && *c->base_problem.text)
+        problem_note(p, "a 'user-base' cannot be read: %s", c->base_problem.text);
     for (unsigned n = 0; !e && n < BATCH && p->looked < p->count; n++) {
         struct lookup *l = &p->lookups[p->looked];
-        l->err = person_look_up(c, p, p->links[p->looked].subject, &l->person, why);
-        if (l->err == ERR_UNAVAILABLE)
+        l->err = person_look_up(c, p, p->links[p->looked].subject, l, why);
+        p->is_stuck = l->err == ERR_UNAVAILABLE;
+        if (p->is_stuck)
             return l->err;
-        if (l->err && l->err != ERR_NOT_FOUND) { /* one bad entry must not protect the others */
-            log_warn("auth", "'%s' cannot be read in the directory: %s", p->links[p->looked].user, why->text);
-            p->failed = true;
-        }
+        if (l->err && !is_missing(l) && !is_disabled(l)) /* one bad entry must not protect the others */
+            problem_note(p, "'%s' cannot be read in the directory: %s", p->links[p->looked].user, why->text);
         p->looked++;
     }
     return e;
@@ -212,13 +288,30 @@ static void batch_run(struct work *work)
     struct arena scratch;
     struct connection c = { .arena = &scratch, .directory = &p->directory };
     arena_init(&scratch);
+    p->is_stuck = false;
     p->err = directory_visit(&c, talk, p, &p->why);
+    if (p->err && p->is_stuck && p->unanswered++ < UNANSWERED_MOST) {
+        problem_note(p, "the search for '%s' gets no answer: %s", p->links[p->looked++].user, p->why.text);
+        p->err = OK;
+    }
+    arena_release(&scratch);
+}
+
+static void last_bases_read(struct pass *p)
+{
+    struct arena scratch;
+    arena_init(&scratch);
+    for (unsigned i = p->looked; i < p->count && i < p->looked + BATCH; i++) {
+        const json_t *state = link_state_get(p->auth->o.reader, &scratch, p->links[i].user, PROVIDER_LDAP);
+        p->lookups[i].last_base = arena_strdup(&p->arena, json_get_text(state, "base"));
+    }
     arena_release(&scratch);
 }
 
 static void batch_next(struct work *work)
 {
     struct pass *p = container_of(work, struct pass, work);
+    last_bases_read(p);
     if (p->err)
         pass_end(p, p->err, &p->why);
     else if (p->looked == p->count)
@@ -235,6 +328,8 @@ static void pass_begin(struct auth *a, uint64_t stamp)
     arena_init(&p->arena);
     p->group_texts = json_in(&p->arena, json_object());
     schedule.running = true;
+    if (stamp != schedule.stamp)
+        schedule.failures = 0;
     schedule.stamp = stamp;
     p->directory.sync_s = RETRY_MS / 1000; /* in case the settings cannot be read */
     if (!(p->err = directory_read(a, &p->arena, &p->directory, &p->why))) {

@@ -8,6 +8,7 @@
 
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
+#include "pantera/base/unicode.h"
 #include "src/auth/ldap/directory.h"
 
 #define DIGITS "0123456789"
@@ -42,7 +43,8 @@ const char *dn_normalise(struct arena *a, const char *dn)
     char *pretty = NULL;
     if (ldap_dn_normalize(dn, LDAP_DN_FORMAT_LDAP, &pretty, LDAP_DN_FORMAT_LDAPV3 | LDAP_DN_PRETTY))
         return NULL;
-    const char *text = pretty && *pretty && utf8_valid(pretty, strlen(pretty)) ? text_lower(a, pretty) : NULL;
+    const char *text =
+        pretty && *pretty && utf8_valid(pretty, strlen(pretty)) ? unicode_lower(a, pretty) : NULL;
     ldap_memfree(pretty);
     return text;
 }

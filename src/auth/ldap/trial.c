@@ -2,6 +2,7 @@
 /* Tries settings for an administrator, with the functions that a sign-in uses, and records each step. */
 #include <string.h>
 
+#include "pantera/meta/accounts/user.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/work.h"
@@ -15,6 +16,7 @@ struct trial {
     struct arena arena;
     struct directory directory;
     const char *name, *password; /* each may be NULL */
+    struct person person;        /* has an id if the name was found */
     json_t *steps;
     bool ok;
     directory_tested_cb *done;
@@ -41,13 +43,18 @@ static enum err roles_try(struct connection *c, const struct person *person, str
 
 static enum err talk(struct connection *c, void *arg, struct why *why)
 {
-    const struct trial *t = arg;
+    struct trial *t = arg;
     struct person person;
     enum err e = step_note(c, "users", people_visible(c, why), why, "users can be found by name and by id");
+    if (!e && *c->base_problem.text) {
+        step_note(c, "users", ERR_UPSTREAM, &c->base_problem, NULL);
+        t->ok = false;
+    }
     if (e || !t->name)
         return e;
     if ((e = person_by_name(c, t->name, &person, why)))
         return step_note(c, "user", e, why, NULL);
+    t->person = person;
     step_note(c, "user", OK, NULL,
               arena_printf(c->arena, "%s; name %s; id %s; mail %s", person.dn, person.name, person.id,
                            person.email ? person.email : "unknown"));
@@ -76,9 +83,33 @@ static void trial_run(struct work *work)
     }
 }
 
+/* The directory may accept a person whose user here is disabled, or whose name belongs to somebody else. */
+static enum err user_check(struct trial *t, struct why *why)
+{
+    struct meta_reader *r = worker_of(t->req)->reader;
+    struct sso_identity who = person_identity(&t->arena, &t->directory, &t->person);
+    struct provider_link link;
+    struct user user;
+    bool is_linked = provider_link_get(r, &t->arena, who.issuer, who.subject, &link);
+    if (user_get(r, &t->arena, is_linked ? link.user : who.name, &user, NULL) != OK)
+        return OK;
+    if (!is_linked)
+        return fail(why, ERR_CONFLICT,
+                    "the user '%.100s' exists and is not linked to this entry: link them if they are the "
+                    "same person, or delete that user",
+                    user.name);
+    return user.enabled ? OK
+                        : fail(why, ERR_FORBIDDEN, "the user '%.100s' is disabled in Pantera", user.name);
+}
+
 static void trial_end(struct work *work)
 {
     struct trial *t = container_of(work, struct trial, work);
+    struct why why;
+    if (t->req && t->person.id && user_check(t, &why) != OK) {
+        step_note(&(struct connection){ .steps = t->steps }, "user", ERR_FORBIDDEN, &why, NULL);
+        t->ok = false;
+    }
     if (t->req)
         t->done(t->req, t->ok, t->steps);
     arena_release(&t->arena);

@@ -285,6 +285,7 @@ enum err sso_sign_in_args(const struct provider *p, const struct sso_identity *w
     json_t *args =
         json_pack("{s:s, s:s, s:s, s:s*, s:s*, s:o*}", "provider", p->type, "issuer", who->issuer, "subject",
                   who->subject, "name", e ? NULL : who->name, "email", who->email, "roles", roles);
+    json_object_set_new(args, "state", e ? json_pack("{s:b}", "refused", true) : json_object());
     if (who->groups)
         json_object_set_new(args, "groups", json_deep_copy(who->groups));
     else /* groups play no part, so an existing user keeps the roles that an administrator gave */

@@ -170,6 +170,17 @@ static enum err login_refuse(const struct login *l, struct why *why)
                 : fail(why, ERR_AGAIN, "the user was changed while the password was checked: try again");
 }
 
+/* For the audit log. A new colleague may have the name of somebody who has left. */
+static const char *refusal_reason(const struct login *l)
+{
+    char folded[LIMIT_NAME + 1];
+    name_fold(l->name, folded);
+    struct identity *i = identity_get(l->auth, folded);
+    bool has_left = !l->encoded && i->login_names && !i->enabled;
+    identity_unref(i);
+    return has_left ? "the name belongs to a disabled user of the directory" : NULL;
+}
+
 /* Answers all waiters and frees the login. `reason`: for the audit log, if `why` tells the client less. */
 static void login_end(struct login *l, enum err e, struct why *why, const char *reason)
 {
@@ -262,7 +273,7 @@ static void on_hashed(struct password_hash *h)
     else if (h->matches && l->provider)
         login_end(l, OK, &why, NULL);
     else if (!l->encoded || !remote_start(l))
-        login_end(l, login_refuse(l, &why), &why, NULL);
+        login_end(l, login_refuse(l, &why), &why, refusal_reason(l));
 }
 
 static struct login *login_new(struct auth *a, struct http_request *req, const char *name,

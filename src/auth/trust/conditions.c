@@ -22,15 +22,18 @@ static const json_t *claim_find(const json_t *claims, const char *name)
     return found;
 }
 
-const char *claim_text(struct arena *a, const json_t *claims, const char *name)
+static const char *value_text(struct arena *a, const json_t *value)
 {
-    const json_t *value = claim_find(claims, name);
-
     if (json_is_integer(value))
         return arena_printf(a, "%lld", (long long)json_integer_value(value));
     if (json_is_boolean(value))
         return json_is_true(value) ? "true" : "false";
     return json_string_value(value);
+}
+
+const char *claim_text(struct arena *a, const json_t *claims, const char *name)
+{
+    return value_text(a, claim_find(claims, name));
 }
 
 json_t *claims_origin(struct arena *a, const json_t *claims)
@@ -107,6 +110,18 @@ static bool any_fits(const json_t *patterns, const char *text, bool any_case)
     return false;
 }
 
+/* Of a list, such as GitLab's groups_direct, one item must fit. */
+static bool claim_fits(struct arena *a, const json_t *patterns, const json_t *value, bool any_case)
+{
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach (value, i, item)
+        if (any_fits(patterns, value_text(a, item), any_case))
+            return true;
+    return any_fits(patterns, value_text(a, value), any_case);
+}
+
 /* On GitHub this event runs a workflow with the repository's identity for a stranger's pull request. */
 static bool is_for_strangers(struct arena *a, const json_t *conditions, const json_t *claims)
 {
@@ -122,11 +137,15 @@ unsigned conditions_failing(struct arena *a, const json_t *conditions, const jso
     json_t *patterns;
 
     json_object_foreach ((json_t *)conditions, name, patterns) {
-        const char *text = claim_text(a, claims, name);
-        if (any_fits(patterns, text, ignores_case(name)) || failing++)
+        const json_t *value = claim_find(claims, name);
+        const char *text = value_text(a, value);
+        if (claim_fits(a, patterns, value, ignores_case(name)) || failing++)
             continue;
         if (text)
             fail(why, ERR_UNAUTHORIZED, "the claim '%.40s' is '%.60s', but must be %.60s", name, text,
+                 json_text(a, json_incref(patterns)));
+        else if (json_is_array(value))
+            fail(why, ERR_UNAUTHORIZED, "the list '%.40s' has none of %.100s", name,
                  json_text(a, json_incref(patterns)));
         else
             fail(why, ERR_UNAUTHORIZED, "the claim '%.60s' is missing", name);

@@ -3,8 +3,8 @@
  *
  *   rules of its issuer → (keys) → signature, time, audience, conditions → trust.exchange → token
  *
- * A job's token that is sent as a password goes the same way, once on each worker. It gets a row like every
- * other token, so it ends with its rule, and the audit log knows what it has published. */
+ * A job's token that is sent as a password goes the same way, and each worker caches the result. It gets a
+ * row like every other token, so it ends with its rule, and the audit log knows what it has published. */
 #include <limits.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -16,8 +16,6 @@
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/accounts/token.h"
-#include "pantera/meta/repositories/format.h"
-#include "pantera/meta/repositories/repository.h"
 #include "pantera/worker.h"
 #include "src/auth/passwords/login.h"
 #include "src/auth/trust/trust.h"
@@ -28,6 +26,8 @@ struct exchange { /* the request's memory */
     struct trust_asked asked;
     const json_t *claims; /* they count only after the signature is verified */
     const char *kid;      /* the key that the token names; "": it names no key */
+    struct trust_need wanted;
+    unsigned fitting; /* how many rules accept the job */
     bool has_fetched;
     const struct trust_rule *rule; /* from here on: when a rule has accepted the token */
     struct principal account;
@@ -64,6 +64,7 @@ static void guard_end(struct http_request *req, const struct exchange *x, enum e
         c = credential_new(x->account.name, PROVIDER_SERVICE, x->order.id, x->order.scope);
         credential_key(a, x->asked.token, strlen(x->asked.token), c->key);
         c->secret = true;
+        c->chosen_for = x->fitting > 1 ? need_hash(&x->wanted) : 0;
         c->principal.via = TOKEN_API;
         c->expires_ms = c->principal.expires_ms = x->order.expires_ms;
         credential_keep(a, c);
@@ -225,25 +226,6 @@ static unsigned failing_of(struct arena *a, const struct exchange *x, const stru
     return failing + 1;
 }
 
-/* 2: the rule has the repository; 1: it has one of the format; 0: neither. */
-static unsigned nearness(struct http_request *req, const json_t *config, const char *repository,
-                         const char *format)
-{
-    struct repository_row row;
-    unsigned nearest = 0;
-    const char *name;
-    json_t *actions;
-
-    json_object_foreach (json_object_get(config, "repositories"), name, actions) {
-        if (repository && strcmp(name, repository) == 0)
-            return 2;
-        if (format && !repository_get(worker_of(req)->reader, &req->arena, name, &row) &&
-            types_fit(row.type, format))
-            nearest = 1;
-    }
-    return nearest;
-}
-
 /* The rule that fits best, or else the one with the fewest failing conditions. Returns their number. */
 static unsigned rule_choose(struct http_request *req, struct exchange *x, const struct trust_rule *rules,
                             unsigned count, struct why *why)
@@ -251,10 +233,12 @@ static unsigned rule_choose(struct http_request *req, struct exchange *x, const 
     unsigned fewest = UINT_MAX, nearest = 0;
 
     x->rule = rules;
+    x->fitting = 0;
     for (unsigned i = 0; i < count; i++) {
         struct why cause = { "" };
         unsigned failing = failing_of(&req->arena, x, &rules[i], &cause);
-        unsigned near = failing ? 0 : nearness(req, rules[i].config, x->asked.repository, x->asked.format);
+        unsigned near = failing ? 0 : need_rank(req, &x->wanted, &rules[i]);
+        x->fitting += !failing;
         if (failing > fewest || (failing == fewest && near <= nearest))
             continue;
         fewest = failing;
@@ -351,7 +335,7 @@ static struct exchange *exchange_new(struct arena *a, const struct trust_asked *
 {
     size_t length = asked->token ? strlen(asked->token) : 0;
 
-    if (!asked->token || length > LIMIT_TOKEN || !token_shaped(asked->token, length))
+    if (!asked->token || length > JOB_TOKEN_MOST || !token_shaped(asked->token, length))
         return NULL;
     struct exchange x = { .asked = *asked,
                           .claims = part_read(a, strchr(asked->token, '.') + 1),
@@ -377,10 +361,12 @@ void trust_exchange(struct http_request *req, const struct trust_asked *asked, a
     struct exchange *x = exchange_new(&req->arena, &whole);
     if (!x) {
         done(req,
-             fail(&why, ERR_UNAUTHORIZED, "expected the OpenID Connect token of a job: a JWT with an issuer"),
+             fail(&why, ERR_UNAUTHORIZED,
+                  "expected the OpenID Connect token of a job: a JWT with an issuer, of at most 32 KiB"),
              &why, NULL);
         return;
     }
+    x->wanted = (struct trust_need){ asked->repository, asked->format, "write" };
     x->done = done;
     judge(req, x);
 }
@@ -392,6 +378,7 @@ bool trust_guard(struct http_request *req, const char *token, enum permission ne
 
     if (!x)
         return false;
+    x->wanted = need_of_request(req);
     x->guarded = done;
     x->need = need;
     x->arg = arg;
@@ -426,7 +413,7 @@ const char *trust_audience(struct http_request *req, const char *format)
     unsigned count = trust_rule_list(worker_of(req)->reader, &req->arena, NULL, NULL, &rules);
 
     for (unsigned i = 0; i < count; i++)
-        if (nearness(req, rules[i].config, NULL, format))
+        if (need_rank(req, &(struct trust_need){ .format = format, .action = "write" }, &rules[i]))
             return json_string_value(json_array_get(json_object_get(rules[i].config, "audience"), 0));
     return NULL;
 }

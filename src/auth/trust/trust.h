@@ -8,6 +8,21 @@
 #include "src/auth/internal.h"
 #include "src/auth/oidc/oidc.h"
 
+#define JOB_TOKEN_MOST LIMIT_HEADERS /* bytes; GitLab lists up to 200 groups in a token */
+
+/* --- need.c --- */
+struct trust_need {
+    const char *repository; /* NULL: unknown */
+    const char *format;     /* counts if the repository is unknown; may be NULL */
+    const char *action;     /* read, write or delete */
+};
+struct trust_need need_of_request(struct http_request *req);
+uint64_t need_hash(const struct trust_need *need); /* never 0 */
+/* The higher, the better the rule serves the need. 0: the rule has neither the repository nor the format. */
+unsigned need_rank(struct http_request *req, const struct trust_need *need, const struct trust_rule *rule);
+/* True if `c` is the cached token of a job, and another rule may serve this request better. */
+bool trust_must_choose(struct http_request *req, const struct credential *c);
+
 /* --- exchange.c --- */
 /* Ends auth_guard for a token that is not one of ours. False: it names no issuer; nothing has happened. */
 bool trust_guard(struct http_request *req, const char *token, enum permission need, auth_guard_cb *done,

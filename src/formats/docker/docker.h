@@ -13,6 +13,7 @@
 
 #include <jansson.h>
 
+#include "pantera/auth/image_roots.h"
 #include "pantera/auth.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/digest.h"
@@ -120,17 +121,6 @@ enum err referrers_remove(const char *data, size_t size, const char *digest, str
  * skipped. */
 enum err referrers_join(const struct document_source *sources, unsigned count, const char *artifact_type,
                         struct buf *ret, struct why *why);
-
-/* --- roots.c --- */
-
-struct oci_root {
-    const char *repo;  /* NULL: the first segment of a name is its repository */
-    const char *query; /* brings a request for a token back to this root: "?port=5000", or "" */
-};
-struct oci_root oci_root_of(struct http_request *req);
-struct oci_root oci_root_of_token(struct http_request *req);
-/* "<repo>/<image>" for a name as the client writes it. */
-const char *oci_full_name(struct arena *a, struct oci_root root, const char *name);
 
 /* --- one request: docker.c --- */
 

@@ -3,6 +3,7 @@
  * has checked it before, but with rows that may have changed since. */
 #include <string.h>
 
+#include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/accounts/role.h"
 #include "storage/meta/artifacts/objects.h"
@@ -24,12 +25,13 @@ static const char **roles_of(struct txn *t, const char *user, unsigned *ret_coun
     const char **roles = arena_alloc(txn_arena(t), (room + 1) * sizeof *roles);
 
     sql_end(q);
+    bool is_refused = txn_has(t, LINK_STATE_SCHEMA) && sql_exists(t, LINK_REFUSING("?"), "s", user, NULL);
     q = sql_txn(t, "SELECT r.permissions FROM user u JOIN role r ON r.enabled AND "
                    "(r.name IN (SELECT role FROM user_role WHERE user = u.name) OR "
-                   "r.name = 'default/' || u.provider OR " ROLE_IS_EVERYBODYS(
+                   "(NOT ?2 AND r.name = 'default/' || u.provider) OR " ROLE_IS_EVERYBODYS(
                        "r.name") ") "
-                                 "WHERE u.name = ? AND u.enabled");
-    sql_bind(q, "s", user);
+                                 "WHERE u.name = ?1 AND u.enabled");
+    sql_bind(q, "si", user, (int64_t)is_refused);
     while (n < room && sql_row(q))
         roles[n++] = sql_str(q, 0, txn_arena(t));
     sql_end(q);

@@ -15,9 +15,10 @@ static unsigned count_read(struct sql *q)
 struct name_uses name_uses_count(struct meta_reader *r, const char *name, int64_t now_ms)
 {
     struct name_uses uses = { 0 };
-    struct sql *q = sql_read(r, "SELECT count(DISTINCT r.name) FROM role r, json_each(r.permissions) kind,"
-                                " json_each(kind.value) repo WHERE instr(r.permissions, ?1)"
-                                " AND kind.type = 'object' AND instr(repo.key || '/', ?1 || '/') = 1");
+    /* A role names repositories at its top, or inside a type of permissions. Deeper keys are images. */
+    struct sql *q = sql_read(r, "SELECT count(DISTINCT r.name) FROM role r, json_tree(r.permissions) repo"
+                                " WHERE instr(r.permissions, ?1) AND typeof(repo.key) = 'text'"
+                                " AND repo.path NOT LIKE '$.%.%' AND instr(repo.key || '/', ?1 || '/') = 1");
 
     sql_bind(q, "s", name);
     uses.roles = count_read(q);

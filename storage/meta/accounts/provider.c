@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
@@ -263,6 +264,8 @@ enum err op_provider_delete(struct txn *t, const json_t *args, json_t **ret_resu
     enum err e = row_read(t, args, &row, why);
     if (!e)
         e = sql_do(t, "DELETE FROM auth_provider WHERE id = ?", "i", row.id);
+    if (!e && txn_has(t, "comparison_failure"))
+        e = sql_do(t, "DELETE FROM comparison_failure WHERE provider = ?", "i", row.id);
     /* Identities stay linked: a new provider with the same issuer finds its users again. */
     return e;
 }
@@ -436,6 +439,33 @@ static enum err groups_keep(struct txn *t, const char *issuer, const char *subje
     return e == ERR_NOT_IMPLEMENTED ? OK : e;
 }
 
+/* A change of the user's row makes every node check the cached sessions of that user again. */
+static enum err user_touch(struct txn *t, const char *name)
+{
+    return sql_do(t, "UPDATE user SET updated_ms = max(updated_ms + 1, ?) WHERE name = ?", "is", txn_now(t),
+                  name);
+}
+
+/* As in roles_follow, the last administrator loses no role. */
+static enum err state_keep(struct txn *t, const char *name, const json_t *args)
+{
+    const char *issuer = arg_text(args, "issuer"), *subject = arg_text(args, "subject");
+    json_t *state = json_object_get(args, "state");
+    if (!json_is_object(state) || !txn_has(t, LINK_STATE_SCHEMA))
+        return OK;
+    bool needs_admin = json_object_get(state, "refused") && admin_remains(t);
+    enum err e = sql_do(t,
+                        "UPDATE user_link SET state = ?1"
+                        " WHERE issuer = ?2 AND subject = ?3 AND ifnull(state, '{}') <> ?1",
+                        "sss", json_text(txn_arena(t), json_incref(state)), issuer, subject);
+    if (e || !sql_changes(t))
+        return e;
+    if (needs_admin && !admin_remains(t))
+        e = sql_do(t, "UPDATE user_link SET state = json_remove(state, '$.refused') WHERE user = ?", "s",
+                   name);
+    return e ? e : user_touch(t, name);
+}
+
 /* An administrator may have disabled the provider during the sign-in. */
 static bool provider_enabled(struct txn *t, const char *type)
 {
@@ -472,6 +502,8 @@ enum err op_sso_sign_in(struct txn *t, const json_t *args, json_t **ret_result, 
     }
     if (!e)
         e = groups_keep(t, issuer, subject, json_object_get(args, "groups"));
+    if (!e)
+        e = state_keep(t, name, args);
     if (e)
         return e;
     json_t *skipped = json_array();
@@ -506,8 +538,5 @@ enum err op_sso_unlink(struct txn *t, const json_t *args, json_t **ret_result, s
     enum err e = sql_do(t, "DELETE FROM user_link WHERE user = ? AND provider = ?", "ss", name, provider);
     if (!e && sql_changes(t) == 0)
         e = fail(why, ERR_NOT_FOUND, "no identity of '%.100s' is linked to '%.100s'", provider, name);
-    /* A change of the user's row makes every node check the cached sessions of that user again. */
-    return e ? e
-             : sql_do(t, "UPDATE user SET updated_ms = max(updated_ms + 1, ?) WHERE name = ?", "is",
-                      txn_now(t), name);
+    return e ? e : user_touch(t, name);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/accounts/trust.h"
@@ -48,8 +49,8 @@ bool role_get_anonymous(struct meta_reader *r, struct arena *a, struct role *ret
 void role_list_of_user(struct meta_reader *r, struct arena *a, const char *user, const char *provider,
                        struct role **ret, unsigned *ret_count)
 {
-    const char *implied = arena_printf(a, "default/%s", provider);
     sql_snapshot_begin(r);
+    const char *implied = link_refuses(r, user) ? NULL : arena_printf(a, "default/%s", provider);
     struct sql *q = sql_read(r, "SELECT count(*)" OF_USER);
     sql_bind(q, "ss", user, implied);
     unsigned room = sql_row(q) ? (unsigned)sql_int(q, 0) : 0, n = 0;
@@ -102,17 +103,19 @@ void role_list(struct meta_reader *r, struct arena *a, const struct role_query *
 
 /* Two forms of permissions grant everything: {"all_permission": …} and {"*": [… "*" …]}. A service account
  * does not count, because nobody can sign in as it. */
-#define ADMIN_ROLES                                                                                          \
+#define ADMIN_ROLES(and_admitted)                                                                            \
     "SELECT 1 FROM role r WHERE r.enabled"                                                                   \
     " AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"                                         \
     "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"                 \
     " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND u.provider <> '" PROVIDER_SERVICE "'"             \
-    " AND (r.name = 'default/' || u.provider"                                                                \
+    " AND (r.name = 'default/' || u.provider" and_admitted                                                   \
     "  OR EXISTS (SELECT 1 FROM user_role x WHERE x.role = r.name AND x.user = u.name)))"
+#define AND_NOT_REFUSED " AND NOT EXISTS (" LINK_REFUSING("u.name") ")"
 
 bool admin_remains(struct txn *t)
 {
-    struct sql *q = sql_txn(t, ADMIN_ROLES " LIMIT 1");
+    struct sql *q = txn_has(t, LINK_STATE_SCHEMA) ? sql_txn(t, ADMIN_ROLES(AND_NOT_REFUSED) " LIMIT 1")
+                                                  : sql_txn(t, ADMIN_ROLES("") " LIMIT 1");
     bool remains = sql_row(q);
     sql_end(q);
     return remains;
@@ -121,7 +124,7 @@ bool admin_remains(struct txn *t)
 /* Only a change of such a role can remove the last administrator, so other changes need not read them all. */
 static bool makes_an_admin(struct txn *t, const char *role)
 {
-    return sql_exists(t, ADMIN_ROLES " AND r.name = ?", "s", role, NULL);
+    return sql_exists(t, ADMIN_ROLES("") " AND r.name = ?", "s", role, NULL);
 }
 
 static enum err name_arg(const json_t *args, const char **ret, struct why *why)

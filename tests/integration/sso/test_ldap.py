@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sign-in with a directory, against a real slapd and one node."""
 
+import base64
 import json
 import socket
 import ssl
@@ -229,6 +230,25 @@ def test_a_password_is_refused_until_the_user_is_unlinked(world):
     assert world.basic("mover", LOCAL_PASSWORD).json()["context"] == "local"
 
 
+def test_credentials_in_the_encoding_of_pip(world):
+    world.slapd.person("jürgen", userPassword="Grün-§-12345")
+    world.configure()
+    client = world.client()
+    client.authorization = "Basic " + base64.b64encode("jürgen:Grün-§-12345".encode("latin-1")).decode()
+    assert client.must("GET", "/auth/me")["name"] == "jürgen"
+
+
+def test_a_token_works_with_each_name_of_its_person(world):
+    dn = world.slapd.person("Una", mail="una@example.org")
+    world.configure(login_attributes="mail")
+    token = world.client("Una", PASSWORD).must("POST", "/auth/token/generate", {"label": "build"})["token"]
+    names = ("UNA", "Una@example.org", "Oona", "admin")
+    assert [world.basic(name, token).status for name in names] == [200, 200, 401, 401]
+    world.slapd.change(ldif(dn, ["changetype: modrdn", "newrdn: uid=oona", "deleteoldrdn: 1"], {}))
+    assert world.basic("oona").status == 200
+    assert [world.basic(name, token).status for name in names] == [200, 200, 200, 401]
+
+
 def test_the_id_identifies_a_person(world):
     """A renamed person keeps the user. A new person with the old name does not get it."""
     dn = world.slapd.person("ida")
@@ -286,6 +306,14 @@ def test_groups_that_list_names_in_more_than_one_page(world):
     assert (me["roles"], len(me["groups"])) == (["dev"], 510)
 
 
+def test_a_group_lists_a_second_name_and_is_typed_in_another_case(world):
+    world.slapd.person("first", uid=["first", "second"])
+    world.slapd.add(group_dn("Übersee"), objectClass="posixGroup", gidNumber="1", memberUid="second")
+    roles = {group_dn("übersee"): "dev", group_dn("über\N{LATIN SMALL LETTER LONG S}ee"): "ops"}
+    world.configure(group_base=GROUPS, member_attribute="memberUid", group_roles=roles)
+    assert world.basic("first").json()["roles"] == ["dev"]
+
+
 def test_allowed_groups(world):
     dn = world.slapd.person("lee")
     world.configure(allowed_groups=[group_dn("allowed")], default_role="dev")
@@ -333,6 +361,93 @@ def test_the_attributes_of_active_directory(world):
     assert token.api("GET", "/auth/me").status == 200
     world.slapd.replace(dn, "userAccountControl", "514")
     wait_until("the token ends", lambda: token.api("GET", "/auth/me").status == 401, pause=0.1)
+
+
+ENDED = [
+    ("userAccountControl", "66050"), ("accountExpires", "132000000000000000"), ("shadowExpire", "1"),
+    ("msDS-UserAccountDisabled", "TRUE"), ("nsAccountLock", "true"), ("pwdEndTime", "2020010112Z"),
+    ("pwdAccountLockedTime", "000001010000Z"), ("krbPrincipalExpiration", "20200101120000.5+0200"),
+]
+NOT_ENDED = [
+    ("userAccountControl", "66048"), ("accountExpires", "0"), ("accountExpires", str(2**63 - 1)),
+    ("shadowExpire", "-1"), ("shadowExpire", "0"), ("shadowExpire", "99999"), ("nsAccountLock", "false"),
+    ("pwdEndTime", "29990101000000Z"), ("pwdAccountLockedTime", "20200101000000Z"),
+    ("krbPrincipalExpiration", "soon"),
+]
+ANY_ATTRIBUTE = ["inetOrgPerson", "extensibleObject"]
+
+
+def test_one_verdict_on_disabled_and_expired_accounts(world):
+    world.configure(sync_seconds=1, user_filter="(uid=*)")
+    tokens = {}
+    for number, sign in enumerate(ENDED + NOT_ENDED):
+        name = f"standing-{number}"
+        dn = world.slapd.person(name, objectClass=ANY_ATTRIBUTE)
+        tokens[sign] = world.token_of(name)
+        world.slapd.replace(dn, *sign)
+        if sign in ENDED:
+            assert world.basic(name.upper()).status == 401, sign
+            assert sign[0] in world.failure(None, name=name)[1]
+    world.sync()
+    assert [sign for sign, token in tokens.items() if token.api("GET", "/auth/me").status != 200] == ENDED
+
+
+def test_a_disabled_account_gives_way_to_one_with_its_address(world):
+    for name, locked in (("old", "true"), ("present", "false"), ("older", "true")):
+        world.slapd.person(name, objectClass=ANY_ATTRIBUTE, mail="same@example.org", nsAccountLock=locked)
+    world.configure(login_attributes="mail")
+    assert world.basic("same@example.org").json()["name"] == "present"
+
+
+def test_an_unlocked_account_signs_in_at_once(world):
+    policy = world.slapd.add(f"cn=locking,{BASE}", objectClass=["device", "pwdPolicy"],
+                             pwdAttribute="userPassword", pwdLockout="TRUE", pwdMaxFailure="1")
+    dn = world.slapd.person("locked", pwdPolicySubentry=policy)
+    world.configure()
+    assert [world.basic("locked", password).status for password in ("wrong", PASSWORD)] == [401, 401]
+    world.slapd.replace(dn, "pwdAccountLockedTime", [])
+    assert world.basic("locked").status == 200
+
+
+def test_the_role_of_the_provider_follows_allowed_groups(world):
+    dn = world.slapd.person("wanderer")
+    group = world.slapd.group("admitted", dn)
+    world.admin.put_role("default/ldap", {"api_user_permissions": ["read"]})
+    world.configure(sync_seconds=1, allowed_groups=[group])
+    token = world.token_of("wanderer")
+    world.slapd.replace(group, "member", SERVICE_DN)
+    wait_until("no right", lambda: token.api("GET", "/users").status == 403, pause=0.1)
+    world.slapd.replace(group, "member", dn)
+    wait_until("the right is back", lambda: token.api("GET", "/users").status == 200, pause=0.1)
+    world.admin.must("DELETE", "/roles/default/ldap")
+
+
+def test_a_missing_base_stops_no_other_and_disables_none_of_its_people(world):
+    unit = world.slapd.add(f"ou=guests,{BASE}", objectClass="organizationalUnit")
+    world.slapd.person("guest", dn=f"uid=guest,{unit}")
+    dn = world.slapd.person("leaver")
+    world.configure(sync_seconds=1, user_base=[unit, PEOPLE])
+    guest, leaver = world.token_of("guest"), world.token_of("leaver")
+    world.slapd.change(ldif(unit, ["changetype: modrdn", "newrdn: ou=visitors", "deleteoldrdn: 1"], {}))
+    world.slapd.delete(dn)
+    assert world.basic("stays").status == 200 and unit in world.failure(None)[1]
+    world.sync(FAILED_SYNCS)
+    assert [token.api("GET", "/auth/me").status for token in (guest, leaver)] == [200, 401]
+
+    world.slapd.person("leaver")  # another person
+    assert world.basic("leaver").status == 401
+    assert "not linked to this entry" in world.steps(name="leaver")[-1]["detail"]
+    refusals = "/audit?action=login.failed"
+    wait_until("the reason", lambda: "a disabled user" in str(world.admin.must("GET", refusals)), pause=0.1)
+
+
+def test_a_failed_search_for_groups_takes_no_role(world):
+    roles = {world.slapd.group("kept", world.slapd.person("keeper")): "dev"}
+    world.configure(group_base=GROUPS, group_roles=roles)
+    token = world.token_of("keeper")
+    world.configure(sync_seconds=1, group_base=f"ou=nowhere,{BASE}", group_roles=roles)
+    wait_until("the warning", lambda: "comparison_failure" in world.admin.must("GET", "/auth-providers"))
+    assert token.must("GET", "/auth/me")["roles"] == ["dev"]
 
 
 @pytest.mark.parametrize("left", ["(uid=nobody)", "(uid=stays)"])

@@ -96,6 +96,21 @@ def test_the_next_leader_follows_the_directory(cluster, slapd):
     wait_until("no access", everywhere(lambda r: r.status == 401), pause=0.1)
 
 
+@pytest.mark.long
+def test_each_home_page_warns_of_a_failing_comparison(cluster, slapd, tmp_path):
+    Client(cluster.node(1), "ann", PASSWORD).must("GET", "/auth/me")
+    admins = [node.admin() for node in cluster.nodes]
+
+    def warnings():
+        return sum("comparison_failure" in admin.must("GET", "/auth-providers") for admin in admins)
+
+    slapd.stop()
+    wait_until("all nodes warn", lambda: warnings() == 3, pause=0.1)
+    use("directory_failure", cluster.others(cluster.leader()), tmp_path)
+    slapd.start()
+    wait_until("no node warns", lambda: warnings() == 0, pause=0.1)
+
+
 def test_the_console(make_node, slapd, tmp_path):
     group = slapd.group("builders", slapd.person("ann"))
     use("directory", [make_node()], tmp_path, settings=slapd.config(), group=group, secret=PASSWORD)

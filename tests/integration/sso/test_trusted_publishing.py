@@ -241,6 +241,64 @@ def test_case_counts_in_branches_but_not_in_the_names_of_projects(site):
     assert [site.exchange(site.issuer.token(**job)).status for job in jobs] == [200, 200, 400, 400]
 
 
+def test_a_long_token_with_a_list_of_groups(site):
+    site.trust(claims={"repository": "acme/app", "groups_direct": "acme/release-*"})
+    groups = [f"acme/{'department/' * 5}team-{n}" for n in range(199)]
+    member = site.issuer.token(groups_direct=[*groups, "acme/release-managers"])
+    assert (site.exchange(member).status, site.upload(member)) == (200, 201)
+    assert site.upload(site.issuer.token(groups_direct=groups)) == 401
+
+
+def test_the_repository_and_the_action_choose_the_rule(site):
+    def add(name, repositories):
+        rule = trust_rule(site.issuer.url, site.name, repositories)
+        site.admin.must("PUT", f"/trust-rules/{name}-{site.name}", rule)
+
+    site.admin.put_repo("second")
+    site.admin.put_role("deleter", {"second": ["delete"]})
+    site.admin.must("PUT", f"/service-accounts/{site.name}", {"roles": ["writer", "deleter"]})
+    add("a", {name: ["read"] for name in ("file-libs", "second", "npm-libs", "docker-libs")})
+    job = site.client(user="anybody", password=site.issuer.token())  # one connection, and so one cache
+    assert job.repo("PUT", "/second/x", b"x").status == 403
+    for name in ("file-libs", "second", "npm-libs", "docker-libs"):
+        add(name, [name])
+    for path in ("/second/x", "/file-libs/second/x", "/api/second/y"):
+        assert [job.repo("PUT", path, b"x").status, job.repo("GET", path).status] == [201, 200], path
+    assert job.repo("DELETE", "/second/x").status == 403
+    add("z", {"second": ["delete"]})
+    assert job.repo("DELETE", "/second/x").status == 204
+    scope = "repository:docker-libs/app:pull,push"
+    assert scope in job.repo("GET", f"/v2/token?scope={scope}").json()["scope"]
+    npm = site.client(token=site.issuer.token(aud="npm:127.0.0.1"))
+    assert "token" in npm.repo("POST", "/-/npm/v1/oidc/token/exchange/package/lib").json()
+    assert f"npm-libs-{site.name}" in site.audit("trust.exchange")
+
+
+def test_the_host_of_a_registry_chooses_the_rule(make_node):
+    node = make_node(env={"PANTERA_DOCKER_HOSTS": "127.0.0.1=second"})
+    node.admin().put_role("writer", WRITER)
+    site = Site(node.admin(), None)
+    for name in ("first", "second"):
+        site.admin.must("PUT", f"/repositories/{name}", {"repo": {"type": "docker", "storage": "default"}})
+        site.admin.must("PUT", f"/trust-rules/{name}", trust_rule("pods", site.name, [name], keys=key_set()))
+    job = site.client(user="anybody", password=job_token("pods"))
+    assert job.repo("POST", "/v2/first/blobs/uploads/").status == 202
+    assert "second/app:push" in job.repo("GET", "/v2/token?scope=repository:app:push").json()["scope"]
+
+
+def test_a_rename_tells_what_keeps_the_name(site):
+    site.admin.put_repo("named")
+    site.trust("named")
+    site.admin.put_role("part", {"named/a/**": ["read"]})
+    site.admin.put_role("whole", {"adapter_basic_permissions": {"named": ["read"]}})
+    site.admin.put_role("similar", {"named-too": ["read"]})
+    site.admin.must("POST", "/auth/token/generate", {"repositories": {"named": ["read"]}})
+    for old, new, effect in (("named", "aside", "stay with"), ("aside", "named", "now apply")):
+        answer = site.admin.api("PUT", f"/repositories/{old}/move", {"new_name": new})
+        (warning,) = answer.json()["warnings"]
+        assert f"'named' {effect}" in warning and "roles: 2, trust rules: 1, limited tokens: 1" in warning
+
+
 def test_clusters_with_the_same_issuer_have_their_own_rules(site):
     issuer, pod = f"https://kubernetes.default.svc/{site.name}", {"kubernetes.io": {"namespace": "build"}}
     for kid, repo in (("first", "npm-libs"), ("other", "file-libs")):

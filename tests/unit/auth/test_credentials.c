@@ -85,10 +85,10 @@ static void malformed_authorization_is_refused(void **state)
             assert_int_equal(header(keys, "authorization", bad[i], &c), ERR_UNAUTHORIZED);
     const char *zero = arena_printf(&req.arena, "Basic %s", base64_encode(&req.arena, "j\0e:x", 5));
     assert_int_equal(authorization(zero, &c), ERR_UNAUTHORIZED);
-    char *huge = malloc(3 * LIMIT_TOKEN);
-    memset(huge, 'a', 3 * LIMIT_TOKEN - 1);
+    char *huge = malloc(2 * LIMIT_HEADERS);
+    memset(huge, 'a', 2 * LIMIT_HEADERS - 1);
     memcpy(huge, "Bearer ", 7);
-    huge[3 * LIMIT_TOKEN - 1] = '\0';
+    huge[2 * LIMIT_HEADERS - 1] = '\0';
     assert_int_equal(authorization(huge, &c), ERR_UNAUTHORIZED);
     free(huge);
 }

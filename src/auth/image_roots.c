@@ -8,7 +8,7 @@
 #include "pantera/base/text.h"
 #include "pantera/config.h"
 #include "pantera/worker.h"
-#include "src/formats/docker/docker.h"
+#include "pantera/auth/image_roots.h"
 
 /* Finds "KEY=REPOSITORY". A KEY without a port also fits `place` with any port, if `any_port` is set. */
 static bool root_find(struct arena *a, const char **list, const char *parameter, const char *place,

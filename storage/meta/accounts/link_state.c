@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the states of links, and keeps the failure of the comparison with a directory. */
+#include "pantera/meta/accounts/link_state.h"
+
+#include "pantera/base/json.h"
+#include "pantera/meta/accounts/provider.h"
+#include "storage/meta/ops.h"
+#include "storage/meta/sql.h"
+
+#define DIRECTORY_ID "(SELECT id FROM auth_provider WHERE type = '" PROVIDER_LDAP "' AND enabled)"
+
+json_t *link_state_get(struct meta_reader *r, struct arena *a, const char *user, const char *provider)
+{
+    if (!reader_has(r, LINK_STATE_SCHEMA))
+        return NULL;
+    struct sql *q = sql_read(r, "SELECT ifnull(state, '{}') FROM user_link WHERE user = ? AND provider = ?");
+    sql_bind(q, "ss", user, provider);
+    json_t *state = sql_row(q) ? json_in(a, json_loads(sql_str(q, 0, NULL), 0, NULL)) : NULL;
+    sql_end(q);
+    return state;
+}
+
+bool link_refuses(struct meta_reader *r, const char *user)
+{
+    if (!reader_has(r, LINK_STATE_SCHEMA))
+        return false;
+    struct sql *q = sql_read(r, LINK_REFUSING("?"));
+    sql_bind(q, "s", user);
+    bool refuses = sql_row(q);
+    sql_end(q);
+    return refuses;
+}
+
+bool comparison_failure_get(struct meta_reader *r, struct arena *a, struct comparison_failure *ret)
+{
+    if (!reader_has(r, "comparison_failure"))
+        return false;
+    struct sql *q =
+        sql_read(r, "SELECT since_ms, message FROM comparison_failure WHERE provider = " DIRECTORY_ID);
+    bool found = sql_row(q);
+    if (found)
+        *ret = (struct comparison_failure){ sql_int(q, 0), sql_str(q, 1, a) };
+    sql_end(q);
+    return found;
+}
+
+enum err op_provider_report(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *message = arg_text(args, "message");
+
+    if (!message)
+        return sql_do(t, "DELETE FROM comparison_failure WHERE provider = " DIRECTORY_ID, "");
+    return sql_do(t,
+                  "INSERT INTO comparison_failure (provider, since_ms, message) SELECT id, ?1, ?2"
+                  " FROM " DIRECTORY_ID " WHERE true ON CONFLICT DO UPDATE SET message = ?2",
+                  "is", txn_now(t), message);
+}
