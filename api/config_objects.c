@@ -110,6 +110,8 @@ bool config_object_enter(struct http_request *req)
         return false;
     }
     call->object = json_in(a, json_pack("{s:s, s:s*, s:s*}", "kind", kind, "name", name, "source", source));
+    if (source && may(req->principal, PERM_ADMIN))
+        json_object_set(call->object, "hands_over", json_true());
     if (if_match)
         json_object_set_new(call->object, "if_match", json_text_foreign(if_match, strlen(if_match)));
     if (call->is_dry_run)

@@ -8,12 +8,15 @@
 
 /* The words of these lists are in lower case, without '_', '-' and a final 's'. */
 #define DRY_RUN_WORDS " dryrun dry isdryrun preview simulate whatif noop validateonly checkonly checkmode "
-#define LIMIT_WORDS                                                                                          \
-    " repository repositorie repo path prefix folder file package artifact version tag digest format"        \
-    " pattern match filter only include exclude except olderthan before keep ifempty scope permission role"  \
-    " action readonly expire expireat expiresat expiresin expiresinday expiry expiration ttl lifetime day"   \
-    " until disable disabled locked "
-#define SWITCH_WORDS " enabled active " /* these limit by being false */
+#define PLACE_WORDS                                                                                          \
+    " repository repositorie repo package artifact path prefix pattern only limit exclude except "
+#define DELETION_WORDS                                                                                       \
+    PLACE_WORDS "folder file version tag digest format match filter include olderthan before keep keepdata " \
+                "ifempty empty check "
+#define GRANT_WORDS                                                                                          \
+    PLACE_WORDS "scope permission role action deny readonly expire expireat expiresat expiresin expiry "     \
+                "expiration ttl lifetime day hour until disable disabled locked "
+#define SWITCH_WORDS " enabled active deletefile deletedata " /* these limit by being false */
 
 static bool is_listed(const char *words, const char *key)
 {
@@ -25,6 +28,16 @@ static bool is_listed(const char *words, const char *key)
             word[n++] = (char)tolower((unsigned char)*key);
     word[word[n - 1] == 's' ? n - 1 : n] = ' ';
     return strstr(words, word) != NULL;
+}
+
+/* "allowed_repositories" and "allowedRepositories" are about repositories. */
+static const char *last_word(const char *key)
+{
+    const char *word = key + strlen(key);
+
+    while (word > key && islower((unsigned char)*--word))
+        ;
+    return word;
 }
 
 /* RFC 7240, section 4.4. */
@@ -45,6 +58,31 @@ static bool is_in_path(const struct http_request *req, const char *text)
     return false;
 }
 
+static bool is_off(const json_t *value)
+{
+    return json_is_false(value) ||
+           (json_is_string(value) && strcasecmp(json_string_value(value), "false") == 0);
+}
+
+/* True for a dry run, and for a limit of what the route deletes or grants, also in {"options": {...}}. */
+static bool is_restraint(const struct http_request *req, const char *key, const json_t *value)
+{
+    const char *effect = json_get_text(req->call->description, "effect"), *inner;
+    bool deletes = req->method == HTTP_M_DELETE || strcmp(effect, "deletes") == 0;
+    const char *limits = deletes ? DELETION_WORDS : GRANT_WORDS;
+    json_t *member;
+
+    json_object_foreach ((json_t *)value, inner, member)
+        if (!json_is_object(member) && is_restraint(req, inner, member))
+            return true;
+    if (!is_off(value) && is_listed(DRY_RUN_WORDS, key))
+        return true;
+    if ((!deletes && !*effect) || is_in_path(req, json_string_value(value)))
+        return false;
+    return is_off(value) ? is_listed(SWITCH_WORDS, key)
+                         : is_listed(limits, key) || is_listed(limits, last_word(key));
+}
+
 static bool resembles_needed_key(struct arena *a, const struct schema_member *unknown)
 {
     const char *meant = schema_key_meant(a, unknown);
@@ -63,10 +101,9 @@ static bool unknown_matters(struct input_check *c, const struct schema_member *u
         .properties = json_object_get(json_object_get(req->call->description, other_part), "properties"),
         .key = key,
     };
-    bool is_off = json_is_false(value) || strcasecmp(json_get_text(unknown->object, key), "false") == 0;
-    bool is_dry_run = is_listed(DRY_RUN_WORDS, key);
+    bool is_real_run = is_listed(DRY_RUN_WORDS, key) && is_off(value);
 
-    if (json_is_null(value) || (is_dry_run && is_off) || json_object_get(elsewhere.object, key))
+    if (json_is_null(value) || is_real_run || json_object_get(elsewhere.object, key))
         return false;
     if (resembles_needed_key(&req->arena, unknown))
         return true;
@@ -75,9 +112,7 @@ static bool unknown_matters(struct input_check *c, const struct schema_member *u
              c->is_query ? "query" : "body", schema_key_meant(&req->arena, &elsewhere), other_part);
         return true;
     }
-    bool is_dangerous = req->method == HTTP_M_DELETE || json_flag_at(req->call->description, "dangerous");
-    bool is_limit = is_listed(is_off ? SWITCH_WORDS : LIMIT_WORDS, key);
-    return is_dry_run || (is_dangerous && is_limit && !is_in_path(req, json_string_value(value)));
+    return is_restraint(req, key, value);
 }
 
 bool input_may_ignore(struct schema_check *check, const struct schema_member *member)

@@ -70,7 +70,17 @@ static void handler_call(struct http_request *req, json_t *body)
         ((const struct api_route *)req->route)->handler(req);
 }
 
-/* Such a body is a JSON object, or a form as `curl -d` sends it. */
+/* Some shells strip the quotes of {"dry_run": true}, so each word of a text may be meant as a key. */
+static json_t *words_as_keys(struct arena *a, char *text)
+{
+    json_t *keys = json_in(a, json_object());
+
+    for (const char *word; (word = strsep(&text, " \t\r\n{}[],:=&\\\"'"));)
+        if (*word && strcmp(word, "null") != 0)
+            json_object_set(keys, word, json_true());
+    return keys;
+}
+
 static void on_unexpected_body(struct http_request *req, char *data, size_t size, enum err e, void *arg)
 {
     struct arena *a = &req->arena;
@@ -79,9 +89,9 @@ static void on_unexpected_body(struct http_request *req, char *data, size_t size
         reply_fail(req, e, NULL);
         return;
     }
-    const char *text = typed_trim(a, arena_strndup(a, size ? data : "", size));
+    char *text = typed_trim(a, arena_strndup(a, size ? data : "", size));
     json_t *body = json_in(a, json_loads(text, 0, NULL));
-    handler_call(req, json_is_object(body) ? body : api_parameters(a, strchr(text, '=') ? text : ""));
+    handler_call(req, json_is_object(body) ? body : words_as_keys(a, text));
 }
 
 void input_dispatch(struct http_request *req, const json_t *description)

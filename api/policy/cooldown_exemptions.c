@@ -87,11 +87,13 @@ static void type_try(const char *type, void *arg)
 static bool understood(struct http_request *req, const struct cooldown_exemption *e)
 {
     const struct repo *repo = e->repo ? registry_repo(worker_of(req)->registry, e->repo) : NULL;
+    const char *type =
+        repo ? repo->type : json_string_at(json_object_get(req->call->assumed, "repository"), e->repo);
     struct trial t = { &req->arena, e, false };
     struct why why;
 
-    if (repo) {
-        t.usable = !exemption_usable(&req->arena, repo->type, e, &why);
+    if (type) {
+        t.usable = !exemption_usable(&req->arena, type, e, &why);
     } else {
         format_each_type(type_try, &t);
         fail(&why, ERR_BAD_REQUEST,

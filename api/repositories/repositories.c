@@ -183,6 +183,17 @@ static void reviewed(struct http_request *req, json_t *result)
         saved(req);
 }
 
+/* A group whose members were all deleted can be sent back as it is, although a new one needs a member. */
+static bool is_emptied_group(struct http_request *req, const json_t *body)
+{
+    const json_t *members = json_get_nested(body, "repo.members");
+    struct repository_row row;
+
+    return members && !json_array_size(members) &&
+           repository_get(worker_of(req)->reader, &req->arena, req->params[0], &row) == OK &&
+           json_equal(body, json_in(&req->arena, json_loads(row.config, 0, NULL)));
+}
+
 static void put_body(struct http_request *req, json_t *body)
 {
     struct put *put = req->context;
@@ -192,7 +203,7 @@ static void put_body(struct http_request *req, json_t *body)
     enum err e = config_check(&req->arena, body, &type, &why);
     json_t *args;
 
-    if (e) {
+    if (e && !is_emptied_group(req, body)) {
         reply_fail(req, e, &why);
         return;
     }

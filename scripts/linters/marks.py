@@ -23,18 +23,18 @@ RELEASES = "include/pantera/base/releases.def"
 ARGUMENTS = "storage/meta/arguments.def"
 STORED_SETTINGS = "api/change_needs.c"
 GROUP_WALK = "storage/meta/repositories/group.c"  # it reads keys of repositories, which have their own marks
-# These name the object of `_object`. Rows for "*" would cover them in every operation.
-OBJECT_IDENTITY = {"kind", "name", "id"}
+# These describe the object of `_object`. Rows for "*" would cover them in every operation.
+OBJECT_IDENTITY = {"kind", "name", "id", "replaced", "resumed"}
 
 MARK = re.compile(r"\bV\d+_\d+\b")
 COMMENT_OR_LITERAL = re.compile(r"""/\*.*?\*/|"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)'""", re.S)
 REST = r'(?:[^{}"]|"(?:[^"\\]|\\.)*")*\}'  # of a row in braces
 ROW = r'\{\s*(?:\.name = )?"([^"]+)"' + REST
 FUNCTION = re.compile(r"^\w[^\n(;=]*?(\w+)\([^;{]*\n\{\n.*?^\}", re.M | re.S)
-MEMBER_READ = re.compile(r'\b(?:arg_\w+|\w+_arg|json_object_get|json_get_\w+)'
+MEMBER_READ = re.compile(r'\b(?:arg_\w+|\w+_arg|json_object_get|json_get_\w+|json_\w+_at)'
                          r'\((?:[^()"]|\([^()]*\))*"([\w.-]+)"')
 ARGS_READ = re.compile(r'\bargs,\s+"([\w.-]+)"')
-JOB_ARGS_READ = re.compile(r'\b(?:json_object_get|json_get_\w+)\([\w>.-]*\bargs,\s+"([\w.-]+)"')
+JOB_ARGS_READ = re.compile(r'\b(?:json_object_get|json_get_\w+|json_\w+_at)\([\w>.-]*\bargs,\s+"([\w.-]+)"')
 
 
 class Table(NamedTuple):

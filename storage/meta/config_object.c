@@ -173,6 +173,7 @@ static const char *change_settle(struct txn *t, const json_t *request, const str
 {
     const char *source = arg_text(request, "source");
     bool is_marked_anew = source && (!after->source || strcmp(after->source, source) != 0);
+    bool stays_made = before->was_made && json_flag_at(request, "hands_over");
 
     if (!after->tag) {
         if (before->source)
@@ -186,7 +187,7 @@ static const char *change_settle(struct txn *t, const json_t *request, const str
                 "INSERT INTO object_mark (kind, name, created_ms, source, made) VALUES (?1, ?2, ?3, ?4, ?5) "
                 "ON CONFLICT DO UPDATE SET created_ms = ?3, source = ?4, made = ?5",
                 "ssisi", after->kind, after->name, after->created_ms, source,
-                (int64_t)(!before->tag || before->was_made)) == OK);
+                (int64_t)(!before->tag || stays_made)) == OK);
     if (!before->tag)
         return "create";
     return is_marked_anew || strcmp(before->tag, after->tag) != 0 ? "update" : "none";

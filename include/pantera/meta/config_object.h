@@ -6,6 +6,7 @@
  *     kind, name   without a name, the object is the one with the `id` of the operation's result
  *     if_match     the header If-Match. PRECONDITION unless it has the object's tag
  *     source       marks the object
+ *     hands_over   a new source counts as the maker if the old one did, and so may prune the object
  *     dry_run      the operation is rolled back
  *     assumed      {kind: {name: type}}: objects that exist during a dry run
  * The result then has `_object`: {change: create, update, delete or none; tag}. An operation that leaves its

@@ -123,6 +123,17 @@ static enum err claims_read(const struct reading *r)
     return OK;
 }
 
+/* True for a deleted repository that the stored rule names. The rule must stay savable. */
+static bool is_left_over(const struct reading *r, const char *repo)
+{
+    struct meta_reader *reader = worker_of(r->req)->reader;
+    struct trust_rule *stored;
+
+    return repository_get(reader, r->arena, repo, &(struct repository_row){ 0 }) != OK &&
+           trust_rule_list(reader, r->arena, r->req->params[0], NULL, &stored) &&
+           json_object_get(json_object_get(stored->config, "repositories"), repo);
+}
+
 /* A list of names means read and write. The roles of the account can change later, so they only warn. */
 static enum err repositories_read(const struct reading *r, const struct principal *account)
 {
@@ -140,7 +151,7 @@ static enum err repositories_read(const struct reading *r, const struct principa
         return ERR_BAD_REQUEST;
     json_object_foreach (repositories, name, actions) {
         bool writes = scope_covers(scope, "artifacts", name, "write");
-        if (call_assumes(r->req, "repository", name))
+        if (call_assumes(r->req, "repository", name) || is_left_over(r, name))
             continue;
         if (!may_see(r->req->principal, name) ||
             repository_get(worker_of(r->req)->reader, r->arena, name, &row))

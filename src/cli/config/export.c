@@ -70,12 +70,26 @@ static json_t *value_export(struct exporter *e, const char *key, json_t *value)
     return copy;
 }
 
+/* Deleting a repository leaves objects behind that could not be created as they are. */
+static void leftovers_warn(struct config_run *run, const struct config_item *o)
+{
+    const json_t *members = json_object_get(o->current, "members");
+
+    if (members && !json_array_size(members))
+        cli_say("warning: %s has no members, so another server would refuse it", config_title(run, o));
+    for (const struct config_target *t = config_targets(run, o, o->current); t->object; t++)
+        if (!t->link->optional && !t->object->listed)
+            cli_say("warning: %s names the missing %s, so another server would refuse it",
+                    config_title(run, o), config_title(run, t->object));
+}
+
 static json_t *object_export(struct exporter *e, struct config_item *o)
 {
     json_t *defaults = config_defaults(e->run, o), *standard;
     const char *key;
 
     config_fetch(e->run, o);
+    leftovers_warn(e->run, o);
     json_object_foreach (defaults, key, standard)
         if (json_equal(standard, json_object_get(o->current, key)))
             json_object_del(o->current, key);
@@ -96,7 +110,8 @@ static void section_export(struct exporter *e, enum config_kind_id id, json_t *d
     for (size_t i = 0; i < run->objects.count; i++) {
         const struct config_item *o = run->objects.items[i];
         bool has_expired = json_is_false(json_object_get(o->listed, "active"));
-        if (o->kind == id && !has_expired && (!kind->is_configuration || kind->is_configuration(o->listed)))
+        if (o->kind == id && o->listed && !has_expired &&
+            (!kind->is_configuration || kind->is_configuration(o->listed)))
             json_object_set_new(names, o->name, json_true());
     }
     for (const char **name = keys_sorted(run->arena, names); *name; name++) {

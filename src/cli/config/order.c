@@ -24,7 +24,8 @@ static void targets_collect(struct config_run *run, struct target_list *list, co
     const char *key;
     size_t i;
 
-    if (json_is_string(value))
+    if (json_is_string(value) &&
+        !strchr(json_string_value(value), ':')) /* a webhook keeps "deleted:NAME:EVENT" */
         target_add(run, list, config_find_or_add(run, link->to, json_string_value(value)), link);
     json_array_foreach (value, i, child)
         targets_collect(run, list, link, child);

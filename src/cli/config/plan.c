@@ -188,7 +188,9 @@ static enum config_change mark_change(struct config_run *run, const struct confi
 static void write_plan(struct config_run *run, struct config_item *o)
 {
     o->change = mark_change(run, o);
-    if ((o->change == CONFIG_NONE && json_equal(o->wanted, o->current)) || !targets_check(run, o))
+    if (o->change == CONFIG_NONE && json_equal(o->wanted, o->current))
+        return;
+    if (!json_equal(o->wanted, o->current) && !targets_check(run, o))
         return;
     struct config_answer answer = dry_run(run, o, o->wanted);
     refusals_report(run, o, answer);

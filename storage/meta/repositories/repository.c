@@ -366,6 +366,13 @@ static void members_rename(struct txn *t, const char *name, const char *new_name
     }
 }
 
+static bool has_restorable_files(struct txn *t, const char *name)
+{
+    return sql_exists(
+        t, "SELECT 1 FROM deleted_artifact WHERE repo_id = (SELECT id FROM repository WHERE name = ?)", "s",
+        name, NULL);
+}
+
 enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *name = arg_text(args, "name");
@@ -379,7 +386,8 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
         return e;
     if ((e = read_only_refuses(t, row.id, why)))
         return e;
-    if (json_is_true(json_object_get(args, "if_empty")) && has_artifacts(t, row.id))
+    if (json_is_true(json_object_get(args, "if_empty")) &&
+        (has_artifacts(t, row.id) || has_restorable_files(t, name)))
         return fail(why, ERR_CONFLICT, "'%s' is not empty", name);
     check(!sql_do(t, "DELETE FROM repository WHERE id = ?", "i", row.id));
     check(!sql_do(t, "INSERT INTO repo_sweep (repo_id, deleted_ms) VALUES (?, ?)", "ii", row.id, txn_now(t)));

@@ -92,6 +92,26 @@ def test_a_dry_run_can_assume_what_will_exist(world):
     assert dry_run(admin, "PUT", f"{API}/repositories/early", other_format, assumed) == 400
 
 
+def test_an_exemption_is_checked_in_the_format_of_its_assumed_proxy(world):
+    body = {"package": "npm:left-pad", "repo": "later", "reason": "a test"}
+    assumed = {"Pantera-Assume": "repository:later:npm-proxy"}
+    answers = [dry_run(world.admin, "POST", f"{API}/cooldown/exemptions", body | change, assumed)
+               for change in ({}, {"package": "left-pad"})]
+    assert answers == [400, "create"]
+
+
+def test_what_a_deleted_repository_leaves_behind_can_be_sent_back(world):
+    admin, gone, group = world.admin, f"{API}/repositories/gone", f"{API}/repositories/emptied"
+    rule = f"{API}/trust-rules/{Scene(world, ROUTES[0]).trust_rule}"
+    admin.must("PUT", gone, {"repo": {"type": "file", "storage": "default", "keep_deleted": "1d"}})
+    admin.must("PUT", group, {"repo": {"type": "file-group", "members": ["gone"]}})
+    admin.must("PUT", rule, admin.must("GET", rule) | {"repositories": ["gone"]})
+    assert (admin.repo("PUT", "/gone/f", b"x").status, admin.repo("DELETE", "/gone/f").status) == (201, 204)
+    assert admin.api("DELETE", f"{gone}?if_empty=true").status == 409  # the file can be restored
+    admin.must("DELETE", gone)
+    assert [dry_run(admin, "PUT", path, admin.must("GET", path)) for path in (group, rule)] == ["none"] * 2
+
+
 def test_a_mark_says_who_made_the_object_and_ends_with_it(world):
     admin = world.admin
 
@@ -104,6 +124,11 @@ def test_a_mark_says_who_made_the_object_and_ends_with_it(world):
         assert admin.api("PUT", f"{API}/roles/{name}", {}, FROM_FILE).status == 201
     assert marks() == {"made": True, "adopted": False}
     assert marks(world.get("self-registered user")) == {}
+    admin.must("PUT", f"{API}/roles/editors", {"api_role_permissions": ["update"]})
+    admin.must("PUT", f"{API}/users/editor", {"pass": PASSWORD, "roles": ["editors"]})
+    editor = world.signed_in("editor", "editor", PASSWORD)
+    assert editor.api("PUT", f"{API}/roles/made", {}, {"Pantera-Source": "another"}).status == 201
+    assert marks()["made"] is False  # or the other source would prune it
     admin.must("DELETE", f"{API}/roles/made")
     admin.must("PUT", f"{API}/roles/made", {})
     admin.must("DELETE", f"{API}/config/objects/role/adopted")

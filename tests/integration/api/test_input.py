@@ -146,6 +146,11 @@ def test_wrong_input_is_named_and_changes_nothing(world, document, route):
     ("DELETE", "/repositories/open-file?path=dir", None, "path"),
     ("DELETE", "/repositories/open-file", {"dry_run": True}, "dry_run"),
     ("POST", "/retention", b"dry_run=true", "dry_run"),
+    ("POST", "/retention", b"'{dry_run:true}'", "dry_run"),
+    ("POST", "/retention", {"options": {"dry_run": True}}, "options"),
+    ("DELETE", "/repositories/open-file?only_if_empty=true", None, "only_if_empty"),
+    ("DELETE", "/repositories/open-file?delete_files=false", None, "delete_files"),
+    ("POST", "/auth/token/generate", {"allowedRepositories": ["open-file"]}, "allowedRepositories"),
     ("POST", "/retention?repository=open-file", None, "repository"),
     *[("POST", "/auth-providers", {"type": "oidc", "config": {key: value}}, f"config.{key}{place}")
       for key, value, place in (("callback-urls", [7], "[0]"), ("group-roles", {"g": 7}, ".g"),
@@ -171,6 +176,7 @@ def test_a_limit_or_a_mistake_is_not_ignored(world, method, path, body, field):
     ("PUT", "/users/harmless", {"pass": PASSWORD, "disabled": False}, "disabled"),
     ("PUT", "/roles/harmless", {"permissions": {}, "description": "x"}, "description"),
     ("DELETE", "/repositories/open-file/read-only", {"repository": "open-file"}, "repository"),
+    ("PUT", "/roles/harmless", {"permissions": {}, "tags": ["a"], "version": 1}, "tags"),
     ("GET", "/users?size=many", None, "size"),
 ])
 def test_harmless_input_gets_a_warning(world, method, path, body, key):

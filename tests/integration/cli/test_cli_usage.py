@@ -151,11 +151,13 @@ def test_mistyped_empty_and_repeated_options(cli, stub, step):
             if option["value"] in ("NUMBER", "PERCENT"):
                 refuses(cli, [*words, flag, "1x"], "must be a whole number")
             if not option["repeatable"]:
-                refuses(cli, [*words, flag, "1", flag, "2", "--user", ""], f"{flag} was given twice")
+                cli(*words, flag, "1", flag, "2", "--user", "", code=2)
+                assert f"{flag} was given twice" in cli.err
     refuses(cli, ["package", "move", "a", "b", "1", "c", "--to-version", "--dry-run"], "takes a value")
     assert not stub.requests
     for words in (["cooldown", "set", "enabled=true", "enabled=false"], ["repo", "list", "--q=a", "--q=b"]):
-        assert "only the last value counts" in cli(*words).stderr
+        cli(*words)
+        assert "only the last value counts" in cli.err
 
 
 def test_a_name_cannot_lead_to_another_object(cli, stub):

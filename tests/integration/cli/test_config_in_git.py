@@ -226,7 +226,7 @@ def test_the_example_of_the_guide(site):
     example = re.search(r"```yaml\n(.*?)```", page, re.S)[1].replace(
         "https://npm.vendor.example", "${SERVER}"
     )
-    assert "6 created, 1 updated" in site.apply(example, VENDOR_TOKEN=SECRET)
+    assert "7 created, 1 updated" in site.apply(example, VENDOR_TOKEN=SECRET)
 
 
 # --- mistakes ---
