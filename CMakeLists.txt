@@ -91,7 +91,7 @@ folder(base src/base PkgConfig::libuv PkgConfig::jansson PkgConfig::openssl PkgC
 folder(sandbox src/sandbox base PkgConfig::libseccomp)
 folder(config src/config base PkgConfig::yaml_0_1)
 folder(parse src/parse sandbox PkgConfig::expat PkgConfig::md4c PkgConfig::md4c_html)
-folder(archive src/archive base PkgConfig::libarchive)
+folder(archive src/archive base PkgConfig::libarchive PkgConfig::zlib)
 folder(http src/http base llhttp)
 folder(client src/client base PkgConfig::libcurl)
 folder(storage storage base parse client PkgConfig::sqlite3)

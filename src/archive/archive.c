@@ -23,6 +23,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/spool.h"
 #include "pantera/base/text.h"
+#include "src/archive/gzip.h"
 #include "src/archive/zip_name.h"
 
 enum { READ_BYTES = 65536, DEFAULT_MEMBERS = 100000, DEFAULT_RATIO = 200, DIRECTORY_GROWTH = 4 };
@@ -40,11 +41,12 @@ struct walk {
     struct archive_limits limits;
     const struct archive_visit *visit;
     struct archive *archive;
-    struct archive *packed; /* removes the compression; NULL for plain data */
-    bool unpacking;         /* `packed` has given its first block */
-    bool optional;          /* the walk ends at half of the budget */
-    bool empty;             /* `packed` has no block at all */
-    enum err err;           /* why a callback ended the walk; `why` is filled */
+    struct archive *packed;   /* removes the compression; NULL for plain data */
+    struct gzip_reader *gzip; /* does that for `packed`, or NULL */
+    bool unpacking;           /* `packed` has given its first block */
+    bool optional;            /* the walk ends at half of the budget */
+    bool empty;               /* `packed` has no block at all */
+    enum err err;             /* why a callback ended the walk; `why` is filled */
     struct why *why;
     int io_errno;
     char chunk[READ_BYTES];
@@ -285,7 +287,7 @@ static enum err member_read(struct walk *w, const struct archive_member *m, stru
     int status;
 
     while (!e && (status = archive_read_data_block(w->archive, &data, &size, &offset)) != ARCHIVE_EOF) {
-        if (status < ARCHIVE_WARN)
+        if (status <= ARCHIVE_WARN) /* libarchive 3.6 only warns of a wrong CRC in a zip */
             return broken(w, w->archive, why);
         if (!w->packed)
             w->out += (int64_t)size;
@@ -362,9 +364,12 @@ static enum err open_packed(struct walk *w, int filter, struct why *why)
     check(w->packed != NULL);
     archive_read_support_format_raw(w->packed);
     archive_read_support_format_empty(w->packed);
-    read_from_file(w->packed, w);
+    if (filter == ARCHIVE_FILTER_GZIP)
+        w->gzip = gzip_reader_attach(w->packed, on_read, w);
+    else
+        read_from_file(w->packed, w);
     /* If the first block is damaged, libarchive notes an error but opens the input as an empty one. */
-    if (archive_read_append_filter(w->packed, filter) < ARCHIVE_WARN ||
+    if ((!w->gzip && archive_read_append_filter(w->packed, filter) < ARCHIVE_WARN) ||
         archive_read_open1(w->packed) < ARCHIVE_WARN || archive_error_string(w->packed))
         return broken(w, w->packed, why);
     int status = archive_read_next_header(w->packed, &entry);
@@ -431,6 +436,7 @@ static enum err walk_run(struct walk *w, struct why *why)
     }
     archive_read_free(w->archive);
     archive_read_free(w->packed);
+    gzip_reader_free(w->gzip);
     budget_return(w->held);
     return e;
 }
@@ -473,15 +479,13 @@ static enum err unpacker_next(struct input_filter *f, const void **ret, size_t *
     enum err e = unpack_block(w, ret, ret_size);
 
     budget_add_unpacked(*ret_size);
-    /* libarchive takes a broken gzip header for the end of the input. */
-    if (!e && !*ret_size && archive_filter_bytes(w->packed, -1) == 0)
-        return fail(w->why, ERR_BAD_REQUEST, "the header of the compressed text is damaged");
     return e;
 }
 
 static void unpacker_free(struct input_filter *f)
 {
     archive_read_free(((struct unpacker *)f)->walk.packed);
+    gzip_reader_free(((struct unpacker *)f)->walk.gzip);
     free(f);
 }
 

@@ -267,9 +267,11 @@ def test_an_unreadable_member_does_not_vanish_silently(scene, spoil):
 
 @formats(lambda kind: kind.has_index)
 def test_a_bad_entry_of_upstream_harms_only_itself(scene):
-    """Hex signs its index, so the relay cannot change it."""
     def spoil(answer):
-        answer.body = answer.body.replace(b"1.1.0", b"../ ?")
+        if scene.kind.name == "hexpm" and answer.body.startswith(b"\x1f\x8b"):  # the CRC must stay right
+            answer.body = gzip.compress(gzip.decompress(answer.body).replace(b"1.1.0", b"../ ?"))
+        else:
+            answer.body = answer.body.replace(b"1.1.0", b"../ ?")
 
     scene.publish(scene.hosted, scene.package, "1.1.0")
     path = scene.offer_as_vendor(bad_entry=True)
