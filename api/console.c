@@ -51,7 +51,6 @@ static void file_send(struct http_request *req, const struct console_file *f)
     int status = http_conditions(req, etag, 0, &range);
 
     http_set_header(req, "ETag", etag);
-    http_set_header(req, "Cache-Control", "no-cache"); /* asks every time, so an upgrade is seen at once */
     http_set_header(req, "Vary", "Accept-Encoding");
     http_set_header(req, "Content-Security-Policy", CONSOLE_POLICY);
     http_set_header(req, "Referrer-Policy", "no-referrer");

@@ -72,7 +72,7 @@ struct http_request {
     const struct http_listener_options *listener;
     struct http_server *server;
     uint64_t started_us; /* clock_mono_us */
-    /* For the layers above. Of these, the server itself only checks whether `principal` is set. */
+    /* For the layers above. Of these, the server itself reads only `principal` and `is_public`. */
     const void *route;     /* the matching row of the router */
     const char *params[4]; /* its :parameters, decoded */
     const char *rest;      /* its *rest, decoded and normalised, or NULL */
@@ -80,6 +80,7 @@ struct http_request {
     void *principal;       /* NULL: not signed in; its whole body has header_timeout_ms */
     const char *user;      /* for the access log */
     bool began_stale;      /* the node was not current when it began to read for it (request_current) */
+    bool is_public;        /* it needed no credentials, so shared caches may keep a successful answer */
     /* Credentials that were in the URL, or NULL (auth_hide_keys). */
     const char *path_key, *signature;
     http_error_form *error_form;     /* of the protocol that handles the request; NULL: the listener's */
@@ -185,7 +186,9 @@ void http_own_end(struct http_request *req);
 
 /* Adds a header to the next reply (copies both strings). The server itself sets Date,
  * Content-Length, Connection, X-Request-Id, Transfer-Encoding and X-Content-Type-Options. A
- * header whose value contains CR, LF or NUL is left out and logged. */
+ * header whose value contains CR, LF or NUL is left out and logged.
+ * Cache-Control gives only the lifetime of a successful answer; the default is no-cache. The server adds
+ * "public" or "private" by req->is_public. */
 void http_set_header(struct http_request *req, const char *name, const char *value);
 /* Sends a complete reply; copies `body`. A HEAD request gets only the headers; 204 and 304 have
  * no body. */

@@ -227,6 +227,7 @@ struct exchange {
     void *reader_arg;
     /* reply */
     bool begun, ended, final_chunk, writing, sent_due, replied, closes, gave_up, own_policy;
+    const char *lifetime; /* the handler's Cache-Control, or NULL */
     enum framing framing;
     int64_t length, given;
     uint64_t head_size;

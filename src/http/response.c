@@ -30,6 +30,11 @@ void http_set_header(struct http_request *req, const char *name, const char *val
                  req->id);
         return;
     }
+    if (strcasecmp(name, "cache-control") == 0) {
+        ex->lifetime = arena_strdup(&req->arena, value);
+        ex->extras_size += length;
+        return;
+    }
     if (strcasecmp(name, "content-security-policy") == 0)
         ex->own_policy = true;
     struct extra *extra = arena_alloc(&req->arena, sizeof *extra + length);
@@ -91,6 +96,19 @@ static bool bodyless(const struct http_request *req, int status)
     return req->method == HTTP_M_HEAD || status == 204 || status == 304;
 }
 
+/* Without this header, a shared cache may reuse an answer for other callers, or after a block
+ * (RFC 9111 §3.5, §4.2.2). An error does not inherit the lifetime of the file that was asked for. */
+static char *put_cache_control(const struct exchange *ex, char *at)
+{
+    int status = ex->req.status;
+    if (ex->lifetime && strcmp(ex->lifetime, "no-store") == 0)
+        return put(at, "Cache-Control: no-store\r\n");
+    if (status != 200 && status != 206 && status != 304)
+        return put(at, "Cache-Control: private, no-cache\r\n");
+    at = ex->req.is_public ? put(at, "Cache-Control: public, ") : put(at, "Cache-Control: private, ");
+    return ex->lifetime ? put(put(at, ex->lifetime), "\r\n") : put(at, "no-cache\r\n");
+}
+
 /* Adds the server's headers, the handler's headers and the empty line. `length` -1: not known. */
 static char *put_common(struct exchange *ex, char *at, int64_t length)
 {
@@ -105,6 +123,7 @@ static char *put_common(struct exchange *ex, char *at, int64_t length)
         at = put(at, "Connection: close\r\n");
     else if (ex->http10)
         at = put(at, "Connection: keep-alive\r\n");
+    at = put_cache_control(ex, at);
     at = ex->own_policy ? put(at, no_sniffing) : put(at, safe_policy);
     for (const struct extra *extra = ex->extras; extra; extra = extra->next)
         at = mempcpy(at, extra->line, extra->length);
@@ -141,6 +160,7 @@ static void end_rehearsal(struct exchange *ex, int status, const void *body, int
     ex->instead = NULL;
     ex->rehearsed = true;
     ex->own_policy = false;
+    ex->lifetime = NULL;
     ex->extras_tail = ex->kept_tail;
     *ex->extras_tail = NULL;
     ex->extras_size = ex->kept_size;

@@ -3,6 +3,7 @@
 node, so they start their own."""
 import gzip
 import json
+import re
 from contextlib import closing
 
 import pytest
@@ -194,3 +195,36 @@ def test_indexes_stay_within_their_disk_space(make_node):
         for name, again in (("p23", 0), ("p0", 1)):
             assert KINDS["npm"].parse(admin.get(f"/npm/{name}").body) == {"1.0.0"}
             assert figure_of(admin, MADE) == made + again
+
+
+@formats()
+def test_shared_caches_may_keep_only_what_needed_no_credentials(site, chain, kind):
+    reads = [lambda *where: kind.download(*where, "1.0.0")]
+    if kind.name != "file":  # its proxy lists no folders of upstream
+        reads.append(kind.index)
+
+    def check(caller, audience):
+        client = Sending(caller, {})
+        for place in chain.roles.values():
+            for read in reads:
+                first = read(client, *place)
+                assert first.status == 200, client.last
+                unchanged = client.again({"If-None-Match": first.headers.get("ETag", "*")})
+                for response in (first, unchanged, client.again({}), client.again({"Range": "bytes=0-0"})):
+                    (value,) = response.headers.get_all("Cache-Control")
+                    assert value == "no-store" or value.startswith(f"{audience}, "), client.last
+                    assert "no-" in value or re.search("[0-9a-f]{64}", client.last[0]), client.last
+
+    check(site.admin, "private")
+    site.admin.must("PUT", "/roles/anonymous",
+                    {"enabled": True, "permissions": {repo: ["read"] for repo, _ in chain.roles.values()}})
+    try:
+        check(site.client(), "public")
+    finally:
+        site.admin.must("POST", "/roles/anonymous/disable")
+
+
+def test_an_error_does_not_inherit_a_lifetime(site):
+    path = f"/{site.repository(KINDS['rpm'])}/repodata/{'0' * 64}-primary.xml.gz"
+    response = site.admin.repo("GET", path)
+    assert (response.status, response.headers["Cache-Control"]) == (404, "private, no-cache")

@@ -86,7 +86,6 @@ static void config_get(struct http_request *req, const struct repo *repo, const 
     const struct principal *anyone = auth_anonymous(worker_of(req)->auth);
     bool sign_in = !anyone || !may_repo(anyone, repo->name, REPO_READ);
 
-    http_set_header(req, "Cache-Control", "no-cache");
     reply_done(req, 200,
                json_pack("{s:o, s:s, s:b}", "dl", json_sprintf("%s/api/v1/crates", base), "api", base,
                          "auth-required", sign_in));

@@ -308,6 +308,6 @@ void conda_shard_get(struct http_request *req, const struct repo *repo, const ch
     }
     if (conda_judged_shard_get(req, repo, folder, want.expected.sha256))
         return;
-    http_set_header(req, "Cache-Control", "public, max-age=31536000, immutable");
+    http_set_header(req, "Cache-Control", "max-age=31536000, immutable");
     registry_file(req, repo, &want, reply_fail);
 }

@@ -92,9 +92,8 @@ static void deb_get(struct http_request *req, const struct repo *repo, const cha
     if (index && registry_stat(worker_of(req)->registry, &req->arena, repo, path, &stat) == ERR_NOT_FOUND &&
         deb_empty_get(req, repo, path))
         return;
-    if (index)
-        http_set_header(req, "Cache-Control",
-                        strstr(path, "/by-hash/") ? "public, max-age=31536000, immutable" : "no-cache");
+    if (index && strstr(path, "/by-hash/"))
+        http_set_header(req, "Cache-Control", "max-age=31536000, immutable");
     if (!suite_get(req, repo, path, reply_fail))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }

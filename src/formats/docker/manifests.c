@@ -93,8 +93,6 @@ static void manifest_get(struct oci_call *c, const struct repo *repo)
     } else {
         http_set_header(req, "Docker-Content-Digest", oci_digest_text(&req->arena, &digest));
         http_set_header(req, "Vary", "Accept");
-        if (!by_digest)
-            http_set_header(req, "Cache-Control", "no-cache");
         if (!registry_get(req, repo, manifest_path(&req->arena, c->image, &digest), failed))
             unknown(c);
     }

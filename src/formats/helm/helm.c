@@ -60,7 +60,6 @@ static void index_get(struct http_request *req, const struct repo *repo)
         return;
     }
     http_set_header(req, "Vary", "Accept-Encoding");
-    http_set_header(req, "Cache-Control", "no-cache");
     if (!registry_get_as(req, repo, HELM_INDEX, &as, reply_fail))
         http_reply(req, 200, "application/x-yaml", empty, sizeof empty - 1);
 }

@@ -58,7 +58,6 @@ static void on_read(struct http_request *req, enum err e, const struct why *why,
     digester_update(d, data, size);
     digester_final(d, &digests);
     digester_free(d);
-    http_set_header(req, "Cache-Control", "no-cache");
     checksum_reply(req, &digests, p->checksum);
 }
 

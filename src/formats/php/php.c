@@ -73,7 +73,6 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     (void)why; /* hosted packages stay available while upstream fails */
     if (e != ERR_NOT_FOUND)
         php_root_add_warnings(root, e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL)), base);
-    http_set_header(req, "Cache-Control", "no-cache");
     reply_done(req, 200, root);
 }
 

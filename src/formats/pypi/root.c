@@ -159,7 +159,6 @@ void pypi_root(struct http_request *req, const struct repo *repo)
         return;
     }
     http_set_header(req, "Vary", "Accept");
-    http_set_header(req, "Cache-Control", "no-cache");
     http_set_header(req, "Content-Security-Policy", HTTP_POLICY_LINKS);
     http_reply_begin(req, 200, page_content_type(variant), -1);
     http_reply_write(req, r->out.data, r->out.length, on_sent, r);

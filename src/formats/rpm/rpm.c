@@ -40,8 +40,8 @@ void rpm_hosted_get(struct http_request *req, const struct repo *repo, const cha
         rpm_empty_get(req, repo, path);
         return;
     }
-    if (repodata)
-        http_set_header(req, "Cache-Control", root ? "no-cache" : "public, max-age=31536000, immutable");
+    if (repodata && !root)
+        http_set_header(req, "Cache-Control", "max-age=31536000, immutable");
     if (!suite_get(req, repo, path, reply_fail))
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
 }

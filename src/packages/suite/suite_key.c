@@ -14,7 +14,6 @@ struct asking {
 
 static void key_reply(struct http_request *req, const struct buf *key, enum suite_key_form form)
 {
-    http_set_header(req, "Cache-Control", "no-cache");
     http_reply(req, 200, form == SUITE_KEY_PEM ? "application/x-pem-file" : "application/pgp-keys", key->data,
                key->length);
 }

@@ -172,7 +172,6 @@ static void answer(struct http_request *req, struct composed *c, const struct co
         return;
     }
     http_set_header(req, "ETag", etag);
-    http_set_header(req, "Cache-Control", "no-cache");
     if (sent->digest)
         http_set_header(req, "Repr-Digest", sent->digest);
     if (sent->digest || c->kind->like_file)
