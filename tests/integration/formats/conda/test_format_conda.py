@@ -44,11 +44,12 @@ def test_a_client_installs_what_was_published(make_site, tmp_path, suffix):
     put_repo(client, "all", "-group", members=["mirror"])
     put(client, "demo-lib", "1.0", suffix=suffix)
     put(client, "demo-app", "2.0", subdir="linux-64", suffix=suffix, depends=["demo-lib >=1"])
+    by_saving = site.log().count("repodata.json")  # saving a proxy tests its password
     for number, repo in enumerate(("conda", "mirror", "all")):
         env = install(tmp_path / str(number), site, repo, "demo-app")
         assert (env / "share/demo-app/text").exists() and (env / "share/demo-lib/text").exists()
     log = site.log()
-    assert "msgpack.zst" in log and "repodata.json" not in log
+    assert "msgpack.zst" in log and log.count("repodata.json") == by_saving
     put(client, "demo-lib", "1.0", 409, suffix=suffix, depends=["other"])
     assert client.repo("DELETE", f"/conda/noarch/demo-lib-1.0-0{suffix}").status == 204
     with pytest.raises(AssertionError, match="demo-lib >=1, for which no candidates"):
