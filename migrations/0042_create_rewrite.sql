@@ -10,6 +10,9 @@ CREATE TABLE rewrite (
     visited INTEGER NOT NULL DEFAULT 0
 );
 
+-- What a webhook's requests look like: 'standard', 'slack' or 'teams'.
+ALTER TABLE webhook ADD COLUMN format TEXT NOT NULL DEFAULT 'standard';
+
 -- Records of feeds that have no blocks any more, so that an older copy does not bring them back.
 CREATE TABLE withdrawn_record (
     id TEXT PRIMARY KEY,

@@ -530,6 +530,10 @@ static bool config_apply(const struct config *config)
         fprintf(stderr, "panterad: meta.http_client.allow_upstreams: %s\n", why.text);
         return false;
     }
+    if (upstream_allow_aws((const char *const *)config->aws_upstreams, &why)) {
+        fprintf(stderr, "panterad: meta.http_client.aws_upstreams: %s\n", why.text);
+        return false;
+    }
     if (config->http_ca_file && tls_authorities_check(config->http_ca_file, &why)) {
         fprintf(stderr, "panterad: %s: %s\n", config->http_ca_where, why.text);
         return false;

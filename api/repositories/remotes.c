@@ -176,7 +176,8 @@ static void test_all(struct http_request *req, const char *type, const json_t *r
     t->running = 1;
     tether_tie(t, req, &t->req);
     json_array_foreach (remotes, i, remote)
-        if (!only_credentials || *json_get_text(remote, "username") || *json_get_text(remote, "token"))
+        if (!only_credentials || *json_get_text(remote, "username") || *json_get_text(remote, "token") ||
+            json_flag_at(remote, "aws"))
             test_begin(t, type, remote, stored);
     test_leave(t);
 }

@@ -99,10 +99,14 @@ enum err webhook_order_read(struct http_request *req, const json_t *body, json_t
     e = e ? e : secret_read(a, body, &secret, why);
     e = e ? e : events_check(a, events, why);
     e = e ? e : repositories_check(req, repositories, why);
-    if (!e)
-        *ret_args =
-            json_in(a, json_pack("{s:s, s:s, s:O, s:O, s:b, s:s, s:b}", "name", name, "url", url, "events",
-                                 events, "repositories", repositories, "enabled", !json_is_false(enabled),
-                                 "secret", secret ? secret : webhook_secret_new(a), "keep_secret", !secret));
-    return e;
+    if (e)
+        return e;
+    *ret_args =
+        json_in(a, json_pack("{s:s, s:s, s:O, s:O, s:b, s:s, s:b}", "name", name, "url", url, "events",
+                             events, "repositories", repositories, "enabled", !json_is_false(enabled),
+                             "secret", secret ? secret : webhook_secret_new(a), "keep_secret", !secret));
+    const char *format = json_string_at(body, "format");
+    if (format && strcmp(format, WEBHOOK_STANDARD) != 0)
+        json_object_set_new(*ret_args, "format", json_string(format));
+    return OK;
 }

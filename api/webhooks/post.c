@@ -13,7 +13,7 @@
 
 #define SECRET_PREFIX "whsec_"
 enum { KEY_LEAST = 24, KEY_BYTES = 32, KEY_MOST = 64 };
-enum { ANSWER_MS = 20000, PROBE_MS = 3000, ANSWER_MOST = 64 * 1024 };
+enum { ANSWER_MS = 20000, PROBE_MS = 3000, ANSWER_MOST = 64 * 1024, PAUSE_MOST_MS = 3600 * 1000 };
 
 /* --- secrets and signatures --- */
 
@@ -53,21 +53,14 @@ static const char *signature_of(struct worker *w, struct arena *a, const struct 
 
 /* --- the answer --- */
 
-/* RFC 9110, section 10.2.3: seconds, or a date. */
-static int64_t retry_after_ms(const char *text)
-{
-    int64_t at_ms;
-
-    if (text && clock_parse_http_date(text, &at_ms))
-        return at_ms - clock_wall_ms();
-    return text && strlen(text) <= 9 ? strtoll(text, NULL, 10) * 1000 : 0;
-}
-
-/* Only the status counts. Reading a short body keeps the connection for the next event. */
+/* Reading a short body keeps the connection for the next event. */
 static bool on_data(struct client_request *r, const void *data, size_t size)
 {
     struct post *p = container_of(r, struct post, request);
+    const unsigned char *bytes = data;
 
+    for (size_t i = 0; i < size && p->received + i < sizeof p->reason - 1; i++)
+        p->reason[p->received + i] = (char)(bytes[i] >= ' ' && bytes[i] <= '~' ? bytes[i] : ' ');
     if ((p->received += size) > ANSWER_MOST)
         client_cancel(r);
     return true;
@@ -86,18 +79,27 @@ static void failure_note(struct post *p, enum err e, const struct why *why)
                        why_text(why, e));
 }
 
+static void refusal_note(struct post *p)
+{
+    const char *advice = "";
+
+    if (p->status == 410)
+        advice = ", which disables the webhook";
+    else if (p->status / 100 == 3)
+        advice = "; redirects are not followed, so give the final address";
+    (void)snprintf(p->message, sizeof p->message, "the receiver answered %d%s%s%s", p->status, advice,
+                   *p->reason ? ": " : "", p->reason);
+}
+
 static void on_done(struct client_request *r)
 {
     struct post *p = container_of(r, struct post, request);
 
     p->status = r->status;
     if (r->status) {
-        p->wait_ms = retry_after_ms(client_header(r, "retry-after"));
+        p->wait_ms = client_pause_ms(r, PAUSE_MOST_MS);
         if (r->status < 200 || r->status > 299)
-            (void)snprintf(p->message, sizeof p->message, "the receiver answered %d%s", r->status,
-                           r->status == 410       ? ", which disables the webhook"
-                           : r->status / 100 == 3 ? "; redirects are not followed, so give the final address"
-                                                  : "");
+            refusal_note(p);
     } else if (r->err) {
         failure_note(p, r->err, &r->why);
     }
@@ -139,7 +141,7 @@ bool post_event(struct worker *w, struct post *p, const struct webhook *hook, co
     int64_t now_ms = clock_wall_ms();
 
     begin(p, hook->url, ANSWER_MS);
-    const char *body = json_text(a, json_deep_copy(event));
+    const char *body = webhook_message(a, hook->format, event);
     const char *content = arena_printf(a, "%s.%lld.%s", id, (long long)(now_ms / 1000), body);
     const char *signature = signature_of(w, a, hook, hook->secret, content);
     const char *old =

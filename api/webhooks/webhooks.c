@@ -63,10 +63,14 @@ static struct post *trial_new(struct http_request *req,
 
 static json_t *webhook_json(const struct webhook *hook)
 {
-    return json_pack("{s:s, s:s, s:O, s:O, s:b, s:I, s:I, s:s?, s:o}", "name", hook->name, "url", hook->url,
-                     "events", hook->events, "repositories", hook->repositories, "enabled", hook->enabled,
-                     "waiting", (json_int_t)hook->waiting, "failures", (json_int_t)hook->failures, "problem",
-                     *hook->problem ? hook->problem : NULL, "created", api_time(hook->created_ms));
+    /* Clients send this object back, perhaps to an older node, which refuses the key. */
+    const char *format = strcmp(hook->format, WEBHOOK_STANDARD) != 0 ? hook->format : NULL;
+
+    return json_pack("{s:s, s:s*, s:s, s:O, s:O, s:b, s:I, s:I, s:s?, s:o}", "name", hook->name, "format",
+                     format, "url", hook->url, "events", hook->events, "repositories", hook->repositories,
+                     "enabled", hook->enabled, "waiting", (json_int_t)hook->waiting, "failures",
+                     (json_int_t)hook->failures, "problem", *hook->problem ? hook->problem : NULL, "created",
+                     api_time(hook->created_ms));
 }
 
 void webhooks_list(struct http_request *req)

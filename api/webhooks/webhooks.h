@@ -13,6 +13,7 @@ struct post {
     struct arena arena;
     void (*done)(struct post *p);
     size_t received;
+    char reason[200]; /* the beginning of the answer, in printable ASCII */
     /* out */
     int status;        /* 0: there was no answer */
     bool forbidden;    /* the address is not one that upstreams may have */
@@ -30,6 +31,11 @@ bool post_probe(struct worker *w, struct post *p, const char *url);
 char *webhook_secret_new(struct arena *a);
 /* The key in a secret of the form whsec_BASE64, or NULL. */
 const void *webhook_secret_key(struct arena *a, const char *secret, size_t *ret_size);
+
+/* --- message.c --- */
+
+/* The body of the request for `event`, in a webhook's format. */
+const char *webhook_message(struct arena *a, const char *format, const json_t *event);
 
 /* --- order.c --- */
 

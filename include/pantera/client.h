@@ -64,6 +64,7 @@ struct client_request {
     const struct client_guard *guard;
     bool upstream; /* use the timeouts of client_set_timeouts where these are 0 */
     bool follow_redirects;
+    bool direct;             /* ignores the proxies of the environment; not allowed together with `guard` */
     bool connect_only;       /* only connects, with TLS, and sends nothing */
     const char *ca_file;     /* the only authorities; NULL: the system's and client_trust's */
     const char *unix_socket; /* or NULL */
@@ -97,6 +98,10 @@ const char *client_header(const struct client_request *r, const char *name);
 /* Repeated headers: gives the next value of that name at each call, then NULL. Set *at to 0
  * first. */
 const char *client_header_next(const struct client_request *r, const char *name, size_t *at);
+/* The pause that a value of Retry-After asks for (RFC 9110 §10.2.3), from a second to `most_ms`.
+ * 0: the value is NULL or malformed. */
+int64_t client_pause_parse(const char *value, int64_t wall_ms, int64_t most_ms);
+int64_t client_pause_ms(const struct client_request *r, int64_t most_ms); /* the same, of this response */
 
 /* --- mail (RFC 5321) --- */
 struct client_mail {

@@ -34,12 +34,13 @@ struct upstream_remote {
     /* host of a token service that may also get username and password; NULL: only the remote's own host */
     const char *auth_host;
     bool refuses_unknown; /* it answers 401 or 403 for unknown names, also to good credentials */
+    bool aws;             /* ECR or CodeArtifact: signs in with the node's AWS credentials */
     int priority;         /* the highest is asked first; equal ones in configured order */
 };
 enum { UPSTREAM_REMOTES = 16 }; /* largest number in a repository */
 
 /* Checks "remotes" in a proxy's configuration: each is {url, username?, password?, token?, auth_host?,
- * refuses_unknown?, priority?}. BAD_REQUEST names unknown keys. `cache` {"enabled": true} is accepted,
+ * refuses_unknown?, aws?, priority?}. BAD_REQUEST names unknown keys. `cache` {"enabled": true} is accepted,
  * because caching is always on. api/repositories/repositories.c calls this for every proxy, so formats need
  * not. */
 enum err upstream_check(const json_t *repo, struct why *why);
@@ -62,13 +63,13 @@ struct upstream;
 struct upstream_private;
 
 enum upstream_outcome {
-    UPSTREAM_OK,           /* 2xx, and on_head and on_data have got the complete answer */
+    UPSTREAM_OK,           /* 200, 203, 206, and on_head and on_data have got the complete answer */
     UPSTREAM_NOT_MODIFIED, /* 304 */
     UPSTREAM_NOT_FOUND,    /* 404, 410: the remote does not have the file */
     UPSTREAM_REFUSED,      /* 401, 403, 407, 451: the remote may or may not have the file */
     UPSTREAM_TOO_MANY,     /* 429, or the remote's Retry-After is not over: retry_after_ms */
-    /* 5xx, other 4xx, no connection, TLS, timeout, too many redirects, incomplete answer, open breaker,
-     * full queue, or canceled */
+    /* 5xx, other 2xx and 4xx, no connection, TLS, timeout, too many redirects, incomplete answer, open
+     * breaker, full queue, or canceled */
     UPSTREAM_FAILED,
     UPSTREAM_BLOCKED, /* an address that needs meta.http_client.allow_upstreams */
 };
@@ -87,6 +88,7 @@ struct upstream_request {
     /* on_head and on_data get every final answer, not only 2xx; challenges and redirects are still
      * followed */
     bool any_status;
+    bool takes_no_content; /* 204 is OK too */
     /* Judges the request's URL and each redirect before it is asked; may be NULL. An error ends the request
      * as REFUSED, with that error. */
     enum err (*may_ask)(struct upstream_request *r, const char *url, struct why *why);
@@ -143,6 +145,9 @@ void upstream_limits_set(const struct upstream_limits *limits);
 /* Sets the non-public networks that requests may reach: meta.http_client.allow_upstreams. Call
  * it once, at the start. */
 enum err upstream_allow(const char *const *networks, struct why *why);
+/* Sets the only registries that get tokens for the node's AWS credentials: meta.http_client.aws_upstreams,
+ * borrowed, or NULL. Call it once, at the start. */
+enum err upstream_allow_aws(const char *const *urls, struct why *why);
 
 /* Figures about each remote as Prometheus text, with the remotes' URLs. Any thread. */
 void upstream_metrics(struct buf *b);

@@ -164,6 +164,7 @@ int cli_tokens_show(struct cli *cli, const char *path);
 int cli_token_make(struct cli *cli, const char *path, const char *label);
 
 /* --- long jobs: jobs.c --- */
+enum { CLI_PAUSE_MOST_MS = 60000 }; /* for a server's Retry-After */
 void cli_pause(struct cli *cli, unsigned ms);
 /* Sends a request that starts a job, and waits for the job's end, unless there is --no-wait. */
 int cli_job_started(struct cli *cli, const char *path, json_t *body);

@@ -17,6 +17,7 @@ struct call {
     struct cli_request *asked;
     struct cli *cli;
     struct buf body;
+    unsigned pause_ms; /* Retry-After of a 429 or 503, or 0 */
     volatile bool done;
 };
 
@@ -36,6 +37,8 @@ static void on_head(struct client_request *r)
     struct call *c = container_of(r, struct call, request);
     struct arena *a = &c->cli->arena;
     const char *location = client_header(r, "location"), *etag = client_header(r, "etag"), *warning;
+    bool is_busy = r->status == 429 || r->status == 503;
+    c->pause_ms = is_busy ? (unsigned)client_pause_ms(r, CLI_PAUSE_MOST_MS) : 0;
     c->asked->location = location ? arena_strdup(a, location) : NULL;
     c->asked->etag = etag ? arena_strdup(a, etag) : NULL;
     c->asked->source = header_decoded(a, client_header(r, "pantera-source"));
@@ -104,6 +107,27 @@ static bool path_is_exact(struct cli *cli, const char *path)
     return !strstr(segments, "//") && !strstr(segments, "/./") && !strstr(segments, "/../");
 }
 
+/* Repeats a download from another server after the pause that the server asks for. */
+static enum err call_run(struct call *c, struct why *why)
+{
+    enum { TRIES = 4 };
+    const struct client_request request = c->request;
+
+    for (unsigned tries = 1;; tries++) {
+        enum err e = client_submit(c->cli->client, &c->request, why);
+        if (e)
+            return e;
+        loop_run_until(&c->cli->loop, &c->done);
+        *why = c->request.why;
+        if (c->request.err || !c->pause_ms || !c->asked->url || !c->asked->to || tries == TRIES)
+            return c->request.err;
+        cli_pause(c->cli, c->pause_ms);
+        buf_clear(&c->body);
+        c->request = request;
+        c->done = false;
+    }
+}
+
 json_t *cli_send(struct cli *cli, struct cli_request *r)
 {
     struct call c = { .asked = r, .cli = cli };
@@ -129,12 +153,9 @@ json_t *cli_send(struct cli *cli, struct cli_request *r)
         .ca_file = r->url ? NULL : cli->ca,
         .total_timeout_ms = r->from || r->to ? 0 : 30000,
     };
-    enum err e = client_submit(cli->client, &c.request, &why);
-    if (!e) {
-        loop_run_until(&cli->loop, &c.done);
-        e = c.request.err;
-        why = c.request.why;
-    }
+    enum err e = call_run(&c, &why);
+    if (!e && r->to && c.request.status > 200 && c.request.status <= 299)
+        e = fail(&why, ERR_UPSTREAM, "the server answered %d instead of the file", c.request.status);
     if (!e && r->to && (fflush(r->to) || ferror(r->to)))
         e = fail(&why, ERR_IO, "the download could not be written; is the disk full?");
     if (e && !cli->restoring)

@@ -72,6 +72,8 @@ int cli_webhook_put(struct cli *cli, int argc, char **argv)
         return code;
     if (argc > 1)
         json_object_set_new(hook, "url", json_string(argv[1]));
+    if (cli_option(cli, "format"))
+        json_object_set_new(hook, "format", json_string(cli_option(cli, "format")));
     list_set(cli, hook, "events", "event");
     list_set(cli, hook, "repositories", "repo");
     return secret_show(cli, "PUT", path_of(cli, argv[0], ""), json_incref(hook));

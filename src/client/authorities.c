@@ -5,6 +5,8 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -25,7 +27,7 @@ static const char *trusted; /* the operator's file, or NULL */
 static struct {
     pthread_mutex_t lock;
     X509_STORE *store;
-    struct stat system, trusted; /* of the files when they were read */
+    struct stat system, trusted, environment; /* of the files when they were read */
 } shared = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 void client_trust(const char *ca_file)
@@ -53,13 +55,15 @@ static bool has_changed(const char *path, struct stat *seen)
 }
 
 /* A file that cannot be read adds no authority. Connections that need it then fail with that reason. */
-static X509_STORE *store_load(const char *bundle)
+static X509_STORE *store_load(const char *bundle, const char *environment)
 {
     X509_STORE *store = X509_STORE_new();
 
     check(store != NULL);
     if (bundle)
         X509_STORE_load_file(store, bundle);
+    if (environment && (!bundle || strcmp(environment, bundle) != 0))
+        X509_STORE_load_file(store, environment);
     if (trusted)
         X509_STORE_load_file(store, trusted);
     X509_STORE_load_path(store, "/etc/ssl/certs");
@@ -72,14 +76,15 @@ static X509_STORE *store_load(const char *bundle)
 static CURLcode on_tls_context(CURL *easy, void *context, void *arg)
 {
     char room[PATH_MAX];
-    const char *bundle = client_system_bundle(room);
+    const char *bundle = client_system_bundle(room), *environment = guard_environment("SSL_CERT_FILE");
 
     pthread_mutex_lock(&shared.lock);
     bool system_changed = has_changed(bundle, &shared.system);
     bool trusted_changed = has_changed(trusted, &shared.trusted);
-    if (!shared.store || system_changed || trusted_changed) {
+    bool environment_changed = has_changed(environment, &shared.environment);
+    if (!shared.store || system_changed || environment_changed || trusted_changed) {
         X509_STORE_free(shared.store); /* open connections keep their own references */
-        shared.store = store_load(bundle);
+        shared.store = store_load(bundle, environment);
     }
     SSL_CTX_set1_cert_store(context, shared.store);
     pthread_mutex_unlock(&shared.lock);

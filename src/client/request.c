@@ -105,6 +105,27 @@ const char *client_header(const struct client_request *r, const char *name)
     return client_header_next(r, name, &at);
 }
 
+int64_t client_pause_parse(const char *value, int64_t wall_ms, int64_t most_ms)
+{
+    int64_t at, ms;
+    if (!value || !*value)
+        return 0;
+    if (value[strspn(value, "0123456789")] == 0)
+        ms = strlen(value) > 9 ? most_ms : (int64_t)strtoll(value, NULL, 10) * 1000;
+    else if (clock_parse_http_date(value, &at))
+        ms = at - wall_ms;
+    else
+        return 0;
+    if (ms < 1000)
+        return 1000;
+    return ms > most_ms ? most_ms : ms;
+}
+
+int64_t client_pause_ms(const struct client_request *r, int64_t most_ms)
+{
+    return client_pause_parse(client_header(r, "retry-after"), clock_wall_ms(), most_ms);
+}
+
 /* --- bodies --- */
 
 static size_t on_write(char *data, size_t one, size_t size, void *arg)
@@ -226,6 +247,9 @@ static void set_transport(struct client_private *p)
     curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
     curl_easy_setopt(e, CURLOPT_BUFFERSIZE, (long)CLIENT_BUFFER_BYTES);
     curl_easy_setopt(e, CURLOPT_UPLOAD_BUFFERSIZE, (long)CLIENT_BUFFER_BYTES);
+    curl_easy_setopt(e, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L); /* they are the proxy's, not the server's */
+    if (r->direct)
+        curl_easy_setopt(e, CURLOPT_PROXY, "");
     request_set_timeouts(p, 0);
     resolve_prepare(p);
     if (r->follow_redirects) {

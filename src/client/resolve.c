@@ -106,7 +106,7 @@ static bool name_find(struct client_private *p)
 
     arena_init(&a);
     bool parsed = client_url(&a, NULL, p->request->url, &url, &(struct why){ "" }) == OK;
-    const char *proxy = parsed ? guard_proxy(&url, guard_environment) : NULL;
+    const char *proxy = parsed && !p->request->direct ? guard_proxy(&url, guard_environment) : NULL;
     arena_release(&a);
     p->name.of_proxy = proxy != NULL;
     return name_parse(&p->name, proxy ? proxy : p->request->url) && *host != '[' &&

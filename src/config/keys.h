@@ -23,6 +23,7 @@ enum kind {
     KIND_NAMES,      /* const char **, NULL-terminated */
     KIND_NETWORKS,   /* like NAMES; each name is a network (address.h) */
     KIND_PORT_ROOTS, /* like NAMES; each is PORT=REPOSITORY */
+    KIND_URLS,       /* like NAMES; the code that uses the URLs checks them */
     KIND_HOST_ROOTS, /* like NAMES; each is HOST=REPOSITORY */
     KIND_PEERS       /* struct config_peer *, and peer_count */
 };

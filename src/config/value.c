@@ -72,6 +72,7 @@ void value_expected(const struct key *k, char *ret, size_t size)
         [KIND_NETWORKS] = "a list of networks like 10.0.0.0/8 or fd00::/8",
         [KIND_PORT_ROOTS] = "a list like 5000=images, with each port once",
         [KIND_HOST_ROOTS] = "a list like images.example.com=images, with each host once",
+        [KIND_URLS] = "a list of URLs like https://host",
         [KIND_PEERS] = "a list of {id, address}",
     };
     if (k->kind == KIND_DURATION)

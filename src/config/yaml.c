@@ -158,7 +158,7 @@ static enum err read_key(struct reader *r, const struct key *k)
 {
     const char *text;
     bool list = k->kind == KIND_NAMES || k->kind == KIND_NETWORKS || k->kind == KIND_PORT_ROOTS ||
-                k->kind == KIND_HOST_ROOTS || k->kind == KIND_PEERS;
+                k->kind == KIND_HOST_ROOTS || k->kind == KIND_URLS || k->kind == KIND_PEERS;
     if (list && r->event.type == YAML_SEQUENCE_START_EVENT)
         return k->kind == KIND_PEERS ? read_peers(r, k) : read_names(r, k);
     if (list || r->event.type != YAML_SCALAR_EVENT) {

@@ -101,14 +101,5 @@ bool token_answer_parse(struct arena *a, const char *json, size_t size, const ch
 
 int64_t retry_after_parse(const char *value, int64_t wall_ms)
 {
-    int64_t at, ms;
-    if (!value || !*value)
-        return 0;
-    if (value[strspn(value, "0123456789")] == 0)
-        ms = strlen(value) > 9 ? RETRY_MOST_MS : (int64_t)strtoll(value, NULL, 10) * 1000;
-    else if (clock_parse_http_date(value, &at))
-        ms = at - wall_ms;
-    else
-        return 0;
-    return ms < 1000 ? 1000 : ms > RETRY_MOST_MS ? RETRY_MOST_MS : ms;
+    return client_pause_parse(value, wall_ms, RETRY_MOST_MS);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* src/upstream/private.h: the state of one request, for request.c, signin.c and near.c. */
+/* src/upstream/private.h: the state of one request, for request.c, signin.c, aws.c and near.c. */
 #ifndef UPSTREAM_PRIVATE_H
 #define UPSTREAM_PRIVATE_H
 
@@ -17,6 +17,7 @@ struct upstream {
     struct loop *loop;
     struct client *client;
     struct upstream_private *all;
+    struct aws_login *aws_logins;
     uv_timer_t sweep; /* runs while requests wait for a place or a probe */
     bool closed;
 };
@@ -34,20 +35,24 @@ struct upstream_private {
     struct client_url url;                         /* of this hop */
     const char *origin, *remote_host, *remote_url; /* the remote's */
     /* of the first hop: the remote's, or another server's for a file. Only it gets tokens, and credentials
-     * only if it is the remote's */
+     * only if it is the remote's. A server that challenges after a redirect takes its place */
     const char *asked_origin;
     const char *host;      /* for messages */
     const char *auth_host; /* a token service's, which may get the credentials; or NULL */
-    const char *method, *location;
+    const char *method;
     const char *const *headers;
     const char *basic, *token; /* `basic`: a header line; `token`: the configured one */
     const char *identity;      /* remote and credentials, for the keys of tokens.c */
     const char *hint;          /* key in tokens.c of the challenge for this path */
     const char *bearer;        /* token from a token service */
-    const char *username;
-    bool bare, other_form; /* `token` is sent without Bearer; the other form is still to be tried */
+    const char *username, *password;
+    struct client_url token_url; /* of the current request to a token service */
+    struct aws_login *aws_login; /* gives `basic`; or NULL */
+    bool uses_aws, waits_for_aws;
+    bool dropped_credentials; /* a redirect led away from the server that they are for */
+    bool bare, other_form;    /* `token` is sent without Bearer; the other form is still to be tried */
     struct challenge challenge;
-    struct buf answer;       /* of the token service */
+    struct buf answer;       /* of the token service, or of a refusal */
     struct decoder *decoder; /* of a packed body */
     const char *asked_url;   /* before redirects */
     enum step next_step;
@@ -75,6 +80,12 @@ struct request_hooks {
 void request_send(struct upstream_private *p, const char *method, const struct client_url *url,
                   const char *const *headers, const struct request_hooks *hooks);
 void request_hop(struct upstream_private *p);
+/* True if p->call is a redirect that the settings allow to follow. */
+bool request_is_redirected(const struct upstream_private *p);
+/* Moves `url` to the target of that redirect. False: the request has ended. */
+bool request_follow(struct upstream_private *p, struct client_url *url);
+/* `service`, which gives tokens, has answered 429 or 5xx: tells the breaker, and ends the request. */
+void request_service_failed(struct upstream_private *p, const char *service, int status, int64_t pause_ms);
 void request_failed(struct upstream_private *p);
 void request_end(struct upstream_private *p, enum upstream_outcome outcome, enum err e, const char *what);
 /* Ends the request if it was canceled. True: it was. */
@@ -86,7 +97,13 @@ void near_note(struct upstream_private *p); /* after an answer to p->call */
 /* After the guard refused a call. True: asks the remote how near it is, then repeats the call. */
 bool near_ask(struct upstream_private *p, bool token);
 
+/* aws.c */
+bool aws_begin(struct upstream_private *p);  /* as signin_begin */
+bool aws_renews(struct upstream_private *p); /* the registry has refused a token: will there be another? */
+void aws_logins_free(struct upstream *u);
+
 /* signin.c */
+void signin_refusal_log(struct upstream_private *p); /* after a final 401 or 403 */
 void signin_prepare(struct upstream_private *p); /* identity, hint, Basic: from p->request, at the submit */
 /* True: send the request now. False: a token is being fetched, and then the request is sent. */
 bool signin_begin(struct upstream_private *p);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "internal.h"
+#include "pantera/base/json.h"
 #include "pantera/meta/secret.h"
 
 enum { TEXT_MOST = 4096, PRIORITY_MOST = 1000000 };
@@ -28,15 +29,23 @@ static enum err url_check(const char *url, struct why *why)
     return e;
 }
 
+/* Google's registries take a JSON file as the password. In other passwords, a line break is a slip. */
+static bool is_key_file(const char *text)
+{
+    json_t *file = json_read(text, strlen(text), 0, NULL);
+    bool is_object = json_is_object(file);
+    json_decref(file);
+    return is_object;
+}
+
 static enum err text_check(const char *key, const json_t *value, struct why *why)
 {
     const char *text = json_string_value(value);
-    if (!text || strlen(text) > TEXT_MOST)
-        return fail(why, ERR_BAD_REQUEST, "'remotes[].%s' must be a string", key);
-    if (strcmp(key, "password") == 0 && strpbrk(text, "\r\n"))
-        return fail(why, ERR_BAD_REQUEST,
-                    "'remotes[].password' holds a control character, a line break; put a JSON key file on "
-                    "one line, for example with `jq -cj . key.json`");
+    if (!text || strlen(text) > TOKEN_TEXT_MOST)
+        return fail(why, ERR_BAD_REQUEST, "'remotes[].%s' must be a string of at most %d bytes", key,
+                    TOKEN_TEXT_MOST);
+    if (strcmp(key, "password") == 0 && is_key_file(text))
+        return OK;
     for (const char *c = text; *c; c++)
         if ((unsigned char)*c < ' ' || *c == 0x7f)
             return fail(why, ERR_BAD_REQUEST, "'remotes[].%s' holds a control character", key);
@@ -95,15 +104,11 @@ static const struct remote_key {
     enum err (*value_check)(const char *key, const json_t *value, struct why *why);
     int since;
 } remote_keys[] = {
-    { "url", address_check, V0_1 },
-    { "username", text_check, V0_1 },
-    { "password", text_check, V0_1 },
-    { "token", text_check, V0_1 },
-    { "cache", cache_check, V0_1 },
-    { "priority", priority_check, V0_1 },
-    { "auth_host", host_check, V0_2 },
-    { "refuses_unknown", switch_check, V0_3 },
-    { 0 },
+    { "url", address_check, V0_1 },    { "username", text_check, V0_1 },
+    { "password", text_check, V0_1 },  { "token", text_check, V0_1 },
+    { "cache", cache_check, V0_1 },    { "priority", priority_check, V0_1 },
+    { "auth_host", host_check, V0_2 }, { "refuses_unknown", switch_check, V0_3 },
+    { "aws", switch_check, V0_4 },     { 0 },
 };
 
 static enum err key_check(const char *key, const json_t *value, struct why *why)
@@ -141,6 +146,10 @@ static enum err remote_check(const json_t *remote, struct why *why)
         return fail(why, ERR_BAD_REQUEST, "'remotes[].password' needs a 'username'");
     if (json_object_get(remote, "token") && json_object_get(remote, "username"))
         return fail(why, ERR_BAD_REQUEST, "a remote has a 'token' or a 'username', not both");
+    if (json_flag_at(remote, "aws") &&
+        (json_object_get(remote, "token") || json_object_get(remote, "username") ||
+         json_object_get(remote, "auth_host")))
+        return fail(why, ERR_BAD_REQUEST, "a remote with 'aws' has no 'username', 'token' or 'auth_host'");
     return OK;
 }
 
@@ -190,6 +199,7 @@ static bool remote_read(struct arena *a, const json_t *from, struct upstream_rem
         .token = text_of(a, from, "token"),
         .auth_host = text_of(a, from, "auth_host"),
         .refuses_unknown = json_is_true(json_object_get(from, "refuses_unknown")),
+        .aws = json_flag_at(from, "aws"),
         .priority = (int)json_integer_value(json_object_get(from, "priority")),
     };
     return true;

@@ -111,7 +111,7 @@ static void judge(struct upstream_private *p, bool good, const char *why)
     if (good)
         standing_good(p->standing);
     else
-        standing_bad(p->standing, p->retry_after_ms, p->call.status == 429, why);
+        standing_bad(p->standing, p->retry_after_ms, p->outcome == UPSTREAM_TOO_MANY, why);
 }
 
 static bool is_redirect(int status)
@@ -119,28 +119,41 @@ static bool is_redirect(int status)
     return status == 301 || status == 302 || status == 303 || status == 307 || status == 308;
 }
 
+bool request_is_redirected(const struct upstream_private *p)
+{
+    return is_redirect(p->call.status) && client_header(&p->call, "location") && p->limits.follow_redirects;
+}
+
+/* Other 2xx statuses do not carry the file (RFC 9110 §15.3). Firewalls send their challenges with 202. */
+static bool is_success(const struct upstream_request *r, int status)
+{
+    if (r->any_status)
+        return status / 100 == 2;
+    return status == 200 || status == 203 || status == 206 || (status == 204 && r->takes_no_content);
+}
+
 static void classify(struct upstream_private *p, int status)
 {
     static const struct {
-        int from, to;
+        int status;
         enum upstream_outcome outcome;
         enum err err;
     } classes[] = {
-        { 200, 299, UPSTREAM_OK, OK },
-        { 304, 304, UPSTREAM_NOT_MODIFIED, OK },
-        { 404, 404, UPSTREAM_NOT_FOUND, ERR_NOT_FOUND },
-        { 410, 410, UPSTREAM_NOT_FOUND, ERR_NOT_FOUND },
-        { 401, 401, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
-        { 403, 403, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
-        { 407, 407, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
-        { 451, 451, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
-        { 429, 429, UPSTREAM_TOO_MANY, ERR_UNAVAILABLE },
-        { 503, 503, UPSTREAM_FAILED, ERR_UNAVAILABLE },
+        { 304, UPSTREAM_NOT_MODIFIED, OK },
+        { 404, UPSTREAM_NOT_FOUND, ERR_NOT_FOUND },
+        { 410, UPSTREAM_NOT_FOUND, ERR_NOT_FOUND },
+        { 401, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
+        { 403, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
+        { 407, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
+        { 451, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED },
+        { 429, UPSTREAM_TOO_MANY, ERR_UNAVAILABLE },
+        { 503, UPSTREAM_FAILED, ERR_UNAVAILABLE },
     };
-    p->outcome = UPSTREAM_FAILED;
-    p->err = ERR_UPSTREAM;
+    bool good = is_success(p->request, status);
+    p->outcome = good ? UPSTREAM_OK : UPSTREAM_FAILED;
+    p->err = good ? OK : ERR_UPSTREAM;
     for (size_t i = 0; i < sizeof classes / sizeof *classes; i++)
-        if (status >= classes[i].from && status <= classes[i].to) {
+        if (status == classes[i].status) {
             p->outcome = classes[i].outcome;
             p->err = classes[i].err;
         }
@@ -150,6 +163,16 @@ static void classify(struct upstream_private *p, int status)
                  ? ": it wants credentials, and the remote has none"
                  : "");
     p->concealed = signin_conceals(p, p->bearer != NULL);
+}
+
+void request_service_failed(struct upstream_private *p, const char *service, int status, int64_t pause_ms)
+{
+    classify(p, status);
+    p->concealed = false;
+    p->retry_after_ms = status == 429 || status == 503 ? pause_ms : 0;
+    fail(&p->why, p->err, "upstream %s: %s answered %d", p->host, service, status);
+    judge(p, false, p->why.text);
+    finish(p, false);
 }
 
 /* An answer that has an encoding is unpacked, or refused if the encoding is unknown. */
@@ -200,12 +223,10 @@ static void answer_begins(struct upstream_private *p)
 static void on_head(struct client_request *call)
 {
     struct upstream_private *p = call->arg;
-    const char *location = client_header(call, "location");
     if (signin_challenged(p)) {
         p->next_step = STEP_TOKEN;
-    } else if (is_redirect(call->status) && location && p->limits.follow_redirects) {
+    } else if (request_is_redirected(p)) {
         p->next_step = STEP_HOP;
-        p->location = arena_strdup(&p->arena, location);
     } else {
         p->next_step = STEP_END;
         answer_begins(p);
@@ -242,6 +263,7 @@ static bool on_data(struct client_request *call, const void *data, size_t size)
         return unpack(p, data, size);
     if (p->body)
         return p->request->on_data ? p->request->on_data(p->request, data, size) : true;
+    buf_add(&p->answer, data, size);
     p->drained += size;
     if (p->drained > DRAIN_MOST && !p->enough) {
         p->enough = true;
@@ -252,21 +274,29 @@ static bool on_data(struct client_request *call, const void *data, size_t size)
 
 /* --- hops --- */
 
-static void follow(struct upstream_private *p)
+bool request_follow(struct upstream_private *p, struct client_url *url)
 {
     struct client_url to;
-    if (++p->hops >= HOPS) {
-        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "too many redirects");
-    } else if (client_url(&p->arena, p->url.text, p->location, &to, NULL)) {
-        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "a redirect to what can't be asked");
-    } else if (p->url.secure && !to.secure) {
-        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "a redirect from https to http");
-    } else {
-        if (p->call.status == 303 && strcmp(p->method, "HEAD") != 0)
-            p->method = "GET"; /* RFC 9110 §15.4.4 */
-        p->url = to;
+    const char *problem = NULL;
+    if (++p->hops >= HOPS)
+        problem = "too many redirects";
+    else if (client_url(&p->arena, url->text, client_header(&p->call, "location"), &to, NULL))
+        problem = "a redirect to what can't be asked";
+    else if (url->secure && !to.secure)
+        problem = "a redirect from https to http";
+    else
+        *url = to;
+    if (problem)
+        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, problem);
+    return !problem;
+}
+
+static void follow(struct upstream_private *p)
+{
+    if (p->call.status == 303 && strcmp(p->method, "HEAD") != 0)
+        p->method = "GET"; /* RFC 9110 §15.4.4 */
+    if (request_follow(p, &p->url))
         request_hop(p);
-    }
 }
 
 /* The message names a remote's own address, because an operator has to allow it. If the remote led
@@ -331,6 +361,8 @@ static void on_hop_done(struct client_request *call)
     } else {
         if (call->status < 500 && call->status != 429)
             judge(p, true, NULL);
+        if (call->status == 401 || call->status == 403)
+            signin_refusal_log(p);
         if (is_damaged(p))
             request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM,
                         "its answer is not packed as it says, broke off, or packs more than 100 to 1");
@@ -361,6 +393,8 @@ void request_send(struct upstream_private *p, const char *method, const struct c
         p->call.body = r->body;
         p->call.body_size = r->body_size;
     }
+    buf_free(&p->answer);
+    buf_init(&p->answer, TOKEN_TEXT_MOST);
     p->drained = 0;
     p->enough = false;
     p->call.err = client_submit(p->owner->client, &p->call, &why);
@@ -620,5 +654,6 @@ void upstream_free(struct upstream *u)
         if (!p->posted)
             request_free(p);
     }
+    aws_logins_free(u);
     uv_close((uv_handle_t *)&u->sweep, on_closed);
 }

@@ -6,9 +6,12 @@
 #include <string.h>
 
 #include "private.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
-enum { SIGN_INS = 3, HINT_LIFE_MS = 3600 * 1000 };
+enum { SIGN_INS = 3, HINT_LIFE_MS = 3600 * 1000, WARN_EVERY_MS = 60 * 1000, TOKEN_HEADER_BASIC = 2 };
 
 /* --- remembered challenges --- */
 
@@ -40,6 +43,8 @@ void signin_prepare(struct upstream_private *p)
     const char *password = ours && remote->password ? remote->password : "";
     p->token = ours && remote->token ? arena_strdup(a, remote->token) : NULL;
     p->username = ours && remote->username ? arena_strdup(a, remote->username) : NULL;
+    p->password = arena_strdup(a, password);
+    p->uses_aws = ours && remote->aws;
     if (p->username) {
         const char *pair = arena_printf(a, "%s:%s", remote->username, password);
         p->basic = arena_printf(a, "Authorization: Basic %s", base64_encode(a, pair, strlen(pair)));
@@ -100,7 +105,38 @@ static bool challenge_known(struct upstream_private *p)
 bool signin_conceals(const struct upstream_private *p, bool accepted)
 {
     return (p->call.status == 401 || p->call.status == 403) && strcmp(p->url.origin, p->asked_origin) == 0 &&
-           (accepted || p->refuses_unknown || (!p->basic && !p->token));
+           !p->dropped_credentials && (accepted || p->refuses_unknown || (!p->basic && !p->token));
+}
+
+/* The reason in a registry's JSON, or "". A server might repeat the secret in it. */
+static const char *refusal_reason(struct upstream_private *p)
+{
+    struct arena *a = &p->arena;
+    const json_t *body =
+        json_in(a, json_read(p->answer.data ? p->answer.data : "", p->answer.length, 0, NULL));
+    const json_t *first = json_array_get(json_object_get(body, "errors"), 0);
+    const char *reason = json_string_at(first ? first : body, "message");
+    const char *secrets[] = { p->basic ? strrchr(p->basic, ' ') + 1 : NULL, p->token, p->bearer,
+                              p->password };
+
+    if (!reason)
+        reason = json_get_text(body, "error");
+    for (size_t i = 0; i < sizeof secrets / sizeof *secrets; i++)
+        if (secrets[i] && *secrets[i])
+            reason = text_replace(a, reason, secrets[i], "***");
+    return arena_printf(a, "%.300s", reason);
+}
+
+/* Cached files hide expired credentials from clients, so the operator must hear of them. */
+void signin_refusal_log(struct upstream_private *p)
+{
+    const char *key = arena_printf(&p->arena, "warned\n%s", p->identity), *unused;
+    if (p->concealed || (!p->basic && !p->token) || strcmp(p->url.origin, p->asked_origin) != 0 ||
+        tokens_get(&p->arena, key, &unused))
+        return;
+    tokens_put(key, "yes", WARN_EVERY_MS);
+    log_event(LOG_WARN, "upstream", "a remote refuses its credentials", "remote", "s", p->remote_url,
+              "reason", "s", refusal_reason(p), NULL);
 }
 
 /* --- the token service --- */
@@ -146,10 +182,20 @@ static bool on_data(struct client_request *call, const void *data, size_t size)
 
 static void on_done(struct client_request *call);
 
+static void token_ask(struct upstream_private *p, const char *basic)
+{
+    const char **headers = arena_alloc(&p->arena, 4 * sizeof *headers);
+    headers[0] = "User-Agent: pantera/" PANTERA_VERSION;
+    headers[1] = "Accept: application/json";
+    headers[TOKEN_HEADER_BASIC] = basic;
+    p->for_token = true;
+    request_send(p, "GET", &p->token_url, headers,
+                 &(struct request_hooks){ .on_data = on_data, .on_done = on_done });
+}
+
 void signin_fetch(struct upstream_private *p)
 {
     struct client_url url;
-    const char **headers = arena_alloc(&p->arena, 4 * sizeof *headers);
     bool secure = strncmp(p->asked_origin, "https:", 6) == 0;
     if (client_url(&p->arena, NULL, service_url(p), &url, NULL) || (secure && !url.secure)) {
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED,
@@ -164,14 +210,18 @@ void signin_fetch(struct upstream_private *p)
                                  url.host));
         return;
     }
-    headers[0] = "User-Agent: pantera/" PANTERA_VERSION;
-    headers[1] = "Accept: application/json";
-    headers[2] = p->basic;
     p->token_fetched = true;
-    buf_free(&p->answer);
-    buf_init(&p->answer, TOKEN_TEXT_MOST);
-    p->for_token = true;
-    request_send(p, "GET", &url, headers, &(struct request_hooks){ .on_data = on_data, .on_done = on_done });
+    p->token_url = url;
+    token_ask(p, p->basic);
+}
+
+/* As for files, credentials follow a redirect only within one server. */
+static void token_follow(struct upstream_private *p)
+{
+    const char *origin = p->token_url.origin, *basic = p->call.headers[TOKEN_HEADER_BASIC];
+    near_note(p);
+    if (request_follow(p, &p->token_url))
+        token_ask(p, strcmp(origin, p->token_url.origin) == 0 ? basic : NULL);
 }
 
 static void on_done(struct client_request *call)
@@ -184,12 +234,14 @@ static void on_done(struct client_request *call)
         return;
     if (call->err && !p->enough) {
         request_failed(p);
-    } else if (call->status == 429) {
-        request_end(p, UPSTREAM_TOO_MANY, ERR_UNAVAILABLE, "its token service answered 429");
-    } else if (call->status >= 500) {
-        request_end(p, UPSTREAM_FAILED, ERR_UPSTREAM, "its token service fails");
-    } else if (call->status != 200) {
+    } else if (request_is_redirected(p)) {
+        token_follow(p);
+    } else if (call->status == 429 || call->status >= 500) {
+        request_service_failed(p, "its token service", call->status,
+                               retry_after_parse(client_header(call, "retry-after"), clock_wall_ms()));
+    } else if (call->status >= 300) {
         p->concealed = signin_conceals(p, false);
+        signin_refusal_log(p);
         request_end(p, UPSTREAM_REFUSED, ERR_UPSTREAM_REFUSED, "its token service gives no token");
     } else if (p->enough || !token_answer_parse(&p->arena, p->answer.data ? p->answer.data : "",
                                                 p->answer.length, &token, &life)) {
@@ -220,29 +272,56 @@ static bool token_find(struct upstream_private *p)
 
 bool signin_begin(struct upstream_private *p)
 {
+    if (p->uses_aws)
+        return aws_begin(p);
     if (p->token || strcmp(p->url.origin, p->asked_origin) != 0 || !challenge_known(p))
         return true;
     return token_find(p);
 }
 
-bool signin_challenged(struct upstream_private *p)
+/* A realm that is not a URL is only a label (RFC 6750), so that 401 is an ordinary refusal. */
+static bool challenge_find(struct upstream_private *p)
 {
     struct challenge found;
     const char *value;
     size_t at = 0;
-    if (p->other_form && strcmp(p->url.origin, p->asked_origin) == 0)
-        return p->call.status == 401 || p->call.status == 403;
-    if (p->call.status != 401 || p->token || strcmp(p->url.origin, p->asked_origin) != 0)
-        return false;
-    if ((p->token_fetched && p->sign_ins > 0) || p->sign_ins >= SIGN_INS)
-        return false; /* the remote has refused a fresh token */
-    /* A realm that is not a URL is only a label (RFC 6750), so that 401 is an ordinary refusal. */
-    while ((value = client_header_next(&p->call, "www-authenticate", &at)))
+    while (p->call.status == 401 && (value = client_header_next(&p->call, "www-authenticate", &at)))
         if (challenge_parse(&p->arena, value, &found) && strstr(found.realm, "://")) {
             p->challenge = found;
             return true;
         }
     return false;
+}
+
+/* A redirect has led to another registry. From here on the request is an anonymous one to that registry. */
+static void identity_drop(struct upstream_private *p)
+{
+    p->dropped_credentials = p->dropped_credentials || p->basic || p->token;
+    p->basic = p->token = p->bearer = p->username = p->password = NULL;
+    p->uses_aws = p->other_form = p->token_fetched = false;
+    p->sign_ins = 0;
+    p->asked_origin = p->url.origin;
+    p->identity = arena_printf(&p->arena, "%s\n\n", p->asked_origin);
+    p->hint = arena_printf(&p->arena, "hint\n%s\n%s", p->identity, place_of(&p->arena, p->url.text));
+}
+
+bool signin_challenged(struct upstream_private *p)
+{
+    if (p->call.status != 401 && p->call.status != 403)
+        return false;
+    if (strcmp(p->url.origin, p->asked_origin) != 0) {
+        if (!challenge_find(p))
+            return false;
+        identity_drop(p);
+        return true;
+    }
+    if (p->uses_aws)
+        return !p->sign_ins && aws_renews(p);
+    if (p->token)
+        return p->other_form;
+    if ((p->token_fetched && p->sign_ins > 0) || p->sign_ins >= SIGN_INS)
+        return false; /* the remote has refused a fresh token */
+    return challenge_find(p);
 }
 
 /* Sends the configured token in its other form. Later requests begin with that form. */
@@ -260,7 +339,10 @@ static void token_form_change(struct upstream_private *p)
 void signin_answer(struct upstream_private *p)
 {
     p->sign_ins++;
-    if (p->other_form) {
+    if (p->uses_aws) {
+        if (aws_begin(p))
+            request_hop(p);
+    } else if (p->other_form) {
         token_form_change(p);
     } else if (token_find(p)) {
         challenge_keep(p);

@@ -142,8 +142,9 @@ static enum trial_problem refusal_problem(const struct trial *t)
     if (!r->concealed)
         return TRIAL_REFUSED;
     /* Buckets and some registries answer 403 for a file that they do not have. */
-    return t->remote.username || t->remote.token || r->status == 403 ? TRIAL_NOT_FOUND
-                                                                     : TRIAL_NEEDS_CREDENTIALS;
+    return t->remote.username || t->remote.token || t->remote.aws || r->status == 403
+               ? TRIAL_NOT_FOUND
+               : TRIAL_NEEDS_CREDENTIALS;
 }
 
 static enum trial_problem problem_of(const struct trial *t)
@@ -301,9 +302,12 @@ static void ask(struct trial *t)
     t->head_size = 0;
     t->head[0] = '\0';
     t->has_read_enough = false;
-    t->request = (struct upstream_request){
-        .remote = &t->remote, .path = *path ? path : "/", .on_data = on_data, .on_done = on_done, .arg = t
-    };
+    t->request = (struct upstream_request){ .remote = &t->remote,
+                                            .path = *path ? path : "/",
+                                            .takes_no_content = true,
+                                            .on_data = on_data,
+                                            .on_done = on_done,
+                                            .arg = t };
     if (upstream_submit(t->upstream, &t->request, &t->request.why)) {
         result_set(t, TRIAL_UNREACHABLE);
         trial_end(t);

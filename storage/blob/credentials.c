@@ -6,7 +6,7 @@
  *   container (token file on the pool ──> agent) ──> IMDSv2 (token ──> role name ──> keys) ──> nothing found
  *
  * If that source fails, the attempt ends: using another identity would hide the failure. */
-#include "credentials.h"
+#include "pantera/blob/credentials.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -105,7 +105,7 @@ static void finish(struct credentials *c, enum err e, const struct why *why)
 static void finish_failed(struct credentials *c, enum err e, const char *text)
 {
     struct why why;
-    finish(c, fail(&why, e, "S3 credentials: %s", text), &why);
+    finish(c, fail(&why, e, "AWS credentials: %s", text), &why);
 }
 
 static void finish_keys(struct credentials *c, const char *access, const char *secret, const char *token,
@@ -157,6 +157,8 @@ static void on_done(struct client_request *r)
         c->on_answer(c, r->status);
 }
 
+static void on_sts(struct credentials *c, int status);
+
 static void ask(struct credentials *c, const char *method, const char *url, const char *header,
                 const char *body, void (*on_answer)(struct credentials *c, int status))
 {
@@ -171,6 +173,7 @@ static void ask(struct credentials *c, const char *method, const char *url, cons
         .headers = headers,
         .body = body,
         .body_size = body ? strlen(body) : 0,
+        .direct = on_answer != on_sts, /* a proxy must not see the secrets of this machine's own agents */
         .connect_timeout_ms = 2000,
         .stall_timeout_ms = 5000,
         .total_timeout_ms = 10000,
@@ -238,8 +241,7 @@ static void on_imds_role(struct credentials *c, int status)
 
 static void on_imds_token(struct credentials *c, int status)
 {
-    if (status != 200 || c->answer.length == 0 || c->answer.length > 1024 ||
-        memchr(c->answer.data, '\n', c->answer.length)) {
+    if (status != 200 || c->answer.length == 0 || memchr(c->answer.data, '\n', c->answer.length)) {
         finish_failed(c, ERR_STORE_DOWN, "the metadata service gives no session token");
         return;
     }

@@ -6,7 +6,7 @@
 #define BLOB_S3_H
 
 #include "cache.h"
-#include "credentials.h"
+#include "pantera/blob/credentials.h"
 #include "pantera/base/buf.h"
 #include "store.h"
 
@@ -21,7 +21,6 @@ enum {
     S3_CONNECT_MS = 3000,
     S3_RETRY_MS = 20000, /* no retry begins later than this after the first attempt */
     S3_BRIEF_MS = 1500,  /* a brief attempt waits so long for a silent server */
-    S3_ETAG_BYTES = 160,
     S3_REGION_BYTES = 41,
     S3_SAMPLE_KEY_BYTES = 40,
 };
@@ -101,9 +100,9 @@ struct s3_call {
     bool denied;           /* the server knows our keys, but a policy does not allow the request */
     int64_t answer_length; /* Content-Length of the last answer, or -1 */
     unsigned tries;
-    struct buf answer;        /* an XML body; freed after on_done */
-    char etag[S3_ETAG_BYTES]; /* "" if there was none */
-    int64_t received;         /* of a GET */
+    struct buf answer; /* an XML body; freed after on_done */
+    const char *etag;  /* or NULL; freed after on_done */
+    int64_t received;  /* of a GET */
     /* private */
     struct client_request request;
     struct credentials_wait wait;

@@ -289,7 +289,7 @@ static void on_answered(struct client_request *r)
         call_measure(c);
     c->status = r->status;
     c->answer_length = r->length;
-    snprintf(c->etag, sizeof c->etag, "%s", etag && strlen(etag) < sizeof c->etag ? etag : "");
+    c->etag = arena_strdup_or_null(&c->arena, etag);
     if (c->wrong_head && !c->canceled)
         call_fail(c, ERR_IO, c->head_why.text);
     else if (c->canceled || r->err == ERR_CANCELED)

@@ -51,7 +51,8 @@ struct part {
     char *data;
     size_t capacity, size, hashed;
     enum memory_share share; /* has `capacity` reserved, unless it is MEMORY_NONE */
-    char hash[65], query[400];
+    char hash[65];
+    char *query;
 };
 
 struct s3_put {
@@ -66,10 +67,10 @@ struct s3_put {
     unsigned last_number; /* of the newest part */
     char **etags;         /* by part number - 1 */
     unsigned etag_count, sent_count;
-    char *upload_id;        /* percent-encoded */
+    char *upload_query;     /* "uploadId=...", or NULL */
     struct s3_call control; /* create, single, complete, verify, abort */
     struct buf xml;
-    char xml_hash[65], query[400];
+    char xml_hash[65];
     unsigned calls;       /* counts the running S3 calls and the running hashes of parts */
     struct part *spooled; /* the newest part, while its beginning is in the file; or NULL */
     struct s3_delay memory_poll;
@@ -409,10 +410,10 @@ static void on_created(struct s3_call *c, enum err e, const struct why *why)
     char *id = e == OK ? answer_text(&a, &c->answer, "UploadId") : NULL;
     if (e != OK) {
         put_fail(u, e, why);
-    } else if (!id || !*id || strlen(id = percent_encode(&a, id, false)) > 300) {
+    } else if (!id || !*id) {
         put_fail(u, ERR_IO, &(struct why){ "S3 upload: the server gave no upload id" });
     } else {
-        u->upload_id = strdup(id);
+        check(asprintf(&u->upload_query, "uploadId=%s", percent_encode(&a, id, false)) >= 0);
     }
     u->state = PUT_PARTS;
     arena_release(&a);
@@ -439,13 +440,14 @@ static void on_part_sent(struct s3_call *c, enum err e, const struct why *why)
     struct part *p = container_of(c, struct part, call);
     struct s3_put *u = p->put;
     u->calls--;
+    free(p->query);
     p->state = PART_FREE;
     if (p->share == MEMORY_PARTS_SENDING)
         part_unmap(p);
     u->sent_count++;
     if (e != OK)
         put_fail(u, e, why);
-    else if (!c->etag[0] || !keep_etag(u, p->number, c->etag))
+    else if (!c->etag || !*c->etag || !keep_etag(u, p->number, c->etag))
         put_fail(u, ERR_IO, &(struct why){ "S3 upload: a part got no ETag" });
     put_step(u);
 }
@@ -453,7 +455,7 @@ static void on_part_sent(struct s3_call *c, enum err e, const struct why *why)
 static void part_send(struct s3_put *u, struct part *p)
 {
     s3_call_prepare(&p->call, u->store, "PUT", u->key, on_part_sent);
-    snprintf(p->query, sizeof p->query, "partNumber=%u&uploadId=%s", p->number, u->upload_id);
+    check(asprintf(&p->query, "partNumber=%u&%s", p->number, u->upload_query) >= 0);
     p->state = PART_SENDING;
     p->call.query = p->query;
     p->call.body = p->data;
@@ -527,8 +529,7 @@ static void store_complete(struct s3_put *u)
     u->control.result = "CompleteMultipartUpload";
     /* The server may join the parts only now, so a large object needs more time. */
     u->control.patience = 3 + (unsigned)(u->total >> 28);
-    snprintf(u->query, sizeof u->query, "uploadId=%s", u->upload_id);
-    control_start(u, PUT_COMPLETING, "POST", u->query, on_stored);
+    control_start(u, PUT_COMPLETING, "POST", u->upload_query, on_stored);
 }
 
 /* --- the end --- */
@@ -542,7 +543,7 @@ static void put_free(struct s3_put *u)
     for (unsigned i = 0; i < u->etag_count; i++)
         free(u->etags[i]);
     free(u->etags);
-    free(u->upload_id);
+    free(u->upload_query);
     buf_free(&u->xml);
     digester_free(u->whole);
     s3_unref(u->store);
@@ -562,12 +563,9 @@ static void put_let_go(struct s3_put *u)
 {
     if (u->put || u->calls || u->hashing || u->later_posted)
         return;
-    if (u->upload_id && (u->state != PUT_DONE || u->err != OK)) {
+    if (u->upload_query && (u->state != PUT_DONE || u->err != OK)) {
         control_prepare(u);
-        snprintf(u->query, sizeof u->query, "uploadId=%s", u->upload_id);
-        free(u->upload_id);
-        u->upload_id = NULL;
-        control_start(u, PUT_ABORTING, "DELETE", u->query, on_aborted);
+        control_start(u, PUT_ABORTING, "DELETE", u->upload_query, on_aborted);
         return;
     }
     put_free(u);

@@ -1,17 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Signature Version 4: canonical request → string to sign → signature. */
-#include "sigv4.h"
+#include "pantera/blob/sigv4.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "pantera/base/buf.h"
 #include "pantera/base/digest.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 
-enum { MOST_HEADERS = 16, CANONICAL_BYTES = 64 << 10 };
+enum { MOST_HEADERS = 16 };
 
 struct header_list {
     const char *items[MOST_HEADERS + 1]; /* "name:value" */
@@ -49,20 +48,17 @@ static const char *signed_names(struct arena *a, const struct header_list *l)
 }
 
 /* SigV4, "Create a canonical request"; gives its SHA-256 in hex. */
-static void canonical_hash(const struct sigv4_request *r, const char *query, const struct header_list *l,
-                           const char *names, const char *payload, char ret[65])
+static void canonical_hash(struct arena *a, const struct sigv4_request *r, const char *query,
+                           const struct header_list *l, const char *names, const char *payload, char ret[65])
 {
-    struct buf b;
+    struct strbuf b = strbuf_in(a);
     unsigned char digest[32];
-    buf_init(&b, CANONICAL_BYTES);
-    buf_printf(&b, "%s\n%s\n%s\n", r->method, r->path, query);
+    strbuf_printf(&b, "%s\n%s\n%s\n", r->method, r->path, query);
     for (unsigned i = 0; i < l->count; i++)
-        buf_printf(&b, "%s\n", l->items[i]);
-    buf_printf(&b, "\n%s\n%s", names, payload);
-    check(buf_err(&b) == OK); /* keys, prefixes and tokens are capped well below */
-    sha256(b.data, b.length, digest);
+        strbuf_printf(&b, "%s\n", l->items[i]);
+    strbuf_printf(&b, "\n%s\n%s", names, payload);
+    sha256(b.text, b.length, digest);
     hex_encode(digest, sizeof digest, ret);
-    buf_free(&b);
 }
 
 static const char *scope_of(struct arena *a, const struct sigv4_request *r, const char *date)
@@ -99,7 +95,7 @@ char *sigv4_authorization(struct arena *a, const struct sigv4_request *r, const 
         list_add(&l, *h);
     qsort(l.items, l.count, sizeof l.items[0], by_name);
     const char *names = signed_names(a, &l);
-    canonical_hash(r, r->query, &l, names, r->payload_hash, hash);
+    canonical_hash(a, r, r->query, &l, names, r->payload_hash, hash);
     signature(a, r, keys->secret, date, hash, sign);
     return arena_printf(a, "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s", keys->access,
                         scope_of(a, r, date), names, sign);
@@ -120,7 +116,7 @@ char *sigv4_presign(struct arena *a, const struct sigv4_request *r, const struct
                      "X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=%s&X-Amz-Date=%s&X-Amz-Expires=%u%s"
                      "&X-Amz-SignedHeaders=host",
                      percent_encode(a, credential, false), date, seconds, token);
-    canonical_hash(r, query, &l, "host", "UNSIGNED-PAYLOAD", hash);
+    canonical_hash(a, r, query, &l, "host", "UNSIGNED-PAYLOAD", hash);
     signature(a, r, keys->secret, date, hash, sign);
     return arena_printf(a, "%s&X-Amz-Signature=%s", query, sign);
 }

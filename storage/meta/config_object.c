@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/audit/webhook.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
@@ -45,8 +46,8 @@ static const struct object_kind {
     { "trust-rule", V0_3,
       "SELECT json_array(account, json(config)), created_ms FROM trust_rule WHERE name = ?1", NULL },
     { "webhook", V0_3,
-      "SELECT json_array(url, events, repositories, enabled, secret), created_ms FROM webhook WHERE name = "
-      "?1",
+      "SELECT json_array(url, events, repositories, enabled, secret, " WEBHOOK_FORMAT_SQL "), created_ms "
+      "FROM webhook WHERE name = ?1",
       NULL },
     { "block", V0_2, "SELECT json_array(reason, exempt, until_ms), created_ms FROM block WHERE id = ?1",
       NULL },

@@ -39,7 +39,7 @@ REPOSITORY_VALUES = {
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
 }
-REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True}
+REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True}
 RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5}
 LDAP = {
     "start-tls": False, "client-cert-file": "/missing.pem", "client-key-file": "/missing.key",
@@ -106,6 +106,8 @@ def written(address):
         ("operation", ["property.change"], "PATCH", "/repositories/files/properties?path=a.txt",
          {"set": {"stage": ["tested"]}}),
         ("operation", ["webhook.put"], "PUT", "/webhooks/ci", {"url": url, "enabled": False}),
+        ("argument", ["webhook.put format"], "PUT", "/webhooks/chat",
+         {"url": url, "enabled": False, "format": "slack"}),
         ("operation", ["webhook.secret"], "POST", "/webhooks/ci/secret", {}),
         ("operation", ["webhook.delete"], "DELETE", "/webhooks/ci"),
         ("operation", ["block.add"], "POST", "/blocks", {"format": "npm", "package": "a", "reason": "bad"}),

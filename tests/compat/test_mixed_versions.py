@@ -118,6 +118,17 @@ def fixture_held_node(make_node):
     return node
 
 
+def test_webhooks_work_before_and_after_they_get_a_format(held_node):
+    admin, hook = held_node.admin(), {"url": f"http://127.0.0.1:{held_node.port}", "enabled": False}
+    admin.must("PUT", "/webhooks/chat", hook | {"format": "standard"})
+    tag = admin.api("GET", "/webhooks/chat").headers["ETag"]
+    assert admin.api("PUT", "/webhooks/chat", hook | {"format": "slack"}).status >= 400
+    cli_at(held_node)("cluster", "upgrade", "finalize")
+    assert admin.api("GET", "/webhooks/chat").headers["ETag"] == tag
+    admin.must("PUT", "/webhooks/chat", hook | {"format": "slack"})
+    assert admin.must("GET", "/webhooks/chat")["format"] == "slack"
+
+
 def test_a_single_node_there_and_back(held_node):
     admin = held_node.admin()
     admin.put("/files/new", b"new")

@@ -69,18 +69,19 @@ class BucketHandler(http.server.BaseHTTPRequestHandler):
     def do_PUT(self):
         (key, query), data = self.target(), self.body()
         if "partNumber" in query:
+            assert query["uploadId"] == self.server.upload_id
             self.server.parts[key][int(query["partNumber"])] = data
         else:
             self.server.objects[key] = data
-        self.answer(200, headers={"ETag": f'"{hashlib.md5(data).hexdigest()}"'})
+        self.answer(200, headers={"ETag": f'"{self.server.etag_start}{hashlib.md5(data).hexdigest()}"'})
 
     def do_POST(self):
         key, query = self.target()
         self.body()
         if "uploads" in query:
             self.server.parts[key] = {}
-            self.answer(200, b"<InitiateMultipartUploadResult><UploadId>1</UploadId>"
-                             b"</InitiateMultipartUploadResult>")
+            self.answer(200, b"<InitiateMultipartUploadResult><UploadId>%s</UploadId>"
+                             b"</InitiateMultipartUploadResult>" % self.server.upload_id.encode())
         else:
             self.server.objects[key] = b"".join(
                 data for _, data in sorted(self.server.parts.pop(key).items()))
@@ -96,6 +97,7 @@ class SlowBucket(Server):
     def __init__(self):
         super().__init__(("127.0.0.1", 0), BucketHandler)
         self.objects, self.parts, self.reads = {}, {}, []
+        self.upload_id, self.etag_start = "1", ""
         threading.Thread(target=self.serve_forever, args=(0.1,), daemon=True).start()
 
     def storage(self):

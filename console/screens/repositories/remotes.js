@@ -20,7 +20,8 @@ function upstream(field, remote, remove) {
   const address = fieldset(
       [{name: 'url', type: 'text', required: true, attributes: {inputmode: 'url'}}], {url: remote.url});
   const secrets = [
-    {name: 'username', type: 'text'}, {name: 'password', type: 'password'}, {name: 'token', type: 'password'}
+    {name: 'username', type: 'text'}, {name: 'password', type: 'password'}, {name: 'token', type: 'password'},
+    {name: 'aws', type: 'switch', default: false}
   ];
   const fields =
       field.single ? secrets : [...secrets, {name: 'priority', type: 'number', attributes: {min: null}}];

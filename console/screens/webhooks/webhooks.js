@@ -26,6 +26,7 @@ const pathOf = (name) => `/webhooks/${encodeURIComponent(name)}`;
 const stateTag = (state) => tag(t(`hook.${state}`), TONES[state]);
 /** @param {string[]} names */
 const listText = (names) => names.join(', ') || t('hook.all');
+const formatText = (format = 'standard') => t(`hook.format.${format}`);
 const above = () => [[t('webhooks'), '/console/webhooks']];
 
 /** @param {Json} hook */
@@ -72,6 +73,14 @@ export async function edit([name], query, reader) {
   const fields = [
     ...(name ? [] : [{name: 'name', type: 'text', required: true}]),
     {name: 'url', type: 'url', label: t('hook.url'), required: true},
+    {
+      name: 'format',
+      type: 'word',
+      label: t('hook.format'),
+      values: ['slack', 'teams'],
+      none: formatText(),
+      textOf: formatText
+    },
     {name: 'events', type: 'checks', label: t('hook.events'), help: t('hook.events help'), values: types},
     {name: 'repositories', type: 'list', label: t('hook.repositories'), help: t('hook.repositories help')},
   ];
@@ -151,6 +160,7 @@ export async function one([name], query, reader) {
           null,
           facts(
               [t('hook.url'), hook.url], [t('hook.events'), listText(hook.events)],
-              [t('hook.repositories'), listText(hook.repositories)])),
+              [t('hook.repositories'), listText(hook.repositories)],
+              [t('hook.format'), formatText(hook.format)])),
       card(t('hook.deliveries'), deliveries(path, items, reader)));
 }

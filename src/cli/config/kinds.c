@@ -200,7 +200,8 @@ const struct config_kind config_kinds[CONFIG_KINDS] = {
     },
     [CONFIG_WEBHOOK] = {
         "webhook", "webhooks", "webhooks", .list_member = "items", .has_secrets = true,
-        .unseen_secret = "secret", .defaults = "{\"events\": [], \"repositories\": [], \"enabled\": true}",
+        .unseen_secret = "secret",
+        .defaults = "{\"events\": [], \"repositories\": [], \"format\": \"standard\", \"enabled\": true}",
         .links = { { "repositories", .to = CONFIG_REPOSITORY } },
     },
 };

@@ -92,6 +92,12 @@ static bool url_same(const char *left, const char *right)
     return length == strlen(right) - text_has_suffix(right, "/") && strncmp(left, right, length) == 0;
 }
 
+static bool is_credential(const char *key)
+{
+    return strcmp(key, "username") == 0 || strcmp(key, "password") == 0 || strcmp(key, "token") == 0 ||
+           strcmp(key, "aws") == 0;
+}
+
 /* The list of remotes is replaced as a whole. So a remote that is named again gets its other stored keys
  * back, with the masks of its secrets, but no old credentials beside new ones. */
 static void remotes_complete(json_t *remotes, const json_t *stored)
@@ -104,10 +110,10 @@ static void remotes_complete(json_t *remotes, const json_t *stored)
         json_array_foreach (json_object_get(stored, "remotes"), k, old) {
             if (!url_same(json_get_text(remote, "url"), json_get_text(old, "url")))
                 continue;
-            bool has_credentials = json_object_get(remote, "username") || json_object_get(remote, "token");
+            bool has_credentials = json_object_get(remote, "username") || json_object_get(remote, "token") ||
+                                   json_object_get(remote, "aws");
             json_object_foreach (old, key, value)
-                if (!has_credentials || (strcmp(key, "username") != 0 && strcmp(key, "password") != 0 &&
-                                         strcmp(key, "token") != 0))
+                if (!has_credentials || !is_credential(key))
                     json_object_set(remote, key, value);
         }
 }

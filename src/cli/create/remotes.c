@@ -45,15 +45,18 @@ static json_t *remote_of(struct arena *a, const char *url)
 static bool credentials_add(struct cli *cli, json_t *remotes)
 {
     const char *user = cli_option(cli, "remote-user"), *secret;
-    bool has_token = cli_option(cli, "remote-token") != NULL;
+    bool has_token = cli_option(cli, "remote-token") != NULL, has_aws = cli_option(cli, "remote-aws") != NULL;
+    int ways = (user != NULL) + has_token + has_aws;
     json_t *remote = json_array_get(remotes, 0);
 
-    if (!user && !has_token)
+    if (!ways)
         return true;
-    if (json_array_size(remotes) != 1 || (user && has_token)) {
-        cli_say("give --remote-user or --remote-token, with exactly one --remote");
+    if (json_array_size(remotes) != 1 || ways > 1) {
+        cli_say("give --remote-aws, --remote-user or --remote-token, with exactly one --remote");
         return false;
     }
+    if (has_aws)
+        return json_object_set_new(remote, "aws", json_true()) == 0;
     secret = user ? cli_password(cli, "Password at the upstream", "PANTERA_REMOTE_PASS", false)
                   : cli_password(cli, "Token of the upstream", "PANTERA_REMOTE_TOKEN", false);
     if (!secret)

@@ -25,7 +25,7 @@
 #include "pantera/base/text.h"
 #include "src/cli/import/import.h"
 
-enum { TRIES = 12, TRIES_LATER = 200, WAIT_MOST_S = 60 };
+enum { TRIES = 12, TRIES_LATER = 200 };
 #define ANSWER_BYTES KIB(64)
 #define EXPECT_FROM KIB(64) /* from this size on, first asks whether the server needs the bytes */
 
@@ -94,12 +94,10 @@ static void job_wait(struct import_job *job, uint64_t ms)
 static void job_retry(struct import_job *job, bool ours, const char *message)
 {
     uint64_t ms = job->tries < 5 ? 300u << job->tries : 10000;
-    const char *after = client_header(&job->request, "retry-after");
+    int64_t pause_ms = client_pause_ms(&job->request, CLI_PAUSE_MOST_MS);
     unsigned most = job->request.status == 503 || job->request.status == 429 ? TRIES_LATER : TRIES;
-    if (!job->request.err && after) {
-        long s = strtol(after, NULL, 10);
-        ms = 1000u * (uint64_t)(s < 1 ? 1 : s > WAIT_MOST_S ? WAIT_MOST_S : s);
-    }
+    if (!job->request.err && pause_ms)
+        ms = (uint64_t)pause_ms;
     if (++job->tries < most)
         job_wait(job, ms);
     else if (ours)

@@ -142,6 +142,7 @@ static void on_link(void *arg, const char *name, bool directory)
 
 struct fetch {
     struct client_request request;
+    unsigned pause_ms; /* Retry-After, or 0 */
     struct buf body;
     char *link; /* the response's Link header */
     volatile bool done;
@@ -158,6 +159,7 @@ static void on_fetched(struct client_request *r)
     struct fetch *f = container_of(r, struct fetch, request);
     const char *link = client_header(r, "link");
     f->link = link ? strdup(link) : NULL;
+    f->pause_ms = (unsigned)client_pause_ms(r, CLI_PAUSE_MOST_MS);
     f->done = true;
 }
 
@@ -199,7 +201,8 @@ static bool fetch(struct url_source *s, const char *url, struct fetch *f)
             cli_say("%s: HTTP %d", url, status);
             return false;
         }
-        uv_sleep(200u << tries > 5000 ? 5000 : 200u << tries);
+        unsigned usual_ms = 200u << tries > 5000 ? 5000 : 200u << tries;
+        cli_pause(s->cli, f->pause_ms ? f->pause_ms : usual_ms);
     }
     cli_say("%s: %s", url, why_text(&f->request.why, f->request.err ? f->request.err : ERR_UNAVAILABLE));
     return false;

@@ -37,6 +37,7 @@ static void on_done(struct client_request *r)
 {
     struct call *c = container_of(r, struct call, request);
 
+    c->answer.pause_ms = (unsigned)client_pause_ms(r, CLI_PAUSE_MOST_MS);
     c->answer.type = arena_strdup_or_null(c->arena, client_header(r, "content-type"));
     c->answer.link = arena_strdup_or_null(c->arena, client_header(r, "link"));
     c->answer.challenge = arena_strdup_or_null(c->arena, client_header(r, "www-authenticate"));
@@ -92,7 +93,7 @@ struct answer ask(struct cli *cli, struct arena *a, struct question q)
             return r;
         if (q.to && (fseek(q.to, 0, SEEK_SET) || ftruncate(fileno(q.to), 0)))
             return r;
-        cli_pause(cli, 100U << tries);
+        cli_pause(cli, r.pause_ms > 100U << tries ? r.pause_ms : 100U << tries);
     }
 }
 

@@ -232,25 +232,6 @@ static void ask_cancel(struct flight *f, enum ask_state reason)
     upstream_cancel(&f->request);
 }
 
-/* Firewalls and sign-in pages answer with HTML and status 200. Without a digest, only this check keeps such a
- * page from being stored as an index or as a package's file. */
-static bool is_error_page(const struct flight *f, const char *data, size_t size)
-{
-    const struct flight_order *o = &f->order;
-    const char *type = upstream_header(&f->request, "content-type");
-    bool may_be_html = o->document
-                           ? o->may_be_html
-                           : !o->package || !o->version || strcasestr(path_file_name(o->path), ".htm");
-
-    if (may_be_html || o->expected.kinds || f->facts.digests.kinds || !type ||
-        strncasecmp(type, "text/html", 9) != 0)
-        return false;
-    while (size && isspace((unsigned char)*data))
-        data++, size--;
-    return (size >= 14 && strncasecmp(data, "<!doctype html", 14) == 0) ||
-           (size >= 5 && strncasecmp(data, "<html", 5) == 0);
-}
-
 /* A broken stage enforces no limits any more. */
 static enum err unstored_admit(const struct flight *f, size_t more, struct why *why)
 {
@@ -270,7 +251,7 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 
     if (!f || !is_accepted(f->ask) || flight_bodiless(f))
         return true;
-    if (f->ask == ASK_ACCEPTED && is_error_page(f, data, size)) {
+    if (f->ask == ASK_ACCEPTED && web_page_is_suspected(f) && web_page_begins(f->order.path, data, size)) {
         ask_cancel(f, ASK_WEB_PAGE);
         return true;
     }
@@ -494,6 +475,8 @@ static void on_head(struct upstream_request *r)
         e = resume_head(f, &length, &why);
     if (r->status == 204 && f->order.body_header && (text = upstream_header(r, f->order.body_header)))
         length = (int64_t)strlen(text);
+    if (!e && !length && !f->order.document && !flight_bodiless(f) && web_page_is_suspected(f))
+        e = fail(&why, ERR_UPSTREAM, "upstream sent an empty web page instead of '%.150s'", f->order.path);
     if (!e && limit >= 0 && length > limit)
         e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes", (long long)limit);
     if (e) {
@@ -756,6 +739,7 @@ void flight_next(struct flight *f)
         .path = url_at_remote(f),
         .headers = headers,
         .method = flight_bodiless(f) && !f->bodily ? "HEAD" : NULL,
+        .takes_no_content = f->order.body_header != NULL,
         .may_ask = may_ask,
         .on_head = on_head,
         .on_data = on_data,

@@ -190,4 +190,8 @@ static inline bool flight_bodiless(const struct flight *f)
     return f->order.date || f->order.peek || f->comparing;
 }
 
+/* web_page.c */
+bool web_page_is_suspected(const struct flight *f); /* by the head of upstream's answer */
+bool web_page_begins(const char *path, const char *data, size_t size);
+
 #endif

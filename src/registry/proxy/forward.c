@@ -113,7 +113,7 @@ static void on_head(struct upstream_request *r)
 
     if (!w->req)
         return;
-    const char *const kept[] = { "etag",        "last-modified", "cache-control", "vary", "content-encoding",
+    const char *const kept[] = { "etag",        "last-modified", "vary",   "content-encoding",
                                  "retry-after", "link",          w->notice };
     for (size_t i = 0; i < sizeof kept / sizeof *kept; i++) {
         const char *value = upstream_header(r, kept[i]);
@@ -196,6 +196,7 @@ static bool remote_find(struct forward *w, const struct repo *repo)
         w->remote = (struct upstream_remote){
             .url = arena_strdup(&w->arena, r->url),
             .priority = r->priority,
+            .aws = r->aws,
             .username = r->username ? arena_strdup(&w->arena, r->username) : NULL,
             .auth_host = r->auth_host ? arena_strdup(&w->arena, r->auth_host) : NULL,
             .password = r->password ? arena_strdup(&w->arena, r->password) : NULL,

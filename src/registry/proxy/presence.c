@@ -72,6 +72,7 @@ static bool presence_submit(struct presence_check *c, const char *method)
                                             .path = c->copy->url,
                                             .method = method,
                                             .headers = headers,
+                                            .takes_no_content = true,
                                             .may_ask = may_ask,
                                             .on_head = on_head,
                                             .on_data = on_data,

@@ -34,7 +34,7 @@ unsigned webhook_list(struct meta_reader *r, struct arena *a, const char *name, 
     struct sql *q = sql_read(r, "SELECT id, name, url, events, repositories, enabled, secret, old_secret, "
                                 "old_secret_until_ms, position, failures, resume_ms, problem, created_ms, "
                                 "(SELECT count(*) FROM webhook_delivery WHERE webhook_id = id "
-                                "AND state = 'waiting') "
+                                "AND state = 'waiting'), " WEBHOOK_FORMAT_SQL " "
                                 "FROM webhook WHERE ?1 IS NULL OR name = ?1 ORDER BY name");
     sql_bind(q, "s", name);
     while (sql_row(q)) {
@@ -53,7 +53,8 @@ unsigned webhook_list(struct meta_reader *r, struct arena *a, const char *name, 
                                             .resume_ms = sql_int(q, 11),
                                             .problem = sql_str(q, 12, a),
                                             .created_ms = sql_int(q, 13),
-                                            .waiting = sql_int(q, 14) };
+                                            .waiting = sql_int(q, 14),
+                                            .format = sql_str(q, 15, a) };
     }
     sql_end(q);
     return count;
@@ -116,12 +117,16 @@ enum err op_webhook_put(struct txn *t, const json_t *args, json_t **ret_result, 
         e = row_add(t, name, &id, why);
     if (e)
         return e;
-    struct sql *q = sql_txn(t, "SELECT secret, resume_ms FROM webhook WHERE id = ?");
+    struct sql *q = sql_txn(t, "SELECT secret, resume_ms, " WEBHOOK_FORMAT_SQL " FROM webhook WHERE id = ?");
     sql_bind(q, "i", id);
     check(sql_row(q));
     bool is_same_secret = secret_equals(a, txn_seal_key(t), webhook_aad(a, id), sql_str(q, 0, NULL), secret);
     bool was_paused = sql_int(q, 1) != 0;
+    const char *format = arg_text(args, "format") ? arg_text(args, "format") : WEBHOOK_STANDARD;
+    bool is_same_format = strcmp(format, sql_str(q, 2, NULL)) == 0;
     sql_end(q);
+    if (!is_same_format)
+        check(sql_do(t, "UPDATE webhook SET format = ? WHERE id = ?", "si", format, id) == OK);
     if (created || !(is_same_secret || json_flag_at(args, "keep_secret")))
         secret_set(t, id, secret, 0);
     *ret_result = json_pack("{s:b, s:b}", "created", created, "resumed", was_paused);
@@ -205,9 +210,10 @@ static json_t *audited_state(struct txn *t, const json_t *args, bool after)
 
     if (!txn_has(t, "webhook"))
         return NULL;
-    struct sql *q = sql_txn(t, "SELECT json_object('url', url, 'events', json(events), 'repositories', "
-                               "json(repositories), 'enabled', json(iif(enabled, 'true', 'false')), "
-                               "'secret', secret) FROM webhook WHERE name = ?");
+    struct sql *q =
+        sql_txn(t, "SELECT json_object('url', url, 'events', json(events), 'repositories', "
+                   "json(repositories), 'enabled', json(iif(enabled, 'true', 'false')), "
+                   "'secret', secret, 'format', " WEBHOOK_FORMAT_SQL ") FROM webhook WHERE name = ?");
     sql_bind(q, "s", json_get_text(args, "name"));
     if (sql_row(q))
         state = audit_parsed(q, 0);

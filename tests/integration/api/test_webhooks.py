@@ -11,6 +11,7 @@ import os
 import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import quote
 
 import pytest
 
@@ -18,6 +19,7 @@ from browser import use
 from command_line import FAILED, Cli
 from pantera import Node, figure_of, free_port, wait_until
 from tools import script
+from upstream import Upstream
 
 
 class Receiver(http.server.ThreadingHTTPServer):
@@ -122,6 +124,40 @@ def test_a_receiver_gets_its_events_in_order_and_signed(admin, receiver):
     assert hook.made["secret"][6:] not in shown and "renamed" in hook.show()["repositories"]
     admin.must("PUT", other.path, other.show() | {"enabled": True})
     receiver.wait("elsewhere")
+
+
+def test_chats_get_the_text_of_users_as_text(admin, receiver, tmp_path):
+    def message_of(path):
+        receiver.taken.clear()
+        hook.publish(quote(path))
+        wait_until("the message", lambda: receiver.taken)
+        return receiver.taken[0]
+
+    hook = Hook(admin, "chats", receiver.url, format="slack")
+    message = message_of("<!channel> & *a*")
+    assert message["text"] == "Pantera: artifact published"
+    assert [block["text"] for block in message["blocks"][1:]] == [
+        {"type": "plain_text", "emoji": False, "text": text}
+        for text in ("repository: chats", "path: &lt;!channel&gt; &amp; *a*")]
+    assert len(message_of("/".join(["&" * 200] * 4))["blocks"][2]["text"]["text"]) <= 3000
+    cli = Cli(tmp_path, f"http://127.0.0.1:{admin.node.api_port}").login()
+    tag = admin.api("GET", hook.path).headers["ETag"]
+    cli("webhook", "put", "chats", "--format", "teams")
+    assert admin.api("GET", hook.path).headers["ETag"] != tag
+    (card,) = message_of("[a](b) {{DATE(c)}}")["attachments"]
+    assert card["contentType"] == "application/vnd.microsoft.card.adaptive"
+    (run,) = card["content"]["body"][2]["inlines"]
+    assert (run["type"], run["text"]) == ("TextRun", "path: [a](b) {{ DATE(c)}}")
+    cli("webhook", "put", "chats", "--format", "irc", code=FAILED)
+    cli("webhook", "put", "chats", "--format", "standard")
+    assert message_of("plain")["data"]["path"] == "plain"
+
+
+def test_a_test_shows_the_reason_of_the_receiver(admin):
+    with contextlib.closing(Upstream()) as chat:
+        chat.every = lambda h: h.answer(400, b"no_text")
+        hook = Hook(admin, "reasons", chat.url)
+        assert admin.must("POST", f"{hook.path}/test")["message"] == "the receiver answered 400: no_text"
 
 
 def test_a_refused_event_holds_up_no_other_and_comes_again(admin, receiver):

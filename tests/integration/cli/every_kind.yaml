@@ -1,7 +1,7 @@
 # Every kind of object. Each stands before those that it needs. SERVER and FOLDER belong to the test.
 source: everything
 webhooks:
-  chat: {url: "${SERVER}/hook", repositories: [own], enabled: false, secret: "${SECRET}"}
+  chat: {url: "${SERVER}/hook", repositories: [own], enabled: false, format: teams, secret: "${SECRET}"}
 trust_rules:
   release:
     issuer: ${SERVER}

@@ -121,7 +121,7 @@ def providers(admin, upstream):
 def policies(admin, upstream):
     send(admin, "PUT", "/webhooks/chat", {
         "url": f"{upstream}/a", "events": ["block_added", "artifact_published"],
-        "repositories": ["npm", "file"], "enabled": False})
+        "repositories": ["npm", "file"], "format": "slack", "enabled": False})
     send(admin, "PUT", "/cooldown/config", {
         "enabled": True, "minimum_allowed_age": "3d", "unknown": "block", "frozen_at": TIME,
         "release_contact": "ann", "repo_types": {"npm-proxy": {"frozen_at": None}}})

@@ -3,7 +3,7 @@
  * Authorization Header: Transferring Payload in a Single Chunk", and "... Using Query Parameters"). */
 #include <string.h>
 
-#include "storage/blob/sigv4.h"
+#include "pantera/blob/sigv4.h"
 
 /* after ours: cmocka has a macro fail() */
 #include <stdarg.h>

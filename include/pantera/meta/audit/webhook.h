@@ -3,7 +3,7 @@
  * What:    the rows, and when a failed delivery is tried again. They are replicated, so the next leader
  *          continues where the last one has reported.
  * Not:     which rows of the log are events, and HTTP (api/webhooks).
- * Ops:     webhook.put {name, url, events, repositories, enabled, secret, keep_secret} → {created}
+ * Ops:     webhook.put {name, url, events, repositories, enabled, secret, keep_secret, format?} → {created}
  *          webhook.secret {name, secret, overlap_ms}: the old secret signs too for that long
  *          webhook.delete {name}
  *          webhook.retry {name, event}: sends a listed delivery again
@@ -23,9 +23,16 @@ enum { WEBHOOKS_MOST = 100 };
  * events are still to be sent, and because an empty list means all repositories. */
 #define WEBHOOK_DELETED "deleted:"
 
+#define WEBHOOK_STANDARD "standard"
+/* SQL: the format of the current row of `webhook`. Before migration 42 the table lacks the column, and the
+ * name means the constant of the outer query. */
+#define WEBHOOK_FORMAT_SQL                                                                                   \
+    "(SELECT (SELECT format FROM webhook same WHERE same.id = webhook.id) "                                  \
+    "FROM (SELECT '" WEBHOOK_STANDARD "' AS format))"
+
 struct webhook {
     int64_t id;
-    const char *name, *url;
+    const char *name, *url, *format;
     json_t *events, *repositories; /* arrays of names; the arena's. Empty: all */
     bool enabled;
     const char *secret, *old_secret; /* sealed; the old one signs until old_secret_until_ms */

@@ -11,7 +11,7 @@
 #include "pantera/base/loop.h"
 #include "pantera/base/release.h"
 #include "pantera/client.h"
-#include "sigv4.h"
+#include "pantera/blob/sigv4.h"
 
 struct credentials;
 
