@@ -315,7 +315,9 @@ static void references_resolve(json_t *schema, const json_t *schemas)
     const char *reference = json_string_at(json_array_get(json_object_get(schema, "allOf"), 0), "$ref"), *key;
     json_t *value;
 
-    if (reference || (reference = json_string_at(schema, "$ref"))) {
+    if (json_flag_at(schema, "x-keys-by-type")) {
+        json_object_set_new(schema, "type", json_string("object"));
+    } else if (reference || (reference = json_string_at(schema, "$ref"))) {
         json_t *merged = json_deep_copy(json_object_get(schemas, strrchr(reference, '/') + 1));
         check(merged != NULL);
         json_object_del(schema, "allOf");

@@ -218,7 +218,9 @@ void backups_list(struct http_request *req)
     struct why why = { "" };
     enum err e;
 
-    if (!storage_exists(req, storage))
+    if (!storage)
+        reply_fail_text(req, ERR_BAD_REQUEST, "'storage' is required: the name of a storage");
+    if (!storage || !storage_exists(req, storage))
         return;
     e = registry_store_open(worker_of(req), storage, &store, &why);
     if (e) {

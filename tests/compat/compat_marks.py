@@ -26,6 +26,9 @@ WITHOUT_REQUEST = {
         "user.first_password", "webhook.retry", "threat.remove", "job.cancel",
         "repo_key.add", "repo_key.delete", "project.member", "repo.put project", "repo.delete if_empty",
         "token.add secret", "device.answer", "device.take", "queue", "restore", "user.erase"],
+    "the node leaves it out in an older cluster": ["folder.make", "folder.forget"],
+    "it needs a provider that an earlier request has made": [
+        "provider.config enabled", "provider.config priority"],
     "it needs a new cluster, or changes members or keys": [
         "system.admin", "member.exclude", "member.admit", "secrets.reseal", "restore"],
     "it needs a configuration with which the older release does not start": ["user.register"],
@@ -131,6 +134,11 @@ def written(address):
         ("job", ["relocate"], "POST", "/repositories/target/relocate", {"storage": "second"}),
         ("argument", ["* only_new"], "PUT", "/storages/once", s3, {"If-None-Match": "*"}),
         ("argument", ["user.put enabled"], "PUT", "/users/idle", {"pass": PASSWORD, "enabled": False}),
+        ("argument", ["role.put enabled"], "PUT", "/roles/paused", {"permissions": {}, "enabled": False}),
+        ("argument", ["* _object.dry_run", "* _object.assumed"], "PUT", "/roles/tried?dry_run=true", {}),
+        ("argument", ["* _object.source", "* _object.hands_over"], "PUT", "/roles/marked", {},
+         {"Pantera-Source": "roles.yaml"}),
+        ("operation", ["object.unmark"], "DELETE", "/config/objects/role/marked"),
         ("item", ["inherit"], "POST", "/repositories/files/copy", copy),
         ("item", ["join"], "POST", "/repositories/files/copy", copy | {"to_path": "b.txt", "move": True}),
         ("setting", ["password min_length"], "PUT", "/settings/password", {"min_length": 9}),

@@ -117,6 +117,9 @@ def ordinary_work(mixed, address):
         assert mixed.send(request._replace(headers=ONLY_NEW)).status == 412
     admin.login("ann")
     admin.must("PATCH", "/repositories/target", {"repo": {"description": "Copies"}})
+    assert admin.api("GET", "/config/objects").status == 409  # so clients try no dry run
+    for tag, status in ('"another"', 412), (admin.api("GET", "/roles/idle").headers["ETag"], 201):
+        assert mixed.send(Request("PUT", "/roles/idle", {}, {"If-Match": tag})).status == status
     put_npm(admin)
     assert publish(admin, "lib", "1.0.0").status < 300
     assert mixed.statuses("/npm/lib/-/lib-1.0.0.tgz") == {200}
