@@ -2,9 +2,13 @@
 """Sign-in with a directory, against a real slapd and one node."""
 
 import base64
+import contextlib
 import json
+import select
 import socket
+import socketserver
 import ssl
+import threading
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
@@ -439,6 +443,41 @@ def test_a_missing_base_stops_no_other_and_disables_none_of_its_people(world):
     assert "not linked to this entry" in world.steps(name="leaver")[-1]["detail"]
     refusals = "/audit?action=login.failed"
     wait_until("the reason", lambda: "a disabled user" in str(world.admin.must("GET", refusals)), pause=0.1)
+
+
+@contextlib.contextmanager
+def breaking_at(slapd, word):
+    """The URL of a relay that closes the connection when a request has `word`."""
+
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", slapd.port)) as far:
+                other = {self.request: far, far: self.request}
+                while True:
+                    ready = select.select(list(other), [], [])[0][0]
+                    data = ready.recv(65536)
+                    if not data or (ready is self.request and word in data):
+                        return
+                    other[ready].sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as relay:
+        threading.Thread(target=relay.serve_forever, args=(0.05,)).start()
+        try:
+            yield f"ldap://127.0.0.1:{relay.server_address[1]}"
+        finally:
+            relay.shutdown()
+
+
+def test_a_search_without_an_answer_harms_nobody_and_protects_nobody_else(world):
+    world.slapd.person("unanswered")
+    dn = world.slapd.person("went")
+    world.configure(id_attribute="uid")
+    tokens = [world.token_of(name) for name in ("unanswered", "went")]
+    with breaking_at(world.slapd, b"unanswered") as url:
+        world.configure(id_attribute="uid", sync_seconds=1, url=url, start_tls=False)
+        world.slapd.delete(dn)
+        world.sync(FAILED_SYNCS)
+    assert [token.api("GET", "/auth/me").status for token in tokens] == [200, 401]
 
 
 def test_a_failed_search_for_groups_takes_no_role(world):
