@@ -287,16 +287,19 @@ enum err person_by_id(struct connection *c, const char *id, const char *last_bas
     return e;
 }
 
+/* The user that the server happens to send first may be disabled or share the id, and is visible all the
+ * same. */
 enum err people_visible(struct connection *c, struct why *why)
 {
     const struct directory *d = c->directory;
     struct finding f = { 0 };
     struct person again;
-    enum err e = person_find(c, arena_printf(c->arena, "(%s=*)", d->name_attribute), 1, &f, why);
-    if ((e == OK || e == ERR_FORBIDDEN) &&
-        f.person.id) /* a server may show ids but refuse to search by them */
+    const char *complete = arena_printf(c->arena, "(%s=*)(%s=*)", d->name_attribute, d->id_attribute);
+    enum err e = person_find(c, complete, 1, &f, why);
+    if (f.person.id) { /* a server may show ids but refuse to search by them */
         e = person_by_id(c, f.person.id, NULL, &again, why);
-    if (e == ERR_FORBIDDEN) /* a disabled account is visible too */
-        return OK;
+        if (e == ERR_FORBIDDEN || e == ERR_CONFLICT)
+            return OK;
+    }
     return e == ERR_NOT_FOUND || e == ERR_CONFLICT ? ERR_UPSTREAM : e;
 }
