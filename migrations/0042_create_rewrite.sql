@@ -47,3 +47,8 @@ CREATE TABLE comparison_failure (
     since_ms INTEGER NOT NULL,
     message TEXT NOT NULL
 );
+
+-- Of a file whose present bytes an import wrote (pantera/registry/origin.h); otherwise NULL.
+ALTER TABLE artifact ADD COLUMN origin TEXT;
+ALTER TABLE artifact ADD COLUMN origin_ms INTEGER;
+ALTER TABLE import_session ADD COLUMN had_origin INTEGER;

@@ -9,6 +9,8 @@
 
 #include "api/internal.h"
 #include "api/repositories/repositories.h"
+#include "pantera/meta/search/property.h"
+#include "pantera/meta/artifacts/import.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
@@ -171,6 +173,11 @@ static void details_add(struct http_request *req, const struct repo *repo, const
         return;
     json_object_set_new(item, "created", json_string(clock_rfc3339(row.created_ms, time)));
     json_object_set_new(item, "checksums", artifacts_checksums(&row.digests));
+    struct meta_reader *reader = worker_of(req)->reader;
+    int64_t holder = artifacts_holder(req, repo, path)->id;
+    json_object_update_new(item, json_pack("{s:s*, s:s*, s:o}", "content_type", row.content_type, "origin",
+                                           import_origin(reader, &req->arena, holder, path), "properties",
+                                           properties_get(reader, holder, path)));
 }
 
 static json_t *tree_item(struct http_request *req, const struct repo *repo, const char *folder,
@@ -260,12 +267,14 @@ void artifacts_get(struct http_request *req)
         artifacts_missing(req, path);
         return;
     }
+    const char *origin =
+        import_origin(worker_of(req)->reader, &req->arena, artifacts_holder(req, repo, path)->id, path);
     reply_json(req, 200,
-               json_pack("{s:s, s:s, s:I, s:s, s:s, s:s?, s:s?, s:o}", "path", path, "name",
+               json_pack("{s:s, s:s, s:I, s:s, s:s, s:s?, s:s?, s:s*, s:o}", "path", path, "name",
                          path_file_name(path), "size", (json_int_t)row.size, "modified",
                          clock_rfc3339(row.modified_ms, modified), "created",
                          clock_rfc3339(row.created_ms, created), "content_type", row.content_type, "owner",
-                         row.owner, "checksums", artifacts_checksums(&row.digests)));
+                         row.owner, "origin", origin, "checksums", artifacts_checksums(&row.digests)));
 }
 
 /* --- install instructions --- */

@@ -17,6 +17,7 @@
 
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
+#include "pantera/registry/origin.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -42,6 +43,7 @@ static const struct {
 struct import {
     int64_t repo_id, size, created_ms, release_ms; /* the last three: -1 without their header */
     const char *path, *type, *key, *name, *version, *owner;
+    json_t *origin; /* or NULL */
     struct digest_values given;
     enum mode mode;
     bool metadata_only;
@@ -191,7 +193,7 @@ static enum err flag_header(const struct http_request *req, const char *name, co
     return fail(why, ERR_BAD_REQUEST, "%s is true or false", shown);
 }
 
-static enum err headers_read(const struct http_request *req, struct import *i, struct why *why)
+static enum err headers_read(struct http_request *req, struct import *i, struct why *why)
 {
     struct digest_values *d = &i->given;
     const struct {
@@ -235,6 +237,10 @@ static enum err headers_read(const struct http_request *req, struct import *i, s
                           why);
     if (!e)
         e = mode_header(req, &i->mode, why);
+    if (!e)
+        e = origin_read(req, &req->arena, &i->origin, why);
+    if (i->origin && i->created_ms > 0)
+        json_object_set_new(i->origin, "ms", json_integer(i->created_ms));
     return e ? e
              : flag_header(req, "x-pantera-metadata-only", "X-Pantera-Metadata-Only", &i->metadata_only, why);
 }
@@ -282,6 +288,8 @@ static json_t *session_json(const struct http_request *req, const struct import 
         json_object_set_new(s, "created_ms", json_integer(i->created_ms));
     if (i->release_ms >= 0)
         json_object_set_new(s, "release_ms", json_integer(i->release_ms));
+    if (i->origin)
+        json_object_set_new(s, "origin", json_deep_copy(i->origin));
     if (told)
         digest_text_set(s, &i->given);
     return s;

@@ -41,6 +41,7 @@ REPOSITORY_VALUES = {
     "deny_upstream": ["corp-*"], "cache.metadata.grace": "1m", "cache.keep_vanished": True, "quota": 10**9,
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
+    "origin": "Acme", "label": "Acme",
 }
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True}
 RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5}

@@ -82,6 +82,19 @@ class NexusClient:
             parts.setdefault("maven", {"versionPolicy": "MIXED", "layoutPolicy": "STRICT"})
         self.must("POST", f"/repositories/{kind}", {"name": name, "online": True, "storage": storage} | parts)
 
+    def empty(self):
+        """Removes what an earlier test has made, because a new start is slow."""
+        self.request("POST", REST + "/read-only/release")
+        for path, key in (("security/users", "userId"), ("security/roles", "id"),
+                          ("security/privileges", "name"), ("security/content-selectors", "name"),
+                          ("repositories", "name")):
+            for item in self.must("GET", f"/{path}"):
+                if not item.get("readOnly") and item[key] not in ("admin", "anonymous"):
+                    self.must("DELETE", f"/{path}/{item[key]}")
+        policies = "/service/rest/internal/cleanup-policies"
+        for policy in self.request("GET", policies).json():
+            self.request("DELETE", f"{policies}/{policy['name']}")
+
     def put(self, path, data):
         answer = self.request("PUT", f"/repository/{path}", data)
         assert answer.status == 201, (path, answer)

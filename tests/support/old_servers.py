@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mocks of Artifactory and Harbor, made from the descriptions of their APIs, and `pantera migrate` as an
-operator runs it. No real server of the two was available, so the mocks show only that we follow those
-descriptions."""
+"""Mocks of Artifactory, Harbor and Nexus, made from the descriptions of their APIs, and `pantera migrate` as
+an operator runs it. The mocks show only that we follow those descriptions. nexus.py has a real Nexus, with
+three formats."""
 
 import base64
 import hashlib
@@ -53,6 +53,20 @@ class Operator:
     def plan(self):
         return json.loads((self.folder / "migration.json").read_text())
 
+    def move(self, old, kind="nexus", code=0):
+        """Plans and copies. Returns what the plan has printed."""
+        shown = self("migrate", kind, old.url, "--source-user", "admin", "--force")
+        self("migrate", "run", code=code)
+        return shown
+
+    def differences(self, *options):
+        """The lines of `migrate verify` that name one."""
+        process = self.start("migrate", "verify", *options)
+        output = process.communicate(timeout=1800)[0]
+        found = re.findall(r"(?m)^pantera: (.*)", output)
+        assert process.returncode == bool(found), output
+        return found
+
     def edit(self, plan):
         (self.folder / "migration.json").write_text(json.dumps(plan))
 
@@ -95,6 +109,7 @@ class Mock:
     def __init__(self):
         self.passwords, self.documents, self.asked = dict([OLD_ADMIN]), {}, []
         self.lets_everybody_in = False
+        self.without_referrers = 404  # the status of that API
         self.pages_at = ""  # where the link to the next page of tags leads
         self.blobs, self.tags = {}, {}  # by digest; {IMAGE: {TAG: digest}}
         self.server = Server(("127.0.0.1", 0), Handler)
@@ -133,8 +148,10 @@ class Mock:
         name, kind, reference = re.fullmatch(r"(.*)/(tags|manifests|blobs|referrers)/(.*)", path).groups()
         if kind == "tags":
             return self.tags_page(name, request)
+        if kind == "referrers":
+            return self.without_referrers, b""
         data = self.blobs.get(self.tags[name].get(reference, reference))
-        return (200, data, {"Content-Type": OCI_MANIFEST}) if data and kind != "referrers" else None
+        return (200, data, {"Content-Type": OCI_MANIFEST}) if data else None
 
 
 class Artifactory(Mock):
@@ -152,7 +169,7 @@ class Artifactory(Mock):
             "api/repositories", "key", {"key": key, "rclass": kind, "includesPattern": "**/*"} | settings
         )
         self.documents["api/repositories"][-1] |= {"type": kind.upper(), "packageType": package_type}
-        self.files[key] = {}
+        self.files[key], self.files[key + "-cache"] = {}, {}
 
     def user(self, name, **more):
         self.passwords.setdefault(name, f"old-{name}")
@@ -206,7 +223,7 @@ class Artifactory(Mock):
         path = unquote(request.route).removeprefix("/artifactory/")
         if path == "api/repositories" and (request.user or self.lets_everybody_in):
             return 200, self.documents[path]
-        if request.user != "admin" and path.removeprefix("api/storage/") not in self.public:
+        if request.user != "admin" and re.match(r"(api/\w+/)?([^/]*)", path)[2] not in self.public:
             return 403 if request.user else 401, b""
         if path in self.documents:
             return 200, self.documents[path]
@@ -224,6 +241,54 @@ class Artifactory(Mock):
         if name in self.files.get(repository, {}):
             return 200, self.files[repository][name][0] + (b"!" if name in self.damaged else b"")
         return None
+
+
+class Nexus(Mock):
+    """`documents` has paths of the REST API, and REPOSITORY/PATH for what is served without being listed."""
+
+    def __init__(self):
+        super().__init__()
+        self.files = {}  # {REPOSITORY: {PATH: (bytes, members of the asset)}}
+        lists = ("users", "roles", "privileges", "content-selectors")
+        self.documents = {f"security/{name}": [] for name in lists}
+        self.documents |= {"repositorySettings": [], "security/anonymous": {"userId": "anonymous"}}
+
+    def repository(self, name, kind, format_name, **parts):
+        settings = {"name": name, "type": kind, "format": format_name, "storage": {"writePolicy": "ALLOW"}}
+        self.documents["repositorySettings"].append(settings | parts)
+        self.files[name] = {}
+
+    def administrator(self, name, status="active"):
+        self.documents["security/privileges"] = [{"name": "all", "type": "wildcard", "pattern": "nexus:*"}]
+        self.documents["security/roles"] = [{"id": "nx-admin", "privileges": ["all"]}]
+        self.documents["security/users"].append({"userId": name, "status": status, "roles": ["nx-admin"]})
+        return self.documents["security/users"][-1]
+
+    def assets(self, query):
+        """Two on each page."""
+        items = [
+            {"path": "/" + path, "fileSize": len(data), "lastModified": MODIFIED}
+            | {"checksum": {kind: hashlib.new(kind, data).hexdigest() for kind in ("sha1", "sha256")}}
+            | more
+            for path, (data, more) in self.files[query["repository"]].items()
+        ]
+        end = int(query.get("continuationToken", 0)) + 2
+        return {"items": items[end - 2 : end], "continuationToken": str(end) if items[end:] else None}
+
+    def answer(self, request):
+        path = unquote(request.route).removeprefix("/service/rest/v1/").removeprefix("/repository/")
+        repository, _, name = path.partition("/")
+        if request.user != "admin":
+            return 401, b""
+        if path in self.documents:
+            return 200, self.documents[path]
+        if path == "assets":
+            return 200, self.assets(request.query)
+        if path == "components":
+            return 200, {"items": [{"name": image} for image, tags in self.tags.items() if tags]}
+        if name.startswith("v2/"):
+            return self.registry(name.removeprefix("v2/"), request)
+        return (200, self.files[repository][name][0]) if name in self.files.get(repository, {}) else None
 
 
 class Harbor(Mock):

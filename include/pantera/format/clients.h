@@ -15,6 +15,7 @@
 #include "pantera/format/view.h"
 #include "pantera/upstream/layout.h"
 
+struct format;
 struct http_request;
 struct repo;
 
@@ -118,5 +119,8 @@ struct format_clients { /* static const; every member is optional, except `upstr
 };
 
 const struct format_clients *format_clients(const char *format); /* never NULL, also for an unknown format */
+/* For the plan of a move: OK if a hosted repository with this name and {"repo": ...} would take the path. */
+enum err format_importable(const struct format *format, const char *repo, const json_t *config,
+                           const char *path, struct why *why);
 
 #endif

@@ -263,6 +263,7 @@ struct import *import_new(struct cli *cli)
     check(im != NULL);
     im->cli = cli;
     im->folder = "";
+    im->overwrite = cli_option(cli, "overwrite") != NULL;
     im->repo_url = import_repo_url(cli);
     im->terminal = isatty(STDERR_FILENO) && !cli->json;
     im->began_ms = clock_mono_ms();
@@ -292,6 +293,7 @@ int cli_import(struct cli *cli, int argc, char **argv)
     if (!code && !(source = source_of(cli, im, argv[0])))
         code = CLI_USAGE;
     if (!code) {
+        im->origin = source->remote ? argv[0] : "folder";
         if (strcmp(im->type, "docker") == 0 && !source->remote)
             layouts_import(im, source);
         else

@@ -14,6 +14,7 @@ struct import_item {
     int64_t created_ms; /* -1: not known */
     /* Optional. The strings are borrowed until import_run returns. */
     const char *owner;         /* the publisher */
+    const char *content_type;  /* NULL: that of the download */
     const char *sha256, *sha1; /* in hex, as the source lists them; the download must match */
     bool is_blob;              /* a layer of the image that `path` names, up to its last slash */
 };
@@ -56,6 +57,7 @@ struct import_job {
     unsigned char sha256[32];
     bool hashed, has_etag, broken, asked_again, paused;
     unsigned char etag[32]; /* the SHA-256 in the source's ETag */
+    char *served_type;      /* the Content-Type of the download, or NULL; malloc'ed */
     unsigned tries;
     uint64_t due_ms; /* in JOB_WAIT: time of the next attempt */
     struct client_request request;
@@ -67,6 +69,8 @@ struct import_job {
 struct import {
     struct cli *cli;
     const char *repo_url, *repo, *folder, *type, *source_authorization;
+    const char *origin; /* where the files come from */
+    bool overwrite;     /* also replace files that were published here */
     struct import_source *source;
     struct import_job jobs[IMPORT_JOBS];
     unsigned job_count;
@@ -99,6 +103,8 @@ struct import_list {
 void import_list_add(struct import_list *list, struct arena *a, struct import_item item, int64_t size);
 void import_list_run(struct import *im, struct import_list *list);
 
+/* Writes the two headers that make an upload an import from im->origin. */
+void import_origin_headers(const struct import *im, struct arena *a, const char *ret[2]);
 void import_job_start(struct import_job *job, struct import_item *item); /* takes the item's strings */
 void import_job_again(struct import_job *job);         /* the next attempt of a job in JOB_WAIT */
 void import_job_give_up(struct import_job *job);       /* counts a job in JOB_WAIT as failed */

@@ -68,6 +68,7 @@ static void job_end(struct import_job *job, enum import_outcome outcome, const c
     if (job->fd >= 0)
         close(job->fd);
     job->fd = -1;
+    free(job->served_type);
     import_item_free(&job->item);
     arena_release(&job->arena);
     im->wake = true;
@@ -202,6 +203,10 @@ static const char *key_of(struct import_job *job, const char *sha256_hex)
     /* A registry that is still in use may get the earlier content of a file again. */
     if (job->item.sha256 || job->item.sha1)
         text = arena_printf(&job->arena, "%s\n%lld", text, (long long)job->item.created_ms);
+    if (job->item.content_type)
+        text = arena_printf(&job->arena, "%s\n%s", text, job->item.content_type);
+    if (job->im->overwrite) /* the server refuses a known key after the file was replaced */
+        text = arena_printf(&job->arena, "%s\n%llu", text, (unsigned long long)job->im->began_ms);
     sha256(text, strlen(text), digest);
     hex_encode(digest, 32, hex);
     return arena_printf(&job->arena, "pantera-import-%s", hex);
@@ -221,15 +226,34 @@ static bool fits_header(const char *text)
     return n && n <= 255 && !strpbrk(text, "\r\n");
 }
 
+static const char *content_type_of(const struct import_job *job)
+{
+    const char *type = job->item.content_type ? job->item.content_type : job->served_type;
+    bool usable = !job->item.is_blob && fits_header(type) && utf8_valid(type, strlen(type));
+    return usable ? type : "application/octet-stream";
+}
+
+void import_origin_headers(const struct import *im, struct arena *a, const char *ret[2])
+{
+    size_t n = strcspn(im->origin, "?#\r\n"); /* a query may hold a secret */
+    n = n < 255 ? n : 255;
+    while (!utf8_valid(im->origin, n))
+        n--;
+    ret[0] = arena_printf(a, "X-Pantera-Artifact-Origin: %.*s", (int)n, im->origin);
+    ret[1] = im->overwrite ? "X-Pantera-Overwrite: true" : "X-Pantera-Overwrite: false";
+}
+
 static void job_put(struct import_job *job)
 {
     char hex[65];
     struct arena *a = &job->arena;
-    const char **headers = arena_alloc(a, 10 * sizeof *headers);
+    const char **headers = arena_alloc(a, 12 * sizeof *headers);
     unsigned n = 0;
     hex_encode(job->sha256, 32, hex);
     headers[n++] = bearer(job);
-    headers[n++] = "Content-Type: application/octet-stream";
+    headers[n++] = arena_printf(a, "Content-Type: %s", content_type_of(job));
+    import_origin_headers(job->im, a, &headers[n]);
+    n += 2;
     headers[n++] = arena_printf(a, "X-Pantera-Repo-Type: %s", job->im->type);
     headers[n++] = arena_printf(a, "X-Pantera-Idempotency-Key: %s", key_of(job, hex));
     headers[n++] = arena_printf(a, "X-Pantera-Checksum-Sha256: %s", hex);
@@ -352,6 +376,8 @@ static void fetch_done(struct client_request *r)
         }
         memcpy(job->sha256, v.sha256, 32);
         job->hashed = true;
+        const char *type = client_header(r, "content-type");
+        job->served_type = type ? strdup(type) : NULL;
         digester_free(job->digester);
         job->digester = NULL;
         buf_free(&job->answer);

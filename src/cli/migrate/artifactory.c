@@ -9,6 +9,21 @@
 #include "pantera/base/text.h"
 #include "src/cli/migrate/images.h"
 
+/* Fields of a repository that this file translates, or lists with a reason of their own. */
+#define TRANSLATED                                                                                           \
+    "key rclass packageType description includesPattern excludesPattern blackedOut offline handleReleases "  \
+    "handleSnapshots maxUniqueSnapshots maxUniqueTags yumRootDepth url pyPIRegistryUrl "                     \
+    "pyPIRepositorySuffix v3FeedUrl composerRegistryUrl username password retrievalCachePeriodSecs "         \
+    "missedRetrievalCachePeriodSecs repositories defaultDeploymentRepo "
+/* Fields without which clients get the same packages, some only with their usual value. */
+#define HARMLESS                                                                                             \
+    "notes environments propertySets repoLayoutRef=*-default *hecksumPolicyType "                            \
+    "suppressPomConsistencyChecks snapshotVersionBehavior=unique dockerApiVersion=V2 blockPushingSchema1 "   \
+    "calculateYumMetadata enableFileListsIndexing optionalIndexCompressionFormats storeArtifactsLocally "    \
+    "socketTimeoutMillis assumedOfflinePeriodSecs metadataRetrievalTimeoutSecs "                             \
+    "virtualRetrievalCachePeriodSecs enableTokenAuthentication enable*Support blockMismatchingMimeTypes "    \
+    "feedContextPath downloadContextPath"
+
 /* --- repositories --- */
 
 static bool has_patterns(const json_t *old)
@@ -45,6 +60,8 @@ static void hosted_plan(struct migration *m, const char *from, const json_t *old
                                json_pack("{s:b, s:b}", "releases",
                                          !json_is_false(json_object_get(old, "handleReleases")), "snapshots",
                                          !json_is_false(json_object_get(old, "handleSnapshots"))));
+    if (entry_is(entry, "rpm") && json_integer_value(json_object_get(old, "yumRootDepth")))
+        json_object_set(config, "depth", json_object_get(old, "yumRootDepth"));
     if (json_integer_value(json_object_get(old, "maxUniqueSnapshots")) ||
         json_integer_value(json_object_get(old, "maxUniqueTags")))
         plan_leave(m, "clean-up of repository", from,
@@ -52,6 +69,22 @@ static void hosted_plan(struct migration *m, const char *from, const json_t *old
     if (has_patterns(old))
         plan_leave(m, "patterns of repository", from,
                    "a repository here takes every path; limit its roles instead");
+}
+
+/* In some formats `url` is only the host of the files. */
+static const char *upstream_of(struct arena *a, const json_t *entry, const json_t *old)
+{
+    static const char *const indexes[][2] = { { "pypi", "pyPIRegistryUrl" },
+                                              { "nuget", "v3FeedUrl" },
+                                              { "php", "composerRegistryUrl" } };
+    const char *url = json_get_text(old, "url"), *folder = json_get_text(old, "pyPIRepositorySuffix");
+
+    for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++)
+        if (entry_is(entry, indexes[i][0]) && *json_get_text(old, indexes[i][1]))
+            url = json_get_text(old, indexes[i][1]);
+    if (entry_is(entry, "pypi"))
+        return pypi_index_url(a, url, *folder ? folder : "simple");
+    return url;
 }
 
 static void repository_plan(struct migration *m, const json_t *listed)
@@ -62,11 +95,9 @@ static void repository_plan(struct migration *m, const json_t *listed)
                            : strcasecmp(type, "remote") == 0 ? ENTRY_PROXY
                                                              : ENTRY_HOSTED;
 
-    if (!entry_chosen(m, from))
-        return;
     const json_t *old =
         old_try(m, a, arena_printf(a, "/api/repositories/%s", percent_encode(a, from, false)));
-    if (restriction_of(old, kind)) {
+    if (restriction_of(old, kind) && entry_chosen(m, from)) {
         plan_leave(m, "repository", from, "%s", restriction_of(old, kind));
         return;
     }
@@ -76,11 +107,16 @@ static void repository_plan(struct migration *m, const json_t *listed)
     if (!old)
         plan_leave(m, "settings of repository", from,
                    "this edition or user cannot read them; it gets our defaults");
-    const char *index = entry_is(plan_entry(m, from), "pypi") ? json_get_text(old, "pyPIRegistryUrl") : "";
+    plan_fields(m, "repository", from, old, TRANSLATED HARMLESS);
+    if (*json_get_text(old, "description"))
+        json_object_set(config, "description", json_object_get(old, "description"));
+    if (kind == ENTRY_PROXY && (json_is_false(json_object_get(old, "handleReleases")) ||
+                                json_is_false(json_object_get(old, "handleSnapshots"))))
+        plan_leave(m, "version policy of repository", from, "the proxy here fetches releases and snapshots");
     if (kind == ENTRY_HOSTED)
         hosted_plan(m, from, old, config);
     else if (kind == ENTRY_PROXY)
-        plan_upstream(m, from, *index ? index : json_get_text(old ? old : listed, "url"),
+        plan_upstream(m, from, upstream_of(a, plan_entry(m, from), old ? old : listed),
                       *json_get_text(old, "username") != '\0',
                       json_integer_value(json_object_get(old, "retrievalCachePeriodSecs")),
                       json_integer_value(json_object_get(old, "missedRetrievalCachePeriodSecs")));
@@ -201,6 +237,8 @@ static json_t *artifactory_files(struct migration *m, struct arena *a, const jso
     struct arena of_item;
     bool good = true;
 
+    if (entry_kind(entry) == ENTRY_PROXY)
+        from = arena_printf(a, "%s-cache", from);
     if (files_query(m, from, files))
         return files;
     arena_init(&of_item);
@@ -209,6 +247,27 @@ static json_t *artifactory_files(struct migration *m, struct arena *a, const jso
         arena_release(&of_item);
     }
     return good ? files : NULL;
+}
+
+/* A manifest without a tag is in no list of the protocol, but in a folder IMAGE/sha256:HEX or
+ * IMAGE/sha256__HEX. */
+static json_t *artifactory_images(struct migration *m, struct arena *a, const json_t *entry)
+{
+    json_t *images = registry_catalog(m, a, entry), *files = images ? artifactory_files(m, a, entry) : NULL,
+           *file;
+    size_t i;
+
+    json_array_foreach (files, i, file) {
+        const char *path = text_replace(a, json_get_text(file, "path"), "/sha256__", "/sha256:"),
+                   *end = strstr(path, "/sha256:");
+        if (!end || !text_has_suffix(path, "manifest.json"))
+            continue;
+        const char *name = arena_strndup(a, path, (size_t)(end - path));
+        if (!json_object_get(images, name) && !json_object_get(entry, "image_names"))
+            json_object_set_new(images, name, json_array());
+        json_array_append_new(json_object_get(images, name), json_stringn(end + 1, strcspn(end + 1, "/")));
+    }
+    return files ? images : NULL;
 }
 
 /* --- addresses --- */
@@ -235,7 +294,8 @@ const struct old_server artifactory_server = {
     .password_path = "/api/repositories",
     .plan = artifactory_plan,
     .files = artifactory_files,
-    .images = registry_catalog,
+    .images = artifactory_images,
+    .has_catalog = true,
     .files_url = files_url,
     .client_url = protocol_url,
 };

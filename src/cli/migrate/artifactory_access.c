@@ -109,6 +109,7 @@ static void target_plan(struct migration *m, const json_t *target)
     json_t *words;
     size_t i;
 
+    plan_fields(m, "permission", json_get_text(target, "name"), target, "name repo.*");
     json_array_foreach (json_object_get(part, "exclude-patterns"), i, exclude)
         if (json_string_length(exclude)) {
             plan_leave(m, "permission", json_get_text(target, "name"),
@@ -173,6 +174,8 @@ static void user_plan(struct migration *m, const json_t *user)
                    "add it as a sign-in provider, and map its groups to the roles");
         return;
     }
+    plan_fields(m, "user", name, user,
+                "name email admin groups realm status profileUpdatable lastLoggedIn* mfaStatus=NONE");
     json_t *roles = json_pack("[s]", role_of(m, "user", name));
     if (json_is_true(json_object_get(user, "admin")))
         plan_grant_everything(m, role_of(m, "user", name));

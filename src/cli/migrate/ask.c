@@ -52,8 +52,9 @@ static struct answer ask_once(struct cli *cli, struct arena *a, const struct que
     struct why why = { "" };
 
     check(!q->ours || asprintf(&bearer, "Authorization: Bearer %s", cli->token) >= 0);
-    const char *headers[] = { q->header ? q->header : "Accept: */*", bearer ? bearer : q->authorization,
-                              NULL };
+    const char *headers[5] = { q->header ? q->header : "Accept: */*", bearer ? bearer : q->authorization };
+    if (q->import)
+        import_origin_headers(q->import, a, &headers[2]);
     buf_init(&c.body, ANSWER_BYTES);
     c.request =
         (struct client_request){ .method = q->method ? q->method : "GET",
@@ -192,6 +193,7 @@ void migration_fail(struct migration *m, const char *fmt, ...)
     (void)vsnprintf(text, sizeof text, fmt, args);
     va_end(args);
     cli_tame(text);
-    cli_say("%s", text);
+    if (!m->quiet)
+        cli_say("%s", text);
     m->failed++;
 }

@@ -162,12 +162,10 @@ static int plan_make(struct cli *cli, const struct old_server *server, const cha
         cli_say("%s exists; replace it with --force, or name another file with --plan", plan_path(cli));
         return CLI_USAGE;
     }
-    m.plan = json_in(&cli->arena, json_pack("{s:{s:s, s:s, s:s*, s:s*}, s:s?, s:[], s:{}, s:[], s:[], s:[]}",
-                                            "source", "kind", server->kind, "url", m.url, "user", user,
-                                            "auth_host", cli_option(cli, "auth-host"), "passwords",
-                                            server->password_path ? "30d" : NULL, "repositories", "roles",
-                                            "users", "service_accounts", "not_carried"));
-    if (!m.plan || !server->plan(&m) || !plan_count(&m) || m.failed)
+    json_t *source =
+        json_pack("{s:s, s:s, s:s*, s:s*, s:o*}", "kind", server->kind, "url", m.url, "user", user,
+                  "auth_host", cli_option(cli, "auth-host"), "only", cli_option_list(cli, "repo"));
+    if (!plan_translate(&m, source) || !plan_content(&m) || m.failed)
         return CLI_FAILED;
     if (!chosen_exist(&m, "from"))
         return CLI_NOT_FOUND;
@@ -280,31 +278,53 @@ int cli_migrate_run(struct cli *cli, int argc, char **argv)
     return code;
 }
 
+/* Adds the values of --accept to the plan's file. */
+static bool accepted_add(struct migration *m)
+{
+    json_t *added = json_in(&m->cli->arena, cli_option_list(m->cli, "accept")), *text;
+    size_t i;
+
+    if (!json_object_get(m->plan, "accepted"))
+        json_object_set_new(m->plan, "accepted", json_array());
+    json_array_foreach (added, i, text)
+        if (!texts_have(json_object_get(m->plan, "accepted"), json_string_value(text)))
+            json_array_append(json_object_get(m->plan, "accepted"), text);
+    return !added || plan_write(m);
+}
+
 int cli_migrate_verify(struct cli *cli, int argc, char **argv)
 {
     struct migration m;
-    json_t *rows, *entry;
+    json_t *entry;
     size_t i;
 
     if (!plan_read(cli, &m))
         return CLI_USAGE;
-    rows = json_array();
+    if (!accepted_add(&m))
+        return CLI_FAILED;
+    m.skipped_kinds = json_in(&cli->arena, json_object());
+    m.listed = json_in(&cli->arena, json_object());
+    source_verify(&m);
+    json_t *rows = json_array();
     json_array_foreach (json_object_get(m.plan, "repositories"), i, entry) {
-        int64_t before = m.failed;
+        struct migration before = m;
         if (!entry_chosen(&m, json_get_text(entry, "name")))
             continue;
-        int64_t compared = entry_verify(&m, entry);
-        json_array_append_new(rows, json_pack("{s:s, s:I, s:I}", "name", json_get_text(entry, "name"),
-                                              "compared", (json_int_t)compared, "differences",
-                                              (json_int_t)(m.failed - before)));
+        entry_verify(&m, entry);
+        json_array_append_new(rows,
+                              json_pack("{s:s, s:I, s:I, s:I, s:I}", "name", json_get_text(entry, "name"),
+                                        "compared", (json_int_t)(m.compared - before.compared), "differences",
+                                        (json_int_t)(m.failed - before.failed), "accepted",
+                                        (json_int_t)(m.accepted - before.accepted), "not_compared",
+                                        (json_int_t)(m.skipped - before.skipped)));
     }
     if (!cli_option(cli, "repo"))
         accounts_verify(&m);
-    cli_show(
-        cli, rows,
-        (const char *const[]){ "REPOSITORY:name", "COMPARED:compared", "DIFFERENCES:differences", NULL });
+    cli_show(cli, rows,
+             (const char *const[]){ "REPOSITORY:name", "COMPARED:compared", "DIFFERENCES:differences",
+                                    "ACCEPTED:accepted", "NOT COMPARED:not_compared", NULL });
     if (!cli->json)
-        printf("%lld difference%s\n", (long long)m.failed, m.failed == 1 ? "" : "s");
+        verify_summary(&m);
     return m.failed ? CLI_FAILED : CLI_OK;
 }
 

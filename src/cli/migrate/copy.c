@@ -9,8 +9,8 @@ struct copy {
     struct migration *m;
     struct import *im;
     struct arena *arena;
-    const json_t *entry, *files;
-    const struct format *format;
+    const json_t *entry;
+    struct sorted_files files;
     const char *files_url;
     struct import_list list;
 };
@@ -41,9 +41,15 @@ static void file_add(struct copy *c, const json_t *file, const char *path)
                                           .from = from,
                                           .created_ms = created > 0 ? created : -1,
                                           .owner = text_or_null(file, "owner"),
+                                          .content_type = text_or_null(file, "type"),
                                           .sha256 = text_or_null(file, "sha256"),
                                           .sha1 = text_or_null(file, "sha1") },
                     json_integer_value(json_object_get(file, "size")));
+}
+
+static bool is_accepted(const struct copy *c, const char *path, const char *difference)
+{
+    return difference_is_accepted(c->m, arena_printf(c->arena, "%s/%s: %s", c->im->repo, path, difference));
 }
 
 static void missing_add(struct copy *c, const struct inventory *here, const json_t *file)
@@ -52,29 +58,61 @@ static void missing_add(struct copy *c, const struct inventory *here, const json
     const json_t *places = entry_is(c->entry, "deb") ? deb_places(c->arena, c->entry, file) : NULL, *place;
     size_t i;
 
+    const char *found = inventory_find(here, c->entry, file), *type = text_or_null(file, "type");
+    const char *difference = json_object_get(here->by_path, path) ? "other content here" : "missing here";
+    if (!found && is_accepted(c, path, difference))
+        return;
+    if (found && type && entry_is(c->entry, "file") &&
+        strcmp(json_get_text(json_object_get(here->by_path, found), "content_type"), type) != 0 &&
+        !is_accepted(c, path, "another content type here"))
+        found = NULL;
     /* That a package is here does not tell whether it is in each of several suites. */
-    if (inventory_find(here, c->format, file) && json_array_size(places) <= 1)
+    if (found && json_array_size(places) <= 1)
         c->im->present++;
     else if (!places)
-        file_add(c, file, path);
+        file_add(c, file, file_import_path(c->arena, c->entry, path));
     else
         json_array_foreach (places, i, place)
             file_add(c, file,
                      arena_printf(c->arena, "%s/%s", json_string_value(place), path_file_name(path)));
 }
 
-/* Tags and deprecations are only in a package's document. */
-static void npm_documents_add(struct copy *c)
+/* The set of packages with a version that was published here, and that the old server lacks. */
+static json_t *npm_published_here(const struct copy *c, const struct inventory *here)
 {
+    json_t *own = json_in(c->arena, json_copy(here->by_path)), *packages = json_in(c->arena, json_object()),
+           *file;
+    const char *path, *package;
+    size_t i;
+
+    json_array_foreach (c->files.copied, i, file)
+        if ((path = inventory_find(here, c->entry, file)))
+            json_object_del(own, path);
+    json_object_foreach (own, path, file)
+        if (!json_object_get(file, "origin") && (package = npm_package_of(c->arena, path)))
+            json_object_set_new(packages, package, json_true());
+    return packages;
+}
+
+/* Tags and deprecations are only in a package's document. */
+static void npm_documents_add(struct copy *c, const struct inventory *here)
+{
+    const json_t *own = c->im->overwrite ? NULL : npm_published_here(c, here);
     const char *url = c->m->server->client_url(c->m, c->arena, c->entry);
     json_t *seen = json_in(c->arena, json_object()), *file;
     size_t i;
 
-    json_array_foreach (c->files, i, file) {
+    json_array_foreach (c->files.copied, i, file) {
         const char *package = npm_package_of(c->arena, json_get_text(file, "path"));
         if (!package || json_object_get(seen, package))
             continue;
         json_object_set_new(seen, package, json_true());
+        if (json_object_get(own, package)) {
+            verify_differs(
+                c->m, "%s/%s: a version was published here, so its tags are copied only with --overwrite",
+                c->im->repo, package);
+            continue;
+        }
         import_list_add(&c->list, c->arena,
                         (struct import_item){ .path = arena_printf(c->arena, "%s/meta.json", package),
                                               .from = arena_printf(c->arena, "%s%s", url,
@@ -91,16 +129,14 @@ static void maven_prefixes_add(struct copy *c)
     json_t *generated = json_in(c->arena, json_object()), *file;
     size_t i;
 
-    json_array_foreach (c->files, i, file) {
-        if (file_is_generated(c->format, json_get_text(file, "path")))
-            continue;
+    json_array_foreach (c->files.copied, i, file) {
         char *folder = arena_strdup(c->arena, json_get_text(file, "path")), *slash;
         for (unsigned up = 0; up < 2 && (slash = strrchr(folder, '/')); up++) {
             *slash = '\0';
             json_object_set_new(generated, folder, json_true());
         }
     }
-    json_array_foreach (c->files, i, file) {
+    json_array_foreach (c->files.generated, i, file) {
         const char *path = json_get_text(file, "path");
         if (text_has_suffix(path, "/maven-metadata.xml") &&
             !json_object_get(generated, text_without_suffix(c->arena, path, "/maven-metadata.xml")))
@@ -137,7 +173,7 @@ static void properties_copy(struct copy *c)
     json_t *file;
     size_t i;
 
-    json_array_foreach (c->files, i, file) {
+    json_array_foreach (c->files.copied, i, file) {
         json_t *properties = json_object_get(file, "properties");
         if (!json_object_size(properties))
             continue;
@@ -145,7 +181,7 @@ static void properties_copy(struct copy *c)
             c->m->failed++;
             return;
         }
-        const char *path = inventory_find(&here, c->format, file);
+        const char *path = inventory_find(&here, c->entry, file);
         if (path)
             file_properties_copy(c, path, properties);
     }
@@ -153,27 +189,32 @@ static void properties_copy(struct copy *c)
 
 static void files_copy(struct migration *m, struct import *im, struct arena *a, const json_t *entry)
 {
-    struct copy c = { .m = m, .im = im, .arena = a, .entry = entry, .format = migrated_format(im->type) };
+    struct copy c = { .m = m, .im = im, .arena = a, .entry = entry };
     struct inventory here;
     json_t *file;
     size_t i;
 
-    c.files = m->server->files(m, a, entry);
-    if (!c.files || !inventory_read(m->cli, a, im->repo, &here)) {
+    const json_t *listed = m->server->files(m, a, entry);
+    if (!listed || !inventory_read(m->cli, a, im->repo, &here)) {
         m->failed++;
         return;
     }
     c.files_url = m->server->files_url(m, a, entry);
     c.list.source.remote = true;
     im->source_authorization = m->authorization;
-    json_array_foreach (c.files, i, file)
-        if (!file_is_generated(c.format, json_get_text(file, "path")))
-            missing_add(&c, &here, file);
+    c.files = files_sort(a, entry, listed);
+    const char *path;
+    json_t *why;
+    json_object_foreach (c.files.left, path, why)
+        if (!is_accepted(&c, path, "missing here"))
+            migration_fail(m, "%s/%s: cannot be copied: %s", im->repo, path, json_string_value(why));
+    json_array_foreach (c.files.copied, i, file)
+        missing_add(&c, &here, file);
     import_list_run(im, &c.list);
     /* A second list, because documents describe the files of the first. */
     c.list = (struct import_list){ .source.remote = true };
     if (entry_is(entry, "npm"))
-        npm_documents_add(&c);
+        npm_documents_add(&c, &here);
     if (entry_is(entry, "maven") || entry_is(entry, "gradle"))
         maven_prefixes_add(&c);
     import_list_run(im, &c.list);
@@ -219,6 +260,7 @@ void entry_copy(struct migration *m, struct import *im, const json_t *entry)
     arena_init(&a);
     im->repo = json_get_text(entry, "name");
     im->type = entry_type(entry);
+    im->origin = m->server->client_url(m, &m->cli->arena, entry);
     if (closed)
         write_policy_set(m, im->repo, "once");
     if (entry_is(entry, "docker"))

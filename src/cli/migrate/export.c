@@ -154,23 +154,19 @@ static void image_export(struct export_run *x, const struct image *image)
                                       .text = "{\"imageLayoutVersion\":\"1.0.0\"}" });
 }
 
-static void images_export(struct export_run *x, const json_t *names)
+static void images_export(struct export_run *x, json_t *images)
 {
     struct registry_end from = our_registry(x->m.cli, x->repo);
-    const json_t *name, *item;
+    json_t *manifests, *file;
+    const char *name, *digest;
     struct arena a;
-    size_t i, k;
 
     arena_init(&a);
-    json_array_foreach (names, i, name) {
-        const char *path =
-            arena_printf(&a, "/packages/%s", percent_encode(&a, json_string_value(name), true));
-        const json_t *package = api_get(x->m.cli, &a, cli_path(x->m.cli, "repositories", x->repo, path));
+    json_object_foreach (images, name, manifests) {
         json_t *digests = json_in(&a, json_array());
-        x->m.failed += !package;
-        json_array_foreach (json_object_get(package, "images"), k, item)
-            json_array_append(digests, json_object_get(item, "digest"));
-        struct image image = image_read(&from, &a, json_string_value(name), digests);
+        json_object_foreach (manifests, digest, file)
+            json_array_append_new(digests, json_string(digest));
+        struct image image = image_read(&from, &a, name, digests);
         image_export(x, &image);
         arena_release(&a);
     }
@@ -230,23 +226,19 @@ static void suite_export(struct export_run *x, struct arena *a, const char *suit
     }
 }
 
-static void files_export(struct export_run *x, struct arena *a, const char *type)
+static void files_export(struct export_run *x, struct arena *a, const char *type,
+                         const struct inventory *here)
 {
     json_t *done = json_in(a, json_object()), *item;
-    struct inventory here;
     const char *path;
     size_t i;
 
-    if (!inventory_read(x->m.cli, a, x->repo, &here)) {
-        x->m.failed++;
-        return;
-    }
-    json_array_foreach (here.folders, i, item) {
+    json_array_foreach (here->folders, i, item) {
         path = json_string_value(item);
         if (strcmp(type, "deb") == 0 && strncmp(path, "dists/", 6) == 0 && !strchr(path + 6, '/'))
-            suite_export(x, a, path, &here, done);
+            suite_export(x, a, path, here, done);
     }
-    json_object_foreach (here.by_path, path, item) {
+    json_object_foreach (here->by_path, path, item) {
         const char *package = strcmp(type, "npm") == 0 ? npm_package_of(a, path) : NULL;
         if (!json_object_get(done, path))
             stored_export(x, item, path);
@@ -276,13 +268,13 @@ int cli_export(struct cli *cli, int argc, char **argv)
     x.url = arena_printf(a, "%s/%s/", import_repo_url(cli), cli_escape(cli, x.repo));
     cli_folders_make(cli, arena_printf(a, "%s/", x.folder));
     arena_init(&x.arena);
-    if (entry_is(repo, "docker")) {
-        const json_t *names = packages_read(cli, a, x.repo);
-        x.m.failed += !names;
-        images_export(&x, names);
-    } else {
-        files_export(&x, a, entry_type(repo));
-    }
+    struct inventory here;
+    if (!inventory_read(cli, a, x.repo, &here))
+        x.m.failed++;
+    else if (entry_is(repo, "docker"))
+        images_export(&x, inventory_images(a, &here));
+    else
+        files_export(&x, a, entry_type(repo), &here);
     arena_release(&x.arena);
     if (cli->json)
         cli_print_json(json_in(a, json_pack("{s:I, s:I, s:I}", "written", (json_int_t)x.written, "present",

@@ -7,6 +7,11 @@
 #include "src/cli/migrate/images.h"
 
 #define API "/api/v2.0"
+/* Fields of a project that this file translates or lists, and those that only describe it. */
+#define KNOWN_FIELDS                                                                                         \
+    "name registry_id chart_count metadata.public metadata.retention_id metadata.prevent_vul "               \
+    "metadata.severity metadata.enable_content_trust* project_id owner_* *_time repo_count "                 \
+    "current_user_role_id* togglable cve_allowlist.*id metadata.reuse_sys_cve_allowlist"
 enum { PAGE_SIZE = 100 };
 
 /* All pages of a list. NULL: one is missing; the error was printed. */
@@ -116,8 +121,16 @@ static void project_plan(struct migration *m, const json_t *project, json_t *hel
 
     if (!config)
         return;
+    plan_fields(m, "project", from, project, KNOWN_FIELDS);
+    if (json_integer_value(json_object_get(project, "chart_count")))
+        plan_leave(m, "classic charts of project", from,
+                   "download them with helm, and import them into a repository of the type helm");
     if (registry) {
         const json_t *upstream = old_get(m, a, arena_printf(a, API "/registries/%lld", (long long)registry));
+        if (strcmp(json_get_text(upstream, "type"), "docker-hub") == 0)
+            plan_leave(
+                m, "upstream's address of project", from,
+                "Harbor stores the address of Docker Hub's web site; put that of its registry into remotes");
         plan_upstream(m, from, json_get_text(upstream, "url"),
                       *json_get_text(json_object_get(upstream, "credential"), "access_key") != '\0', 0, 0);
     } else {
@@ -292,5 +305,6 @@ const struct old_server oci_server = {
     .kind = "oci",
     .plan = oci_plan,
     .images = registry_catalog,
+    .has_catalog = true,
     .client_url = registry_url,
 };

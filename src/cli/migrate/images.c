@@ -4,6 +4,7 @@
 
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
@@ -139,12 +140,25 @@ static void image_error(struct image *image, const char *reference, const char *
                                                       strchr(reference, ':') ? '@' : ':', reference, error));
 }
 
+/* A layer with `urls` may be on another server, but registries in closed networks hold it themselves. */
+static bool is_elsewhere(const struct image *image, const char *digest)
+{
+    struct arena *a = image->arena;
+
+    if (!digest_valid(digest))
+        return true;
+    if (image->from->folder)
+        return access(layout_blob_path(a, image->from->folder, digest), F_OK) != 0;
+    return registry_ask(image->from, a, arena_printf(a, "%s/blobs/%s", image->name, digest),
+                        (struct question){ .method = "HEAD" })
+               .status == 404;
+}
+
 static void blob_add(struct image *image, const json_t *descriptor)
 {
     const char *digest = json_get_text(descriptor, "digest");
 
-    if (!descriptor ||
-        json_array_size(json_object_get(descriptor, "urls"))) /* another server has the layer */
+    if (!descriptor || (json_array_size(json_object_get(descriptor, "urls")) && is_elsewhere(image, digest)))
         return;
     if (digest_valid(digest))
         json_object_set_new(image->blobs, digest,
@@ -179,7 +193,7 @@ static void referrers_read(struct image *image, const char *digest, unsigned dep
     int status = pages_read(image->from, image->arena,
                             arena_printf(image->arena, "%s/referrers/%s", image->name, digest), "manifests",
                             referrers, &error);
-    image->no_referrers = status == 404 || status == 400 || status == 405;
+    image->no_referrers = status == 404 || status == 400 || status == 405 || status == 406 || status == 501;
     if (status != 200 && !image->no_referrers)
         image_error(image, digest, arena_printf(image->arena, "its signatures cannot be listed: %s", error));
     descriptors_read(image, referrers, depth);
@@ -252,7 +266,7 @@ struct image image_new(struct registry_end *from, struct arena *a, const char *n
 
 void image_add(struct image *image, const char *reference, const char *type)
 {
-    if (!reference || (image->from->folder && !digest_valid(reference)))
+    if (!reference || ((image->from->folder || strchr(reference, ':')) && !digest_valid(reference)))
         image_error(image, reference ? reference : "", "only SHA-256 digests can be copied");
     else
         manifest_read(image, reference, type, 0);
@@ -363,6 +377,7 @@ static void manifest_push(struct import *im, struct registry_end *to, const stru
     got = registry_ask(
         to, a, path,
         (struct question){ .method = "PUT",
+                           .import = im,
                            .header = arena_printf(a, "Content-Type: %s", json_get_text(manifest, "type")),
                            .body = json_string_value(text),
                            .body_size = json_string_length(text) });

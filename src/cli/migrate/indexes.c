@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Asks both servers for the indexes that a format's client reads. The texts differ in order, dates and
  * addresses, so each is reduced to a set of facts, such as "version 1.2" or "tag latest is 1.2". */
+#include <fnmatch.h>
 #include <string.h>
 
 #include "pantera/base/text.h"
@@ -9,7 +10,7 @@
 struct index_reader {
     const char *format;
     /* Adds the paths of the indexes that list this file of the old server to the set `paths`. */
-    void (*paths)(struct arena *a, const json_t *file, json_t *paths);
+    void (*paths)(struct arena *a, const json_t *entry, const char *path, json_t *paths);
     void (*facts)(struct arena *a, const struct answer *index, json_t *facts);
 };
 
@@ -31,10 +32,17 @@ static void between(struct arena *a, const char *text, const char *start, const 
 
 /* --- maven --- */
 
-static void maven_paths(struct arena *a, const json_t *file, json_t *paths)
+static void maven_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
 {
-    if (text_has_suffix(json_get_text(file, "path"), "/maven-metadata.xml"))
-        set_add(paths, json_get_text(file, "path"));
+    if (text_has_suffix(path, "/maven-metadata.xml"))
+        set_add(paths, path);
+}
+
+static const char *element_text(struct arena *a, const char *xml, const char *start)
+{
+    const char *at = strstr(xml, start);
+
+    return at ? arena_strndup(a, at + strlen(start), strcspn(at + strlen(start), "<")) : "";
 }
 
 static void maven_facts(struct arena *a, const struct answer *index, json_t *facts)
@@ -42,15 +50,22 @@ static void maven_facts(struct arena *a, const struct answer *index, json_t *fac
     const char *versions = strstr(index->body, "<versions>");
 
     between(a, versions ? versions : "", "<version>", "<", "version", facts);
-    between(a, index->body, "<value>", "<", "snapshot", facts);
+    between(a, index->body, "<release>", "<", "release", facts);
+    for (const char *at = index->body, *end;
+         (at = strstr(at, "<snapshotVersion>")) && (end = strstr(at, "</snapshotVersion>")); at = end) {
+        const char *xml = arena_strndup(a, at, (size_t)(end - at)),
+                   *classifier = element_text(a, xml, "<classifier>");
+        set_add(facts, arena_printf(a, "snapshot %s%s%s.%s", element_text(a, xml, "<value>"),
+                                    *classifier ? "-" : "", classifier, element_text(a, xml, "<extension>")));
+    }
     between(a, index->body, "<prefix>", "<", "plugin prefix", facts);
 }
 
 /* --- npm --- */
 
-static void npm_paths(struct arena *a, const json_t *file, json_t *paths)
+static void npm_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
 {
-    const char *package = npm_package_of(a, json_get_text(file, "path"));
+    const char *package = npm_package_of(a, path);
 
     if (package)
         set_add(paths, package);
@@ -71,18 +86,14 @@ static void npm_facts(struct arena *a, const struct answer *index, json_t *facts
             set_add(facts, arena_printf(a, "tag %s at %s", key, json_string_value(value)));
 }
 
-/* --- pypi: both servers keep a file in PROJECT/VERSION/ --- */
+/* --- pypi --- */
 
-static void pypi_paths(struct arena *a, const json_t *file, json_t *paths)
+static void pypi_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
 {
-    const char *path = json_get_text(file, "path");
+    const char *project = file_package(a, entry, path);
 
-    if (file_is_generated(migrated_format("pypi"), path))
-        return;
-    path += strncmp(path, "packages/", 9) == 0 ? 9 : 0;
-    const char *project = text_lower(a, arena_strndup(a, path, strcspn(path, "/")));
-    set_add(paths,
-            arena_printf(a, "simple/%s/", text_replace(a, text_replace(a, project, "_", "-"), ".", "-")));
+    if (project)
+        set_add(paths, arena_printf(a, "simple/%s/", project));
 }
 
 static void pypi_facts(struct arena *a, const struct answer *index, json_t *facts)
@@ -122,16 +133,19 @@ const char *stanza_field(struct arena *a, const char *stanza, const char *field)
     return "";
 }
 
-static void deb_paths(struct arena *a, const json_t *file, json_t *paths)
+static void deb_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
 {
-    const char *path = json_get_text(file, "path");
-
-    if (strncmp(path, "dists/", 6) == 0 && text_has_suffix(path, "/Packages.gz"))
+    if (patterns_match("dists/*/Packages.gz", path, 0) ||
+        patterns_match("dists/*/Release", path, FNM_PATHNAME))
         set_add(paths, path);
 }
 
 static void deb_facts(struct arena *a, const struct answer *index, json_t *facts)
 {
+    if (*stanza_field(a, index->body, "Date")) { /* a Release */
+        set_add(facts, arena_printf(a, "Origin '%s'", stanza_field(a, index->body, "Origin")));
+        set_add(facts, arena_printf(a, "Label '%s'", stanza_field(a, index->body, "Label")));
+    }
     for (const char *stanza = index->body; stanza; stanza = stanza_next(stanza))
         if (*stanza_field(a, stanza, "Package"))
             set_add(facts,
@@ -141,7 +155,7 @@ static void deb_facts(struct arena *a, const struct answer *index, json_t *facts
 
 /* --- helm, go --- */
 
-static void helm_paths(struct arena *a, const json_t *file, json_t *paths)
+static void helm_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
 {
     set_add(paths, "index.yaml");
 }
@@ -152,9 +166,9 @@ static void helm_facts(struct arena *a, const struct answer *index, json_t *fact
     between(a, index->body, "\"digest\":", "\"", "chart with the digest", facts);
 }
 
-static void go_paths(struct arena *a, const json_t *file, json_t *paths)
+static void go_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
 {
-    const char *path = json_get_text(file, "path"), *end = strstr(path, "/@v/");
+    const char *end = strstr(path, "/@v/");
 
     if (end)
         set_add(paths, arena_printf(a, "%.*s/@v/list", (int)(end - path), path));
@@ -165,67 +179,142 @@ static void go_facts(struct arena *a, const struct answer *index, json_t *facts)
     between(a, arena_printf(a, "\n%s", index->body), "\nv", " \r\n", "version", facts);
 }
 
+/* --- rpm, conda --- */
+
+static void rpm_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
+{
+    if (patterns_match("repodata/repomd.xml */repodata/repomd.xml", path, 0))
+        set_add(paths, path);
+}
+
+/* The list of packages that a repomd.xml names, or NULL. */
+static const char *rpm_primary_path(struct arena *a, const char *path, const char *repomd)
+{
+    const char *data = strstr(repomd, "type=\"primary\""), *href = data ? strstr(data, "href=\"") : NULL;
+
+    if (!href)
+        return NULL;
+    href += strlen("href=\"");
+    return arena_printf(a, "%.*s%.*s", (int)(strlen(path) - strlen("repodata/repomd.xml")), path,
+                        (int)strcspn(href, "\""), href);
+}
+
+static void rpm_facts(struct arena *a, const struct answer *index, json_t *facts)
+{
+    for (const char *at = index->body, *end;
+         (at = strstr(at, "<package ")) && (end = strstr(at, "</package>")); at = end) {
+        const char *xml = arena_strndup(a, at, (size_t)(end - at)), *release = strstr(xml, " rel=\"");
+        release = release ? release + strlen(" rel=\"") : "";
+        const char *package =
+            arena_printf(a, "%s.%s, release %.*s of", element_text(a, xml, "<name>"),
+                         element_text(a, xml, "<arch>"), (int)strcspn(release, "\""), release);
+        between(a, element_text(a, xml, "<version"), " ver=", "\"", package, facts);
+    }
+}
+
+static void conda_paths(struct arena *a, const json_t *entry, const char *path, json_t *paths)
+{
+    if (text_has_suffix(path, "/repodata.json"))
+        set_add(paths, path);
+}
+
+static void conda_facts(struct arena *a, const struct answer *index, json_t *facts)
+{
+    json_t *document = answer_json(a, index), *record;
+    const char *name;
+
+    json_object_foreach (json_object_get(document, "packages"), name, record)
+        set_add(facts, arena_printf(a, "file %s", name));
+    json_object_foreach (json_object_get(document, "packages.conda"), name, record)
+        set_add(facts, arena_printf(a, "file %s", name));
+}
+
 /* --- comparing --- */
 
 static const struct index_reader readers[] = {
     { "maven", maven_paths, maven_facts }, { "gradle", maven_paths, maven_facts },
     { "npm", npm_paths, npm_facts },       { "pypi", pypi_paths, pypi_facts },
     { "deb", deb_paths, deb_facts },       { "helm", helm_paths, helm_facts },
-    { "go", go_paths, go_facts },
+    { "go", go_paths, go_facts },          { "rpm", rpm_paths, rpm_facts },
+    { "conda", conda_paths, conda_facts },
 };
+
+static const struct index_reader *reader_of(const json_t *entry)
+{
+    for (size_t i = 0; i < sizeof readers / sizeof *readers; i++)
+        if (entry_is(entry, readers[i].format))
+            return &readers[i];
+    return NULL;
+}
+
+static struct answer index_get(struct migration *m, struct arena *a, const json_t *entry, const char *path,
+                               client_ask *server)
+{
+    struct answer r = server(m, a, entry, NULL, path);
+    const char *primary =
+        entry_is(entry, "rpm") && r.status == 200 ? rpm_primary_path(a, path, r.body) : NULL;
+
+    if (primary)
+        return answer_unpacked(a, server(m, a, entry, NULL, primary));
+    return text_has_suffix(path, ".gz") ? answer_unpacked(a, r) : r;
+}
 
 static void index_verify(struct migration *m, struct arena *a, const struct index_reader *reader,
                          const json_t *entry, const char *path)
 {
-    const char *repo = json_get_text(entry, "name"), *encoded = percent_encode(a, path, true), *fact;
-    const char *old_url = arena_printf(a, "%s%s", m->server->client_url(m, a, entry), encoded);
-    const char *our_url =
-        arena_printf(a, "%s/%s/%s", import_repo_url(m->cli), percent_encode(a, repo, false), encoded);
-    struct answer old =
-        ask(m->cli, a, (struct question){ .url = old_url, .authorization = m->authorization });
-    struct answer ours = ask(m->cli, a, (struct question){ .url = our_url, .ours = true });
     json_t *wanted = json_in(a, json_object()), *found = json_in(a, json_object()), *value;
+    const char *repo = json_get_text(entry, "name"), *fact;
+    struct answer old = index_get(m, a, entry, path, old_client_ask);
+    bool is_hosted = entry_kind(entry) == ENTRY_HOSTED;
 
-    if (text_has_suffix(path, ".gz")) {
-        old = answer_unpacked(a, old);
-        ours = answer_unpacked(a, ours);
-    }
     if (old.status != 200) {
-        migration_fail(m, "%s: %s", old_url, answer_error(a, &old));
+        if (is_hosted)
+            verify_differs(m, "%s/%s: the old server does not serve this index: %s", repo, path,
+                           answer_error(a, &old));
+        else
+            verify_skips(m, "indexes that the old group or proxy does not serve", 1);
         return;
     }
+    struct answer ours = index_get(m, a, entry, path, our_client_ask);
+    m->compared++;
     reader->facts(a, &old, wanted);
-    if (ours.status != 200 && json_object_size(wanted)) {
-        migration_fail(m, "%s/%s: the index is not served here: %s", repo, path, answer_error(a, &ours));
+    if (ours.status != 200) {
+        if (json_object_size(wanted))
+            verify_differs(m, "%s/%s: the index is not served here: %s", repo, path, answer_error(a, &ours));
         return;
     }
     reader->facts(a, &ours, found);
     json_object_foreach (wanted, fact, value)
-        if (!json_object_get(found, fact))
-            migration_fail(m, "%s/%s: the index here lacks: %s", repo, path, fact);
+        if (json_object_del(found, fact) != 0)
+            verify_differs(m, "%s/%s: the index here lacks: %s", repo, path, fact);
+    /* Upstream may be ahead of the old cache. Our Debian indexes repeat the packages for all
+     * architectures. */
+    if (is_hosted && !entry_is(entry, "deb"))
+        json_object_foreach (found, fact, value)
+            verify_differs(m, "%s/%s: only the index here has: %s", repo, path, fact);
 }
 
-int64_t indexes_verify(struct migration *m, const json_t *entry, const json_t *files)
+void indexes_add(struct arena *a, const json_t *entry, const char *path, json_t *indexes)
 {
-    const struct index_reader *reader = NULL;
-    json_t *paths = json_object(), *value;
+    const struct index_reader *reader = reader_of(entry);
+
+    if (reader)
+        reader->paths(a, entry, path, indexes);
+}
+
+void indexes_verify(struct migration *m, const json_t *entry, json_t *indexes)
+{
+    const struct index_reader *reader = reader_of(entry);
     const char *path;
     struct arena a;
-    size_t i;
+    json_t *value;
 
-    for (i = 0; i < sizeof readers / sizeof *readers; i++)
-        reader = entry_is(entry, readers[i].format) ? &readers[i] : reader;
+    if (!reader)
+        return;
     arena_init(&a);
-    for (i = 0; reader && i < json_array_size(files); i++) {
-        reader->paths(&a, json_array_get(files, i), paths);
-        arena_reset(&a);
-    }
-    json_object_foreach (paths, path, value) {
+    json_object_foreach (indexes, path, value) {
         index_verify(m, &a, reader, entry, path);
         arena_reset(&a);
     }
-    int64_t count = (int64_t)json_object_size(paths);
-    json_decref(paths);
     arena_release(&a);
-    return count;
 }

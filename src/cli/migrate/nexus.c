@@ -10,6 +10,21 @@
 #define REST "/service/rest/v1"
 enum { UNUSED_DAYS_MOST = 366 };
 
+/* Fields of a repository that this file translates, or lists with a reason of their own. */
+#define TRANSLATED                                                                                           \
+    "name format type online routingRuleName storage.writePolicy storage.latestPolicy cleanup.policyNames "  \
+    "maven.versionPolicy apt.distribution aptSigning.* yumSigning.* yum.repodataDepth group.memberNames "    \
+    "group.writableMember proxy.remoteUrl proxy.metadataMaxAge proxy.contentMaxAge negativeCache.enabled "   \
+    "negativeCache.timeToLive httpClient.blocked httpClient.authentication.* docker.httpPort "               \
+    "docker.httpsPort docker.subdomain "
+/* Fields without which clients get the same packages: storage, connections, and checks of uploads. */
+#define HARMLESS                                                                                             \
+    "url storage.blobStoreName storage.strictContentTypeValidation maven.layoutPolicy yum.deployPolicy "     \
+    "*.contentDisposition component.proprietaryComponents httpClient.autoBlock "                             \
+    "httpClient.connection.retries httpClient.connection.timeout httpClient.connection.userAgentSuffix "     \
+    "docker.forceBasicAuth docker.pathEnabled dockerProxy.index* nugetProxy.queryCacheItemMaxAge "           \
+    "nugetProxy.nugetVersion=V3"
+
 /* --- repositories --- */
 
 /* Our retention rule for a clean-up policy. NULL: no rule of ours deletes only what the policy deletes. */
@@ -73,6 +88,11 @@ static void hosted_plan(const json_t *old, json_t *config)
         json_object_set_new(config, "releases", json_false());
     if (*suite)
         json_object_set_new(config, "suite", json_string(suite));
+    json_int_t depth = json_integer_value(json_get_nested(old, "yum.repodataDepth"));
+    if (depth)
+        json_object_set_new(config, "depth", json_integer(depth));
+    if (strcmp(json_get_text(config, "type"), "file") == 0)
+        json_object_set_new(config, "index_html", json_true());
 }
 
 static void proxy_plan(struct migration *m, const json_t *old)
@@ -80,9 +100,17 @@ static void proxy_plan(struct migration *m, const json_t *old)
     const json_t *proxy = json_object_get(old, "proxy"), *negative = json_object_get(old, "negativeCache");
     const json_t *client = json_object_get(old, "httpClient");
     const char *from = json_get_text(old, "name");
+    const char *url = json_get_text(proxy, "remoteUrl");
 
-    plan_upstream(m, from, json_get_text(proxy, "remoteUrl"),
-                  json_is_object(json_object_get(client, "authentication")),
+    if (entry_is(plan_entry(m, from), "pypi"))
+        url = pypi_index_url(&m->cli->arena, url, "simple");
+    if (entry_is(plan_entry(m, from), "file") &&
+        json_integer_value(json_object_get(proxy, "contentMaxAge")) >= 0)
+        plan_leave(m, "expiry of files in repository", from,
+                   "name the files that change upstream in expiring_paths");
+    if (patterns_match("RELEASE SNAPSHOT", json_get_text(json_object_get(old, "maven"), "versionPolicy"), 0))
+        plan_leave(m, "version policy of repository", from, "the proxy here fetches releases and snapshots");
+    plan_upstream(m, from, url, json_is_object(json_object_get(client, "authentication")),
                   60 * json_integer_value(json_object_get(proxy, "metadataMaxAge")),
                   60 * json_integer_value(json_object_get(negative, "timeToLive")));
     if (json_is_false(json_object_get(negative, "enabled")))
@@ -119,6 +147,7 @@ static void repository_plan(struct migration *m, const json_t *old, const json_t
     json_t *config = plan_repository(m, from, json_get_text(old, "format"), kind);
     if (!config)
         return;
+    plan_fields(m, "repository", from, old, TRANSLATED HARMLESS);
     if (kind == ENTRY_HOSTED)
         hosted_plan(old, config);
     else if (kind == ENTRY_PROXY)
@@ -169,11 +198,13 @@ static bool pages_read(struct migration *m, const char *list, const json_t *entr
                                         token ? percent_encode(&a, json_string_value(token), false) : "");
         const json_t *page = old_get(m, &a, path), *item;
         size_t i;
-        good = page != NULL;
+        good = json_is_array(json_object_get(page, "items"));
+        if (page && !good)
+            migration_fail(m, "%s%s: the answer has no list \"items\"", m->url, path);
         json_array_foreach (json_object_get(page, "items"), i, item)
             add(to, item);
         json_decref(token);
-        token = *json_get_text(page, "continuationToken")
+        token = good && *json_get_text(page, "continuationToken")
                     ? json_incref(json_object_get(page, "continuationToken"))
                     : NULL;
         arena_release(&a);
@@ -186,12 +217,12 @@ static void file_add(json_t *files, const json_t *asset)
     const json_t *checksums = json_object_get(asset, "checksum");
     const char *path = json_get_text(asset, "path");
 
-    json_array_append_new(files, json_pack("{s:s, s:I, s:s, s:s, s:I, s:s}", "path", path + (*path == '/'),
-                                           "size", json_integer_value(json_object_get(asset, "fileSize")),
-                                           "sha256", json_get_text(checksums, "sha256"), "sha1",
-                                           json_get_text(checksums, "sha1"), "created",
-                                           (json_int_t)rfc3339_ms(json_get_text(asset, "lastModified")),
-                                           "owner", json_get_text(asset, "uploader")));
+    json_array_append_new(
+        files, json_pack("{s:s, s:I, s:s, s:s, s:I, s:s, s:s}", "path", path + (*path == '/'), "size",
+                         json_integer_value(json_object_get(asset, "fileSize")), "sha256",
+                         json_get_text(checksums, "sha256"), "sha1", json_get_text(checksums, "sha1"),
+                         "created", (json_int_t)rfc3339_ms(json_get_text(asset, "lastModified")), "owner",
+                         json_get_text(asset, "uploader"), "type", json_get_text(asset, "contentType")));
 }
 
 static json_t *nexus_files(struct migration *m, struct arena *a, const json_t *entry)
@@ -206,11 +237,28 @@ static void image_add(json_t *images, const json_t *component)
     json_object_set_new(images, json_get_text(component, "name"), json_array());
 }
 
+/* A manifest without a tag is no component, but it is an asset v2/IMAGE/manifests/DIGEST. */
+static void manifest_add(json_t *images, const json_t *asset)
+{
+    const char *path = json_get_text(asset, "path"), *end = strstr(path, "/manifests/sha256:");
+
+    if (!end || !patterns_match("v2/?*/manifests/sha256:* /v2/?*/manifests/sha256:*", path, 0))
+        return;
+    const char *name = path + (*path == '/') + strlen("v2/");
+    size_t n = end > name ? (size_t)(end - name) : 0;
+    if (!json_object_getn(images, name, n))
+        json_object_setn_new(images, name, n, json_array());
+    json_array_append_new(json_object_getn(images, name, n), json_string(path_file_name(path)));
+}
+
 static json_t *nexus_images(struct migration *m, struct arena *a, const json_t *entry)
 {
     json_t *images = json_in(a, json_object());
 
-    return pages_read(m, "components", entry, images, image_add) ? images : NULL;
+    return pages_read(m, "components", entry, images, image_add) &&
+                   pages_read(m, "assets", entry, images, manifest_add)
+               ? images
+               : NULL;
 }
 
 static const char *nexus_url(struct migration *m, struct arena *a, const json_t *entry)

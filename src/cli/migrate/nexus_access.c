@@ -218,7 +218,8 @@ static void user_plan(struct access *x, const json_t *user, const json_t *anonym
 {
     const char *name = json_get_text(user, "userId");
     const json_t *ids = json_object_get(user, "roles"), *id;
-    bool active = strcasecmp(json_get_text(user, "status"), "active") == 0;
+    const char *status = json_get_text(user, "status");
+    bool active = strcasecmp(status, "active") == 0 || strcasecmp(status, "changepassword") == 0;
     size_t i;
 
     if (strcmp(name, json_get_text(anonymous, "userId")) == 0) {
@@ -226,6 +227,8 @@ static void user_plan(struct access *x, const json_t *user, const json_t *anonym
             role_plan(x, "anonymous", ids, "anonymous");
         return;
     }
+    plan_fields(x->m, "user", name, user,
+                "userId emailAddress status roles firstName lastName source readOnly");
     json_t *roles = json_array();
     json_array_foreach (ids, i, id)
         if (json_is_string(id))

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Builds the plan from what an old server's reader finds. Rights always name single repositories of the plan:
  * a wildcard of the old server would also cover repositories that exist only here. */
+#include <fnmatch.h>
 #include <stdarg.h>
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "src/cli/migrate/migrate.h"
 
@@ -27,6 +29,14 @@ enum entry_kind entry_kind(const json_t *entry)
     return text_has_suffix(entry_type(entry), "-proxy") ? ENTRY_PROXY : ENTRY_HOSTED;
 }
 
+const struct format *entry_format(const json_t *entry)
+{
+    char name[32];
+
+    (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(entry_type(entry), "-"), entry_type(entry));
+    return migrated_format(name);
+}
+
 bool entry_is_closed(const json_t *entry)
 {
     return json_is_true(json_object_get(entry, "copy")) &&
@@ -35,11 +45,10 @@ bool entry_is_closed(const json_t *entry)
 
 bool entry_chosen(const struct migration *m, const char *name)
 {
-    json_t *chosen = cli_option_list(m->cli, "repo");
-    bool is_chosen = !chosen || texts_have(chosen, name);
+    const json_t *chosen = m->rereads ? json_get_nested(m->plan, "source.only")
+                                      : json_in(&m->cli->arena, cli_option_list(m->cli, "repo"));
 
-    json_decref(chosen);
-    return is_chosen;
+    return !chosen || texts_have(chosen, name);
 }
 
 json_t *plan_entry(const struct migration *m, const char *from)
@@ -53,22 +62,96 @@ json_t *plan_entry(const struct migration *m, const char *from)
     return NULL;
 }
 
-void plan_leave(struct migration *m, const char *kind, const char *name, const char *fmt, ...)
+static void leaves_add(const struct migration *m, json_t *entry, json_t *seen, json_t *leaves)
 {
-    json_t *notes = json_object_get(m->plan, "not_carried"), *other;
-    va_list args;
+    json_t *other;
     size_t i;
 
+    if (json_object_get(seen, json_get_text(entry, "name")))
+        return;
+    json_object_set_new(seen, json_get_text(entry, "name"), json_true());
+    if (entry_kind(entry) != ENTRY_GROUP)
+        json_array_append(leaves, entry);
+    json_array_foreach (json_object_get(m->plan, "repositories"), i, other)
+        if (texts_have(json_get_nested(entry, "repo.members"), json_get_text(other, "name")))
+            leaves_add(m, other, seen, leaves);
+}
+
+json_t *entry_leaves(const struct migration *m, struct arena *a, json_t *entry)
+{
+    json_t *leaves = json_in(a, json_array());
+
+    leaves_add(m, entry, json_in(a, json_object()), leaves);
+    return leaves;
+}
+
+/* --- notes --- */
+
+static json_t *member_of(json_t *object, const char *key, json_t *(*make)(void))
+{
+    if (!json_object_get(object, key))
+        json_object_set_new(object, key, make());
+    return json_object_get(object, key);
+}
+
+static const char *subject_text(struct migration *m, const char *kind, const char *name)
+{
+    return arena_printf(&m->cli->arena, "%s%s%s", kind, *name ? " " : "", name);
+}
+
+/* The subject's object in `as_read`. */
+static json_t *as_read(struct migration *m, const char *kind, const char *name)
+{
+    return member_of(json_object_get(m->plan, "as_read"), subject_text(m, kind, name), json_object);
+}
+
+void plan_note(struct migration *m, const char *kind, const char *name, const char *why)
+{
+    json_array_append_new(json_object_get(m->plan, "not_carried"),
+                          json_pack("{s:s, s:s}", "what", subject_text(m, kind, name), "why", why));
+}
+
+void plan_leave(struct migration *m, const char *kind, const char *name, const char *fmt, ...)
+{
+    json_t *reasons = member_of(as_read(m, kind, name), "not_carried", json_array);
+    va_list args;
+
     va_start(args, fmt);
-    json_t *note = json_pack("{s:o, s:o}", "what", json_sprintf("%s%s%s", kind, *name ? " " : "", name),
-                             "why", json_vsprintf(fmt, args));
+    json_t *why = json_in(&m->cli->arena, json_vsprintf(fmt, args));
     va_end(args);
-    json_array_foreach (notes, i, other)
-        if (json_equal(note, other)) {
-            json_decref(note);
-            return;
-        }
-    json_array_append_new(notes, note);
+    if (!why || texts_have(reasons, json_string_value(why)))
+        return;
+    json_array_append(reasons, why);
+    plan_note(m, kind, name, json_string_value(why));
+}
+
+static void unknown_fields_add(struct arena *a, const char *field, const json_t *value, const char *known,
+                               struct strbuf *unknown)
+{
+    json_t *members = json_in(a, json_deep_copy(value)), *member;
+    const char *key;
+
+    json_object_foreach (members, key, member)
+        unknown_fields_add(a, *field ? arena_printf(a, "%s.%s", field, key) : key, member, known, unknown);
+    bool is_set = json_is_true(value) || json_number_value(value) != 0 || json_string_length(value) ||
+                  json_array_size(value);
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    if (is_set && strcmp(text, "false") != 0 && !patterns_match(known, field, 0) &&
+        !patterns_match(known, arena_printf(a, "%s=%s", field, text), FNM_CASEFOLD))
+        strbuf_printf(unknown, "%s%s", unknown->length ? ", " : "", field);
+}
+
+void plan_fields(struct migration *m, const char *kind, const char *name, const json_t *old,
+                 const char *known)
+{
+    struct arena a;
+
+    arena_init(&a);
+    struct strbuf unknown = strbuf_in(&a);
+    unknown_fields_add(&a, "", old, known, &unknown);
+    if (unknown.length) /* without values, which may be secrets */
+        plan_leave(m, arena_printf(&a, "fields of %s", kind), name, "not translated: %s", unknown.text);
+    arena_release(&a);
 }
 
 static bool exists_here(struct migration *m, const char *collection, const char *name)
@@ -102,6 +185,7 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
     const char *type = format ? arena_printf(a, "%s%s", format->name, suffixes[kind]) : NULL;
     const char *name = *from ? from : cli_option(m->cli, "into") ? cli_option(m->cli, "into") : "images";
 
+    (void)as_read(m, "repository", from);
     if (!entry_chosen(m, from))
         return NULL;
     if (!type || !exists_here(m, "repository-types", type)) {
@@ -113,9 +197,11 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
         plan_leave(m, "name of repository", from, "it is reserved here; the repository becomes %s", name);
     }
     if (exists_here(m, "repositories", name))
-        plan_leave(m, SETTINGS_NOTE, from,
-                   "%s exists here and keeps its settings; the planned roles also apply to its present files",
-                   name);
+        plan_note(
+            m, SETTINGS_NOTE, from,
+            arena_printf(
+                a, "%s exists here and keeps its settings; the planned roles also apply to its present files",
+                name));
     if (kind == ENTRY_HOSTED && format->clients->no_copy)
         plan_leave(m, "content of repository", from, "%s", format->clients->no_copy);
     if (kind == ENTRY_HOSTED && (strcmp(type, "deb") == 0 || strcmp(type, "rpm") == 0))
@@ -127,6 +213,13 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
                           json_pack("{s:s, s:s, s:b, s:o}", "from", from, "name", name, "copy",
                                     kind == ENTRY_HOSTED && !format->clients->no_copy, "repo", config));
     return config;
+}
+
+const char *pypi_index_url(struct arena *a, const char *url, const char *folder)
+{
+    const char *base = text_has_suffix(url, "/") ? text_without_suffix(a, url, "/") : url;
+
+    return strcmp(path_file_name(base), folder) == 0 ? base : arena_printf(a, "%s/%s", base, folder);
 }
 
 void plan_upstream(struct migration *m, const char *from, const char *url, bool has_password, int64_t index_s,
@@ -151,21 +244,45 @@ void plan_upstream(struct migration *m, const char *from, const char *url, bool 
                    "it cannot be read; add username and password to the remote");
 }
 
-static void group_finish(struct migration *m, json_t *group)
+static const char *entry_family(const json_t *entry)
 {
-    json_t *config = json_object_get(group, "repo"), *members = json_array(), *name;
-    const json_t *upload_to = plan_entry(m, json_get_text(config, "upload_to"));
+    const struct format *format = entry_format(entry);
+
+    return format->rules.family ? format->rules.family : format->name;
+}
+
+/* Keeps the members that a group here can have. False: none is left. */
+static bool members_keep(struct migration *m, const json_t *group)
+{
+    json_t *config = json_object_get(group, "repo"), *kept = json_array(), *name;
+    const char *from = json_get_text(group, "from");
     size_t i;
 
     json_array_foreach (json_object_get(config, "members"), i, name) {
-        const json_t *member = json_is_string(name) ? plan_entry(m, json_string_value(name)) : NULL;
-        if (member)
-            json_array_append(members, json_object_get(member, "name"));
-        else if (json_is_string(name))
-            plan_leave(m, "member of group", json_get_text(group, "from"), "the plan does not have %s",
-                       json_string_value(name));
+        if (!json_is_string(name) || texts_have(kept, json_string_value(name)))
+            continue;
+        const json_t *member = plan_entry(m, json_string_value(name));
+        if (!member)
+            plan_leave(m, "member of group", from, "the plan does not have %s", json_string_value(name));
+        else if (strcmp(entry_family(member), entry_family(group)) != 0)
+            plan_leave(m, "member of group", from, "%s becomes the type %s, which a %s cannot have",
+                       json_string_value(name), entry_type(member), entry_type(group));
+        else
+            json_array_append(kept, name);
     }
-    json_object_set_new(config, "members", members);
+    json_object_set_new(config, "members", kept);
+    return json_array_size(kept) > 0;
+}
+
+static void members_rename(struct migration *m, json_t *config)
+{
+    json_t *members = json_object_get(config, "members"), *name;
+    const char *target = json_get_text(config, "upload_to");
+    const json_t *upload_to = texts_have(members, target) ? plan_entry(m, target) : NULL;
+    size_t i;
+
+    json_array_foreach (members, i, name)
+        json_array_set(members, i, json_object_get(plan_entry(m, json_string_value(name)), "name"));
     json_object_del(config, "upload_to");
     if (upload_to)
         json_object_set(config, "upload_to", json_object_get(upload_to, "name"));
@@ -173,48 +290,19 @@ static void group_finish(struct migration *m, json_t *group)
 
 void plan_groups_finish(struct migration *m)
 {
-    json_t *entry;
-    size_t i;
+    json_t *entries = json_object_get(m->plan, "repositories"), *entry;
+    size_t i = 0;
 
-    json_array_foreach (json_object_get(m->plan, "repositories"), i, entry)
+    while ((entry = json_array_get(entries, i++))) {
+        if (entry_kind(entry) != ENTRY_GROUP || members_keep(m, entry))
+            continue;
+        plan_leave(m, "repository", json_get_text(entry, "from"), "none of its members is carried over");
+        json_array_remove(entries, i - 1);
+        i = 0; /* an earlier group may have had only this one */
+    }
+    json_array_foreach (entries, i, entry)
         if (entry_kind(entry) == ENTRY_GROUP)
-            group_finish(m, entry);
-}
-
-static bool entry_count(struct migration *m, struct arena *a, json_t *entry)
-{
-    if (entry_is(entry, "docker")) {
-        const json_t *images = m->server->images(m, a, entry);
-        json_object_set_new(entry, "images", json_integer((json_int_t)json_object_size(images)));
-        return images != NULL;
-    }
-    const json_t *files = m->server->files(m, a, entry), *file;
-    json_int_t count = 0, bytes = 0;
-    size_t i;
-    json_array_foreach (files, i, file)
-        if (!file_is_generated(migrated_format(entry_type(entry)), json_get_text(file, "path"))) {
-            count++;
-            bytes += json_integer_value(json_object_get(file, "size"));
-        }
-    json_object_set_new(entry, "files", json_integer(count));
-    json_object_set_new(entry, "bytes", json_integer(bytes));
-    return files != NULL;
-}
-
-bool plan_count(struct migration *m)
-{
-    bool good = true;
-    struct arena a;
-    json_t *entry;
-    size_t i;
-
-    arena_init(&a);
-    json_array_foreach (json_object_get(m->plan, "repositories"), i, entry) {
-        if (good && json_is_true(json_object_get(entry, "copy")))
-            good = entry_count(m, &a, entry);
-        arena_release(&a);
-    }
-    return good;
+            members_rename(m, json_object_get(entry, "repo"));
 }
 
 /* --- roles and users --- */
@@ -230,11 +318,24 @@ const char *plan_role_name(struct migration *m, const char *foreign)
                         text_replace(a, percent_encode(a, foreign, false), "%", "="));
 }
 
-static json_t *member_of(json_t *object, const char *key, json_t *(*make)(void))
+bool account_is_moved(const struct migration *m, const json_t *account)
 {
-    if (!json_object_get(object, key))
-        json_object_set_new(object, key, make());
-    return json_object_get(object, key);
+    const char *pattern = arena_printf(&m->cli->arena, "%s[-=]*", m->server->kind);
+    const json_t *role;
+    size_t i;
+
+    json_array_foreach (json_object_get(account, "roles"), i, role)
+        if (json_is_string(role) && patterns_match(pattern, json_string_value(role), 0))
+            return true;
+    return false;
+}
+
+/* True if this server has a user of that name whom no move has made. */
+static bool is_our_user(struct migration *m, const char *name)
+{
+    struct answer r = api_ask(m->cli, &m->cli->arena, NULL, cli_path(m->cli, "users", name, ""), NULL);
+
+    return r.status == 200 && !account_is_moved(m, answer_json(&m->cli->arena, &r));
 }
 
 /* The key of a permission. NULL: patterns of this format name packages, which a path does not identify. */
@@ -284,12 +385,42 @@ void plan_account(struct migration *m, const char *list, const char *name, const
             !texts_have(kept, json_string_value(role)))
             json_array_append(kept, role);
     json_decref(roles);
+    json_t *account =
+        json_in(&m->cli->arena, json_pack("{s:s, s:s*, s:O, s:b}", "name", name, "email",
+                                          email && *email ? email : NULL, "roles", kept, "enabled", enabled));
+    json_object_update(as_read(m, "user", name), account);
     if (!name_valid(name))
         plan_leave(m, "user", name, "names here cannot contain / \\ %% ? # or :");
-    else if (exists_here(m, "users", name))
-        plan_leave(m, "user", name, "a user with this name exists here, and stays unchanged");
+    else if (is_our_user(m, name))
+        plan_note(m, "user", name, "a user with this name exists here, and stays unchanged");
     else
-        json_array_append_new(json_object_get(m->plan, list),
-                              json_pack("{s:s, s:s*, s:O, s:b}", "name", name, "email",
-                                        email && *email ? email : NULL, "roles", kept, "enabled", enabled));
+        json_array_append(json_object_get(m->plan, list), account);
+}
+
+/* --- the whole plan --- */
+
+bool plan_translate(struct migration *m, json_t *source)
+{
+    const char *name;
+    json_t *value;
+    size_t i;
+
+    m->plan = json_in(&m->cli->arena,
+                      json_pack("{s:o, s:s?, s:[], s:{}, s:[], s:[], s:[], s:[], s:{}}", "source", source,
+                                "passwords", m->server->password_path ? "30d" : NULL, "repositories", "roles",
+                                "users", "service_accounts", "not_carried", "accepted", "as_read"));
+    if (!m->plan || !m->server->plan(m) || m->failed)
+        return false;
+    json_array_foreach (json_object_get(m->plan, "repositories"), i, value) {
+        json_t *config = json_object_get(value, "repo");
+        name = json_get_text(value, "from");
+        json_object_update(as_read(m, "repository", name), config);
+        if (entry_is(value, "docker") && strcmp(json_get_text(config, "write_policy"), "once") == 0)
+            plan_note(m, "cosign's tags in repository", name,
+                      "write_policy is once, so cosign cannot add a second signature or attestation; to "
+                      "allow that, add sha256-* to write_policy_except");
+    }
+    json_object_foreach (json_object_get(m->plan, "roles"), name, value)
+        json_object_update(as_read(m, "role", name), value);
+    return true;
 }

@@ -7,7 +7,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
-#include "src/cli/migrate/images.h"
+#include "src/cli/migrate/migrate.h"
 
 enum kind { TEXT, NAME, PERIOD, SWITCH, NUMBER, OBJECT, LIST, TEXTS };
 
@@ -33,14 +33,12 @@ static const struct key plan_keys[] = {
     { "source", OBJECT, true },     { "passwords", PERIOD, false },
     { "repositories", LIST, true }, { "roles", OBJECT, false },
     { "users", LIST, false },       { "service_accounts", LIST, false },
-    { "not_carried", LIST, false }, { 0 },
+    { "not_carried", LIST, false }, { "accepted", TEXTS, false },
+    { "as_read", OBJECT, false },   { 0 },
 };
 static const struct key source_keys[] = {
-    { "kind", TEXT, true },
-    { "url", TEXT, true },
-    { "user", TEXT, false },
-    { "auth_host", TEXT, false },
-    { 0 },
+    { "kind", TEXT, true },       { "url", TEXT, true },    { "user", TEXT, false },
+    { "auth_host", TEXT, false }, { "only", TEXTS, false }, { 0 },
 };
 static const struct key entry_keys[] = {
     { "from", TEXT, true },      { "name", NAME, true },          { "copy", SWITCH, true },
@@ -140,7 +138,7 @@ static const char *image_names_mistake(const struct migration *m, const json_t *
 {
     const json_t *names = json_object_get(entry, "image_names");
 
-    if (names && (!entry_is(entry, "docker") || m->server->images != registry_catalog))
+    if (names && (!entry_is(entry, "docker") || !m->server->has_catalog))
         return "has no effect for this type of repository or this kind of source; remove it";
     if (names && !json_array_size(names))
         return "is empty; name the images, remove the key to copy all, or set \"copy\": false";

@@ -431,7 +431,7 @@ const struct format_clients cargo_clients = {
     .foreign_path = cargo_foreign_path,
     .has_other_urls = true,
     .plain_uploads = { ".crate" },
-    .generated = ".* index/* *.json",
+    .generated = ".* index/* *.json [123]/* [!/][!/]/[!/][!/]/*",
 };
 
 const struct format cargo_format = {

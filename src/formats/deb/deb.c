@@ -8,6 +8,7 @@
 #include <fnmatch.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/format.h"
 #include "pantera/reply.h"
@@ -154,6 +155,9 @@ static const struct repo_field deb_fields[] = {
       .help = "The suite of uploads that name none; else the repository's name" },
     { "architectures", FIELD_LIST, IN_ALL, .since = V0_2, .help = "Architectures that always have an index",
       .standard = "amd64 arm64" },
+    { "origin", FIELD_TEXT, IN_LOCAL, .since = V0_4, .help = "Origin in the file Release; else Pantera" },
+    { "label", FIELD_TEXT, IN_LOCAL, .since = V0_4,
+      .help = "Label in the file Release; else the repository's name" },
     SUITE_SIGNATURE_FIELD,
     { 0 },
 };
@@ -165,6 +169,8 @@ static enum err deb_check(const json_t *config, struct why *why)
     enum err e = OK;
     size_t i;
 
+    if (strpbrk(json_get_text(config, "origin"), "\r\n") || strpbrk(json_get_text(config, "label"), "\r\n"))
+        return fail(why, ERR_BAD_REQUEST, "'origin' and 'label' must be one line each");
     if (suite && !deb_word(json_string_value(suite)))
         e = fail(why, ERR_BAD_REQUEST, "'suite' must be a name of letters, digits, '.', '_', '+' and '-'");
     json_array_foreach ((json_t *)list, i, one)

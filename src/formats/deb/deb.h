@@ -65,7 +65,8 @@ void deb_entry(struct upload *u, const char *kind, const char *text);
 extern const struct suite_kind deb_suite;
 extern const char *const deb_architectures[]; /* that have an index if the configuration does not say it */
 /* The fields with which the Release of a hosted suite begins. */
-const char *deb_release_fields(struct arena *a, const char *repo, const char *suite, int64_t date_ms);
+const char *deb_release_fields(struct arena *a, const json_t *config, const char *repo, const char *suite,
+                               int64_t date_ms);
 struct deb_file {
     const char *name, *digest; /* the arena's */
     long long size;

@@ -143,7 +143,8 @@ static void empty_source(struct worker *w, const struct repo *repo, const char *
 
     (void)package;
     arena_init(&a);
-    const char *text = deb_release_fields(&a, repo->name, default_suite(&a, repo), DEB_EMPTY_DATE_MS);
+    const char *text = deb_release_fields(&a, json_object_get(repo->config, "repo"), repo->name,
+                                          default_suite(&a, repo), DEB_EMPTY_DATE_MS);
     bool empty = deb_is_default_suite(&a, repo, joint_name(&a, path)) &&
                  registry_stat(w->registry, &a, repo, path, &stat) == ERR_NOT_FOUND;
     give(empty ? OK : ERR_NOT_FOUND, &why, text, strlen(text), arg);

@@ -98,15 +98,27 @@ static const char *deb_includes(struct arena *a, const char *index)
 
 /* --- Release --- */
 
-const char *deb_release_fields(struct arena *a, const char *repo, const char *suite, int64_t date_ms)
+/* An empty value leaves the field out. */
+static const char *field_line(struct arena *a, const char *field, const json_t *configured,
+                              const char *standard)
+{
+    const char *value = json_is_string(configured) ? json_string_value(configured) : standard;
+
+    return *value ? arena_printf(a, "%s: %s\n", field, value) : "";
+}
+
+const char *deb_release_fields(struct arena *a, const json_t *config, const char *repo, const char *suite,
+                               int64_t date_ms)
 {
     char date[32];
 
     /* apt wants RFC 2822, and accepts UTC only under that name. */
     return arena_printf(a,
-                        "Origin: Pantera\nLabel: %s\nSuite: %s\nCodename: %s\nDate: %.26sUTC\n"
+                        "%s%sSuite: %s\nCodename: %s\nDate: %.26sUTC\n"
                         "Acquire-By-Hash: yes\nNo-Support-for-Architecture-all: Packages\n",
-                        repo, suite, suite, clock_http_date(date_ms, date));
+                        field_line(a, "Origin", json_object_get(config, "origin"), "Pantera"),
+                        field_line(a, "Label", json_object_get(config, "label"), repo), suite, suite,
+                        clock_http_date(date_ms, date));
 }
 
 /* Adds each different component, or architecture, once. */
@@ -315,7 +327,7 @@ static enum err deb_render(const struct suite *s, struct suite_documents *ret, s
     if (s->root_count)
         add_fields(&b, s);
     else
-        (void)buf_puts(&b, deb_release_fields(a, s->repo, s->name, s->now_ms));
+        (void)buf_puts(&b, deb_release_fields(a, s->config, s->repo, s->name, s->now_ms));
     add_list(&b, s, "Architectures", false);
     add_list(&b, s, "Components", true);
     (void)buf_puts(&b, "SHA256:\n");

@@ -119,8 +119,7 @@ static const char *folders(struct arena *a, const char *name)
                                { "archetype-catalog.xml", { "<archetype-catalog" } } },                      \
                   .usual_end = "/maven2",                                                                    \
                   .may_lack_indexes = true },                                                                \
-    .generated =                                                                                             \
-        ".* *.md5 *.sha1 *.sha256 *.sha512 maven-metadata.xml */maven-metadata.xml archetype-catalog.xml"
+    .generated = ".* *.md5 *.sha1 *.sha256 *.sha512 maven-metadata.xml */maven-metadata.xml"
 
 const struct format_clients maven_clients = {
     MAVEN_CLIENTS,

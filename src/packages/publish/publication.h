@@ -39,6 +39,7 @@ struct publication {
     struct repo_ref repo;
     const struct reach *reach; /* the packages that the caller may change; NULL: all */
     json_t *config;
+    json_t *origin; /* of an import by the format's own protocol, or NULL; the arena's */
     struct body body;
     bool dividing, paused; /* dividing: `body` is used */
     struct stage *file;

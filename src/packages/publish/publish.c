@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/registry/origin.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/state.h"
@@ -450,8 +451,14 @@ void package_publish(struct http_request *req, const struct repo *repo, const ch
         kind->fail(req, fail(&why, ERR_BAD_REQUEST, "send the whole file, without Content-Range"), &why);
         return;
     }
+    json_t *origin;
+    if (origin_read(req, &req->arena, &origin, &why) != OK) {
+        kind->fail(req, ERR_BAD_REQUEST, &why);
+        return;
+    }
     struct publication *p = publication_new(worker_of(req), repo, path, kind);
     struct tether *tether = tether_tie_until(p, req, &p->req, on_gone);
+    p->origin = json_in(&p->upload.arena, json_incref(origin));
     p->reach = reach_copy(&p->upload.arena, req->reach);
     p->upload.user = req->user ? arena_strdup(&p->upload.arena, req->user) : "";
     p->upload.content_type = type ? arena_strdup(&p->upload.arena, type) : NULL;

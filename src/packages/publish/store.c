@@ -6,6 +6,7 @@
  * one of them does not hold, because another upload came first, COMPARE decides again. */
 #include <string.h>
 
+#include "pantera/registry/origin.h"
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
@@ -313,6 +314,7 @@ static void files_add(void *arg, struct commit *c)
 
     if (p->imported)
         commit_imported(c, p->imported, NULL, NULL, NULL);
+    commit_origin(c, p->origin);
     for (unsigned i = 0; i < p->name_count; i++) {
         file_add(p, c, &p->names[i]);
         p->upload.already = p->upload.already && p->names[i].held;

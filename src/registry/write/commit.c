@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/registry/origin.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
@@ -216,6 +217,12 @@ void commit_session(struct commit *c, const char *id)
     json_object_set_new(c->args, "session", json_string(id));
 }
 
+void commit_origin(struct commit *c, const json_t *origin)
+{
+    if (origin)
+        json_object_set_new(c->args, "origin", json_deep_copy(origin));
+}
+
 void commit_imported(struct commit *c, struct imported *m, const char *path, const struct stage *s,
                      struct commit_what *what)
 {
@@ -235,6 +242,7 @@ void commit_imported(struct commit *c, struct imported *m, const char *path, con
     }
     json_object_set(c->args, "import", m->record);
     json_object_set(c->args, "owner", owner);
+    commit_origin(c, json_object_get(json_object_get(m->record, "session"), "origin"));
     c->already = &m->already;
 }
 

@@ -5,18 +5,21 @@
 
 #include <string.h>
 
+#include "storage/meta/artifacts/origin.h"
 #include "storage/meta/sql.h"
 
 /* --- reading --- */
 
+#define ARTIFACT(time)                                                                                       \
+    "SELECT b.size, a.created_ms, " time ", a.content_type, a.owner, b.store, b.key, "                       \
+    "b.sha256, b.sha1, b.md5, b.sha512, a.name, a.version, a.doc IS NULL "                                   \
+    "FROM artifact a JOIN blob b ON b.id = a.blob_id "                                                       \
+    "WHERE a.repo_id = ? AND a.path = ?"
+
 enum err artifact_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                       struct artifact_row *ret)
 {
-    struct sql *q =
-        sql_read(r, "SELECT b.size, a.created_ms, a.modified_ms, a.content_type, a.owner, b.store, b.key, "
-                    "b.sha256, b.sha1, b.md5, b.sha512, a.name, a.version, a.doc IS NULL "
-                    "FROM artifact a JOIN blob b ON b.id = a.blob_id "
-                    "WHERE a.repo_id = ? AND a.path = ?");
+    struct sql *q = SQL_READ_DATED(r, ARTIFACT);
     bool found;
 
     sql_bind(q, "is", repo_id, path);
@@ -79,14 +82,17 @@ struct children {
     bool more;
 };
 
+#define CHILDREN(time)                                                                                       \
+    "SELECT path, size, " time ", doc IS NULL FROM artifact a "                                              \
+    "WHERE repo_id = ?1 AND path >= ?2 "                                                                     \
+    "AND path < coalesce(?3, x'ff') ORDER BY path"
+
 /* Reads from `from` up to the first subfolder. Returns where to continue, or NULL at the end. The paths in a
  * folder end before its name followed by '0', the byte after '/'. Without `to` the bound is a blob, which
  * sorts after every text: with an OR, SQLite would scan to the end of the repository. */
 static const char *children_run(struct children *c, const char *from, const char *to)
 {
-    struct sql *q = sql_read(c->reader, "SELECT path, size, modified_ms, doc IS NULL FROM artifact "
-                                        "WHERE repo_id = ?1 AND path >= ?2 "
-                                        "AND path < coalesce(?3, x'ff') ORDER BY path");
+    struct sql *q = SQL_READ_DATED(c->reader, CHILDREN);
     const char *next = NULL;
 
     sql_bind(q, "iss", c->repo_id, from, to);

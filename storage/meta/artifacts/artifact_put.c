@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/search/search.h"
+#include "storage/meta/artifacts/origin.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -19,6 +20,7 @@ struct put {
     const char *path, *store, *key, *content_type, *owner;
     const char *if_sha256, *name, *version;
     const char *replaces; /* key of an object that was found missing, or NULL */
+    struct file_origin origin;
     bool if_absent, hidden, again;
     bool restored; /* the bytes are those of a deleted file, which keeps their object */
     struct digest_values digests;
@@ -243,9 +245,15 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
 
     if (e)
         return e;
+    bool is_protected = c->exists && !p->hidden && origin_protects(t, p->repo_id, p->path, p->origin);
+    if (is_protected && file.replaces)
+        return fail(why, ERR_CONFLICT,
+                    "it was published here with other content; an import replaces it only with --overwrite");
     if (file.replaces || (!c->exists && !p->restored))
         properties_drop(t, p->repo_id, p->path);
     row_write(t, p, c, blob);
+    if (!p->hidden && !is_protected && (p->origin.from || c->exists))
+        origin_write(t, p->repo_id, p->path, p->origin);
     if (c->exists)
         blob_unref(t, c->blob_id);
     stats_add(t, p->repo_id, !c->exists, p->size - c->size);
@@ -276,12 +284,19 @@ static enum err put_run(struct txn *t, struct put *p, json_t **ret_result, struc
     return OK;
 }
 
-enum err op_artifact_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+enum err artifact_put_from(struct txn *t, const json_t *args, struct file_origin origin, json_t **ret_result,
+                           struct why *why)
 {
     struct put p;
     enum err e = put_parse(args, &p, why);
 
+    p.origin = origin;
     return e ? e : put_run(t, &p, ret_result, why);
+}
+
+enum err op_artifact_put(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    return artifact_put_from(t, args, (struct file_origin){ .from = NULL }, ret_result, why);
 }
 
 /* --- artifact.delete --- */
@@ -436,6 +451,7 @@ static enum err item_put(struct txn *t, const json_t *args, const json_t *item, 
         return e;
     p.repo_id = arg_int(args, "repo_id", 0);
     p.owner = arg_text(args, "owner");
+    p.origin = origin_parse(args);
     e = put_run(t, &p, &ignored, why);
     json_decref(ignored);
     return e;
@@ -486,6 +502,7 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
         .path = arg_text(item, "path"),
         .store = arg_text(args, "store"),
         .key = "",
+        .origin = origin_parse(args),
         .owner = arg_text(args, "owner"),
         .content_type = arg_text(item, "content_type"),
         .name = arg_text(item, "name"),

@@ -8,6 +8,7 @@
 
 #include "pantera/base/text.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/origin.h"
 #include "storage/meta/ops.h"
 
 /* A key belongs to one repository: clients make keys from names, and a name can pass to a new repository. */
@@ -112,6 +113,8 @@ static enum err session_write(struct txn *t, const json_t *args, const json_t *s
                   (int64_t)json_is_true(json_object_get(session, "metadata_only")), type,
                   arg_text(session, "name"), arg_text(session, "version"), arg_text(args, "owner"),
                   arg_text(session, "by"), txn_now(t)));
+    if (json_object_get(session, "origin") && txn_has(t, ORIGIN_SCHEMA))
+        check(!sql_do(t, "UPDATE import_session SET had_origin = 1 WHERE key = ?", "s", key));
     time_set(t, "UPDATE import_session SET artifact_created_ms = ? WHERE key = ?", session, "created_ms",
              key);
     time_set(t, "UPDATE import_session SET artifact_release_ms = ? WHERE key = ?", session, "release_ms",
@@ -218,7 +221,7 @@ enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, s
         sql_end(q);
         *ret_result = json_pack("{s:b}", "created", 1);
     } else {
-        e = op_artifact_put(t, args, ret_result, why);
+        e = artifact_put_from(t, args, origin_parse(session), ret_result, why);
         if (!e)
             import_created(t, args, arg_text(args, "path"));
     }

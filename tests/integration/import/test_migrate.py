@@ -328,7 +328,7 @@ def test_the_plan_counts_the_named_images(pantera):
     assert "2 images" in pantera("migrate", "plan")
 
 
-def test_edits_after_the_first_run_are_noticed(make_node, tmp_path):
+def test_edits_after_the_first_run_are_noticed(make_node, artifactory, tmp_path):
     """Values count as the server understands them, and it shows no secrets."""
     node = make_node()
     pantera = Operator(node, tmp_path)
@@ -336,8 +336,10 @@ def test_edits_after_the_first_run_are_noticed(make_node, tmp_path):
     remote = {"url": "http://127.0.0.1:1", "username": "u", "password": "secret"}
     proxy = FILES | {"type": "file-proxy", "remotes": [remote], "cache": {"negative": {"ttl": "1 hour"}}}
     user = {"name": "edited", "roles": ["reader", "edited"]}
+    artifactory.repository("edited", "local", "Generic")
+    artifactory.repository("edited-proxy", "remote", "Generic", url=artifactory.url)
     plan = {
-        "source": {"kind": "nexus", "url": "http://127.0.0.1:1"},
+        "source": {"kind": "artifactory", "url": artifactory.url + "/artifactory", "user": "admin"},
         "passwords": None,
         "repositories": [{"from": name, "name": name, "copy": False, "repo": repo}
                          for name, repo in (("edited", hosted), ("edited-proxy", proxy))],
@@ -422,10 +424,11 @@ def test_harbor(make_node, harbor, tmp_path):
         "configurations": {},
         "systeminfo": {"auth_mode": "db_auth"},
         "projects": [
-            {"project_id": 1, "name": "shop", "metadata": {"public": "false", "retention_id": "4"}},
+            {"project_id": 1, "name": "shop", "metadata": {"public": "false", "retention_id": "4"},
+             "chart_count": 12},
             {"project_id": 2, "name": "hub", "registry_id": 7, "metadata": {"public": "true"}},
         ],
-        "registries/7": {"url": harbor.url},
+        "registries/7": {"url": harbor.url, "type": "docker-hub"},
         "projects/1/members": [*members, {"entity_name": "ben", "entity_type": "u", "role_id": 2}],
         "projects/1/immutabletagrules": [{"id": 1}],
         "projects/1/summary": {"quota": {"used": {"storage": 2048}}},
@@ -438,7 +441,8 @@ def test_harbor(make_node, harbor, tmp_path):
         "users": [{"username": "ben"}],
     }
     assert "1 images, 2.0 KiB" in pantera("migrate", "harbor", harbor.url, "--source-user", "admin")
-    assert "retention of project shop" in reasons(pantera.plan())
+    for words in ("retention of project shop", "charts of project shop", "address of project hub"):
+        assert words in reasons(pantera.plan())
     pantera("migrate", "plan")
     pantera("migrate", "run")
     pantera("migrate", "verify")

@@ -35,11 +35,19 @@ SETTINGS = """<settings><localRepository>{folder}/local</localRepository>
 </profile></profiles></settings>"""
 
 
-@pytest.fixture
-def old(tmp_path):
-    server = nexus.Nexus(tmp_path / "nexus")
+@pytest.fixture(scope="module")
+def started(tmp_path_factory):
+    server = nexus.Nexus(tmp_path_factory.mktemp("nexus"))
     yield server
     server.stop()
+
+
+@pytest.fixture
+def old(started, tmp_path):
+    started.empty()
+    create_repositories(started, tmp_path)
+    create_accounts(started)
+    return started
 
 
 def guide(heading, old):
@@ -236,8 +244,6 @@ def check_rights(old, node):
 
 
 def test_moving_in_from_a_nexus_in_use(old, make_node, tmp_path):
-    create_repositories(old, tmp_path)
-    create_accounts(old)
     fill(old)
     use_maven(tmp_path / "mvn-before", old.url, "1.0-SNAPSHOT", {"lib0": "1.0"})
     gpg = ["gpg", "--homedir", tmp_path / "gpg", "--armor", "--export"]
@@ -276,3 +282,126 @@ def test_moving_in_from_a_nexus_in_use(old, make_node, tmp_path):
     for path in added:
         old.put(f"releases/{path}", (tmp_path / "releases" / path).read_bytes())
     pantera(*verify)
+
+
+CORE, TOOL = "com/acme/core/1.0-SNAPSHOT", "com/acme/tool"
+BUILDS = ("1.0-20990101.101010-1", "1.0-20990102.101010-2")
+
+
+def put_metadata(old, folder, versioning):
+    text = f"<metadata><versioning>{versioning}</versioning></metadata>"
+    old.put(f"loose/{folder}/maven-metadata.xml", text)
+
+
+def list_tool(old, release, *versions):
+    listed = "".join(f"<version>{version}</version>" for version in versions)
+    put_metadata(old, TOOL, f"<release>{release}</release><versions>{listed}</versions>")
+
+
+def list_builds(old, jar, sources):
+    entry = "<snapshotVersion>{}<extension>jar</extension><value>{}</value></snapshotVersion>"
+    listed = entry.format("", jar) + entry.format("<classifier>sources</classifier>", sources)
+    put_metadata(old, CORE, f"<snapshotVersions>{listed}</snapshotVersions>")
+
+
+def fill_untidily(old):
+    old.create("maven/hosted", "loose", maven={"versionPolicy": "MIXED", "layoutPolicy": "PERMISSIVE"})
+    old.create("raw/hosted", "spare")
+    old.create("raw/group", "both", group={"memberNames": ["files", "spare"]})
+    old.create("raw/group", "outer", group={"memberNames": ["both"]})
+    names = ["1.0-SNAPSHOT", *BUILDS, BUILDS[1] + "-sources"]
+    paths = [f"loose/{CORE}/core-{name}.jar" for name in names]
+    paths += [f"loose/{TOOL}/{version}/tool-{version}.jar" for version in ("1.0", "2.0")]
+    paths += ["loose/.hidden/x.txt", "loose/notes/readme.txt", "files/doc/index.html", "files/a%20b%23+.txt"]
+    paths += [f"files/{name}" for name in ("changed", "deleted", "marked", "blocked", "twice")]
+    for path in [*paths, "spare/twice"]:
+        old.put(path, path.encode())
+    old.put(f"loose/{TOOL}/1.0/tool-1.0-checksums.sha256", b"a" * 64)
+    list_tool(old, "2.0", "1.0", "2.0")
+    list_builds(old, BUILDS[1], BUILDS[1])
+    assert old.request("POST", "/repository/debs/", small_deb("demo", "1.0")).status == 201
+
+
+def plants(old, admin):
+    """Plants one difference at each step, and yields a text that must be in its line."""
+
+    def change(path, **members):
+        old.must("PUT", path, old.must("GET", path) | members)
+
+    def change_user(name, **members):
+        (user,) = old.must("GET", f"/security/users?userId={name}")
+        old.must("PUT", f"/security/users/{name}", user | members)
+
+    def change_here(name, **keys):
+        admin.must("PATCH", f"/repositories/{name}", {"repo": keys})
+
+    old.put("files/late", b"late")
+    yield "files/late: missing here"
+    old.put("files/changed", b"other")
+    yield "files/changed: other content here"
+    old.request("DELETE", "/repository/files/deleted")
+    yield "files/deleted: only here"
+    old.put(f"loose/{TOOL}/1.0/tool-1.0.md5", b"a" * 32)
+    yield "tool-1.0.md5: missing here"
+    admin.repo("PUT", "/files/doc/index.html", b"files/doc/index.html", {"Content-Type": "image/png"})
+    yield "files/doc/index.html: another content type here"
+    admin.must("PATCH", "/repositories/files/properties?path=marked", {"set": {"qa": "failed"}})
+    yield "files/marked: the property qa is only here"
+    admin.must("POST", "/blocks", {"format": "file", "package": "blocked", "reason": "planted"})
+    yield "files/blocked: stored here, but clients get HTTP 403"
+    list_builds(old, BUILDS[0], BUILDS[1])
+    yield f"the index here lacks: snapshot {BUILDS[0]}.jar"
+    list_tool(old, "1.0", "1.0", "2.0")
+    yield "the index here lacks: release 1.0"
+    list_tool(old, "1.0", "0.9", "1.0", "2.0")
+    yield "the index here lacks: version 0.9"
+    list_tool(old, "1.0", "1.0")
+    yield "only the index here has: version 2.0"
+    change_here("debs", origin="Other")
+    admin.put("/debs/dists/stable/main/", small_deb("ours", "1.0"))
+    yield "debs/dists/stable/Release: the index here lacks: Origin ''"
+    change("/repositories/raw/group/both", group={"memberNames": ["spare", "files"]})
+    yield "outer/twice: clients get other content here"
+    admin.must("POST", "/roles/anonymous/enable")
+    admin.put_role("anonymous", {"spare": ["read"]})
+    yield "spare: everybody can read it here"
+    change_here("releases", write_policy="allow")
+    yield "repositories/releases: differs from the plan in write_policy"
+    admin.put_role("nexus-team", {"*": ["read"]})
+    yield "roles/nexus-team: differs from the plan"
+    old.create("raw/hosted", "later")
+    yield "repository later: new on the old server"
+    old.must("DELETE", "/repositories/mirror")
+    yield "repository mirror: gone from the old server"
+    change("/repositories/maven/hosted/releases", maven={"versionPolicy": "MIXED", "layoutPolicy": "STRICT"})
+    yield 'repository releases: changed on the old server since the plan: {"snapshots":null}'
+    change("/security/roles/team", privileges=["odd"])
+    yield "role nexus-team: gone from the old server"
+    change_user("ben", roles=["reader"])
+    yield 'user ben: changed on the old server since the plan: {"roles":["nexus-reader"]}'
+    change_user("cleo", status="disabled")
+    yield '"enabled":false'
+    old.must("DELETE", "/security/users/gone")
+    yield "user gone: gone from the old server"
+    change("/security/anonymous", enabled=True)
+    yield "role anonymous: new on the old server"
+
+
+def test_verify_names_each_planted_difference(old, make_node, tmp_path):
+    """Each run accepts the lines of the one before, so it shows only the effects of one change."""
+    fill_untidily(old)
+    node = make_node()
+    node.admin().must("DELETE", "/repositories/files")
+    pantera = Operator(node, tmp_path)
+    shown = pantera.move(old, code=1)
+    assert "not translated" not in shown
+    left = ["loose/.hidden/x.txt", f"loose/{TOOL}/1.0/tool-1.0-checksums.sha256"]
+    assert re.findall(r"not carried over: file (\S+):", shown) == left
+    found, named = pantera.differences(), 0
+    assert found == [f"{path}: missing here" for path in left]
+    for expected in plants(old, node.admin()):
+        found = pantera.differences(*(f"--accept={line}" for line in found))
+        assert any(expected in line for line in found), (expected, found)
+        named += 1
+    assert pantera.differences(*(f"--accept={line}" for line in found)) == []
+    assert named == 24

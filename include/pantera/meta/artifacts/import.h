@@ -27,6 +27,8 @@ struct import_session {
 /* NOT_FOUND: the key was never used in this repository, or longer ago than IMPORT_KEEP_MS. */
 enum err import_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *key,
                     struct import_session *ret);
+/* Where the present bytes of a file were imported from, or NULL. */
+const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path);
 bool import_sweep_due(struct meta_reader *r, int64_t before_ms);
 
 #endif

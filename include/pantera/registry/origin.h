@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The origin of an imported file: {from, ms?, overwrite}. A write with an origin replaces only files that
+ * have one, unless `overwrite` is true. Clients see `ms` as the file's time of change. Retention and sweeps
+ * keep counting from the write, because the downloads at the origin are not known. */
+#ifndef PANTERA_REGISTRY_ORIGIN_H
+#define PANTERA_REGISTRY_ORIGIN_H
+
+#include <jansson.h>
+
+#include "pantera/http.h"
+
+struct commit;
+
+/* Reads the request's headers. *ret belongs to the arena; it is NULL if the request names no origin. */
+enum err origin_read(const struct http_request *req, struct arena *a, json_t **ret, struct why *why);
+void commit_origin(struct commit *c, const json_t *origin); /* NULL changes nothing */
+
+#endif

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Calls format.importable for a repository that is only planned. */
+#include "pantera/format.h"
+#include "pantera/format/clients.h"
+#include "pantera/registry.h"
+
+enum err format_importable(const struct format *format, const char *repo, const json_t *config,
+                           const char *path, struct why *why)
+{
+    struct repo planned = { .name = repo, .type = format->name, .format = format->name, .config = config };
+
+    return format->importable ? format->importable(&planned, path, why) : OK;
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Tells imported files from those that were published here. */
+#include "storage/meta/artifacts/origin.h"
+
+#include "pantera/base/json.h"
+#include "pantera/meta/artifacts/import.h"
+
+const char *import_origin(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path)
+{
+    if (!reader_has(r, ORIGIN_SCHEMA))
+        return NULL;
+    struct sql *q = sql_read(r, "SELECT origin FROM artifact WHERE repo_id = ? AND path = ?");
+    sql_bind(q, "is", repo_id, path);
+    const char *origin = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return origin;
+}
+
+struct file_origin origin_parse(const json_t *args)
+{
+    const json_t *origin = json_object_get(args, "origin");
+
+    return (struct file_origin){ .from = json_string_at(origin, "from"),
+                                 .ms = json_integer_value(json_object_get(origin, "ms")),
+                                 .overwrite = json_flag_at(origin, "overwrite") };
+}
+
+bool origin_protects(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin)
+{
+    if (!origin.from || origin.overwrite || !txn_has(t, ORIGIN_SCHEMA))
+        return false;
+    /* The commands of 0.3.0 send no origin, but their idempotency keys show what they wrote. */
+    struct sql *q =
+        sql_txn(t, "SELECT 1 FROM artifact a JOIN blob b ON b.id = a.blob_id "
+                   "WHERE a.repo_id = ?1 AND a.path = ?2 AND a.origin IS NULL AND NOT EXISTS ("
+                   "SELECT 1 FROM import_session s WHERE s.repo_id = ?1 AND s.path = ?2 "
+                   "AND s.sha256 = b.sha256 AND instr(s.key, 'pantera-import-') AND s.had_origin IS NULL)");
+    sql_bind(q, "is", repo_id, path);
+    bool published_here = sql_row(q);
+    sql_end(q);
+    return published_here;
+}
+
+void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin)
+{
+    int64_t ms = origin.ms < txn_now(t) ? origin.ms : 0;
+
+    if (txn_has(t, ORIGIN_SCHEMA))
+        check(sql_do(t,
+                     "UPDATE artifact SET origin = ?1, origin_ms = nullif(?2, 0) "
+                     "WHERE repo_id = ?3 AND path = ?4 AND ifnull(origin, ?1) IS NOT NULL",
+                     "siis", origin.from, ms, repo_id, path) == OK);
+}

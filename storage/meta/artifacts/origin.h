@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The origins of imported files (pantera/registry/origin.h) in the table of artifacts. */
+#ifndef STORAGE_META_ORIGIN_H
+#define STORAGE_META_ORIGIN_H
+
+#include <jansson.h>
+
+#include "storage/meta/sql.h"
+
+/* For txn_has and reader_has: a table that is as old as the columns origin and origin_ms. */
+#define ORIGIN_SCHEMA "rewrite"
+
+/* Begins to read `statement(TIME)`. TIME is the time of change of the artifact `a`, as clients see it. */
+#define SQL_READ_DATED(reader, statement)                                                                    \
+    sql_read(reader, reader_has(reader, ORIGIN_SCHEMA) ? statement("ifnull(a.origin_ms, a.modified_ms)")     \
+                                                       : statement("a.modified_ms"))
+
+struct file_origin {
+    const char *from; /* NULL: the write is no import */
+    int64_t ms;       /* 0: not known */
+    bool overwrite;
+};
+struct file_origin origin_parse(const json_t *args); /* reads the member "origin" */
+/* artifact_put.c: the operation artifact.put for an import. */
+enum err artifact_put_from(struct txn *t, const json_t *args, struct file_origin origin, json_t **ret_result,
+                           struct why *why);
+
+/* True if an import with this origin must leave the existing file alone. */
+bool origin_protects(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin);
+void origin_write(struct txn *t, int64_t repo_id, const char *path, struct file_origin origin);
+
+#endif
