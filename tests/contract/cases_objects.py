@@ -60,3 +60,8 @@ def _(s):
     path = f"/config/objects/role/{marked_role(s)}"
     s.expect(204, "DELETE", path)
     s.expect(404, "DELETE", path)
+
+
+@case("DELETE /repositories/:name", "409 with if_empty")
+def _(s):
+    s.expect(409, "DELETE", f"/repositories/{s.artifact()[0]}?if_empty=true")
