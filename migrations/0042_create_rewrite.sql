@@ -47,3 +47,45 @@ CREATE TABLE comparison_failure (
     since_ms INTEGER NOT NULL,
     message TEXT NOT NULL
 );
+
+-- What packages and images consist of (pantera/meta/artifacts/contents.h).
+CREATE TABLE content_file (
+    id INTEGER PRIMARY KEY,                 -- new bytes at a path get a new id
+    repo_id INTEGER NOT NULL,
+    path TEXT,                              -- NULL: the file is gone, and its items wait for the sweep
+    kind TEXT NOT NULL DEFAULT 'unread',
+    problem TEXT,                           -- why the file could not be read
+    due_ms INTEGER,                         -- when to read the file; NULL: it is read
+    UNIQUE (path, repo_id)
+);
+CREATE INDEX content_file_due ON content_file (due_ms) WHERE due_ms IS NOT NULL;
+CREATE INDEX content_file_unread ON content_file (id) WHERE kind = 'unread';
+
+-- Many images have the same packages, so the names are stored once.
+CREATE TABLE content_package (
+    id INTEGER PRIMARY KEY,
+    family TEXT NOT NULL,
+    key TEXT NOT NULL,
+    versions TEXT NOT NULL,
+    exact INTEGER NOT NULL,                 -- 1: `versions` is one version; 0: a plain range
+    UNIQUE (family, key, versions, exact)
+);
+CREATE TABLE content_item (
+    file_id INTEGER NOT NULL,
+    package_id INTEGER NOT NULL,
+    PRIMARY KEY (file_id, package_id)
+) WITHOUT ROWID;
+CREATE INDEX content_item_by_package ON content_item (package_id);
+
+-- The file `file_id` says that the contents of the path `part` are also those of the path `whole`.
+CREATE TABLE content_link (
+    file_id INTEGER NOT NULL,
+    position INTEGER NOT NULL,
+    repo_id INTEGER NOT NULL,
+    whole TEXT NOT NULL,
+    part TEXT NOT NULL,
+    is_platform INTEGER NOT NULL,           -- 1: a member of an index; 0: an attachment or its document
+    PRIMARY KEY (file_id, position)
+) WITHOUT ROWID;
+CREATE INDEX content_link_by_whole ON content_link (repo_id, whole);
+CREATE INDEX content_link_by_part ON content_link (repo_id, part);

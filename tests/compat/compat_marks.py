@@ -20,6 +20,7 @@ WITHOUT_REQUEST = {
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite"],
     "only a job or a sweep proposes it": [
         "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
+        "contents.queue", "contents.put", "contents.sweep",
         "blob.move", "rewrite.step", "unchanged"],
     "it needs something that the older cluster cannot store": [
         "trust.put", "trust.delete", "trust.exchange", "trust.end", "token.add replaces",

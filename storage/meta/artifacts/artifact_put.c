@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/search/search.h"
+#include "pantera/meta/artifacts/contents_queue.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -246,6 +247,8 @@ static enum err path_set(struct txn *t, struct put *p, const struct current *c, 
     if (file.replaces || (!c->exists && !p->restored))
         properties_drop(t, p->repo_id, p->path);
     row_write(t, p, c, blob);
+    if (file.replaces || !c->exists)
+        contents_changed(t, p->repo_id, p->path);
     if (c->exists)
         blob_unref(t, c->blob_id);
     stats_add(t, p->repo_id, !c->exists, p->size - c->size);
@@ -307,6 +310,7 @@ static enum err path_delete(struct txn *t, int64_t repo_id, const char *path, st
     int64_t period = deleted_period(t, repo_id, &hidden);
     bool kept = deleted_keep(t, repo_id, path, period, hidden);
     check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
+    contents_changed(t, repo_id, path);
     if (!kept) {
         blob_unref(t, blob);
         properties_drop(t, repo_id, path);

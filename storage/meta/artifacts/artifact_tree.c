@@ -5,6 +5,7 @@
 
 #include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/search/search.h"
+#include "pantera/meta/artifacts/contents_queue.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -60,6 +61,7 @@ enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret
         retired_add(t, repo_id, type, rows[i].path, rows[i].name);
         bool kept = deleted_keep(t, repo_id, rows[i].path, period, true);
         check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, rows[i].path));
+        contents_changed(t, repo_id, rows[i].path);
         if (!kept) {
             blob_unref(t, rows[i].blob);
             properties_drop(t, repo_id, rows[i].path);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/range.h"
 
 enum { VERSION_MOST = 255 };
 
@@ -123,6 +124,36 @@ enum err range_check(struct arena *a, const struct meta_format *rules, const cha
         possible = possible || (consistent && *previous.version);
     }
     return possible ? OK : fail(why, ERR_BAD_REQUEST, "no version can satisfy '%.80s'", range);
+}
+
+/* Compares the first alternative of each range. */
+static bool alternatives_overlap(const struct meta_format *rules, const char *a, const char *b)
+{
+    struct condition of_a, of_b;
+
+    while (piece_next(&a, &of_a) == PIECE_CONDITION)
+        for (const char *at = b; piece_next(&at, &of_b) == PIECE_CONDITION;)
+            if (conflict(rules, &of_a, &of_b) && conflict(rules, &of_b, &of_a))
+                return false;
+    return true;
+}
+
+static const char *alternative_next(const char *range)
+{
+    const char *bars = strstr(range, "||");
+
+    return bars ? bars + 2 : NULL;
+}
+
+bool ranges_overlap(const struct meta_format *rules, const char *a, const char *b)
+{
+    if (strcmp(a, "*") == 0 || strcmp(b, "*") == 0)
+        return true;
+    for (; a; a = alternative_next(a))
+        for (const char *at = b; at; at = alternative_next(at))
+            if (alternatives_overlap(rules, a, at))
+                return true;
+    return false;
 }
 
 /* --- the latest version --- */

@@ -11,6 +11,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/group.h"
 #include "pantera/meta/secret.h"
+#include "pantera/meta/artifacts/contents_queue.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -449,6 +450,7 @@ static int64_t sweep_one(struct txn *t, int64_t repo_id, int64_t limit, bool *re
     sql_end(q);
     for (int64_t i = 0; i < n; i++) {
         check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, rows[i].path));
+        contents_changed(t, repo_id, rows[i].path);
         blob_unref(t, rows[i].blob);
         properties_drop(t, repo_id, rows[i].path);
     }
