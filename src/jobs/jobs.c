@@ -18,6 +18,7 @@
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/upgrade.h"
+#include "src/jobs/contents.h"
 #include "src/jobs/job.h"
 
 enum { LOOK_EVERY_MS = 250, REPORT_EVERY_MS = 1000, SCHEDULE_EVERY_MS = 60000, LOST_NAMED = 20 };
@@ -52,7 +53,7 @@ bool jobs_idle(void)
     for (unsigned i = 0; i < KINDS; i++)
         if (atomic_load(&jobs.running[i]))
             return false;
-    return previews_idle();
+    return previews_idle() && contents_idle();
 }
 
 /* --- proposals --- */
@@ -350,6 +351,7 @@ static void on_timer(uv_timer_t *timer)
     if (!cluster_is_leader(jobs.worker->cluster) || !cluster_current(jobs.worker->cluster))
         return;
     arena_init(&a);
+    contents_tick(jobs.worker);
     schedule();
     schedule_rewrite(&a);
     for (unsigned i = 0; i < KINDS; i++)

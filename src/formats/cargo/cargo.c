@@ -393,6 +393,7 @@ const struct notation cargo_notation = {
     .range_example = "1.2.3, ^1.2, 1.* or >=1.2, <1.4.7",
     .short_is_prefix = true,
     .signs = { { "^", SIGN_CARET }, { "~", SIGN_TILDE } },
+    .declared_sign = "^",
 };
 
 /* Nexus has the index at the root of the repository: "1/a", "3/a/abc", "se/rd/serde". */

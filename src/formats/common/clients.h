@@ -77,6 +77,7 @@ struct package_contents {
     struct arena arena;
     struct contents_member manifest, readme, *reading;
     json_t *dependencies; /* by name */
+    json_t *declared;     /* [[name, versions]]: a name can have a range for each platform; or NULL */
     json_t *facts;        /* summary, license and links */
     json_t *element;      /* the texts in an XML element, by name */
 };

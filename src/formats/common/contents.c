@@ -19,6 +19,7 @@
 #include "pantera/parse/toml.h"
 #include "pantera/sandbox.h"
 #include "src/formats/common/clients.h"
+#include "src/formats/common/inventory/readers.h"
 
 enum { DEPENDENCIES_MOST = 1000 };
 
@@ -30,6 +31,9 @@ static const char *text_of(const json_t *object, const char *key)
 void contents_depend(struct package_contents *c, const char *name, const char *versions)
 {
     versions = versions ? versions : "";
+    if (name && *name && c->declared)
+        json_array_append_new(c->declared,
+                              json_pack("[s, o]", name, json_text_foreign(versions, strlen(versions))));
     if (name && *name && json_object_size(c->dependencies) < DEPENDENCIES_MOST)
         json_object_set_new(c->dependencies, name, json_text_foreign(versions, strlen(versions)));
 }
@@ -208,9 +212,9 @@ static void facts_move(struct package_contents *c, json_t *result)
         json_object_set(result, "links", c->facts);
 }
 
-static json_t *contents_read(const char *format, const char *path, int fd)
+static json_t *contents_read(const char *format, const char *path, int fd, json_t *declared)
 {
-    struct package_contents c = { 0 };
+    struct package_contents c = { .declared = declared };
     json_t *result = json_object();
     bool has_manifest = false;
 
@@ -241,6 +245,14 @@ static json_t *contents_read(const char *format, const char *path, int fd)
 
 /* --- in the sandbox --- */
 
+json_t *contents_declared(struct arena *a, const char *format, const char *path, int fd)
+{
+    json_t *declared = json_in(a, json_array());
+    const json_t *contents = json_in(a, contents_read(format, path, fd, declared));
+
+    return json_object_get(contents, "dependencies") ? declared : NULL;
+}
+
 struct opening {
     const char *format, *path;
     int fd;
@@ -265,7 +277,7 @@ static enum err opening_run(void *call, struct why *why)
     struct opening *o = call;
 
     budget_begin(o->size);
-    o->contents = json_in(o->arena, contents_read(o->format, o->path, o->fd));
+    o->contents = json_in(o->arena, contents_read(o->format, o->path, o->fd, NULL));
     return budget_end(OK, "the package", why);
 }
 

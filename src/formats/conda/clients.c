@@ -8,6 +8,7 @@ const struct notation conda_notation = {
     .characters = "._+!",
     .signs = { { "=", SIGN_PREFIX }, { "~=", SIGN_PESSIMISTIC } },
     .lowest = "dev",
+    .declared_sign = "=",
 };
 
 const struct format_clients conda_clients = {

@@ -28,6 +28,7 @@ const struct notation go_notation = {
     .split = go_split,
     .leading_v = true,
     .short_is_prefix = true,
+    .declared_sign = ">=",
 };
 
 /* go.mod: "require MODULE VERSION", or a block of such lines in parentheses. */

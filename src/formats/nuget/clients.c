@@ -17,6 +17,7 @@ const struct notation nuget_notation = {
     .optional_v = true,
     .lowest = "-0",
     .intervals = true,
+    .declared_sign = ">=",
 };
 
 static void nuspec_open(void *c, const char *path, const char *const *attributes)

@@ -56,6 +56,8 @@ struct notation {
     bool least_is_lowest;   /* ">=2.0" includes them */
     bool intervals;         /* "[1.0,2.0)" */
     const char *enclosures; /* two characters that can stand around a range: "()" */
+    /* The sign that is implied before a bare version among the dependencies of a package; or NULL. */
+    const char *declared_sign;
 
     /* For a format whose names contain a version, such as conan's "zlib/1.3/_/_". `stem` gives the name
      * without the version, or NULL if the name has no version. Ranges beside a stem follow `stem_rules`. */

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads which packages a stored file names: the dependencies of a package, the package URLs of an SBOM, or
+ * the way from an image to its SBOMs. The result is a file of the operation contents.put.
+ * Threads: any; file_inventory_read blocks. */
+#ifndef PANTERA_FORMAT_INVENTORY_H
+#define PANTERA_FORMAT_INVENTORY_H
+
+#include <jansson.h>
+
+#include "pantera/base/arena.h"
+#include "pantera/base/err.h"
+
+/* True if a visible file of a repository of this type is worth reading. */
+bool inventory_wanted(struct arena *a, const char *type, const char *path);
+
+enum inventory_kind { INVENTORY_OTHER, INVENTORY_PACKAGE, INVENTORY_SBOM, INVENTORY_IMAGE, INVENTORY_KINDS };
+
+struct file_inventory {
+    struct arena *arena;
+    const char *format, *repo, *path;
+    int fd;
+    size_t size;
+
+    /* The results, which the arena owns. */
+    enum inventory_kind kind;
+    json_t *items, *links;
+};
+/* Runs in the sandbox. UNAVAILABLE: another try can succeed. */
+MUST_USE enum err file_inventory_read(struct file_inventory *v, struct why *why);
+
+#endif

@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the links between images and their SBOMs from one manifest (pantera/format/inventory.h):
+ *
+ *     index -> platform -> attachment (a referrer, cosign's tag, or buildx's member of the index) -> layer */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "src/formats/common/clients.h"
+#include "src/formats/common/inventory/readers.h"
+#include "src/formats/docker/docker.h"
+
+static void link_add(struct file_inventory *v, const char *whole, const char *part, bool is_platform)
+{
+    if (whole && part)
+        json_array_append_new(v->links, json_pack("[s, s, b]", whole, part, is_platform));
+}
+
+/* NULL: the member is no digest. */
+static const char *manifest_named(struct arena *a, const char *image, const json_t *object, const char *key)
+{
+    struct oci_digest digest;
+
+    return oci_digest_parse(json_get_text(object, key), &digest) ? manifest_path(a, image, &digest) : NULL;
+}
+
+static bool type_is_sbom(const char *type)
+{
+    return strstr(type, "spdx") || strstr(type, "cyclonedx") || strstr(type, "sbom");
+}
+
+static bool type_is_attestation(const char *type)
+{
+    return strstr(type, "in-toto") || strstr(type, "dsse") || strstr(type, "sigstore.bundle");
+}
+
+static void members_link(struct file_inventory *v, const char *image, const json_t *members,
+                         bool is_attachment)
+{
+    const json_t *member;
+    size_t i;
+
+    json_array_foreach (members, i, member) {
+        const char *path = manifest_named(v->arena, image, member, "digest");
+        const char *described = manifest_named(v->arena, image, json_object_get(member, "annotations"),
+                                               "vnd.docker.reference.digest");
+        link_add(v, described ? described : v->path, path, !described && !is_attachment);
+    }
+}
+
+/* oras gives the type to the artifact, and the default type to its layer. Returns the number of links. */
+static size_t documents_link(struct file_inventory *v, const char *image, const json_t *layers, bool is_sbom)
+{
+    const json_t *layer;
+    struct oci_digest digest;
+    size_t i, count = 0;
+
+    json_array_foreach (layers, i, layer) {
+        const char *type = json_get_text(layer, "mediaType");
+        if ((is_sbom || type_is_sbom(type) || type_is_attestation(type)) &&
+            oci_digest_parse(json_get_text(layer, "digest"), &digest)) {
+            link_add(v, v->path, blob_path(v->arena, image, &digest), false);
+            count++;
+        }
+    }
+    return count;
+}
+
+enum err image_links_read(struct file_inventory *v, const char *text, struct why *why)
+{
+    const json_t *manifest = json_in(v->arena, json_read_foreign(text, v->size, 0, NULL));
+    struct file_identity file = { 0 };
+
+    if (!json_is_object(manifest))
+        return fail(why, ERR_BAD_REQUEST, "the manifest is not a JSON object");
+    identify_docker(v->arena, v->path, &file);
+    const char *subject =
+        manifest_named(v->arena, file.package, json_object_get(manifest, "subject"), "digest");
+    const char *config = json_get_text(json_object_get(manifest, "config"), "mediaType");
+    const json_t *layers = json_object_get(manifest, json_object_get(manifest, "blobs") ? "blobs" : "layers");
+    const json_t *members = json_object_get(manifest, "manifests");
+    const char *first_layer = json_get_text(json_array_get(layers, 0), "mediaType");
+    bool is_sbom = type_is_sbom(json_get_text(manifest, "artifactType")) || type_is_sbom(config);
+
+    link_add(v, subject, v->path, false);
+    link_add(v, file.belongs_to, v->path, false);
+    members_link(v, file.package, members, subject || file.belongs_to);
+    size_t documents = documents_link(v, file.package, layers, is_sbom);
+
+    /* cosign and buildx give their attachments the configuration of an image. */
+    bool is_attachment = subject || file.belongs_to || strstr(first_layer, "cosign") ||
+                         (documents && documents == json_array_size(layers)) ||
+                         json_object_get(json_array_get(members, 0), "artifactType");
+    v->kind = is_attachment ? INVENTORY_OTHER : INVENTORY_IMAGE;
+    return OK;
+}

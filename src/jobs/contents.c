@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the contents of stored files. It follows every upload, so it is no row in the list of jobs, but a
+ * chain of callbacks on the leader. One round:
+ *
+ *     queue the new files -> read some queued ones, one at a time -> store the results -> sweep */
+#include "src/jobs/contents.h"
+
+#include <stdatomic.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/work.h"
+#include "pantera/format/inventory.h"
+#include "pantera/meta/artifacts/contents_queue.h"
+#include "pantera/registry.h"
+#include "pantera/registry/stage.h"
+
+#define FILE_MOST MIB(256)
+enum {
+    ROWS_AT_ONCE = 500, /* in one operation */
+    ROUND_FILES = 200,
+    ROUND_MS = 500,     /* no further file is opened after this time */
+    BUSY_ROUND_MS = 30, /* the same while files arrive, so that uploads keep the processor */
+    ROUND_ROWS = 10000,
+    PAUSE_MS = 1000,
+};
+
+static struct {
+    atomic_bool running;
+    struct worker *worker;
+    int64_t cursor;   /* can be ahead of the stored one, if the files between have no contents */
+    uint64_t next_ms; /* monotonic */
+} keeper;
+
+static struct round {
+    struct arena arena;
+    bool has_new_files;
+    uint64_t until_ms;
+    struct content_file files[ROUND_FILES];
+    unsigned count, done;
+    json_t *batches; /* each one is the `files` of a contents.put */
+    size_t batch_rows, rows;
+
+    struct proposal proposal;
+    void (*then)(void);
+    struct work work;
+    struct file_inventory inventory;
+    enum err err;
+    struct why why;
+} current;
+
+static void round_end(void)
+{
+    bool has_more = !current.has_new_files && current.proposal.op && current.proposal.err == OK;
+
+    keeper.next_ms = clock_mono_ms() + (has_more ? 0 : PAUSE_MS);
+    arena_release(&current.arena);
+    atomic_store(&keeper.running, false);
+}
+
+/* After a failure the rows still say what is left to do. */
+static void on_proposed(struct proposal *p)
+{
+    json_decref(p->result);
+    if (p->err == OK) {
+        current.then();
+        return;
+    }
+    log_debug("jobs", "%s: %s", p->op, why_text(&p->why, p->err));
+    round_end();
+}
+
+static void propose(const char *op, json_t *args, void (*then)(void))
+{
+    current.then = then;
+    current.proposal =
+        (struct proposal){ .op = op, .args = args, .home = &keeper.worker->loop, .on_done = on_proposed };
+    cluster_propose(keeper.worker->cluster, &current.proposal);
+}
+
+/* --- storing --- */
+
+static void results_store(void)
+{
+    if (json_array_size(current.batches)) {
+        json_t *args = json_pack("{s:O}", "files", json_array_get(current.batches, 0));
+        json_array_remove(current.batches, 0);
+        propose("contents.put", args, results_store);
+    } else if (contents_sweep_due(keeper.worker->reader)) {
+        propose("contents.sweep", json_object(),
+                clock_mono_ms() < current.until_ms ? results_store : round_end);
+    } else {
+        round_end();
+    }
+}
+
+/* Takes `file`, which is a result for the current file or a part of that result. */
+static void batch_add(json_t *file, size_t rows)
+{
+    if (!json_array_size(current.batches) || current.batch_rows + rows > ROWS_AT_ONCE) {
+        json_array_append_new(current.batches, json_array());
+        current.batch_rows = 0;
+    }
+    json_object_set_new(file, "id", json_integer(current.files[current.done].id));
+    json_array_append_new(json_array_get(current.batches, json_array_size(current.batches) - 1), file);
+    current.batch_rows += rows;
+    current.rows += rows;
+}
+
+static void inventory_batch(const struct file_inventory *v)
+{
+    static const char *const kinds[INVENTORY_KINDS] = { [INVENTORY_OTHER] = CONTENT_OTHER,
+                                                        [INVENTORY_PACKAGE] = CONTENT_PACKAGE,
+                                                        [INVENTORY_SBOM] = CONTENT_SBOM,
+                                                        [INVENTORY_IMAGE] = CONTENT_IMAGE };
+
+    for (size_t at = 0; at < json_array_size(v->items);) {
+        json_t *items = json_array();
+        size_t rows = 0;
+        for (; rows < ROWS_AT_ONCE && at < json_array_size(v->items); rows++)
+            json_array_append(items, json_array_get(v->items, at++));
+        batch_add(json_pack("{s:o}", "items", items), rows);
+    }
+    batch_add(json_pack("{s:s, s:O}", "kind", kinds[v->kind], "links", v->links),
+              1 + json_array_size(v->links));
+}
+
+/* --- reading --- */
+
+static void file_open_next(void);
+
+/* Readers of the repository see the problem, so details of the store go only to the log. */
+static void file_end(enum err e, const struct why *why)
+{
+    const struct content_file *file = &current.files[current.done];
+
+    if (e == OK) {
+        inventory_batch(&current.inventory);
+    } else {
+        bool retry = e != ERR_BAD_REQUEST && e != ERR_TOO_BIG;
+        const char *problem = retry ? "a file is not available at the moment" : why_text(why, e);
+        log_info("jobs", "the contents of %s/%s are unknown: %s", file->repo, file->path, why_text(why, e));
+        batch_add(json_pack("{s:s, s:o, s:b}", "kind", CONTENT_UNREAD, "problem",
+                            json_text_foreign(problem, strlen(problem)), "retry", retry),
+                  1);
+    }
+    current.done++;
+    if (clock_mono_ms() > current.until_ms || current.rows > ROUND_ROWS)
+        results_store();
+    else
+        file_open_next();
+}
+
+/* Pool thread. */
+static void file_read(struct work *work)
+{
+    current.err = file_inventory_read(&current.inventory, &current.why);
+    close(current.inventory.fd);
+}
+
+static void on_file_read(struct work *work)
+{
+    file_end(current.err, &current.why);
+}
+
+static void on_file_open(enum err e, const struct why *why, int fd, int64_t size, void *arg)
+{
+    if (e != OK) {
+        file_end(e, why);
+        return;
+    }
+    current.inventory.fd = fd;
+    current.inventory.size = (size_t)size;
+    work_submit_to(WORK_UPKEEP, &current.work, &keeper.worker->loop, file_read, on_file_read);
+}
+
+static void file_open_next(void)
+{
+    for (; current.done < current.count; current.done++) {
+        const struct content_file *file = &current.files[current.done];
+        const struct repo *repo = registry_repo(keeper.worker->registry, file->repo);
+        if (!repo || repo->id != file->repo_id)
+            continue;
+        current.inventory = (struct file_inventory){ .arena = &current.arena,
+                                                     .format = arena_strdup(&current.arena, repo->format),
+                                                     .repo = file->repo,
+                                                     .path = file->path };
+        registry_fd(keeper.worker, repo, file->path, (int64_t)FILE_MOST, on_file_open, NULL);
+        return;
+    }
+    results_store();
+}
+
+static void files_read(void)
+{
+    current.count =
+        contents_due(keeper.worker->reader, &current.arena, clock_wall_ms(), ROUND_FILES, current.files);
+    current.until_ms = clock_mono_ms() + (current.has_new_files ? BUSY_ROUND_MS : ROUND_MS);
+    current.batches = json_in(&current.arena, json_array());
+    file_open_next();
+}
+
+/* --- finding new files --- */
+
+/* Appends the wanted ones of the next files, and advances *cursor. Returns how many files it has seen. */
+static unsigned files_choose(int64_t *cursor, json_t *wanted)
+{
+    struct content_file files[ROWS_AT_ONCE];
+    struct arena a;
+
+    arena_init(&a);
+    unsigned count = contents_after(keeper.worker->reader, &a, *cursor, ROWS_AT_ONCE, files);
+    for (unsigned i = 0; i < count; i++) {
+        *cursor = files[i].id;
+        if (inventory_wanted(&a, files[i].type, files[i].path))
+            json_array_append_new(wanted, json_pack("{s:I, s:s}", "repo_id", (json_int_t)files[i].repo_id,
+                                                    "path", files[i].path));
+    }
+    arena_release(&a);
+    return count;
+}
+
+static void files_queue(void)
+{
+    int64_t stored = contents_cursor(keeper.worker->reader);
+    int64_t cursor = stored > keeper.cursor ? stored : keeper.cursor;
+    json_t *wanted = json_array();
+    unsigned seen = files_choose(&cursor, wanted);
+
+    current.has_new_files |= seen > 0;
+    if (json_array_size(wanted) || seen == ROWS_AT_ONCE || cursor - stored > CONTENTS_CURSOR_LAG) {
+        bool goes_on = seen == ROWS_AT_ONCE && clock_mono_ms() < current.until_ms;
+        propose("contents.queue", json_pack("{s:o, s:I}", "files", wanted, "cursor", (json_int_t)cursor),
+                goes_on ? files_queue : files_read);
+        return;
+    }
+    json_decref(wanted);
+    keeper.cursor = cursor;
+    files_read();
+}
+
+void contents_tick(struct worker *w)
+{
+    if (!contents_idle() || clock_mono_ms() < keeper.next_ms || !meta_op_available(w->reader, "contents.put"))
+        return;
+    atomic_store(&keeper.running, true);
+    keeper.worker = w;
+    current = (struct round){ .until_ms = clock_mono_ms() + ROUND_MS };
+    arena_init(&current.arena);
+    files_queue();
+}
+
+bool contents_idle(void)
+{
+    return !atomic_load(&keeper.running);
+}
