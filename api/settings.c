@@ -10,6 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/artifacts/download_record.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/setting.h"
 

@@ -89,3 +89,60 @@ CREATE TABLE content_link (
 ) WITHOUT ROWID;
 CREATE INDEX content_link_by_whole ON content_link (repo_id, whole);
 CREATE INDEX content_link_by_part ON content_link (repo_id, part);
+
+-- The record of downloads (pantera/meta/artifacts/download_record.h).
+CREATE TABLE downloader (
+    id INTEGER PRIMARY KEY,                 -- never used again
+    user TEXT NOT NULL,                     -- in these three, '' stands for none
+    token TEXT NOT NULL,
+    address TEXT NOT NULL,
+    label TEXT,                             -- these two are copied from the token, which may end earlier
+    origin TEXT,
+    last_ms INTEGER NOT NULL
+);
+CREATE UNIQUE INDEX downloader_by_user ON downloader (user, token, address);
+CREATE INDEX downloader_by_age ON downloader (last_ms);
+
+CREATE TABLE downloaded_version (
+    id INTEGER PRIMARY KEY,
+    family TEXT NOT NULL,
+    key TEXT NOT NULL,
+    version TEXT NOT NULL,
+    repo_id INTEGER NOT NULL,
+    proxied INTEGER NOT NULL,
+    name TEXT NOT NULL,
+    path TEXT NOT NULL,
+    first_ms INTEGER NOT NULL
+);
+CREATE UNIQUE INDEX downloaded_version_by_key ON downloaded_version (family, key, version, repo_id);
+
+CREATE TABLE download_record (
+    version_id INTEGER NOT NULL,
+    downloader_id INTEGER NOT NULL,         -- without such a row: an erased user
+    first_ms INTEGER NOT NULL,
+    last_ms INTEGER NOT NULL,
+    count INTEGER NOT NULL,
+    PRIMARY KEY (version_id, downloader_id)
+) WITHOUT ROWID;
+CREATE INDEX download_record_by_age ON download_record (last_ms);
+
+CREATE TABLE download_erasure (             -- deleted users with more downloaders than one step removes
+    user TEXT PRIMARY KEY,
+    last_id INTEGER NOT NULL
+) WITHOUT ROWID;
+
+CREATE TABLE download_reporter (
+    node INTEGER PRIMARY KEY,
+    incarnation TEXT NOT NULL,
+    sequence INTEGER NOT NULL,
+    complete_ms INTEGER NOT NULL,           -- the node has reported every downloader up to then
+    stopped INTEGER NOT NULL
+);
+
+CREATE TABLE download_gap (
+    id INTEGER PRIMARY KEY,
+    node INTEGER NOT NULL,
+    from_ms INTEGER NOT NULL,
+    until_ms INTEGER NOT NULL,
+    reason TEXT NOT NULL
+);

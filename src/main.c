@@ -27,6 +27,7 @@
 #include "pantera/packages/rebuild.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry.h"
+#include "pantera/registry/download_recorder.h"
 #include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 #include "pantera/worker.h"
@@ -163,6 +164,8 @@ static void worker_setup(struct loop *loop, void *arg)
                                                .base_url = config->base_url,
                                                .maintenance_token = config->maintenance_token });
     w->registry = registry_new(w);
+    if (loop->index == 0)
+        download_recorder_start(w);
     w->http = http_server_new(loop, &limits);
     api_worker_start(w);
     l->err = listen_all(l);
@@ -173,6 +176,7 @@ static void worker_stop(struct loop *loop)
     struct worker *w = container_of(loop, struct worker, loop);
     if (loop->index == 0) {
         jobs_stop();
+        download_recorder_stop();
         registry_gc_stop(w->registry);
     }
     suite_keeper_stop(container_of(w, struct listeners, worker)->keeper);
@@ -306,11 +310,18 @@ static void on_ready_poll(uv_timer_t *timer)
 
 /* --- shutdown: gives up leadership, drains connections, stops the cluster, then the loops --- */
 
+static void on_downloads_recorded(struct task *task)
+{
+    the_program->over = true;
+}
+
 static void on_worker_drained(struct task *task)
 {
+    static struct task recorded = { .run = on_downloads_recorded };
+
     free(task);
     if (--the_program->draining == 0)
-        the_program->over = true;
+        download_recorder_finish(&the_program->loop, &recorded);
 }
 
 static void drained(void *arg)

@@ -9,6 +9,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/deleted.h"
+#include "pantera/meta/artifacts/download_record.h"
 #include "pantera/meta/artifacts/import.h"
 #include "pantera/meta/artifacts/session.h"
 #include "pantera/meta/audit/audit.h"
@@ -84,6 +85,8 @@ void housekeeping(struct worker *w)
         sweep(w, "session.sweep", now - SESSION_KEEP_MS);
     else if (deleted_sweep_due(w->reader, now) && !deletions_held(w->reader))
         propose(w, "deleted.sweep", json_object());
+    else if (download_sweep_due(w->reader, now))
+        propose(w, "download.sweep", json_object());
     else
         due_ms = clock_mono_ms() + LOOK_EVERY_MS;
 }

@@ -13,6 +13,7 @@
 #include "pantera/meta/secret.h"
 #include "pantera/meta/setting.h"
 
+#include "storage/meta/artifacts/download_write.h"
 #include "storage/meta/internal.h"
 
 enum { JOB_SCHEMA = 16 }; /* the first schema of which there are backups */
@@ -219,6 +220,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         forget_all(&t, of_nodes, &c);
         note_job(&t, order->job);
         hold_deletions(&t, order->job->updated_ms);
+        download_reporters_lose(&t, 0, order->job->updated_ms);
         if (order->storage)
             forget_all(&t, not_copied, &c);
         if (order->without_secrets)

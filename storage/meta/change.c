@@ -49,6 +49,8 @@ static const struct watched {
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),
     UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
+    UNCACHED("download_erasure"), UNCACHED("download_gap"), UNCACHED("download_record"),
+    UNCACHED("download_reporter"), UNCACHED("downloaded_version"), UNCACHED("downloader"),
     UNCACHED("import_session"), UNCACHED("indicator"), UNCACHED("job"), UNCACHED("node"),
     UNCACHED("read_only"), UNCACHED("repo_sweep"), UNCACHED("repository_stats"), UNCACHED("request_minute"),
     UNCACHED("repository_hour"), UNCACHED("node_disk"), UNCACHED("property"),

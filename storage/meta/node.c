@@ -2,6 +2,7 @@
 /* storage/meta/node.c: records the current start of each node, and which members an operator
  * removed. Keys that an earlier start had reserved become garbage, because those uploads cannot
  * finish any more (artifact.put refuses a key that is not reserved). */
+#include "storage/meta/artifacts/download_write.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
@@ -35,6 +36,7 @@ enum err op_member_exclude(struct txn *t, const json_t *args, json_t **ret_resul
     (void)ret_result;
     if (id <= 0)
         return fail(why, ERR_BAD_REQUEST, "member.exclude: bad arguments");
+    download_reporters_lose(t, id, txn_now(t));
     return sql_do(t, "INSERT INTO excluded_member (id, since_ms) VALUES (?, ?) ON CONFLICT (id) DO NOTHING",
                   "ii", id, txn_now(t));
 }

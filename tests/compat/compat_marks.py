@@ -15,7 +15,7 @@ class Request(NamedTuple):
 # No request reaches these rows in an older cluster. tests/unit/api/test_change_needs.c asks the gate itself.
 WITHOUT_REQUEST = {
     "a node proposes it in the background": [
-        "provider.report",
+        "provider.report", "download.record", "download.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite"],
     "only a job or a sweep proposes it": [
@@ -142,6 +142,8 @@ def written(address):
         ("operation", ["object.unmark"], "DELETE", "/config/objects/role/marked"),
         ("item", ["inherit"], "POST", "/repositories/files/copy", copy),
         ("item", ["join"], "POST", "/repositories/files/copy", copy | {"to_path": "b.txt", "move": True}),
+        ("setting", ["downloads keep_days", "downloads max_rows", "downloads addresses"], "PUT",
+         "/settings/downloads", {"keep_days": 30, "max_rows": 1000, "addresses": False}),
         ("setting", ["password min_length"], "PUT", "/settings/password", {"min_length": 9}),
         ("stored setting", ["old_server"], "PUT", "/old-server", {"url": url, "period": "1d"}),
         ("storage key", ["encryption", *encryption], "PUT", "/storages/s3", s3 | {"encryption": encryption}),

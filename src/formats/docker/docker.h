@@ -156,6 +156,9 @@ void oci_json(struct http_request *req, const char *type, json_t *body);
 void oci_blob(struct oci_call *c, const struct repo *repo);    /* blobs.c */
 void oci_uploads(struct oci_call *c, const struct repo *repo); /* uploads.c */
 void oci_upload(struct oci_call *c, const struct repo *repo);
+/* Records the download of a tag, or of a manifest that is sent as a document. A HEAD of a tag counts, because
+ * clients pull by the digest that it gives. */
+void oci_note_pull(struct oci_call *c, const struct repo *repo, const char *version);
 void oci_manifest(struct oci_call *c, const struct repo *repo);        /* manifests.c */
 extern const struct publish oci_manifest_publish;                      /* push.c */
 void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c */

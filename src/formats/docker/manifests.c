@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "pantera/registry/download_recorder.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
@@ -64,6 +65,11 @@ static bool acceptable(struct http_request *req, const char *type)
     return !any;
 }
 
+void oci_note_pull(struct oci_call *c, const struct repo *repo, const char *version)
+{
+    download_recorder_note(c->req, repo, tag_path(&c->req->arena, c->image, version), c->image, version);
+}
+
 static void manifest_get(struct oci_call *c, const struct repo *repo)
 {
     struct http_request *req = c->req;
@@ -93,6 +99,8 @@ static void manifest_get(struct oci_call *c, const struct repo *repo)
     } else {
         http_set_header(req, "Docker-Content-Digest", oci_digest_text(&req->arena, &digest));
         http_set_header(req, "Vary", "Accept");
+        if (!by_digest)
+            oci_note_pull(c, repo, c->reference);
         if (!registry_get(req, repo, manifest_path(&req->arena, c->image, &digest), failed))
             unknown(c);
     }

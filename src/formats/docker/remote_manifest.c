@@ -325,6 +325,14 @@ static void learn(struct ask *q, const struct repo *member, const char *digest, 
     registry_document_read(q->call->req, member, &d, image ? on_image : on_date, q);
 }
 
+static void pull_note(struct ask *q, const struct repo *member, const struct policy_named *n)
+{
+    if (n->alias)
+        oci_note_pull(q->call, member, n->alias);
+    if (q->call->req->method == HTTP_M_GET)
+        oci_note_pull(q->call, member, n->version);
+}
+
 /* Judges one member's manifest. True: the request is answered or continues with another read. */
 static bool judge(struct ask *q, const json_t *facts)
 {
@@ -353,6 +361,7 @@ static bool judge(struct ask *q, const json_t *facts)
         e = registry_judge(w, member, &old, &why, &until_ms);
     }
     if (!e && !json_is_true(json_object_get(facts, "judged"))) {
+        pull_note(q, member, &n);
         answer(q);
         return true;
     }
@@ -361,6 +370,7 @@ static bool judge(struct ask *q, const json_t *facts)
     if (e == ERR_AGAIN && wants) {
         learn(q, member, arena_strdup(a, wants), facts);
     } else if (!e) {
+        pull_note(q, member, &n);
         let_through(q, member, &n, facts);
     } else if (!q->err) {
         q->err = e;

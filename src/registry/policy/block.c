@@ -67,17 +67,9 @@ enum err upstream_judge(struct registry *r, int64_t repo_id, const char *url, st
 
 /* --- artifacts --- */
 
-/* What a block of an artifact names, and its version. A file outside of packages is its own package, with
- * its path as the name. */
 static struct written subject_of(struct arena *a, const struct repo *repo, const struct warm_entry *e)
 {
-    if (!e->row.name || !e->row.version || !*e->row.version) {
-        /* Releases up to 0.3.0 stored no version for a file whose name does not repeat its folders. */
-        struct file_identity id = file_identify(a, repo->type, e->path);
-        return id.folder ? (struct written){ id.package, id.version } : (struct written){ e->path, "" };
-    }
-    struct written parent = package_parent(a, repo->type, e->row.name);
-    return parent.name ? parent : (struct written){ e->row.name, e->row.version };
+    return package_of_file(a, repo->type, e->path, (struct written){ e->row.name, e->row.version });
 }
 
 /* Changes with everything that entry_judge depends on. Never 0. */

@@ -6,6 +6,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/download_recorder.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/serve.h"
@@ -73,6 +74,17 @@ static void serve_pump(struct serve *s, const struct flight_view *v)
         s->ended = true;
         http_reply_end(s->req);
     }
+}
+
+static void serve_count(const struct serve *s)
+{
+    const struct repo *proxy = serve_member(s);
+
+    if (!proxy || s->req->explanation)
+        return;
+    downloads_note_fetched(s->worker->registry->downloads, proxy->id, s->want.path);
+    if (!s->want.hidden)
+        download_recorder_note(s->req, proxy, s->want.path, s->want.package, s->want.version);
 }
 
 static void serve_begin(struct serve *s, const struct flight_view *v)
@@ -163,6 +175,7 @@ static void on_wake(struct follower *f)
     } else if (s->begun) {
         serve_pump(s, &v);
     } else if (may_stream && worth_beginning(s, &v) && judged_now(s, &v) && flight_commits(f, &v)) {
+        serve_count(s);
         serve_begin(s, &v);
         serve_pump(s, &v);
     } else if (may_stream && v.over && v.err && f->late) { /* not stored, so it needs its own flight */

@@ -128,6 +128,13 @@ static void tally_add(struct downloads *d, struct warm_entry *e, int downloads)
         *count += downloads;
 }
 
+static void file_add(struct downloads *d, int64_t repo_id, const char *path, int downloads)
+{
+    json_array_append_new(d->files, json_pack("[I, s, i]", (json_int_t)repo_id, path, downloads));
+    if (json_array_size(d->files) >= DOWNLOAD_NOTES)
+        report(d);
+}
+
 void downloads_note_index(struct downloads *d, struct warm_entry *e)
 {
     tally_add(d, e, 0);
@@ -145,9 +152,13 @@ void downloads_note(struct downloads *d, struct warm_entry *e, bool counts)
         return;
     }
     e->downloaded = d->day;
-    json_array_append_new(d->files, json_pack("[I, s, i]", (json_int_t)e->repo_id, e->path, counts));
-    if (json_array_size(d->files) >= DOWNLOAD_NOTES)
-        report(d);
+    file_add(d, e->repo_id, e->path, counts);
+}
+
+void downloads_note_fetched(struct downloads *d, int64_t repo_id, const char *path)
+{
+    if (*path != '.')
+        file_add(d, repo_id, path, 1);
 }
 
 struct downloads *downloads_new(struct worker *w)

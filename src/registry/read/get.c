@@ -18,6 +18,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/http/tether.h"
+#include "pantera/registry/download_recorder.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
@@ -444,6 +445,8 @@ static void get_count(struct http_request *req, const struct repo *repo, struct 
             "has '%.200s', %lld bytes", entry->path, (long long)entry->row.size);
     downloads_note(worker_of(req)->registry->downloads, entry,
                    req->method == HTTP_M_GET && !req->explanation);
+    if (req->method == HTTP_M_GET && !entry->row.hidden)
+        download_recorder_note(req, repo, entry->path, entry->row.name, entry->row.version);
 }
 
 struct blocked_descriptor { /* the request's memory */

@@ -14,6 +14,7 @@
 #include "pantera/meta/accounts/trust.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
+#include "storage/meta/artifacts/download_write.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
@@ -314,6 +315,7 @@ static enum err user_remove(struct txn *t, const char *name, struct why *why)
     /* The name may later belong to another person. */
     threat_reporter_forget(t, name);
     trust_rules_forget(t, name);
+    downloads_erase_user(t, name);
     if (!e && !(e = sql_do(t, "DELETE FROM user_mfa WHERE user = ?", "s", name)) &&
         !(e = sql_do(t, "DELETE FROM user_mfa_code WHERE user = ?", "s", name)))
         e = sql_do(t, "DELETE FROM user_link WHERE user = ?", "s", name);

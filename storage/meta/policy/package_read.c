@@ -98,3 +98,14 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
         *ret = w;
     return e;
 }
+
+struct written package_of_file(struct arena *a, const char *type, const char *path, struct written stored)
+{
+    if (!stored.name || !stored.versions || !*stored.versions) {
+        /* Releases up to 0.3.0 stored no version for a file whose name does not repeat its folders. */
+        struct file_identity id = file_identify(a, type, path);
+        return id.folder ? (struct written){ id.package, id.version } : (struct written){ path, "" };
+    }
+    struct written parent = package_parent(a, type, stored.name);
+    return parent.name ? parent : stored;
+}

@@ -79,6 +79,9 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
 struct written package_stem(struct arena *a, const char *type, const char *name);
 /* The package and the version that `name` is a part of. The result has no name if `name` stands alone. */
 struct written package_parent(struct arena *a, const char *type, const char *name);
+/* The package and the version by which blocks name a file, from those in its row (each may be NULL). A file
+ * outside of packages is its own package, with its path as the name and the version "". */
+struct written package_of_file(struct arena *a, const char *type, const char *path, struct written stored);
 /* The rules for the versions that stand beside `name`. Never NULL. */
 const struct meta_format *package_rules(struct arena *a, const char *type, const char *name);
 

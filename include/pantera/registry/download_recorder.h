@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Gathers this process's downloads for the record (meta/artifacts/download_record.h).
+ * Threads: every worker notes; one worker writes the batches. Before the start, notes are ignored. */
+#ifndef PANTERA_DOWNLOAD_RECORDER_H
+#define PANTERA_DOWNLOAD_RECORDER_H
+
+#include "pantera/registry.h"
+
+/* The request gets the file `path` of a hosted repository or a proxy. `name` and `version` are as in its row,
+ * and may be NULL. The verbs that send files call this; a format only does for a version that it sends in
+ * another way. */
+void download_recorder_note(const struct http_request *req, const struct repo *repo, const char *path,
+                            const char *name, const char *version);
+
+void download_recorder_start(struct worker *w); /* on its loop, before any worker serves */
+/* Call it on any thread after the last request. Writes what waits, for a few seconds at most, and then posts
+ * `done` to `home`. */
+void download_recorder_finish(struct loop *home, struct task *done);
+void download_recorder_stop(void); /* on the worker's loop, when no proposal is under way */
+
+#endif

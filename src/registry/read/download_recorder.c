@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A download costs one lookup in a table of tallies, by downloader and file. Each tally is in one queue:
+ *
+ *   NEW → SETTLED ⇄ REPEATED
+ *
+ * Only new tallies change who has a version, so they are written at once, a batch for each tick, and losing
+ * one makes a gap in the record. Repeated ones change a count and a time. They are written at a low fixed
+ * rate, however many packages are read, and give way if memory is short. */
+#include "pantera/registry/download_recorder.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+
+#include "pantera/auth.h"
+#include "pantera/base/cache.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/fault.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/meta/artifacts/download_record.h"
+#include "pantera/worker.h"
+
+enum { SHARD_BITS = 3, SHARDS = 1 << SHARD_BITS, SHARD_BATCH = DOWNLOAD_BATCH / SHARDS, SHARD_REPEATS = 24 };
+enum { FIRST_TICK_MS = 10, TICK_MS = 200, NEW_MS = 1000, REPEATS_MS = 2000, FINISH_MS = 3000 };
+enum { FORGET_MS = 10 * 60 * 1000, KEY_FIELDS = DOWNLOAD_NAME, TEXT_FIELDS = DOWNLOAD_REPO_ID };
+#define SHARD_BYTES (MIB(32) / SHARDS)
+
+enum tally_state { TALLY_NEW, TALLY_REPEATED, TALLY_SETTLED, TALLY_STATES };
+
+struct tally {
+    struct cache_entry cached;
+    TAILQ_ENTRY(tally) link;
+    uint64_t first_ms, last_ms; /* monotonic, as all times in this file */
+    unsigned count;             /* since it was last written */
+    enum tally_state state;
+    char texts[]; /* TEXT_FIELDS strings; the first KEY_FIELDS are the key */
+};
+
+static struct shard {
+    pthread_mutex_t lock;
+    struct cache tallies;
+    TAILQ_HEAD(, tally) queues[TALLY_STATES];
+    uint64_t dropped_ms; /* the first unreported loss of a new tally; or 0 */
+} shards[SHARDS];
+
+static struct {
+    struct worker *_Atomic worker;
+    uv_timer_t timer;
+    struct proposal proposal;
+    json_t *report; /* is proposed until it is acknowledged; or NULL */
+    bool is_proposing, has_backlog;
+    int64_t sequence;
+    uint64_t reported_ms, repeats_ms;
+    struct task finish, *finished;
+    struct loop *finished_home;
+    uint64_t deadline_ms; /* not 0: it is finishing */
+} recorder;
+
+/* --- tallies; the caller has the shard's lock --- */
+
+static void tally_free(struct cache_entry *cached)
+{
+    free(container_of(cached, struct tally, cached));
+}
+
+static void tally_move(struct shard *s, struct tally *t, enum tally_state state)
+{
+    TAILQ_REMOVE(&s->queues[t->state], t, link);
+    t->state = state;
+    TAILQ_INSERT_TAIL(&s->queues[state], t, link);
+}
+
+/* False: the queue has no tally that was last used before then. */
+static bool tally_forget(struct shard *s, enum tally_state state, uint64_t before_ms)
+{
+    struct tally *t = TAILQ_FIRST(&s->queues[state]);
+
+    if (!t || t->last_ms >= before_ms)
+        return false;
+    TAILQ_REMOVE(&s->queues[state], t, link);
+    cache_remove(&s->tallies, &t->cached);
+    return true;
+}
+
+/* NULL: there is no room. */
+static struct tally *tally_new(struct shard *s, struct cache_key key, const char *name, const char *type)
+{
+    size_t size = sizeof(struct tally) + key.size + strlen(name) + strlen(type) + 2;
+    size_t room = fault("downloads.room") ? 0 : SHARD_BYTES;
+
+    while (s->tallies.bytes + size > room)
+        if (!tally_forget(s, TALLY_SETTLED, UINT64_MAX) && !tally_forget(s, TALLY_REPEATED, UINT64_MAX))
+            return NULL;
+    struct tally *t = calloc(1, size);
+    if (!t)
+        return NULL;
+    t->cached.key = key;
+    t->cached.key.data = memcpy(t->texts, key.data, key.size);
+    stpcpy(stpcpy(t->texts + key.size, name) + 1, type);
+    cache_add(&s->tallies, &t->cached, size);
+    TAILQ_INSERT_TAIL(&s->queues[TALLY_NEW], t, link);
+    return t;
+}
+
+/* Moves at most `most` tallies of a queue into the report, and returns their number. */
+static unsigned tallies_take(struct shard *s, enum tally_state state, unsigned most, json_t *downloads)
+{
+    unsigned taken = 0;
+
+    for (; taken < most && !TAILQ_EMPTY(&s->queues[state]); taken++) {
+        struct tally *t = TAILQ_FIRST(&s->queues[state]);
+        const json_int_t numbers[] = { t->cached.key.number, (json_int_t)t->first_ms, (json_int_t)t->last_ms,
+                                       t->count };
+        json_t *download = json_array();
+        const char *text = t->texts;
+        for (int i = 0; i < TEXT_FIELDS; i++, text += strlen(text) + 1)
+            json_array_append_new(download, json_text_foreign(text, strlen(text)));
+        for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
+            json_array_append_new(download, json_integer(numbers[i]));
+        json_array_append_new(downloads, download);
+        t->count = 0;
+        tally_move(s, t, TALLY_SETTLED);
+    }
+    return taken;
+}
+
+/* --- noting --- */
+
+void download_recorder_note(const struct http_request *req, const struct repo *repo, const char *path,
+                            const char *name, const char *version)
+{
+    if (!recorder.worker || req->explanation)
+        return;
+    const struct principal *p = req->principal;
+    const char *const fields[KEY_FIELDS] = {
+        [DOWNLOAD_USER] = p && !p->anonymous ? p->name : NULL,
+        /* The ids of access tokens change with each sign-in, and mean nothing to people. */
+        [DOWNLOAD_TOKEN] = p && p->via == TOKEN_API ? p->token_id : NULL,
+        [DOWNLOAD_ADDRESS] = req->peer,
+        [DOWNLOAD_PATH] = path,
+        [DOWNLOAD_VERSION] = version,
+    };
+    char bytes[KEY_FIELDS * (LIMIT_PATH + 1)], *end = bytes;
+    for (int i = 0; i < KEY_FIELDS; i++) {
+        if (fields[i])
+            end = mempcpy(end, fields[i], strnlen(fields[i], LIMIT_PATH));
+        *end++ = '\0';
+    }
+    struct cache_key key = cache_key_of(repo->id, bytes, (size_t)(end - bytes));
+    struct shard *s = &shards[key.hash >> (32 - SHARD_BITS)];
+
+    pthread_mutex_lock(&s->lock);
+    uint64_t now_ms = clock_mono_ms(); /* under the lock, so that no report has vouched for this time yet */
+    struct cache_entry *cached = cache_find(&s->tallies, key);
+    struct tally *t = cached ? container_of(cached, struct tally, cached) : NULL;
+    if (!t)
+        t = tally_new(s, key, name ? name : "", repo->type);
+    if (t) {
+        if (t->count++ == 0)
+            t->first_ms = now_ms;
+        t->last_ms = now_ms;
+        if (t->state == TALLY_SETTLED)
+            tally_move(s, t, TALLY_REPEATED);
+    } else if (!s->dropped_ms) {
+        s->dropped_ms = now_ms;
+    }
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* --- reporting --- */
+
+struct batch {
+    json_t *downloads;
+    unsigned repeats; /* the most that one shard may add */
+    uint64_t now_ms, complete_ms, dropped_ms;
+    bool has_backlog;
+};
+
+static void batch_add_shard(struct batch *b, struct shard *s)
+{
+    pthread_mutex_lock(&s->lock);
+    unsigned room = SHARD_BATCH - tallies_take(s, TALLY_NEW, SHARD_BATCH, b->downloads);
+    tallies_take(s, TALLY_REPEATED, room < b->repeats ? room : b->repeats, b->downloads);
+    const struct tally *waiting = TAILQ_FIRST(&s->queues[TALLY_NEW]);
+    b->has_backlog = b->has_backlog || waiting;
+    if (waiting && waiting->first_ms < b->complete_ms)
+        b->complete_ms = waiting->first_ms;
+    if (s->dropped_ms && (!b->dropped_ms || s->dropped_ms < b->dropped_ms))
+        b->dropped_ms = s->dropped_ms;
+    s->dropped_ms = 0;
+    for (int i = 0; i < DOWNLOAD_BATCH && b->now_ms > FORGET_MS; i++)
+        if (!tally_forget(s, TALLY_SETTLED, b->now_ms - FORGET_MS))
+            break;
+    pthread_mutex_unlock(&s->lock);
+}
+
+/* The arguments of download.record. NULL: nothing is due. */
+static json_t *report_new(uint64_t now_ms)
+{
+    uint64_t waited_ms = now_ms - recorder.reported_ms;
+    bool is_finishing = recorder.deadline_ms != 0;
+    bool is_due = is_finishing || !recorder.sequence || waited_ms >= DOWNLOAD_HEARTBEAT_MS;
+    char incarnation[33];
+
+    if (!is_due && !recorder.has_backlog && waited_ms < NEW_MS)
+        return NULL;
+    struct batch b = { .downloads = json_array(), .now_ms = now_ms, .complete_ms = now_ms };
+    if (is_finishing || now_ms - recorder.repeats_ms >= REPEATS_MS) {
+        b.repeats = is_finishing ? SHARD_BATCH : SHARD_REPEATS;
+        recorder.repeats_ms = now_ms;
+    }
+    for (int i = 0; i < SHARDS; i++)
+        batch_add_shard(&b, &shards[i]);
+    if (!is_due && !b.dropped_ms && !json_array_size(b.downloads)) {
+        json_decref(b.downloads);
+        return NULL;
+    }
+    recorder.has_backlog = b.has_backlog;
+    recorder.reported_ms = now_ms;
+    registry_incarnation(incarnation);
+    json_t *dropped =
+        b.dropped_ms ? json_pack("[I, I]", (json_int_t)b.dropped_ms, (json_int_t)clock_mono_ms()) : NULL;
+    bool has_stopped = is_finishing && !b.has_backlog;
+    return json_pack("{s:i, s:s, s:I, s:I, s:b, s:o*, s:o}", "node",
+                     cluster_node_id(recorder.worker->cluster), "incarnation", incarnation, "sequence",
+                     (json_int_t)++recorder.sequence, "complete", (json_int_t)b.complete_ms, "stopped",
+                     has_stopped, "dropped", dropped, "downloads", b.downloads);
+}
+
+static void on_reported(struct proposal *p);
+
+/* True: a report is under way. */
+static bool report_propose(void)
+{
+    struct worker *w = recorder.worker;
+
+    if (recorder.is_proposing)
+        return true;
+    if (!cluster_current(w->cluster) || !meta_op_available(w->reader, "download.record"))
+        return false;
+    if (!recorder.report)
+        recorder.report = report_new(clock_mono_ms());
+    if (!recorder.report)
+        return false;
+    json_t *args = json_deep_copy(recorder.report);
+    json_object_set_new(args, "sent", json_integer((json_int_t)clock_mono_ms()));
+    json_object_set_new(args, "wall_ms", json_integer(clock_wall_ms()));
+    recorder.is_proposing = true;
+    recorder.proposal = (struct proposal){ .op = "download.record",
+                                           .args = args,
+                                           .home = &w->loop,
+                                           .on_done = on_reported,
+                                           .timeout_ms = DOWNLOAD_TIMEOUT_MS };
+    cluster_propose(w->cluster, &recorder.proposal);
+    return true;
+}
+
+static void finish_end(void)
+{
+    uv_timer_stop(&recorder.timer);
+    loop_post(recorder.finished_home, recorder.finished);
+}
+
+static void on_reported(struct proposal *p)
+{
+    bool was_last = json_flag_at(recorder.report, "stopped") &&
+                    json_array_size(json_object_get(recorder.report, "downloads")) < SHARD_BATCH;
+
+    json_decref(p->result);
+    recorder.is_proposing = false;
+    if (p->err == OK) {
+        json_decref(recorder.report);
+        recorder.report = NULL;
+    }
+    if (recorder.deadline_ms &&
+        (p->err != OK || was_last || clock_mono_ms() > recorder.deadline_ms || !report_propose()))
+        finish_end();
+}
+
+/* The first report tells the cluster that this node may have downloads, so it is sent as early as
+ * possible. */
+static void on_tick(uv_timer_t *timer)
+{
+    if (cluster_current(recorder.worker->cluster))
+        uv_timer_set_repeat(timer, TICK_MS);
+    report_propose();
+}
+
+/* A leader that has just handed over needs a moment to get its lease. */
+static void on_finish_tick(uv_timer_t *timer)
+{
+    bool has_waited = clock_mono_ms() + FINISH_MS > recorder.deadline_ms + TICK_MS;
+
+    if (report_propose())
+        uv_timer_stop(timer);
+    else if (has_waited)
+        finish_end();
+}
+
+static void on_finish(struct task *task)
+{
+    recorder.deadline_ms = clock_mono_ms() + FINISH_MS;
+    check(uv_timer_start(&recorder.timer, on_finish_tick, 0, FIRST_TICK_MS) == 0);
+}
+
+void download_recorder_finish(struct loop *home, struct task *done)
+{
+    recorder.finished_home = home;
+    recorder.finished = done;
+    recorder.finish.run = on_finish;
+    loop_post(&recorder.worker->loop, &recorder.finish);
+}
+
+void download_recorder_start(struct worker *w)
+{
+    for (struct shard *s = shards; s < shards + SHARDS; s++) {
+        check(pthread_mutex_init(&s->lock, NULL) == 0);
+        cache_open(&s->tallies, CACHE_UNLIMITED, tally_free);
+        for (int state = 0; state < TALLY_STATES; state++)
+            TAILQ_INIT(&s->queues[state]);
+    }
+    recorder.worker = w;
+    check(uv_timer_init(&w->loop.uv, &recorder.timer) == 0);
+    check(uv_timer_start(&recorder.timer, on_tick, 0, FIRST_TICK_MS) == 0);
+}
+
+/* The tallies stay until the process ends, because other workers may still run. */
+void download_recorder_stop(void)
+{
+    if (atomic_exchange(&recorder.worker, NULL))
+        uv_close((uv_handle_t *)&recorder.timer, NULL);
+}
