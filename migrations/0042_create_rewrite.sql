@@ -19,6 +19,63 @@ CREATE TABLE withdrawn_record (
     modified_ms INTEGER NOT NULL
 ) WITHOUT ROWID;
 
+-- OSV records (pantera/meta/advisories/advisory.h). A withdrawn one stays, so that an older copy cannot undo that.
+CREATE TABLE advisory (
+    revision INTEGER PRIMARY KEY,           -- each new copy of a record gets the next number
+    id TEXT NOT NULL COLLATE NOCASE,
+    modified_ms INTEGER NOT NULL,
+    published_ms INTEGER NOT NULL,
+    withdrawn INTEGER NOT NULL,
+    malware INTEGER NOT NULL,
+    informational INTEGER NOT NULL,
+    severity INTEGER NOT NULL,
+    score INTEGER NOT NULL,                 -- CVSS in tenths, or -1
+    vector TEXT NOT NULL,
+    summary TEXT NOT NULL,
+    link TEXT NOT NULL,
+    source TEXT NOT NULL,
+    record TEXT NOT NULL                    -- JSON, with shortened prose
+);
+CREATE INDEX advisory_by_id ON advisory (id);
+
+CREATE TABLE advisory_alias (
+    revision INTEGER NOT NULL,
+    part INTEGER NOT NULL,
+    id TEXT NOT NULL COLLATE NOCASE,
+    alias TEXT NOT NULL COLLATE NOCASE,
+    PRIMARY KEY (revision, part)
+) WITHOUT ROWID;
+CREATE INDEX advisory_alias_by_id ON advisory_alias (id, alias);
+CREATE INDEX advisory_alias_by_alias ON advisory_alias (alias, id);
+
+CREATE TABLE advisory_package (
+    family TEXT NOT NULL,
+    key TEXT NOT NULL,
+    revision INTEGER NOT NULL,
+    part INTEGER NOT NULL,
+    id TEXT NOT NULL COLLATE NOCASE,
+    package TEXT NOT NULL,
+    registry TEXT NOT NULL,
+    versions TEXT NOT NULL,                 -- a plain range
+    fixes TEXT NOT NULL,
+    severity INTEGER NOT NULL,              -- these three: if the record rates this package apart
+    score INTEGER NOT NULL,
+    vector TEXT NOT NULL,
+    touched INTEGER NOT NULL DEFAULT 0,     -- changes with the record's aliases, so that caches notice
+    PRIMARY KEY (family, key, revision, part)
+) WITHOUT ROWID;
+CREATE INDEX advisory_package_by_id ON advisory_package (id);
+
+CREATE TABLE advisory_source (
+    name TEXT PRIMARY KEY,
+    records INTEGER NOT NULL DEFAULT 0,
+    newest_ms INTEGER NOT NULL DEFAULT 0,
+    updated_ms INTEGER NOT NULL DEFAULT 0,
+    tried_ms INTEGER NOT NULL DEFAULT 0,
+    problem TEXT NOT NULL DEFAULT '',
+    position TEXT NOT NULL DEFAULT ''
+) WITHOUT ROWID;
+
 -- Objects of the configuration that come from a file (pantera/meta/config_object.h).
 CREATE TABLE object_mark (
     kind TEXT NOT NULL,

@@ -45,7 +45,9 @@ static const struct watched {
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
     { "retired_name", GEN_FOLDER, INT_AND_TEXT },
     { "block", GEN_BLOCK, TWO_TEXTS },
+    { "advisory_package", GEN_BLOCK, TWO_TEXTS },
     /* clang-format off */
+    UNCACHED("advisory"), UNCACHED("advisory_alias"), UNCACHED("advisory_source"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
     UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),
     UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
