@@ -13,12 +13,6 @@ CREATE TABLE rewrite (
 -- What a webhook's requests look like: 'standard', 'slack' or 'teams'.
 ALTER TABLE webhook ADD COLUMN format TEXT NOT NULL DEFAULT 'standard';
 
--- Records of feeds that have no blocks any more, so that an older copy does not bring them back.
-CREATE TABLE withdrawn_record (
-    id TEXT PRIMARY KEY,
-    modified_ms INTEGER NOT NULL
-) WITHOUT ROWID;
-
 -- OSV records (pantera/meta/advisories/advisory.h). A withdrawn one stays, so that an older copy cannot undo that.
 CREATE TABLE advisory (
     revision INTEGER PRIMARY KEY,           -- each new copy of a record gets the next number

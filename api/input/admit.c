@@ -91,6 +91,7 @@ static const struct admission {
     { blocks_post, may_everywhere },
     { blocks_put, may_everywhere },
     { blocks_import, may_everywhere },
+    { advisories_import, may_everywhere },
     { repositories_put, repositories_put_admits },
     { repo_storages_put, admits_repository },
     { read_only_put, admits_repository },

@@ -264,34 +264,3 @@ void blocks_delete(struct http_request *req)
     if (may_everywhere(req))
         api_propose(req, "block.remove", json_pack("{s:I}", "id", api_id(req->params[0])), api_done_204);
 }
-
-/* --- feeds of malicious packages --- */
-
-static void imported(struct http_request *req, json_t *result)
-{
-    reply_done(req, 200, json_incref(result));
-}
-
-/* Other records than those of malware describe vulnerabilities of legitimate packages. Blocking those would
- * stop most builds. A withdrawn record has no blocks. */
-void blocks_import(struct http_request *req)
-{
-    struct arena *a = &req->arena;
-    const json_t *list = json_object_get(req->call->body, "records"), *record;
-    json_t *records = json_in(a, json_array());
-    size_t i;
-
-    json_array_foreach (list, i, record) {
-        const char *id = json_string_value(json_object_get(record, "id"));
-        bool withdrawn = json_is_string(json_object_get(record, "withdrawn"));
-        if (format_osv_is_malware(record) && name_valid(id))
-            json_array_append_new(
-                records,
-                json_pack("{s:s, s:I, s:s+, s:o}", "id", id, "modified_ms",
-                          (json_int_t)rfc3339_ms(json_get_text(
-                              record, json_object_get(record, "modified") ? "modified" : "withdrawn")),
-                          "reason", "MALICIOUS: see ", id, "blocks",
-                          withdrawn ? json_array() : format_osv_subjects(a, record)));
-    }
-    api_propose(req, "block.feed", json_pack("{s:O}", "records", records), imported);
-}

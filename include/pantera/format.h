@@ -196,9 +196,9 @@ enum err format_written_subject(struct arena *a, const char *format, const char 
  * form that the format's names never have. Unless `is_literal`, also if it seems to contain a version or a
  * host. */
 enum err format_name_check(const char *format, const char *name, bool is_literal, struct why *why);
-/* The subjects that an OSV record lists as affected: a new array. An entry that gives no subject is an
- * empty object, or has only "unknown_ecosystem". block.feed counts both as invalid. */
-json_t *format_osv_subjects(struct arena *a, const json_t *record);
+/* The subjects of one entry of an OSV record's `affected`: a new array. An entry without any gives an
+ * empty object, or one with only "unknown_ecosystem". block.feed counts both as invalid. */
+json_t *format_osv_subjects(struct arena *a, const json_t *affected);
 bool format_osv_is_malware(const json_t *record);
 
 #endif

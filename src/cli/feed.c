@@ -1,46 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* `pantera block import`: finds the OSV records of malware in an archive or a folder, and sends them
- * to the server in batches. An import that is repeated changes only what is new. */
+/* `pantera advisory import` and `pantera block import`: finds the OSV records in an archive or a folder, and
+ * sends them to the server in batches. An import that is repeated changes only what is new. */
 #include <errno.h>
 #include <fts.h>
+#include <libgen.h>
 #include <string.h>
-#include <strings.h>
 #include <sys/stat.h>
 
 #include "pantera/archive.h"
 #include "pantera/base/json.h"
-#include "pantera/base/limits.h"
 #include "pantera/base/text.h"
-#include "pantera/base/typed.h"
-#include "pantera/format.h"
+#include "pantera/format/osv.h"
 #include "src/cli/cli.h"
-
-/* Other writes wait while the leader stores a batch, so it is small. */
-#define BATCH_BYTES KIB(32)
 
 struct feed {
     struct cli *cli;
-    struct buf file; /* of the archive's current member */
+    const char *source; /* NULL: only malware counts, which servers of every release take */
+    struct buf file;    /* of the archive's current member */
     json_t *batch;
     size_t batch_bytes;
-    json_int_t records, added, removed, invalid;
+    json_int_t records, stored, withdrawn, added, removed, invalid;
     json_int_t foreign; /* the invalid entries of ecosystems that this server cannot serve */
     bool has_skipped;   /* something that should be blocked may not be */
     int code;
 };
 
-static bool is_json(const char *path)
-{
-    const char *dot = strrchr(path, '.');
-    return dot && strcasecmp(dot, ".json") == 0;
-}
-
 static void batch_send(struct feed *f)
 {
     if (f->code || !f->batch_bytes)
         return;
-    json_t *answer =
-        cli_must(f->cli, "POST", "/block-imports", json_pack("{s:O}", "records", f->batch), &f->code);
+    json_t *answer = cli_must(f->cli, "POST", f->source ? "/advisory-imports" : "/block-imports",
+                              json_pack("{s:O, s:s*}", "records", f->batch, "source", f->source), &f->code);
+    f->stored += json_integer_value(json_object_get(answer, "stored"));
+    f->withdrawn += json_integer_value(json_object_get(answer, "withdrawn"));
     f->added += json_integer_value(json_object_get(answer, "added"));
     f->removed += json_integer_value(json_object_get(answer, "removed"));
     f->invalid += json_integer_value(json_object_get(answer, "invalid"));
@@ -49,93 +41,45 @@ static void batch_send(struct feed *f)
     f->batch_bytes = 0;
 }
 
-static void not_a_record(struct feed *f, const char *path, const json_error_t *error)
-{
-    char *shown = error->line > 0 && *error->text
-                      ? arena_printf(&f->cli->arena, "%s (line %d: %s)", path, error->line, error->text)
-                      : arena_strdup(&f->cli->arena, path);
-    cli_tame(shown);
-    cli_say("%s is not an OSV record", shown);
-    f->invalid++;
-    f->has_skipped = true;
-}
-
-/* The server only counts the entries that give no block, so this names their file. */
-static void entries_check(struct feed *f, const char *path, const json_t *record)
-{
-    const json_t *subject;
-    struct arena a;
-    size_t i;
-
-    arena_init(&a);
-    const json_t *subjects = json_in(&a, format_osv_subjects(&a, record));
-    bool complete = json_array_size(subjects) > 0;
-    json_array_foreach (subjects, i, subject) {
-        if (json_object_get(subject, "unknown_ecosystem"))
-            f->foreign++;
-        else if (!*json_get_text(subject, "package"))
-            complete = false;
-    }
-    if (!complete) {
-        char *shown = arena_strdup(&a, path);
-        cli_tame(shown);
-        cli_say("%s: an entry gives no block, because it names no package or no versions", shown);
-        f->has_skipped = true;
-    }
-    arena_release(&a);
-}
-
 /* Most of a record is prose, which the server does not need. */
-static void prose_remove(json_t *holder, const char *needed)
+static void batch_add(struct feed *f, const struct osv_reading *reading)
 {
-    json_t *kept = json_object_get(json_object_get(holder, "database_specific"), needed);
+    size_t size = json_dumpb(reading->shortened, NULL, 0, JSON_COMPACT);
 
-    if (kept)
-        json_object_set_new(holder, "database_specific", json_pack("{s:O}", needed, kept));
-    else
-        json_object_del(holder, "database_specific");
-}
-
-/* Adds the record in f->file. Feeds also have records of vulnerabilities, and other JSON files. */
-static void record_add(struct feed *f, const char *path)
-{
-    const char *text = f->file.length ? (const char *)f->file.data : "";
-    size_t mark = typed_mark(text, f->file.length);
-    json_error_t error = { 0 };
-    json_t *record = json_read_foreign(text + mark, f->file.length - mark, 0, &error);
-    buf_clear(&f->file);
-    bool is_malware = format_osv_is_malware(record);
-    if (!is_malware || !name_valid(json_get_text(record, "id"))) {
-        if (!record || is_malware || strncmp(path_file_name(path), "MAL-", 4) == 0)
-            not_a_record(f, path, &error);
-        json_decref(record);
-        return;
-    }
-    if (!json_is_string(json_object_get(record, "withdrawn")))
-        entries_check(f, path, record);
-    json_t *affected = json_object_get(record, "affected"), *item;
-    size_t i;
-    json_array_foreach (affected, i, item)
-        prose_remove(item, "categories");
-    prose_remove(record, "cwe_ids");
-    json_t *needed = json_pack(
-        "{s:s, s:O*, s:O*, s:O*, s:O*, s:O*}", "id", json_string_value(json_object_get(record, "id")),
-        "withdrawn", json_object_get(record, "withdrawn"), "affected", affected, "modified",
-        json_object_get(record, "modified"), "aliases", json_object_get(record, "aliases"),
-        "database_specific", json_object_get(record, "database_specific"));
-    json_decref(record);
-    size_t size = json_dumpb(needed, NULL, 0, JSON_COMPACT);
-    if (f->batch_bytes + size > BATCH_BYTES)
+    if (f->batch_bytes + size > OSV_BATCH_BYTES)
         batch_send(f);
-    json_array_append_new(f->batch, needed);
+    json_array_append(f->batch, reading->shortened);
     f->batch_bytes += size;
     f->records++;
+    f->foreign += reading->foreign;
+}
+
+/* Adds the record in f->file. The server knows no files, so this names those that have a problem. */
+static void record_add(struct feed *f, const char *path)
+{
+    struct arena a;
+
+    arena_init(&a);
+    struct osv_reading reading =
+        osv_record_read(&a, path, f->file.length ? f->file.data : "", f->file.length);
+    bool is_wanted = f->source || reading.is_malware || !reading.shortened;
+    buf_clear(&f->file);
+    if (is_wanted && reading.problem) {
+        char *shown = arena_printf(&a, "%s: %s", path, reading.problem);
+        cli_tame(shown);
+        cli_say("%s", shown);
+        f->invalid += !reading.result || !reading.is_malware; /* the server counts the entries of malware */
+        f->has_skipped = true;
+    }
+    if (is_wanted && reading.result)
+        batch_add(f, &reading);
+    arena_release(&a);
 }
 
 static enum archive_step on_member(const struct archive_member *m, void *arg)
 {
     const struct feed *f = arg;
-    return f->code ? ARCHIVE_STOP : m->file && is_json(m->path) ? ARCHIVE_READ : ARCHIVE_SKIP;
+    return f->code ? ARCHIVE_STOP : m->file && osv_is_record_file(m->path) ? ARCHIVE_READ : ARCHIVE_SKIP;
 }
 
 static enum err on_data(const struct archive_member *m, const void *data, size_t size, void *arg,
@@ -193,7 +137,7 @@ static void folder_import(struct feed *f, char *folder)
     FTS *tree = fts_open((char *[]){ folder, NULL }, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
     check(tree != NULL);
     for (const FTSENT *entry; !f->code && (entry = fts_read(tree));) {
-        if (entry->fts_info == FTS_F && is_json(entry->fts_name)) {
+        if (entry->fts_info == FTS_F && osv_is_record_file(entry->fts_name)) {
             file_import(f, entry->fts_path);
         } else if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS) {
             cli_say("%s: %s", entry->fts_path, strerror(entry->fts_errno));
@@ -203,37 +147,79 @@ static void folder_import(struct feed *f, char *folder)
     fts_close(tree);
 }
 
-int cli_block_import(struct cli *cli, int argc, char **argv)
+static void counts_show(const struct feed *f)
 {
-    struct feed f = { .cli = cli, .batch = json_in(&cli->arena, json_array()) };
+    static const char *const of_blocks[] = { "RECORDS:records", "BLOCKS ADDED:added", "REMOVED:removed",
+                                             "INVALID:invalid", NULL };
+    static const char *const of_all[] = { "RECORDS:records",
+                                          "NEW OR CHANGED:stored",
+                                          "WITHDRAWN:withdrawn",
+                                          "BLOCKS ADDED:added",
+                                          "REMOVED:removed",
+                                          "INVALID:invalid",
+                                          NULL };
+    json_t *counts = json_pack("{s:I, s:I, s:I, s:I}", "records", f->records, "added", f->added, "removed",
+                               f->removed, "invalid", f->invalid);
+
+    if (f->source)
+        json_object_update_new(counts,
+                               json_pack("{s:I, s:I}", "stored", f->stored, "withdrawn", f->withdrawn));
+    cli_show(f->cli, json_pack("[o]", counts), f->source ? of_all : of_blocks);
+}
+
+static int feed_import(struct cli *cli, char *place, const char *source)
+{
+    struct feed f = { .cli = cli, .source = source, .batch = json_in(&cli->arena, json_array()) };
     struct stat st;
     cli->lenient = true;
-    buf_init(&f.file, MIB(16));
-    bool exists = stat(argv[0], &st) == 0;
+    buf_init(&f.file, OSV_FILE_MOST);
+    bool exists = stat(place, &st) == 0;
     if (exists && S_ISDIR(st.st_mode))
-        folder_import(&f, argv[0]);
-    else if (exists && is_json(argv[0]))
-        file_import(&f, argv[0]);
+        folder_import(&f, place);
+    else if (exists && osv_is_record_file(place))
+        file_import(&f, place);
     else
-        archive_import(&f, argv[0]);
+        archive_import(&f, place);
     batch_send(&f);
     buf_free(&f.file);
     if (f.code)
         return f.code;
     if (!f.records) {
-        cli_say("%s has no records of malicious packages, such as MAL-*.json", argv[0]);
+        cli_say("%s has no %s", place,
+                source ? "OSV records" : "records of malicious packages, such as MAL-*.json");
         return CLI_FAILED;
     }
     if (f.foreign)
-        cli_say("warning: %lld entries gave no block, because their ecosystem has no format here",
+        cli_say("warning: %lld entries were left out, because their ecosystem has no format here",
                 (long long)f.foreign);
-    cli_show(cli,
-             json_pack("[{s:I, s:I, s:I, s:I}]", "records", f.records, "added", f.added, "removed", f.removed,
-                       "invalid", f.invalid),
-             (const char *const[]){ "RECORDS:records", "BLOCKS ADDED:added", "REMOVED:removed",
-                                    "INVALID:invalid", NULL });
+    counts_show(&f);
     if (!f.has_skipped && f.invalid <= f.foreign)
         return CLI_OK;
     cli_say("the import is incomplete; all valid entries were applied");
     return CLI_FAILED;
+}
+
+int cli_block_import(struct cli *cli, int argc, char **argv)
+{
+    return feed_import(cli, argv[0], NULL);
+}
+
+/* Every reader of a finding sees its source, so the name has no credentials, query or local folders. */
+static const char *source_name(struct arena *a, const char *place)
+{
+    const char *host = strstr(place, "://");
+
+    if (!host)
+        return basename(arena_strdup(a, place));
+    host += strlen("://");
+    const char *at = memrchr(host, '@', strcspn(host, "/")), *rest = at ? at + 1 : host;
+    return arena_printf(a, "%.*s%.*s", (int)(host - place), place, (int)strcspn(rest, "?#"), rest);
+}
+
+int cli_advisory_import(struct cli *cli, int argc, char **argv)
+{
+    const char *source = cli_option(cli, "source");
+
+    source = source ? source : source_name(&cli->arena, argv[0]);
+    return feed_import(cli, argv[0], utf8_valid(source, strlen(source)) ? source : "import");
 }

@@ -60,7 +60,7 @@ static const struct watched {
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"), UNCACHED("object_mark"), UNCACHED("made_folder"),
     UNCACHED("comparison_failure"),
-    UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("withdrawn_record"),
+    UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"),
     /* clang-format on */
 };
 

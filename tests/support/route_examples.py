@@ -505,6 +505,7 @@ EXAMPLES = {
     "cooldown_unblock_post": Example({"artifact": "lib", "version": "1.0.0"}),
     "blocks_post": lambda s: Example({"format": "npm", "package": s.new, **REASON}),
     "blocks_put": Example({"reason": "another"}),
+    "advisories_import": Example({"source": "example", "records": [{"id": "GHSA-1"}]}),
     "blocks_import": Example(
         {
             "records": [

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/format.h"
@@ -258,31 +259,43 @@ static void affected_read(struct affected *f, const json_t *affected)
         subject_add(f, f->range);
 }
 
-json_t *format_osv_subjects(struct arena *a, const json_t *record)
+static const char *fixes_of(const struct affected *f, const json_t *affected)
 {
-    json_t *subjects = json_array();
-    const json_t *affected;
-    size_t i;
+    struct strbuf fixes = strbuf_in(f->arena);
+    const json_t *range, *event;
+    size_t i, k;
 
-    json_array_foreach (json_object_get(record, "affected"), i, affected) {
-        const json_t *package = json_object_get(affected, "package");
-        const char *osv = text_of(package, "ecosystem");
-        struct affected f = {
-            .arena = a,
-            .format = osv ? format_of_ecosystem(NULL, arena_strndup(a, osv, strcspn(osv, ".:"))) : NULL,
-            .package = text_of(package, "name"),
-            .subjects = subjects
-        };
-        size_t before = json_array_size(subjects);
-        if (f.format && f.package && rules_of(&f)->version_compare)
-            affected_read(&f, affected);
-        const char *registry = osv ? strstr(osv, ":http") : NULL;
-        for (size_t k = before; registry && k < json_array_size(subjects); k++)
-            json_object_set_new(json_array_get(subjects, k), "registry", json_string(registry + 1));
-        if (json_array_size(subjects) == before)
-            json_array_append_new(subjects, json_pack("{s:s*}", "unknown_ecosystem", f.format ? NULL : osv));
+    json_array_foreach (json_object_get(affected, "ranges"), i, range) {
+        if (strcmp(json_get_text(range, "type"), "GIT") == 0)
+            continue;
+        json_array_foreach (json_object_get(range, "events"), k, event) {
+            const char *fixed = osv_version(f, text_of(event, "fixed"));
+            if (fixed && fixes.length < RANGE_BYTES)
+                strbuf_printf(&fixes, "%s%s", fixes.length ? " " : "", fixed);
+        }
     }
-    return subjects;
+    return fixes.text;
+}
+
+json_t *format_osv_subjects(struct arena *a, const json_t *affected)
+{
+    const json_t *package = json_object_get(affected, "package");
+    const char *osv = text_of(package, "ecosystem"), *registry = osv ? strstr(osv, ":http") : NULL;
+    struct affected f = { .arena = a,
+                          .format = osv ? format_of_ecosystem(NULL, arena_strndup(a, osv, strcspn(osv, ".:")))
+                                        : NULL,
+                          .package = text_of(package, "name"),
+                          .subjects = json_array() };
+
+    if (f.format && f.package && rules_of(&f)->version_compare)
+        affected_read(&f, affected);
+    for (size_t i = 0; registry && i < json_array_size(f.subjects); i++)
+        json_object_set_new(json_array_get(f.subjects, i), "registry", json_string(registry + 1));
+    if (json_array_size(f.subjects) > 0)
+        json_object_set_new(json_array_get(f.subjects, 0), "fixes", json_string(fixes_of(&f, affected)));
+    else
+        json_array_append_new(f.subjects, json_pack("{s:s*}", "unknown_ecosystem", f.format ? NULL : osv));
+    return f.subjects;
 }
 
 static bool list_has_prefix(const json_t *list, const char *prefix)

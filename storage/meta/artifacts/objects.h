@@ -26,6 +26,10 @@ struct block_changes {
 };
 void blocks_replace(struct txn *t, const char *source, const char *reason,
                     const struct block_subject *subjects, size_t count, struct block_changes *changes);
+/* The same for a record of block.feed. It skips the packages that feed_subject_read refuses. */
+enum err feed_blocks_replace(struct txn *t, const json_t *record, struct block_changes *changes,
+                             struct why *why);
+enum err feed_subject_read(struct txn *t, const json_t *package, struct block_subject *ret);
 /* threat.c: an administrator removes a block. If an indicator made it, that counts as the verdict
  * "benign". */
 void threat_block_removed(struct txn *t, int64_t block_id);

@@ -413,25 +413,6 @@ void blocks_replace(struct txn *t, const char *source, const char *reason,
     changes->removed += (int)sql_changes(t);
 }
 
-/* Notes a record without blocks. False: a later copy of the record has had none. */
-static bool record_is_current(struct txn *t, const char *id, int64_t modified_ms, bool has_blocks)
-{
-    if (!txn_has(t, "withdrawn_record") || modified_ms <= 0)
-        return true;
-    if (!has_blocks) {
-        check(!sql_do(t,
-                      "INSERT INTO withdrawn_record (id, modified_ms) VALUES (?1, ?2) "
-                      "ON CONFLICT DO UPDATE SET modified_ms = ?2 WHERE modified_ms < ?2",
-                      "si", id, modified_ms));
-        return true;
-    }
-    struct sql *q = sql_txn(t, "SELECT 1 FROM withdrawn_record WHERE id = ? AND modified_ms > ?");
-    sql_bind(q, "si", id, modified_ms);
-    bool is_outdated = sql_row(q);
-    sql_end(q);
-    return !is_outdated;
-}
-
 /* For a block about one registry: the proxies of its format that have no remote on that host. */
 static const char *other_proxies(struct txn *t, const char *format, const char *registry)
 {
@@ -452,33 +433,29 @@ static const char *other_proxies(struct txn *t, const char *format, const char *
     return ids.text;
 }
 
-enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+enum err feed_subject_read(struct txn *t, const json_t *package, struct block_subject *ret)
+{
+    return named_read(txn_arena(t), package, true, ret, NULL);
+}
+
+enum err feed_blocks_replace(struct txn *t, const json_t *record, struct block_changes *changes,
+                             struct why *why)
 {
     struct arena *a = txn_arena(t);
-    struct block_changes changes = { 0 };
-    const json_t *record, *block;
-    size_t i, k;
-    int invalid = 0;
+    const json_t *blocks = json_object_get(record, "blocks"), *block;
+    const char *reason = arg_text(record, "reason");
+    struct block_subject *subjects = arena_alloc(a, (json_array_size(blocks) + 1) * sizeof *subjects);
+    size_t i, count = 0;
+    enum err e = reason_check(reason, why);
 
-    json_array_foreach (json_object_get(args, "records"), i, record) {
-        const json_t *blocks = json_object_get(record, "blocks");
-        const char *id = arg_text(record, "id"), *reason = arg_text(record, "reason");
-        struct block_subject *subjects = arena_alloc(a, (json_array_size(blocks) + 1) * sizeof *subjects);
-        size_t count = 0;
-        if (!id || reason_check(reason, NULL))
-            return fail(why, ERR_BAD_REQUEST, "block.feed: each record needs an id and a reason");
-        if (!record_is_current(t, id, arg_int(record, "modified_ms", 0), json_array_size(blocks) > 0))
+    if (e != OK)
+        return e;
+    json_array_foreach (blocks, i, block) {
+        if (feed_subject_read(t, block, &subjects[count]) != OK)
             continue;
-        json_array_foreach (blocks, k, block) {
-            if (named_read(a, block, true, &subjects[count], NULL) != OK)
-                continue;
-            subjects[count].exempt = other_proxies(t, arg_text(block, "format"), arg_text(block, "registry"));
-            block_subject_to_store(t, &subjects[count++]);
-        }
-        invalid += (int)(json_array_size(blocks) - count);
-        blocks_replace(t, arena_printf(a, FEED "%s", id), reason, subjects, count, &changes);
+        subjects[count].exempt = other_proxies(t, arg_text(block, "format"), arg_text(block, "registry"));
+        block_subject_to_store(t, &subjects[count++]);
     }
-    *ret_result =
-        json_pack("{s:i, s:i, s:i}", "added", changes.added, "removed", changes.removed, "invalid", invalid);
+    blocks_replace(t, arena_printf(a, FEED "%s", arg_text(record, "id")), reason, subjects, count, changes);
     return OK;
 }

@@ -107,7 +107,7 @@ def test_each_example_runs_and_prints_json(cli, stub, tmp_path):
     for row, words in commands(cli):
         options = {option["name"] for option in row["options"]}
         stub.missing = ["/api/v1/users/bob"] if row["name"] == "user create" else []
-        if row["name"] == "block import":
+        if row["name"] in ("block import", "advisory import"):
             words[-1] = "MAL-1.json"
         if row["name"] == "migrate plan":  # the stub has nothing to copy
             plan = tmp_path / "migration.json"

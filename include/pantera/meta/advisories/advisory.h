@@ -6,6 +6,9 @@
  * Ops:       advisory.import {source, records: [results of osv_read]}
  *              → {stored, withdrawn, unchanged, added, removed, invalid}; the last three count blocks.
  *              The copy of a record with the later `modified` wins.
+ *            advisory.report {source, problem?, position?}: the leader has tried a source. `position` says
+ * that
+ *              it has read the source to its end.
  * Caches:    findings share the generation of blocks: gen_get(GEN_BLOCK, blocks_hash(a, type, key)) for a
  *            package, and gen_block_hash(family, "") for a whole family.
  * Upgrades:  while the replica has an older schema, there are no records.

@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores OSV records, and the blocks of those that are about malware. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/meta/advisories/advisory.h"
+#include "pantera/meta/policy/block.h"
+#include "storage/meta/advisories/aliases.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+struct import {
+    struct txn *txn;
+    const char *source;
+    int64_t newest_ms;
+    int stored, withdrawn, unchanged, invalid;
+    struct block_changes blocks;
+};
+
+struct stored_copy {
+    int64_t revision; /* 0: there is none */
+    int64_t modified_ms;
+    bool is_same, has_packages;
+};
+
+static struct stored_copy stored_copy_get(struct txn *t, const char *id, const json_t *advisory)
+{
+    struct sql *q = sql_txn(
+        t, "SELECT revision, modified_ms, record = ?2, EXISTS (SELECT 1 FROM advisory_package WHERE id = ?1) "
+           "FROM advisory WHERE id = ?1");
+    struct stored_copy copy = { 0 };
+
+    sql_bind(q, "ss", id, json_get_text(advisory, "record"));
+    if (sql_row(q))
+        copy = (struct stored_copy){ sql_int(q, 0), sql_int(q, 1), sql_int(q, 2) != 0, sql_int(q, 3) != 0 };
+    sql_end(q);
+    return copy;
+}
+
+/* A record changes the findings of its aliases too. */
+static void aliases_touch(struct txn *t, const char *id, int64_t revision)
+{
+    struct sql *q = sql_txn(
+        t,
+        "SELECT 1 FROM advisory_alias WHERE id = ?1 UNION ALL SELECT 1 FROM advisory_alias WHERE alias = ?1");
+
+    sql_bind(q, "s", id);
+    bool has_aliases = sql_row(q);
+    sql_end(q);
+    if (has_aliases)
+        check(sql_do(t,
+                     WITH_ALIAS_SET
+                     "UPDATE advisory_package INDEXED BY advisory_package_by_id SET touched = ?2 "
+                     "WHERE id IN alias_set AND id <> ?1",
+                     "si", id, revision) == OK);
+}
+
+static void stored_copy_delete(struct txn *t, const char *id, int64_t revision)
+{
+    check(sql_do(t,
+                 "UPDATE advisory_source SET records = records - 1 WHERE name = "
+                 "(SELECT source FROM advisory WHERE revision = ? AND NOT withdrawn)",
+                 "i", revision) == OK);
+    check(sql_do(t, "DELETE FROM advisory_package WHERE id = ?", "s", id) == OK);
+    check(sql_do(t, "DELETE FROM advisory_alias WHERE revision = ?", "i", revision) == OK);
+    check(sql_do(t, "DELETE FROM advisory WHERE revision = ?", "i", revision) == OK);
+}
+
+static int64_t severity_of(const json_t *rated)
+{
+    int64_t severity = arg_int(rated, "severity", SEVERITY_UNKNOWN);
+
+    return severity >= 0 && severity <= SEVERITY_CRITICAL ? severity : SEVERITY_UNKNOWN;
+}
+
+static const json_t *packages_of(const json_t *record)
+{
+    const json_t *packages = json_get_nested(record, "advisory.packages");
+
+    return packages ? packages : json_object_get(record, "blocks");
+}
+
+static size_t packages_usable(struct txn *t, const json_t *packages)
+{
+    struct block_subject subject;
+    size_t count = 0;
+
+    for (size_t i = 0; i < json_array_size(packages); i++)
+        count += feed_subject_read(t, json_array_get(packages, i), &subject) == OK;
+    return count;
+}
+
+static void record_insert(struct import *im, const json_t *record, int64_t revision)
+{
+    const json_t *advisory = json_object_get(record, "advisory"), *packages = packages_of(record), *item;
+    const char *id = arg_text(record, "id");
+    struct block_subject s;
+    size_t i;
+
+    check(sql_do(im->txn,
+                 "INSERT INTO advisory (id, summary, link, source, record, vector, score, severity, "
+                 "revision, modified_ms, "
+                 "published_ms, withdrawn, malware, informational) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, "
+                 "?, ?, ?)",
+                 "ssssssiiiiiiii", id, json_get_text(advisory, "summary"), json_get_text(advisory, "link"),
+                 im->source, json_get_text(advisory, "record"), json_get_text(advisory, "vector"),
+                 arg_int(advisory, "score", -1), severity_of(advisory), revision,
+                 arg_int(record, "modified_ms", 0), arg_int(advisory, "published_ms", 0),
+                 (int64_t)json_flag_at(advisory, "withdrawn"), (int64_t)json_flag_at(advisory, "malware"),
+                 (int64_t)json_flag_at(advisory, "informational")) == OK);
+    json_array_foreach (json_object_get(advisory, "aliases"), i, item)
+        if (json_is_string(item))
+            check(sql_do(im->txn,
+                         "INSERT INTO advisory_alias (revision, part, id, alias) VALUES (?, ?, ?, ?)", "iiss",
+                         revision, (int64_t)i, id, json_string_value(item)) == OK);
+    json_array_foreach (packages, i, item)
+        if (feed_subject_read(im->txn, item, &s) == OK)
+            check(
+                sql_do(im->txn,
+                       "INSERT INTO advisory_package (family, key, id, package, versions, registry, fixes, "
+                       "vector, score, severity, revision, part) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+                       "ssssssssiiii", s.kind, s.key, id, s.package, s.versions,
+                       json_get_text(item, "registry"), json_get_text(item, "fixes"),
+                       json_get_text(item, "vector"), arg_int(item, "score", -1), severity_of(item), revision,
+                       (int64_t)i) == OK);
+}
+
+/* A damaged copy never replaces a good one. A record without packages is useful only to rate its aliases. */
+static bool record_counts(struct txn *t, const json_t *record, const struct stored_copy *old)
+{
+    const json_t *advisory = json_object_get(record, "advisory");
+    int64_t modified_ms = arg_int(record, "modified_ms", 0);
+
+    if (modified_ms > 0 && modified_ms < old->modified_ms)
+        return false;
+    if (json_flag_at(advisory, "withdrawn") || old->is_same)
+        return true;
+    if (json_flag_at(advisory, "incomplete") && old->has_packages)
+        return false;
+    if (packages_usable(t, packages_of(record)) > 0)
+        return true;
+    bool is_alias = json_array_size(json_object_get(advisory, "aliases")) > 0 ||
+                    strncmp(arg_text(record, "id"), "CVE-", 4) == 0;
+    return !old->has_packages && is_alias && severity_of(advisory) != SEVERITY_UNKNOWN;
+}
+
+/* False: the record does not count, so its blocks stay as they are. */
+static bool record_store(struct import *im, const json_t *record)
+{
+    const json_t *advisory = json_object_get(record, "advisory");
+    const char *id = arg_text(record, "id");
+    int64_t modified_ms = arg_int(record, "modified_ms", 0);
+    struct stored_copy old = stored_copy_get(im->txn, id, advisory);
+    bool counts = record_counts(im->txn, record, &old);
+
+    if (modified_ms > im->newest_ms)
+        im->newest_ms = modified_ms;
+    if (!counts || (old.is_same && old.modified_ms == modified_ms)) {
+        im->unchanged++;
+        return counts;
+    }
+    int64_t revision = counter_next(im->txn, "advisory");
+    if (old.revision) {
+        aliases_touch(im->txn, id, revision);
+        stored_copy_delete(im->txn, id, old.revision);
+    }
+    record_insert(im, record, revision);
+    aliases_touch(im->txn, id, revision);
+    if (json_flag_at(advisory, "withdrawn"))
+        im->withdrawn++;
+    else
+        im->stored++;
+    return true;
+}
+
+/* The leader notes the update of a source that it follows only after the last batch (advisory.report). */
+static void source_update(const struct import *im, bool is_followed)
+{
+    check(sql_do(im->txn,
+                 "INSERT INTO advisory_source (name, records, newest_ms, updated_ms) VALUES (?1, ?2, ?3, ?4) "
+                 "ON CONFLICT DO UPDATE SET records = records + ?2, newest_ms = max(newest_ms, ?3), "
+                 "updated_ms = max(updated_ms, ?4)",
+                 "siii", im->source, (int64_t)im->stored, im->newest_ms,
+                 is_followed ? (int64_t)0 : txn_now(im->txn)) == OK);
+}
+
+/* An older node sends only blocks, and an older schema has room only for them. */
+static enum err records_import(struct import *im, const json_t *args, struct why *why)
+{
+    bool has_tables = txn_has(im->txn, "advisory");
+    const json_t *record;
+    size_t i;
+
+    if (has_tables && json_array_size(json_object_get(args, "records")) > 0)
+        check(sql_do(im->txn, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", "s", im->source) ==
+              OK);
+    json_array_foreach (json_object_get(args, "records"), i, record) {
+        const json_t *blocks = json_object_get(record, "blocks");
+        if (!arg_text(record, "id"))
+            return fail(why, ERR_BAD_REQUEST, "each record needs an id");
+        im->invalid += (int)(json_array_size(blocks) - packages_usable(im->txn, blocks));
+        if (has_tables && json_object_get(record, "advisory") && !record_store(im, record))
+            continue;
+        enum err e = feed_blocks_replace(im->txn, record, &im->blocks, why);
+        if (e != OK)
+            return e;
+    }
+    if (im->stored || im->withdrawn || im->unchanged)
+        source_update(im, json_flag_at(args, "followed"));
+    return OK;
+}
+
+enum err op_advisory_import(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    struct import im = { .txn = t, .source = arg_text(args, "source") ? arg_text(args, "source") : "import" };
+    enum err e = records_import(&im, args, why);
+
+    if (e == OK)
+        *ret_result = json_pack("{s:i, s:i, s:i, s:i, s:i, s:i}", "stored", im.stored, "withdrawn",
+                                im.withdrawn, "unchanged", im.unchanged, "added", im.blocks.added, "removed",
+                                im.blocks.removed, "invalid", im.invalid);
+    return e;
+}
+
+enum err op_block_feed(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    struct import im = { .txn = t, .source = "block import" };
+    enum err e = records_import(&im, args, why);
+
+    if (e == OK)
+        *ret_result = json_pack("{s:i, s:i, s:i}", "added", im.blocks.added, "removed", im.blocks.removed,
+                                "invalid", im.invalid);
+    return e;
+}
+
+enum err op_advisory_report(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    if (!arg_text(args, "source"))
+        return fail(why, ERR_BAD_REQUEST, "advisory.report needs a source");
+    check(sql_do(t, "INSERT OR IGNORE INTO advisory_source (name) VALUES (?)", "s",
+                 arg_text(args, "source")) == OK);
+    check(sql_do(t,
+                 "UPDATE advisory_source SET tried_ms = ?2, problem = ?3, position = ifnull(?4, position), "
+                 "updated_ms = iif(?4 IS NULL, updated_ms, ?2) WHERE name = ?1",
+                 "siss", arg_text(args, "source"), txn_now(t), json_get_text(args, "problem"),
+                 arg_text(args, "position")) == OK);
+    return OK;
+}
