@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
@@ -34,6 +35,7 @@ static struct {
     struct worker *worker;
     int64_t cursor;   /* can be ahead of the stored one, if the files between have no contents */
     uint64_t next_ms; /* monotonic */
+    uint64_t repo_generation;
 } keeper;
 
 static struct round {
@@ -249,6 +251,10 @@ void contents_tick(struct worker *w)
         return;
     atomic_store(&keeper.running, true);
     keeper.worker = w;
+    uint64_t generation = gen_get(GEN_REPO, 0);
+    if (generation != keeper.repo_generation) /* a restored backup numbers its files differently */
+        keeper.cursor = 0;
+    keeper.repo_generation = generation;
     current = (struct round){ .until_ms = clock_mono_ms() + ROUND_MS };
     arena_init(&current.arena);
     files_queue();

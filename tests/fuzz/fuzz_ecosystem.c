@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fuzz target: package URLs of reporters, and OSV records of public feeds. */
+/* Fuzz target: package URLs of reporters, SBOMs, and OSV records of public feeds. */
 #include <stdint.h>
+#include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/format.h"
+#include "src/formats/common/inventory/readers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -16,6 +18,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (format_purl_subject(&a, arena_strndup(&a, (const char *)data, size), &subject, NULL) == OK)
         check(json_string_length(json_object_get(subject, "package")) > 0);
     json_decref(format_osv_subjects(&a, json_in(&a, json_loadb((const char *)data, size, 0, NULL))));
+    const char *text = arena_strndup(&a, (const char *)data, size);
+    struct file_inventory inventory = { .arena = &a,
+                                        .size = strlen(text),
+                                        .items = json_in(&a, json_array()) };
+    (void)sbom_read(&inventory, text, &(struct why){ "" });
     arena_release(&a);
     return 0;
 }

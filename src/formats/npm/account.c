@@ -12,6 +12,7 @@
 #include "pantera/base/text.h"
 #include "pantera/registry/reach.h"
 #include "pantera/reply.h"
+#include "src/formats/npm/audit/audit.h"
 #include "src/formats/npm/npm.h"
 
 /* --- signing in: PUT /-/user/org.couchdb.user:<name> {"name", "password"} --- */
@@ -117,21 +118,6 @@ void npm_hide_token(struct http_request *req)
         arena_printf(&req->arena, "%.*s%s", (int)(at - req->target), req->target, same ? "self" : "another");
 }
 
-/* --- advisories: a hosted repository has none --- */
-
-static void audit_reply(struct http_request *req)
-{
-    static const char *const levels[] = { "info", "low", "moderate", "high", "critical" };
-    json_t *counts = json_object();
-
-    for (unsigned i = 0; i < sizeof levels / sizeof *levels; i++)
-        json_object_set_new(counts, levels[i], json_integer(0));
-    reply_done(req, 200,
-               json_pack("{s:[], s:{}, s:[], s:{s:o, s:i, s:i, s:i, s:i}}", "actions", "advisories", "muted",
-                         "metadata", "vulnerabilities", counts, "dependencies", 0, "devDependencies", 0,
-                         "optionalDependencies", 0, "totalDependencies", 0));
-}
-
 /* npm owner add and rm first ask for the user. */
 void npm_user_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
@@ -151,7 +137,7 @@ static void reading(struct http_request *req, const struct repo *repo, const str
     else if ((path->what == NPM_AUDIT || path->what == NPM_BULK) && npm_upstream(req, repo))
         npm_audit(req, repo);
     else if (path->what == NPM_AUDIT)
-        audit_reply(req);
+        reply_done(req, 200, npm_audit_report_fill(json_object()));
     else if (path->what == NPM_KEYS)
         npm_keys(req, repo);
     else if (path->what == NPM_BULK)

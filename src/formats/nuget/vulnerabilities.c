@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/nuget/vulnerabilities.c: the resource VulnerabilityInfo, with which a restore audits its
  * packages. The client downloads the whole list, so upstream learns no names. The pages of all upstreams
- * become one page, because a client accepts at most 16. */
+ * and our findings become one page, because a client accepts at most 16. */
 #include <string.h>
 
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "src/formats/common/audit/audit.h"
 #include "src/formats/nuget/nuget.h"
 
 #define FOLDER ".vulnerabilities" /* no id begins with a dot */
@@ -139,18 +140,69 @@ static void page_fail(struct http_request *req, enum err e, const struct why *wh
         reply_fail(req, e, why);
 }
 
-void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo, const char *path)
+static struct document upstream_document(const char *file)
 {
     static const struct document_link link = { &nuget_upstream_service, index_find };
-    const struct document d = {
-        .kind = &vulnerabilities_kind, .path = ".index/" FOLDER "/index.json", .link = &link, .variant = path
+
+    return (struct document){
+        .kind = &vulnerabilities_kind, .path = ".index/" FOLDER "/index.json", .link = &link, .variant = file
     };
+}
+
+/* --- this server's findings --- */
+
+/* An entry has one interval. */
+static void finding_add(struct arena *a, json_t *page, const char *id, const json_t *finding)
+{
+    struct finding_interval *intervals;
+    unsigned count = finding_intervals(a, finding, &intervals);
+
+    for (unsigned i = 0; i < count; i++) {
+        const struct finding_interval *v = &intervals[i];
+        const char *range = "[0.0.0-0, )";
+        if (*v->low || *v->high)
+            range = arena_printf(a, "%c%s, %s%c", v->has_low ? '[' : '(', v->low, v->high,
+                                 v->has_high ? ']' : ')');
+        if (nuget_range_valid(a, range))
+            json_array_append_new(audit_list_at(page, id),
+                                  json_pack("{s:s, s:O, s:s}", "url", json_get_text(finding, "link"),
+                                            "severity", json_object_get(finding, "level"), "versions",
+                                            range));
+    }
+}
+
+static void findings_merge(struct arena *a, json_t *page, json_t *ours)
+{
+    json_t *findings, *finding;
+    const char *id;
+    size_t i;
+
+    json_object_foreach (ours, id, findings)
+        json_array_foreach (findings, i, finding)
+            if (!finding_is_among(finding, json_object_get(page, id)))
+                finding_add(a, page, id, finding);
+}
+
+static void on_findings(struct http_request *req, const struct repo *repo, struct audit_lookup *found)
+{
+    const struct document d = upstream_document(PAGE);
+
+    registry_document_read(req, repo, &d, audit_answer,
+                           audit_merger(req, findings_merge, json_incref(found->findings)));
+}
+
+void nuget_vulnerabilities_get(struct http_request *req, const struct repo *repo, const char *path)
+{
+    const struct document d = upstream_document(path);
+    bool is_index = strcmp(path, "index.json") == 0;
 
     req->context = arena_strdup(&req->arena, registry_base(req, repo));
-    if (strcmp(path, "index.json") == 0)
-        registry_document(req, repo, &d, index_fail);
-    else if (strcmp(path, PAGE) == 0)
-        registry_document(req, repo, &d, page_fail);
-    else
+    if (!is_index && strcmp(path, PAGE) != 0)
         reply_fail_text(req, ERR_NOT_FOUND, "'vulnerabilities/%.200s' not found", path);
+    else if (!registry_has_findings(req, repo))
+        registry_document(req, repo, &d, is_index ? index_fail : page_fail);
+    else if (is_index) /* the page is made for each request */
+        reply_json(req, 200, index_json(req->context, clock_wall_ms()));
+    else
+        audit_look_up(req, repo, registry_finding_names(req, repo, NULL), on_findings);
 }

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/php/audit.c: composer audit posts the names of a project's packages as a form, and gets their
- * advisories. Only upstream knows those, but it must not learn the private names in the same form.
+ * advisories. Upstream is asked too, but it must not learn the private names in the same form.
  *
- *   read the form → find upstream's API → drop the private names, some in each turn of the loop → forward */
+ *   read the form → look up private names and findings → find upstream's API → forward → merge */
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/base/text.h"
-#include "pantera/http/tether.h"
+#include "pantera/parse/span.h"
 #include "pantera/registry/reach.h"
+#include "pantera/registry/task.h"
+#include "src/formats/common/audit/audit.h"
 #include "src/formats/php/php.h"
 
 #define FORM_LIMIT MIB(1)
@@ -18,100 +21,169 @@ enum { NAMES_MOST = 10000 };
 
 struct audit { /* the request's memory */
     struct repo_ref repo;
-    const char *proxy, *api;
-    const char **names;
-    bool *private;
-    unsigned count, judged;
+    struct audit_lookup *found;
+    void *merger; /* NULL: this server has no advisories of its own */
+
+    /* For an upstream without an API. */
+    unsigned next;
+    struct strbuf gathered; /* the members of "advisories" */
 };
 
-struct turn {
-    struct task task;
-    struct http_request *req; /* NULL: the client is gone */
-    struct worker *worker;
+void php_root_add_audit(json_t *root, const char *base)
+{
+    json_object_set_new(
+        root, "security-advisories",
+        json_pack("{s:b, s:o}", "metadata", false, "api-url", json_sprintf("%s/" PHP_AUDIT_PATH, base)));
+}
+
+/* --- this server's findings --- */
+
+static json_t *advisory_json(const char *name, const json_t *finding)
+{
+    const char *id = json_get_text(finding, "id"), *level = finding_level_name(finding);
+    char time[32];
+
+    if (strcmp(level, "moderate") == 0)
+        level = "medium";
+    return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s?, s:s, s:s, s:[{s:s, s:s}]}", "advisoryId", id,
+                     "packageName", name, "affectedVersions", json_get_text(finding, "versions"), "title",
+                     json_get_text(finding, "summary"), "link", json_get_text(finding, "link"), "cve",
+                     finding_cve(finding), "severity", level, "reportedAt",
+                     clock_rfc3339(json_integer_value(json_object_get(finding, "modified_ms")), time),
+                     "sources", "name", "OSV", "remoteId", id);
+}
+
+static void findings_merge(struct arena *a, json_t *answer, json_t *ours)
+{
+    json_t *advisories = audit_object_at(answer, "advisories"), *findings, *finding;
+    const char *name;
+    size_t i;
+
+    json_object_foreach (ours, name, findings)
+        json_array_foreach (findings, i, finding)
+            if (!finding_is_among(finding, json_object_get(advisories, name)))
+                json_array_append_new(audit_list_at(advisories, name), advisory_json(name, finding));
+}
+
+/* --- an upstream that has its advisories in the metadata: Composer reads only that or our API --- */
+
+struct gather_task {
+    struct request_task task;
+    struct task turn;
 };
+
+static void gather_later(struct http_request *req);
+
+static void on_metadata(struct http_request *req, enum err e, const struct why *why, const char *data,
+                        size_t size, void *arg)
+{
+    struct audit *audit = arg;
+    const char *name = audit->found->names[audit->next++];
+    struct span list = { 0 }, metadata;
+
+    if (e == OK && span_read(data, size, &metadata))
+        list = span_get(metadata, "security-advisories");
+    if (list.at)
+        strbuf_printf(&audit->gathered, "%s\"%s\":%.*s", audit->gathered.length ? "," : "", name,
+                      (int)list.size, list.at);
+    gather_later(req);
+}
+
+static void gather_next(struct http_request *req, struct audit *audit)
+{
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, &audit->repo);
+
+    while (audit->next < audit->found->count && audit->found->private[audit->next])
+        audit->next++;
+    if (repo && audit->next < audit->found->count) {
+        const struct document d = php_metadata_of(&req->arena, audit->found->names[audit->next], false);
+        registry_document_read(req, repo, &d, on_metadata, audit);
+        return;
+    }
+    const char *text = arena_printf(&req->arena, "{\"advisories\":{%s}}", audit->gathered.text);
+    audit_answer(req, OK, NULL, text, strlen(text), audit->merger);
+}
+
+static void gather_turn(struct task *turn)
+{
+    struct gather_task *t = container_of(turn, struct gather_task, turn);
+
+    if (t->task.req)
+        gather_next(t->task.req, t->task.req->context);
+    task_free(&t->task);
+}
+
+static void gather_later(struct http_request *req)
+{
+    struct gather_task *t = task_new(sizeof *t, req, NULL);
+
+    t->turn.run = gather_turn;
+    loop_post(&t->task.worker->loop, &t->turn);
+}
+
+/* --- upstream's API --- */
 
 static void reply_no_advisories(struct http_request *req)
 {
     reply_done(req, 200, json_pack("{s:[]}", "advisories"));
 }
 
-static void audit_forward(struct http_request *req, const struct audit *audit)
+static void audit_forward(struct http_request *req, const struct audit *audit, const json_t *offers)
 {
-    const struct repo *proxy = registry_repo(worker_of(req)->registry, audit->proxy);
+    const struct repo *proxy = registry_repo(worker_of(req)->registry, php_text(offers, "proxy"));
     struct strbuf form = strbuf_in(&req->arena);
 
-    for (unsigned i = 0, sent = 0; i < audit->count; i++)
-        if (!audit->private[i])
+    for (unsigned i = 0, sent = 0; i < audit->found->count; i++)
+        if (!audit->found->private[i])
             strbuf_printf(&form, "%spackages%%5B%u%%5D=%s", form.length ? "&" : "", sent++,
-                          percent_encode(&req->arena, audit->names[i], false));
+                          percent_encode(&req->arena, audit->found->names[i], false));
     if (!form.length) {
         reply_no_advisories(req);
     } else if (!proxy) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' was deleted", audit->proxy);
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' was deleted", php_text(offers, "proxy"));
     } else {
         char *body = strdup(form.text);
         check(body != NULL);
         reach_lift(req); /* advisories are public */
-        registry_forward(req, proxy, audit->api, body, reply_fail);
+        if (audit->merger)
+            registry_forward_read(req, proxy, php_text(offers, "api"), body, audit_answer, audit->merger);
+        else
+            registry_forward(req, proxy, php_text(offers, "api"), body, reply_fail);
     }
-}
-
-/* False: names are left for the next turn. */
-static bool audit_step(struct http_request *req)
-{
-    struct audit *audit = req->context;
-    struct registry *registry = worker_of(req)->registry;
-    const struct repo *repo = repo_ref_get(registry, &audit->repo);
-
-    if (!repo) {
-        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' was deleted", audit->repo.name);
-        return true;
-    }
-    audit->judged += registry_private_names(registry, repo, audit->names + audit->judged,
-                                            audit->count - audit->judged, audit->private + audit->judged);
-    if (audit->judged < audit->count)
-        return false;
-    audit_forward(req, audit);
-    return true;
-}
-
-static void turn_run(struct task *task)
-{
-    struct turn *turn = container_of(task, struct turn, task);
-
-    if (!turn->req || audit_step(turn->req))
-        tether_free(turn);
-    else
-        loop_post(&turn->worker->loop, task);
 }
 
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
                       size_t size, void *arg)
 {
-    struct audit *audit = arg;
-
-    if (e && e != ERR_NOT_FOUND) { /* an empty answer would look like a clean audit */
-        reply_fail(req, e, why);
-        return;
-    }
+    const struct audit *audit = arg;
     const json_t *offers = e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL));
-    audit->api = php_text(offers, "api");
-    audit->proxy = php_text(offers, "proxy");
-    if (!*audit->api || !audit->count) {
+
+    if (*php_text(offers, "api"))
+        audit_forward(req, audit, offers);
+    else if (audit->merger && json_object_get(offers, "metadata"))
+        gather_later(req);
+    else if (audit->merger)
+        audit_answer(req, e, why, NULL, 0, audit->merger);
+    else if (e && e != ERR_NOT_FOUND) /* an empty answer would look like a clean audit */
+        reply_fail(req, e, why);
+    else
         reply_no_advisories(req);
-        return;
-    }
-    struct turn *turn = tether_new(sizeof *turn);
-    turn->task.run = turn_run;
-    turn->worker = worker_of(req);
-    req->context = audit;
-    tether_tie(turn, req, &turn->req);
-    turn_run(&turn->task);
+}
+
+static void on_findings(struct http_request *req, const struct repo *repo, struct audit_lookup *found)
+{
+    struct audit *audit = req->context;
+
+    audit->found = found;
+    audit->gathered = strbuf_in(&req->arena);
+    if (json_object_size(found->findings) || registry_has_advisories(req, repo))
+        audit->merger = audit_merger(req, findings_merge, json_incref(found->findings));
+    registry_document_read(req, repo, &php_offers, on_offers, audit);
 }
 
 /* Reads "packages[0]=NAME&packages[1]=NAME". Composer also sends names that no package can have, such as
  * "php"; they have no advisories. */
-static enum err form_read(struct audit *audit, struct arena *a, char *form, struct why *why)
+static enum err form_read(json_t *names, struct arena *a, char *form, struct why *why)
 {
     for (char *field; (field = strsep(&form, "&"));) {
         const char *key = strsep(&field, "=");
@@ -124,12 +196,10 @@ static enum err form_read(struct audit *audit, struct arena *a, char *form, stru
         const char *name = text_lower(a, decoded);
         if (!php_name_valid(name))
             continue;
-        if (audit->count == NAMES_MOST)
+        if (json_object_size(names) == NAMES_MOST)
             return fail(why, ERR_TOO_BIG, "the form may name at most %d packages", NAMES_MOST);
-        audit->names = arena_grow(a, audit->names, audit->count, sizeof *audit->names);
-        audit->names[audit->count++] = name;
+        json_object_set_new(names, name, json_true());
     }
-    audit->private = arena_alloc(a, (audit->count + 1) * sizeof *audit->private);
     return OK;
 }
 
@@ -137,14 +207,15 @@ static void on_form(struct http_request *req, char *data, size_t size, enum err 
 {
     struct audit *audit = arg;
     const struct repo *repo = repo_ref_get(worker_of(req)->registry, &audit->repo);
+    json_t *names = json_in(&req->arena, json_object());
     struct why why;
 
     if (e || !repo)
         reply_fail(req, e ? e : ERR_NOT_FOUND, NULL);
-    else if ((e = form_read(audit, &req->arena, size ? data : NULL, &why)))
+    else if ((e = form_read(names, &req->arena, size ? data : NULL, &why)))
         reply_fail(req, e, &why);
     else
-        registry_document_read(req, repo, &php_offers, on_offers, audit);
+        audit_look_up(req, repo, names, on_findings);
 }
 
 void php_audit(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -153,5 +224,6 @@ void php_audit(struct http_request *req, const struct repo *repo, const char *co
 
     (void)values;
     audit->repo = repo_ref_of(repo);
+    req->context = audit;
     http_body_collect(req, FORM_LIMIT, on_form, audit);
 }

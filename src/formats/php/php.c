@@ -8,6 +8,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "src/formats/common/audit/audit.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
 
@@ -32,7 +33,7 @@ static const struct document_kind metadata = {
 };
 
 /* Development versions have a document of their own. */
-static struct document metadata_of(struct arena *a, const char *package, bool dev)
+struct document php_metadata_of(struct arena *a, const char *package, bool dev)
 {
     return (struct document){ .kind = &metadata,
                               .path = arena_printf(a, ".index/%s%s.json", package, dev ? "~dev" : ""),
@@ -57,14 +58,20 @@ static void metadata_get(struct http_request *req, const struct repo *repo, cons
                         values[1]);
         return;
     }
-    struct document d = metadata_of(a, name, tilde != NULL);
+    struct document d = php_metadata_of(a, name, tilde != NULL);
     registry_document(req, repo, &d, reply_fail);
 }
+
+struct root_call {
+    const char *base;
+    bool has_findings;
+};
 
 static void on_offers(struct http_request *req, enum err e, const struct why *why, const char *data,
                       size_t size, void *arg)
 {
-    const char *base = arg;
+    const struct root_call *call = arg;
+    const char *base = call->base;
     json_t *root =
         json_pack("{s:[], s:o, s:o, s:o}", "packages", "metadata-url",
                   json_sprintf("%s/p2/%%package%%.json", base), "list", json_sprintf("%s/list.json", base),
@@ -73,14 +80,19 @@ static void on_offers(struct http_request *req, enum err e, const struct why *wh
     (void)why; /* hosted packages stay available while upstream fails */
     if (e != ERR_NOT_FOUND)
         php_root_add_warnings(root, e ? NULL : json_in(&req->arena, json_read(data, size, 0, NULL)), base);
+    if (call->has_findings)
+        php_root_add_audit(root, base);
     reply_done(req, 200, root);
 }
 
 static void root_get(struct http_request *req, const struct repo *repo, const char *const *values)
 {
+    struct root_call *call = arena_alloc(&req->arena, sizeof *call);
+
     (void)values;
-    registry_document_read(req, repo, &php_offers, on_offers,
-                           arena_strdup(&req->arena, registry_base(req, repo)));
+    call->base = arena_strdup(&req->arena, registry_base(req, repo));
+    call->has_findings = registry_has_findings(req, repo);
+    registry_document_read(req, repo, &php_offers, on_offers, call);
 }
 
 static void summary_get(struct http_request *req, const struct repo *repo, const char *const *values)
@@ -97,7 +109,7 @@ static void archive_get(struct http_request *req, const struct repo *repo, const
     const char *package = arena_printf(a, "%s/%s", values[0], values[1]);
     const char *version = text_replace(a, values[2], PHP_FOLDER_SLASH, "/");
     const char *normal = php_version_normal(a, version);
-    struct document index = metadata_of(a, package, normal && php_version_is_dev(normal));
+    struct document index = php_metadata_of(a, package, normal && php_version_is_dev(normal));
     struct file_want want = { .path = arena_printf(a, "%s/%s/%s", package, values[2], values[3]),
                               .package = package,
                               .version = version,

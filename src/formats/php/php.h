@@ -61,7 +61,11 @@ enum err php_metadata_compose(const struct document_request *q, const struct doc
                               unsigned count, struct buf *ret, struct document_answer *answer,
                               struct why *why);
 
+/* --- php.c --- */
+struct document php_metadata_of(struct arena *a, const char *package, bool dev);
+
 /* --- audit.c --- */
+void php_root_add_audit(json_t *root, const char *base); /* announces the route */
 void php_audit(struct http_request *req, const struct repo *repo, const char *const *values);
 
 extern const struct publish php_publish, php_text_publish; /* php.c: an archive; a composer.json alone */

@@ -78,9 +78,7 @@ void php_root_add_warnings(json_t *root, const json_t *offers, const char *base)
     json_t *lists = json_object_get(offers, "lists");
 
     if (!offers || json_object_get(offers, "api")) {
-        json_object_set_new(
-            root, ADVISORIES,
-            json_pack("{s:b, s:o}", "metadata", false, "api-url", json_sprintf("%s/" PHP_AUDIT_PATH, base)));
+        php_root_add_audit(root, base);
     } else if (json_object_get(offers, "metadata")) {
         json_object_set_new(root, ADVISORIES, json_pack("{s:b}", "metadata", true));
         /* Without an API, Composer demands this member. */

@@ -4,6 +4,7 @@
  *     simple/                          all projects          simple/<project>/   a project's files
  *     <project>/<version>/<file>       the file; with ".metadata" appended, its metadata (PEP 658)
  *     pypi/<project>[/<version>]/json  a version's metadata
+ *     v1/query, v1/querybatch, v1/vulns/<id>   audits, as in OSV's API
  *     POST / or legacy/                an upload */
 #include "src/formats/pypi/pypi.h"
 
@@ -13,6 +14,7 @@
 
 #include "pantera/format.h"
 #include "pantera/registry/document.h"
+#include "src/formats/common/audit/audit.h"
 #include "src/formats/common/clients.h"
 #include "src/formats/common/verbs.h"
 #include "src/formats/pypi/names.h"
@@ -173,7 +175,8 @@ static void pypi_handle(struct http_request *req, const struct repo *repo, const
         { 0 },
     };
 
-    format_dispatch(req, repo, path, verbs, reply_fail);
+    if (!osv_handle(req, repo, path))
+        format_dispatch(req, repo, path, verbs, reply_fail);
 }
 
 static const char *pypi_package_key(struct arena *a, const char *package)

@@ -8,15 +8,20 @@
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/registry/findings.h"
 #include "pantera/registry/reach.h"
 #include "src/registry/members.h"
 
 #define PIECE KIB(128) /* the most that the HTTP client gives at once */
+#define COLLECTED_MOST MIB(32)
 
 struct forward {
     struct http_request *req; /* NULL: it has ended */
     struct worker *worker;
     registry_fail_cb *failed;
+    document_cb *read; /* gets the answer in place of the client; or NULL */
+    void *read_arg;
+    struct buf collected;
     struct arena arena;
     int64_t proxy_id; /* of the repository whose remote is asked */
     struct upstream_remote remote;
@@ -37,6 +42,7 @@ struct forward_link { /* the request's memory */
 static void forward_free(struct forward *w)
 {
     arena_release(&w->arena);
+    buf_free(&w->collected);
     free(w->body);
     free(w);
 }
@@ -53,6 +59,14 @@ static void on_request_end(void *arg)
         upstream_cancel(&w->request);
     else
         forward_free(w);
+}
+
+static void forward_fail(struct forward *w, enum err e, const struct why *why)
+{
+    if (w->read)
+        w->read(w->req, e, why, NULL, 0, w->read_arg);
+    else
+        w->failed(w->req, e, why);
 }
 
 static void forward_end(struct forward *w)
@@ -82,6 +96,8 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct forward *w = r->arg;
 
+    if (w->read && buf_add(&w->collected, data, size) != OK)
+        upstream_cancel(r);
     if (!w->req || !w->begun)
         return true;
     if (w->writing) {
@@ -111,7 +127,7 @@ static void on_head(struct upstream_request *r)
 {
     struct forward *w = r->arg;
 
-    if (!w->req)
+    if (!w->req || w->read)
         return;
     const char *const kept[] = { "etag",        "last-modified", "vary",   "content-encoding",
                                  "retry-after", "link",          w->notice };
@@ -134,8 +150,12 @@ static void on_done(struct upstream_request *r)
         forward_free(w);
         return;
     }
+    if (w->read && r->status == 200 && r->outcome == UPSTREAM_OK) {
+        w->read(w->req, OK, NULL, w->collected.data, w->collected.length, w->read_arg);
+        return;
+    }
     if (!w->begun) {
-        w->failed(w->req, r->err ? r->err : ERR_UPSTREAM, &r->why);
+        forward_fail(w, r->err ? r->err : ERR_UPSTREAM, &r->why);
         return;
     }
     if ((r->length >= 0 && w->req->method != HTTP_M_HEAD && w->received < r->length) ||
@@ -174,7 +194,7 @@ static void forward_ask(struct forward *w)
     };
     e = upstream_submit(w->worker->upstream, &w->request, &why);
     if (e)
-        w->failed(w->req, e, &why);
+        forward_fail(w, e, &why);
     else
         w->asking = true;
 }
@@ -207,28 +227,54 @@ static bool remote_find(struct forward *w, const struct repo *repo)
     return false;
 }
 
-void registry_forward(struct http_request *req, const struct repo *repo, const char *url_path, char *body,
-                      registry_fail_cb *failed)
+static struct forward *forward_new(struct http_request *req, const struct repo *repo, const char *url_path,
+                                   char *body)
 {
     struct forward *w = calloc(1, sizeof *w);
     struct forward_link *link = arena_alloc(&req->arena, sizeof *link);
-    struct why why;
 
     check(w != NULL);
     arena_init(&w->arena);
     w->req = req;
     w->worker = worker_of(req);
-    w->failed = failed;
+    buf_init(&w->collected, COLLECTED_MOST);
     w->path = arena_strdup(&w->arena, url_path);
     w->method = arena_strdup(&w->arena, req->method_text);
     w->notice = arena_printf(&w->arena, "%s-notice", repo->format);
     w->body = body;
     link->forward = w;
     http_on_end(req, on_request_end, link);
+    return w;
+}
+
+static void forward_begin(struct forward *w, const struct repo *repo)
+{
+    const struct http_request *req = w->req;
+    struct why why;
+
     if (req->reach)
-        failed(req, refusal_repo(req->principal, req->reach->repo, true, REPO_READ, &why), &why);
+        forward_fail(w, refusal_repo(req->principal, req->reach->repo, true, REPO_READ, &why), &why);
     else if (!remote_find(w, repo))
-        failed(req, fail(&why, ERR_NOT_FOUND, "'%.200s' has no upstream to ask", repo->name), &why);
+        forward_fail(w, fail(&why, ERR_NOT_FOUND, "'%.200s' has no upstream to ask", repo->name), &why);
     else
         forward_ask(w);
+}
+
+void registry_forward(struct http_request *req, const struct repo *repo, const char *url_path, char *body,
+                      registry_fail_cb *failed)
+{
+    struct forward *w = forward_new(req, repo, url_path, body);
+
+    w->failed = failed;
+    forward_begin(w, repo);
+}
+
+void registry_forward_read(struct http_request *req, const struct repo *repo, const char *url_path,
+                           char *body, document_cb *done, void *arg)
+{
+    struct forward *w = forward_new(req, repo, url_path, body);
+
+    w->read = done;
+    w->read_arg = arg;
+    forward_begin(w, repo);
 }

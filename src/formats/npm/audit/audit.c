@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* npm audit asks for the advisories about the packages of a project. Only upstream
- * knows them, but it must not learn the names of private packages, which are in the same list.
+/* npm audit asks for the advisories about the packages of a project. Upstream
+ * is asked too, but it must not learn the names of private packages, which are in the same list.
  *
  *   pool   unpack and read the list, collect its names
- *   loop   ask the registry which of them are private, some in each turn
+ *   loop   ask the registry which of them are private and which have findings, some in each turn
  *   pool   write the list without them
- *   loop   forward it; the answer is streamed back */
+ *   loop   forward it; the answer is streamed back, or merged with the findings */
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,6 +17,7 @@
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/task.h"
+#include "src/formats/common/audit/audit.h"
 #include "src/formats/npm/audit/audit.h"
 #include "src/formats/npm/npm.h"
 
@@ -33,7 +34,7 @@ struct audit {
     char *path;
     struct buf list; /* as the client sent it */
     char *text;      /* for upstream; NULL: no public packages */
-    json_t *json, *names;
+    json_t *json, *names, *findings;
     const char **name; /* the keys of `names` */
     bool *private;
     unsigned count, judged, turns;
@@ -46,6 +47,7 @@ static void audit_free(struct audit *a)
     buf_free(&a->list);
     json_decref(a->json);
     json_decref(a->names);
+    json_decref(a->findings);
     free(a->name);
     free(a->private);
     free(a->path);
@@ -128,6 +130,8 @@ static void audit_write(struct work *work)
     }
     json_decref(list);
     json_decref(hidden);
+    if (json_object_size(a->findings))
+        return;
     json_decref(a->json); /* here on the pool, because it takes long */
     a->json = NULL;
 }
@@ -141,6 +145,22 @@ static void audit_end(struct audit *a, enum err e)
     audit_free(a);
 }
 
+static void audit_forward(struct audit *a, const struct repo *proxy)
+{
+    struct http_request *req = a->task.req;
+
+    reach_lift(req); /* advisories are public */
+    if (json_object_size(a->findings) || registry_has_advisories(req, proxy)) {
+        json_t *ours = json_pack("{s:o*, s:o}", "list", a->json, "findings", a->findings);
+        a->json = a->findings = NULL;
+        registry_forward_read(req, proxy, a->path, a->text, audit_answer,
+                              audit_merger(req, a->bulk ? npm_audit_merge_bulk : npm_audit_merge_tree, ours));
+    } else {
+        registry_forward(req, proxy, a->path, a->text, reply_fail);
+    }
+    a->text = NULL;
+}
+
 static void audit_written(struct work *work)
 {
     struct audit *a = container_of(work, struct audit, work);
@@ -151,11 +171,8 @@ static void audit_written(struct work *work)
         a->err = fail(&a->why, ERR_NOT_FOUND, "'%.200s' has no upstream any more", a->task.repo.name);
     else if (a->task.req && !a->text)
         reply_done(a->task.req, 200, json_object());
-    else if (a->task.req) {
-        reach_lift(a->task.req); /* advisories are public */
-        registry_forward(a->task.req, proxy, a->path, a->text, reply_fail);
-        a->text = NULL;
-    }
+    else if (a->task.req)
+        audit_forward(a, proxy);
     audit_end(a, a->err);
 }
 
@@ -172,8 +189,8 @@ static void audit_judge(struct task *task)
         audit_end(a, fail(&a->why, ERR_TOO_BIG, "the list names too many packages"));
         return;
     }
-    a->judged += registry_private_names(a->task.worker->registry, repo, a->name + a->judged,
-                                        a->count - a->judged, a->private + a->judged);
+    a->judged += registry_findings(a->task.req, repo, a->name + a->judged, a->count - a->judged,
+                                   a->private + a->judged, a->findings);
     if (a->judged < a->count)
         loop_post(&a->task.worker->loop, &a->turn);
     else
@@ -203,6 +220,7 @@ static void on_list(struct http_request *req, char *data, size_t size, enum err 
     a = task_new(sizeof *a, req, repo);
     a->turn.run = audit_judge;
     a->bulk = path->what == NPM_BULK;
+    a->findings = json_object();
     a->path = strdup(path->whole);
     check(a->path != NULL);
     buf_init(&a->list, PACKED_MOST);

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps that the audit routes of the formats share. */
+#include "src/formats/common/audit/audit.h"
+
+#include <string.h>
+
+#include "pantera/archive.h"
+#include "pantera/base/json.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/text.h"
+#include "pantera/base/work.h"
+#include "pantera/registry/task.h"
+#include "pantera/reply.h"
+
+#define ANSWER_MOST MIB(32)
+
+/* --- looking up --- */
+
+struct lookup_task {
+    struct request_task task;
+    struct task turn;
+    struct audit_lookup *found;
+    unsigned at;
+    audit_lookup_cb *done;
+};
+
+static void lookup_turn(struct task *turn)
+{
+    struct lookup_task *t = container_of(turn, struct lookup_task, turn);
+    const struct repo *repo = task_repo(&t->task);
+    struct http_request *req = t->task.req;
+    struct audit_lookup *found = t->found;
+
+    if (req && repo) {
+        t->at += registry_findings(req, repo, found->names + t->at, found->count - t->at,
+                                   found->private + t->at, found->findings);
+        if (t->at < found->count) {
+            loop_post(&t->task.worker->loop, turn);
+            return;
+        }
+        t->done(req, repo, found);
+    } else if (req) {
+        reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' was deleted", t->task.repo.name);
+    }
+    task_free(&t->task);
+}
+
+void audit_look_up(struct http_request *req, const struct repo *repo, json_t *names, audit_lookup_cb *done)
+{
+    struct lookup_task *t = task_new(sizeof *t, req, repo);
+    struct audit_lookup *found = arena_alloc(&req->arena, sizeof *found);
+    size_t room = json_object_size(names) + 1;
+
+    found->names = (const char **)arena_alloc(&req->arena, room * sizeof *found->names);
+    found->private = arena_alloc(&req->arena, room * sizeof *found->private);
+    found->findings = json_in(&req->arena, json_object());
+    for (void *at = json_object_iter(names); at; at = json_object_iter_next(names, at))
+        found->names[found->count++] = json_object_iter_key(at);
+    t->found = found;
+    t->done = done;
+    t->turn.run = lookup_turn;
+    lookup_turn(&t->turn);
+}
+
+/* --- answering --- */
+
+struct merger {
+    audit_merge_fn *merge;
+    json_t *ours;
+};
+
+struct answer_task {
+    struct request_task task;
+    struct work work;
+    struct merger merger;
+    const char *upstream;
+    size_t upstream_size;
+    bool upstream_failed;
+    json_t *answer;
+};
+
+void *audit_merger(struct http_request *req, audit_merge_fn *merge, json_t *ours)
+{
+    const struct merger merger = { merge, json_in(&req->arena, ours) };
+
+    return arena_memdup(&req->arena, &merger, sizeof merger);
+}
+
+static json_t *upstream_parse(const char *data, size_t size)
+{
+    json_t *answer = NULL;
+    struct buf plain;
+
+    if (size < 2 || memcmp(data, "\x1f\x8b", 2) != 0)
+        return json_read_foreign(data, size, 0, NULL);
+    buf_init(&plain, ANSWER_MOST);
+    if (archive_unpack(data, size, &plain, &(struct why){ "" }) == OK)
+        answer = json_read_foreign(plain.data, plain.length, 0, NULL);
+    buf_free(&plain);
+    return answer;
+}
+
+/* Pool thread. */
+static void answer_merge(struct work *work)
+{
+    struct answer_task *t = container_of(work, struct answer_task, work);
+    struct arena *a = &t->task.arena;
+
+    if (t->upstream) {
+        t->answer = json_in(a, upstream_parse(t->upstream, t->upstream_size));
+        t->upstream_failed = !json_is_object(t->answer);
+    }
+    if (!json_is_object(t->answer))
+        t->answer = json_in(a, json_object());
+    t->merger.merge(a, t->answer, t->merger.ours);
+}
+
+static void on_merged(struct work *work)
+{
+    struct answer_task *t = container_of(work, struct answer_task, work);
+
+    if (t->task.req && t->upstream_failed)
+        http_set_header(t->task.req, "Pantera-Warning",
+                        "upstream has not answered; these are only this server's advisories");
+    if (t->task.req)
+        reply_json(t->task.req, 200, json_incref(t->answer));
+    task_free(&t->task);
+}
+
+void audit_answer(struct http_request *req, enum err e, const struct why *why, const char *data, size_t size,
+                  void *arg)
+{
+    struct answer_task *t = task_new(sizeof *t, req, NULL);
+
+    t->merger = *(struct merger *)arg;
+    json_in(&t->task.arena, json_incref(t->merger.ours)); /* the request can end before the pool's work */
+    t->upstream_failed = e != OK && e != ERR_NOT_FOUND;
+    if (e == OK && size) {
+        t->upstream = arena_memdup(&t->task.arena, data, size);
+        t->upstream_size = size;
+    }
+    work_submit_index((struct work_input){ .parsed = t->upstream_size }, &t->work, &t->task.worker->loop,
+                      answer_merge, on_merged);
+}
+
+/* --- findings --- */
+
+const char *finding_level_name(const json_t *finding)
+{
+    static const char *const names[] = { [LEVEL_LOW] = "low",
+                                         [LEVEL_MODERATE] = "moderate",
+                                         [LEVEL_HIGH] = "high",
+                                         [LEVEL_CRITICAL] = "critical" };
+
+    return names[json_integer_value(json_object_get(finding, "level"))];
+}
+
+/* The id, then the aliases, then NULL. */
+static const char *finding_id_at(const json_t *finding, size_t position)
+{
+    if (position == 0)
+        return json_get_text(finding, "id");
+    return json_string_value(json_array_get(json_object_get(finding, "aliases"), position - 1));
+}
+
+const char *finding_cve(const json_t *finding)
+{
+    for (size_t i = 0; finding_id_at(finding, i); i++)
+        if (strncmp(finding_id_at(finding, i), "CVE-", 4) == 0)
+            return finding_id_at(finding, i);
+    return NULL;
+}
+
+static bool entry_has_id(const json_t *entry, const char *id)
+{
+    const char *const texts[] = { path_file_name(json_get_text(entry, "url")),
+                                  path_file_name(json_get_text(entry, "link")), json_get_text(entry, "cve"),
+                                  json_get_text(entry, "remoteId"), json_get_text(entry, "advisoryId") };
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        if (strcmp(texts[i], id) == 0)
+            return true;
+    return false;
+}
+
+bool finding_is_among(const json_t *finding, const json_t *entries)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach (entries, i, entry)
+        for (size_t k = 0; finding_id_at(finding, k); k++)
+            if (entry_has_id(entry, finding_id_at(finding, k)))
+                return true;
+    return false;
+}
+
+json_t *audit_list_at(json_t *object, const char *key)
+{
+    if (!json_is_array(json_object_get(object, key)))
+        json_object_set_new(object, key, json_array());
+    return json_object_get(object, key);
+}
+
+json_t *audit_object_at(json_t *object, const char *key)
+{
+    if (!json_is_object(json_object_get(object, key)))
+        json_object_set_new(object, key, json_object());
+    return json_object_get(object, key);
+}
+
+static struct finding_interval interval_read(char *conditions)
+{
+    struct finding_interval interval = { .low = "", .high = "" };
+
+    for (const char *condition; (condition = strsep(&conditions, " "));) {
+        const char *version = condition + strspn(condition, "<>=*");
+        bool is_included = version == condition || strchr(condition, '=');
+        if (*version && *condition != '<') {
+            interval.low = version;
+            interval.has_low = is_included;
+        }
+        if (*version && *condition != '>') {
+            interval.high = version;
+            interval.has_high = is_included;
+        }
+    }
+    return interval;
+}
+
+unsigned finding_intervals(struct arena *a, const json_t *finding, struct finding_interval **ret)
+{
+    char *range = arena_strdup(a, json_get_text(finding, "versions"));
+    unsigned count = 0;
+
+    *ret = NULL;
+    for (char *alternative; (alternative = strsep(&range, "|"));) {
+        if (!*alternative)
+            continue;
+        *ret = arena_grow(a, *ret, count, sizeof **ret);
+        (*ret)[count++] = interval_read(alternative);
+    }
+    return count;
+}

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers the audit of a client from upstream's advisories and our findings (pantera/registry/findings.h). */
+#ifndef FORMATS_COMMON_AUDIT_H
+#define FORMATS_COMMON_AUDIT_H
+
+#include "pantera/registry/findings.h"
+
+/* --- on the loop --- */
+
+struct audit_lookup { /* the request's memory */
+    const char **names;
+    bool *private;
+    unsigned count;
+    json_t *findings; /* {name: [finding]} */
+};
+typedef void audit_lookup_cb(struct http_request *req, const struct repo *repo, struct audit_lookup *found);
+/* Looks up the keys of `names`, some in each turn of the loop. `done` does not run if the request ends. */
+void audit_look_up(struct http_request *req, const struct repo *repo, json_t *names, audit_lookup_cb *done);
+
+/* Adds `ours` to upstream's answer, which is an object. Runs on a pool thread. */
+typedef void audit_merge_fn(struct arena *a, json_t *answer, json_t *ours);
+/* The argument of audit_answer. Takes `ours`, which the loop must not change afterwards. */
+void *audit_merger(struct http_request *req, audit_merge_fn *merge, json_t *ours);
+/* Replies with upstream's answer and ours. After an error, it replies with ours alone. */
+document_cb audit_answer;
+
+/* --- pure --- */
+
+const char *finding_level_name(const json_t *finding);
+const char *finding_cve(const json_t *finding); /* or NULL */
+/* True if one of upstream's entries is about the finding, under any of its ids. */
+bool finding_is_among(const json_t *finding, const json_t *entries);
+/* The member of an object, which is made anew if it is missing or has another type. */
+json_t *audit_list_at(json_t *object, const char *key);
+json_t *audit_object_at(json_t *object, const char *key);
+
+struct finding_interval {
+    const char *low, *high; /* "": no limit */
+    bool has_low, has_high; /* the limit itself is affected */
+};
+unsigned finding_intervals(struct arena *a, const json_t *finding, struct finding_interval **ret);
+
+/* --- osv.c --- */
+
+/* Answers v1/query, v1/querybatch and v1/vulns/ID. False: the request is about something else. */
+bool osv_handle(struct http_request *req, const struct repo *repo, const char *path);
+
+#endif

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Adds this server's findings to both kinds of answers. Pure. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/format.h"
+#include "src/formats/common/audit/audit.h"
+#include "src/formats/npm/audit/audit.h"
+
+enum { PATHS_MOST = 100, PATH_BYTES_MOST = 500 };
+
+static bool finding_has(const json_t *finding, const char *version)
+{
+    return version && range_contains(format_rules("npm"), json_get_text(finding, "versions"), version);
+}
+
+/* Clients want a number, and cache by it. This one is the same on all nodes, and above upstream's. */
+static json_int_t advisory_number(const char *name, const json_t *finding)
+{
+    const char *const texts[] = { name, json_get_text(finding, "id") };
+    const uint32_t first = 1000000000;
+    uint32_t hash = 0;
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        for (const char *c = texts[i]; *c; c++)
+            hash = (uint32_t)(((uint64_t)hash * 65599 + (unsigned char)*c) % (first + 7));
+    return (json_int_t)first + hash;
+}
+
+static json_t *advisory_json(const char *name, const json_t *finding)
+{
+    return json_pack("{s:I, s:s, s:s, s:s, s:s, s:[]}", "id", advisory_number(name, finding), "url",
+                     json_get_text(finding, "link"), "title", json_get_text(finding, "summary"), "severity",
+                     finding_level_name(finding), "vulnerable_versions", json_get_text(finding, "versions"),
+                     "cwe");
+}
+
+/* --- {name: [versions]} --- */
+
+static bool finding_has_any(const json_t *finding, const json_t *versions)
+{
+    const json_t *version;
+    size_t i;
+
+    json_array_foreach (versions, i, version)
+        if (finding_has(finding, json_string_value(version)))
+            return true;
+    return false;
+}
+
+void npm_audit_merge_bulk(struct arena *a, json_t *answer, json_t *ours)
+{
+    json_t *list = json_object_get(ours, "list"), *findings, *finding;
+    const char *name;
+    size_t i;
+
+    json_object_foreach (json_object_get(ours, "findings"), name, findings)
+        json_array_foreach (findings, i, finding)
+            if (finding_has_any(finding, json_object_get(list, name)) &&
+                !finding_is_among(finding, json_object_get(answer, name)))
+                json_array_append_new(audit_list_at(answer, name), advisory_json(name, finding));
+    json_object_del(ours, "list"); /* here on the pool, because it takes long */
+}
+
+/* --- the tree --- */
+
+/* Fills `places`, {name: {version: [path]}}, for the names that have findings. */
+/* NOLINTNEXTLINE(misc-no-recursion): jansson reads at most 2048 levels */
+static void places_find(const json_t *node, const char *above, const json_t *findings, json_t *places)
+{
+    json_t *package;
+    const char *name;
+
+    json_object_foreach (json_object_get(node, "dependencies"), name, package) {
+        json_t *path = *above && strlen(above) < PATH_BYTES_MOST ? json_sprintf("%s>%s", above, name)
+                                                                 : json_string(name);
+        if (json_object_get(findings, name)) {
+            json_t *paths = audit_list_at(audit_object_at(places, name), json_get_text(package, "version"));
+            if (json_array_size(paths) < PATHS_MOST)
+                json_array_append(paths, path);
+        }
+        places_find(package, path ? json_string_value(path) : "", findings, places);
+        json_decref(path);
+    }
+}
+
+static void count_add(json_t *counts, const char *key, size_t more)
+{
+    uint32_t count = (uint32_t)json_integer_value(json_object_get(counts, key));
+
+    json_object_set_new(counts, key, json_integer((json_int_t)count + (json_int_t)more));
+}
+
+static void tree_advisory_add(struct arena *a, json_t *answer, const char *name, const json_t *finding,
+                              json_t *places)
+{
+    json_t *hits = json_in(a, json_array()), *resolves = json_in(a, json_array()), *paths, *path;
+    json_int_t number = advisory_number(name, finding);
+    const char *version, *patched = "<0.0.0";
+    struct finding_interval *intervals;
+    size_t i;
+
+    json_object_foreach (places, version, paths) {
+        if (!finding_has(finding, version))
+            continue;
+        json_array_append_new(hits, json_pack("{s:s, s:O}", "version", version, "paths", paths));
+        json_array_foreach (paths, i, path)
+            json_array_append_new(resolves, json_pack("{s:I, s:O}", "id", number, "path", path));
+    }
+    if (!json_array_size(hits))
+        return;
+    for (unsigned k = 0, count = finding_intervals(a, finding, &intervals); k < count; k++)
+        if (*intervals[k].high && !finding_has(finding, intervals[k].high))
+            patched = arena_printf(a, ">=%s", intervals[k].high);
+    json_t *advisory = advisory_json(name, finding);
+    json_object_update_new(advisory,
+                           json_pack("{s:s, s:O, s:s, s:[s*]}", "module_name", name, "findings", hits,
+                                     "patched_versions", patched, "cves", finding_cve(finding)));
+    json_object_set_new(json_object_get(answer, "advisories"), arena_printf(a, "%lld", number), advisory);
+    json_array_append_new(
+        json_object_get(answer, "actions"),
+        json_pack("{s:s, s:s, s:O}", "action", "review", "module", name, "resolves", resolves));
+    count_add(json_object_get(json_object_get(answer, "metadata"), "vulnerabilities"),
+              finding_level_name(finding), json_array_size(resolves));
+}
+
+json_t *npm_audit_report_fill(json_t *report)
+{
+    static const char *const levels[] = { "info", "low", "moderate", "high", "critical" };
+    static const char *const totals[] = { "dependencies", "devDependencies", "optionalDependencies",
+                                          "totalDependencies" };
+
+    audit_list_at(report, "actions");
+    audit_object_at(report, "advisories");
+    audit_list_at(report, "muted");
+    json_t *metadata = audit_object_at(report, "metadata");
+    for (size_t i = 0; i < sizeof levels / sizeof *levels; i++)
+        count_add(audit_object_at(metadata, "vulnerabilities"), levels[i], 0);
+    for (size_t i = 0; i < sizeof totals / sizeof *totals; i++)
+        count_add(metadata, totals[i], 0);
+    return report;
+}
+
+void npm_audit_merge_tree(struct arena *a, json_t *answer, json_t *ours)
+{
+    json_t *places = json_in(a, json_object()), *upstreams = json_in(a, json_object()), *findings, *entry;
+    const char *key;
+    size_t i;
+
+    npm_audit_report_fill(answer);
+    json_object_foreach (json_object_get(answer, "advisories"), key, entry)
+        json_array_append(audit_list_at(upstreams, json_get_text(entry, "module_name")), entry);
+    places_find(json_object_get(ours, "list"), "", json_object_get(ours, "findings"), places);
+    json_object_foreach (json_object_get(ours, "findings"), key, findings)
+        json_array_foreach (findings, i, entry)
+            if (!finding_is_among(entry, json_object_get(upstreams, key)))
+                tree_advisory_add(a, answer, key, entry, json_object_get(places, key));
+    json_object_del(ours, "list"); /* here on the pool, because it takes long */
+}
