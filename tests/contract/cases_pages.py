@@ -47,3 +47,12 @@ def _(s):
     item = {"name": "lib", "format": "file", "repository": repo, "latest": str, "updated": TIME}
     s.expect(200, "GET", f"/search/packages?q=lib&repo={repo}", shape={"items": [item], "total": 1})
     s.expect(400, "GET", "/search/packages")
+
+
+@case("GET /affected", "200, 400, 404")
+def _(s):
+    repo, path = s.artifact()
+    r = s.expect(200, "GET", f"/affected?q=file:{path}&size=5000").json()
+    assert repo in [item["repository"] for item in r["stored"]["items"]], r
+    s.expect(400, "GET", "/affected")
+    s.expect(404, "GET", "/affected?q=CVE-1999-0")

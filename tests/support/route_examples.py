@@ -552,6 +552,7 @@ EXAMPLES = {
     "cache_delete": lambda s: Example(last=s.proxy),
     "packages_yank_post": Example(REASON),
     "packages_status_put": Example({"status": "quarantined", **REASON}),
+    "affected_get": Example(query="q=file:dir/f"),
     "explain_get": Example(query="url=/hidden-file/dir/f"),
     "markdown_post": Example(body={"text": "# A readme"}),
     "search_get": Example(query="q=dir"),

@@ -12,6 +12,11 @@
 void download_recorder_note(const struct http_request *req, const struct repo *repo, const char *path,
                             const char *name, const char *version);
 
+/* For such a format: the first member of `repo` that has stored `path`, with the file's digests. Without such
+ * a member it returns `repo`, and the digests have no kind. */
+const struct repo *download_sender(struct http_request *req, const struct repo *repo, const char *path,
+                                   struct digest_values *ret_digests);
+
 void download_recorder_start(struct worker *w); /* on its loop, before any worker serves */
 /* Call it on any thread after the last request. Writes what waits, for a few seconds at most, and then posts
  * `done` to `home`. */

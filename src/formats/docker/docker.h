@@ -134,7 +134,11 @@ struct oci_call { /* in the request's arena, like all that its members point to 
     const char *short_image;
     enum err short_err; /* what the request for short_image gave */
     struct why short_why;
-    bool tag_moved; /* remote_manifest.c: the request has begun again because of that */
+    bool tag_moved;                /* remote_manifest.c: the request has begun again because of that */
+    struct {                       /* the manifest that a proxy or a group last tried to send */
+        const char *path, *digest; /* digest NULL: it was not judged, and `member` is unset */
+        struct repo_ref member;
+    } pull;
 };
 /* Finds the repository again after an asynchronous step. NULL: it was deleted; the error reply is
  * sent. */

@@ -15,6 +15,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/download_recorder.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
@@ -241,6 +242,31 @@ static void on_answer_failed(struct http_request *req, enum err e, const struct 
     manifest_failed(req, e, why);
 }
 
+/* Without a policy nothing has read the manifest, so the stored row tells the member and the digest. */
+static void on_pulled(void *arg)
+{
+    struct oci_call *c = arg;
+    struct http_request *req = c->req;
+    const char *digest = c->pull.digest;
+    const struct repo *repo = repo_ref_get(worker_of(req)->registry, digest ? &c->pull.member : &c->repo);
+    struct digest_values stored = { 0 };
+
+    if (!repo || req->status < 200 || req->status >= 400)
+        return;
+    if (!digest)
+        repo = download_sender(req, repo, c->pull.path, &stored);
+    if (stored.kinds) {
+        struct oci_digest sha256 = oci_digest_of(&stored, DIGEST_SHA256);
+        digest = oci_digest_text(&req->arena, &sha256);
+    }
+    if (strchr(c->reference, ':'))
+        digest = c->reference;
+    else
+        oci_note_pull(c, repo, c->reference);
+    if (digest && req->method == HTTP_M_GET)
+        oci_note_pull(c, repo, digest);
+}
+
 static void answer(struct ask *q)
 {
     const struct repo *repo = oci_repo(q->call);
@@ -249,6 +275,10 @@ static void answer(struct ask *q)
     if (!repo)
         return;
     d = document_of(q, &manifest_kind, q->call->reference, q->digest ? q->digest : "");
+    if (!q->call->pull.path)
+        http_on_end(q->call->req, on_pulled, q->call);
+    q->call->pull.path = d.path;
+    q->call->pull.digest = q->digest;
     registry_document(q->call->req, repo, &d, on_answer_failed);
 }
 
@@ -325,14 +355,6 @@ static void learn(struct ask *q, const struct repo *member, const char *digest, 
     registry_document_read(q->call->req, member, &d, image ? on_image : on_date, q);
 }
 
-static void pull_note(struct ask *q, const struct repo *member, const struct policy_named *n)
-{
-    if (n->alias)
-        oci_note_pull(q->call, member, n->alias);
-    if (q->call->req->method == HTTP_M_GET)
-        oci_note_pull(q->call, member, n->version);
-}
-
 /* Judges one member's manifest. True: the request is answered or continues with another read. */
 static bool judge(struct ask *q, const json_t *facts)
 {
@@ -356,12 +378,12 @@ static bool judge(struct ask *q, const json_t *facts)
     if (n.released_ms < 0 && q->looks >= LOOKS)
         n.released_ms = 0;
     q->digest = n.version;
+    q->call->pull.member = repo_ref_of(member);
     if (q->call->short_image) { /* blocks of that name hold too; the age counts under the full name */
         struct policy_named old = { q->call->short_image, n.alias, n.version, .released_ms = 1 };
         e = registry_judge(w, member, &old, &why, &until_ms);
     }
     if (!e && !json_is_true(json_object_get(facts, "judged"))) {
-        pull_note(q, member, &n);
         answer(q);
         return true;
     }
@@ -370,7 +392,6 @@ static bool judge(struct ask *q, const json_t *facts)
     if (e == ERR_AGAIN && wants) {
         learn(q, member, arena_strdup(a, wants), facts);
     } else if (!e) {
-        pull_note(q, member, &n);
         let_through(q, member, &n, facts);
     } else if (!q->err) {
         q->err = e;

@@ -593,7 +593,7 @@ static void open_proxy(struct source *s, const struct repo *repo)
                                             (unsigned long long)hash_text(s->only_remote), s->document->path)
                              : s->document->path;
     if (is_younger(s, rules->document_ttl_ms)) {
-        figure_add(repo, FIGURE_HIT, !s->background);
+        figure_add(repo, FIGURE_HIT, !s->background && !s->is_unjudged);
         open_cached(s, repo);
     } else if (missing_known(repo->id, s->path)) {
         figure_add(repo, FIGURE_NEGATIVE, !s->background);

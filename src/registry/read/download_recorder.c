@@ -22,6 +22,7 @@
 #include "pantera/base/limits.h"
 #include "pantera/meta/artifacts/download_record.h"
 #include "pantera/worker.h"
+#include "src/registry/internal.h"
 
 enum { SHARD_BITS = 3, SHARDS = 1 << SHARD_BITS, SHARD_BATCH = DOWNLOAD_BATCH / SHARDS, SHARD_REPEATS = 24 };
 enum { FIRST_TICK_MS = 10, TICK_MS = 200, NEW_MS = 1000, REPEATS_MS = 2000, FINISH_MS = 3000 };
@@ -168,6 +169,23 @@ void download_recorder_note(const struct http_request *req, const struct repo *r
         s->dropped_ms = now_ms;
     }
     pthread_mutex_unlock(&s->lock);
+}
+
+const struct repo *download_sender(struct http_request *req, const struct repo *repo, const char *path,
+                                   struct digest_values *ret_digests)
+{
+    struct registry *r = worker_of(req)->registry;
+    struct warm_entry *entry;
+
+    ret_digests->kinds = 0;
+    for (const struct repo **member = registry_members(r, &req->arena, repo, REPO_GROUP); *member; member++) {
+        if (entry_get(r, (*member)->id, path, &entry) != OK)
+            continue;
+        *ret_digests = entry->row.digests;
+        warm_release(entry);
+        return *member;
+    }
+    return repo;
 }
 
 /* --- reporting --- */

@@ -184,17 +184,18 @@ struct finding {
 
 static struct package_stored stored_read(struct sql *q)
 {
-    return (struct package_stored){ sql_int(q, 0), sql_str(q, 1, NULL), sql_str(q, 2, NULL),
-                                    sql_str(q, 3, NULL), sql_str(q, 4, NULL) };
+    return (struct package_stored){ sql_int(q, 0),       sql_str(q, 1, NULL), sql_str(q, 2, NULL),
+                                    sql_str(q, 3, NULL), sql_str(q, 4, NULL), sql_str(q, 5, NULL) };
 }
 
 /* The index ignores case, so the key decides whether a name between `from` and `to` is the package. */
 static void names_find(const struct finding *f, const char *from, const char *to)
 {
-    struct sql *q = sql_read(f->reader, "SELECT DISTINCT r.id, r.name, r.type, a.name, a.version "
+    struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version, min(a.path) "
                                         "FROM artifact a INDEXED BY artifact_by_folded_name "
                                         "CROSS JOIN repository r ON r.id = a.repo_id WHERE a.doc IS NOT NULL "
-                                        "AND a.name COLLATE NOCASE BETWEEN ? AND ? LIMIT ?");
+                                        "AND a.name COLLATE NOCASE BETWEEN ? AND ? "
+                                        "GROUP BY r.id, a.name, a.version LIMIT ?");
 
     sql_bind(q, "ssi", from, to, (int64_t)FOUND_MOST);
     while (sql_row(q)) {
@@ -222,14 +223,33 @@ static void folders_find(const struct finding *f)
 
 static void path_find(const struct finding *f)
 {
-    struct sql *q = sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version FROM repository r "
-                                        "CROSS JOIN artifact a ON a.repo_id = r.id AND a.path = ?1 "
-                                        "WHERE a.doc IS NOT NULL AND a.name <> ?1");
+    struct sql *q =
+        sql_read(f->reader, "SELECT r.id, r.name, r.type, a.name, a.version, a.path FROM repository r "
+                            "CROSS JOIN artifact a ON a.repo_id = r.id AND a.path = ?1 "
+                            "WHERE a.doc IS NOT NULL AND a.name <> ?1");
 
     sql_bind(q, "s", f->key);
     while (sql_row(q)) {
         struct package_stored s = stored_read(q);
         if (types_fit(f->type, s.type))
+            f->each(&s, f->arg);
+    }
+    sql_end(q);
+}
+
+/* A proxy keeps the tags of images as documents, whose rows have no name. */
+static void cached_tags_find(const struct finding *f)
+{
+    struct sql *q =
+        sql_read(f->reader, "SELECT r.id, r.name, r.type, ?1, substr(a.path, length(?2) + 1), a.path "
+                            "FROM repository r CROSS JOIN artifact a ON a.repo_id = r.id "
+                            "AND a.path BETWEEN ?2 AND ?2 || char(127) WHERE a.doc IS NULL LIMIT ?3");
+
+    sql_bind(q, "ssi", f->key, arena_printf(f->arena, "%s%s", f->key, type_versions(f->type)),
+             (int64_t)FOUND_MOST);
+    while (sql_row(q)) {
+        struct package_stored s = stored_read(q);
+        if (types_fit(f->type, s.type) && type_is_proxy(s.type))
             f->each(&s, f->arg);
     }
     sql_end(q);
@@ -245,6 +265,8 @@ void package_find(struct meta_reader *r, struct arena *a, const char *type, cons
     char *spelling = arena_strdup(a, f.key), *dot = spelling;
 
     names_find(&f, f.key, f.key);
+    if (*type_versions(type))
+        cached_tags_find(&f);
     if (!rules->notation)
         path_find(&f);
     else if (rules != type_rules(type))

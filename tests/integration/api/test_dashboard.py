@@ -94,9 +94,10 @@ def requests_of_all_nodes(cluster):
     wait_until("300 requests counted", all_counted, 10)
     took = time.monotonic() - began
     entries = last_index(cluster.nodes[0]) - before
-    # Whatever the number of requests, a node reports its figures every 0.5 s and its downloads every 2 s.
+    # Whatever the number of requests, a node reports its figures every 0.5 s and its downloads every 2 s,
+    # and writes to the record of downloads at most once a second.
     # The leader may still be sweeping the repositories that were deleted before.
-    reports, sweeps = (took / 0.5 + 2) + (took / 2 + 1), 20
+    reports, sweeps = (took / 0.5 + 2) + (took / 2 + 1) + (took + 1), 20
     assert entries <= 3 * reports + sweeps, (entries, took)
     seen = [totals(client, p) for client in clients for p in ("1h", "24h", "7d")]
     assert all(300 <= s["requests"] <= 300 + 90 + own for s in seen), seen

@@ -24,7 +24,7 @@ OTHER = "Another-Pass-2!"
 # Commands that other files drive.
 ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
-             "setup": "test_setup.py", "explain": "test_setup.py",
+             "setup": "test_setup.py", "explain": "test_setup.py", "affected": "test_affected.py",
              "audit": "test_audit.py", "import": "test_import.py", "backup": "test_backup.py",
              "job": "test_backup.py", "check": "test_check.py", "block": "test_blocks.py",
              "read-only": "test_read_only.py", "retention": "test_retention.py",

@@ -54,6 +54,7 @@ struct package_stored {
     int64_t repo_id;
     const char *repo, *type;
     const char *name, *version; /* as the artifact has them */
+    const char *path;           /* of one of its files */
 };
 /* Finds a package under every spelling of its name, in all repositories that fit `type`. For a stem
  * (meta/policy/notation.h) it finds the packages with that stem, and in a format without a

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+// Who is affected by a package or an advisory: who downloaded it, what contains it, and where it is stored.
+import {call, get} from '../../api.js';
+import {action, packageUrl, row, rows, screen, tag, tell, time} from '../../components.js';
+import {h} from '../../dom.js';
+import {form, formDialog} from '../../form.js';
+import {dateTime, number, t} from '../../texts.js';
+import {formatBadge} from '../../ui/formats.js';
+import {card, notice} from '../../ui/parts.js';
+import {sortableTable} from '../../ui/table.js';
+
+import {exportCsv} from './csv.js';
+
+/** @typedef {import('../../ui/table.js').Column} Column */
+
+/** @type {(title: Content, note: Content) => HTMLElement} */
+const stack = (title, note) => h('span', {class: 'stack grow'}, title, h('small', null, note));
+
+/** @type {(name: string, cell?: Column['cell'], more?: Partial<Column>) => Column} */
+const column = (name, cell = (item) => item[name], more = {}) =>
+    ({title: t(`affected.${name}`), cell, sort: (item) => item[name] ?? '', ...more});
+
+/** @param {Json} item */
+function packageCell({repository, package: name, version, tags}) {
+  const href = version && packageUrl(repository, name, tags?.[0] ?? version);
+  return stack(href ? h('a', {href}, name) : name, tags?.join(', ') || version);
+}
+
+/** @param {Json} item */
+function userCell({user, erased, job, token_label: label, token_id: id}) {
+  const name = user ?? t(erased ? 'affected.erased' : 'affected.anonymous');
+  if (job) return stack(name, t('affected.job', {name: job.subject ?? job.rule, run: job.run ?? ''}));
+  return stack(name, id && t('affected.token', {name: label ?? id}));
+}
+
+/** @param {Json} item */
+const relationCell = ({relation, dependency, dependency_versions: versions}) =>
+    [tag(t(`affected.${relation}`), relation === 'contains' ? 'bad' : 'warn'), ` ${dependency} ${versions}`];
+
+/** @type {(name: string, list: Json, columns: Column[], lead: string, warning?: Content) => HTMLElement} */
+function listCard(name, {items, total}, columns, lead, warning) {
+  const label = t(`affected.${name}`);
+  const rest = items.length < total && ` ${t('affected.more', {n: items.length})}`;
+  return card(
+      {title: `${label}: ${number(total)}`, lead: [lead, rest]}, warning,
+      total > 0 && sortableTable({label, columns, items}));
+}
+
+/** @param {Json} gap */
+const gapLine = ({reason, node, from, until}) =>
+    h('p', null, t(`affected.gap.${reason}`, {node, from: dateTime(from), until: until && dateTime(until)}));
+
+/** @param {Json} downloads */
+function downloadsCard(downloads) {
+  if (!downloads?.complete) {
+    return card(
+        t('affected.downloads'), notice('warn', t(downloads ? 'affected.no record' : 'affected.hidden')));
+  }
+  const {from, until, gaps} = downloads.complete;
+  const columns = [
+    column('user', userCell),
+    column(
+        'version',
+        (item) => stack(`${item.package} ${item.version}`, item.repository ?? t('affected.deleted'))),
+    column('address', undefined, {minor: true}),
+    column('first', (item) => time(item.first), {minor: true}),
+    column('last', (item) => time(item.last)),
+    column('count', (item) => number(item.count), {numeric: true, minor: true}),
+  ];
+  return listCard(
+      'downloads', downloads, columns, t('affected.period', {from: dateTime(from), until: dateTime(until)}),
+      gaps.length > 0 && notice('warn', h('div', null, gaps.map(gapLine))));
+}
+
+/** @param {Json} subject */
+function blockButton(subject) {
+  const submit = async (/** @type {Json} */ {reason}) => {
+    const block = await call('POST', '/blocks', {...subject, reason});
+    const versions = block.versions === '*' ? t('block.all versions') : block.versions;
+    tell(t('block.understood', {name: block.package, versions, n: block.matches}));
+  };
+  const name = `${t('affected.block')}: ${subject.package}`;
+  const fields = [{name: 'reason', type: 'text', required: true, hint: t('affected.block.why')}];
+  return action(t('affected.block'), () => formDialog(name, fields, submit, t('affected.block')), {name});
+}
+
+/** @type {(answer: Json, path: string, reader: Reader) => Content} */
+function answerCards(answer, path, reader) {
+  const place = [column('package', packageCell), column('repository')];
+  const subjectRow = (/** @type {Json} */ subject) =>
+      row(formatBadge(subject.format),
+          stack(subject.package, subject.versions === '*' ? t('block.all versions') : subject.versions),
+          reader.may('api_cooldown_permissions', 'write') && blockButton(subject));
+  return [
+    card(
+        {
+          title: answer.advisory ?? t('affected.package'),
+          actions: action(t('affected.export'), () => exportCsv(path))
+        },
+        rows(answer.packages.map(subjectRow), '')),
+    downloadsCard(answer.downloads),
+    listCard(
+        'contained', answer.contained, [...place, column('relation', relationCell)],
+        t('affected.contained.why'), !answer.contents_ready && notice('warn', t('affected.unread'))),
+    listCard('stored', answer.stored, place, t('affected.stored.why')),
+    answer.unknown.total > 0 &&
+        listCard('unknown', answer.unknown, [...place, column('reason')], t('affected.unknown.why')),
+  ];
+}
+
+/** @type {ScreenMaker} */
+export async function affected(_, query, reader) {
+  const q = query.get('q') ?? undefined;
+  const path =
+      `/affected?${new URLSearchParams([...query].filter(([key]) => ['q', 'versions'].includes(key)))}`;
+  const result = q && await get(path).then((answer) => answerCards(answer, path, reader), (error) => {
+    if (![400, 404].includes(error.status)) throw error;
+    return notice('bad', error.message);
+  });
+  const field = {
+    name: 'q',
+    type: 'text',
+    required: true,
+    label: t('affected.question'),
+    hint: t('affected.question.why'),
+    attributes: {autofocus: !q}
+  };
+  const submit = (/** @type {Json} */ value) =>
+      reader.go(`/console/affected?q=${encodeURIComponent(value.q.trim())}`);
+  return screen(
+      {title: t('affected'), lead: t('affected.why')},
+      form({fields: [field], value: {q}, label: t('affected.ask'), submit}), result);
+}

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `pantera affected`: where versions are stored, who has downloaded them, and what contains them. */
+#include "pantera/base/json.h"
+#include "src/cli/cli.h"
+
+enum { LARGEST_PAGE = 5000, UNKNOWN_SHOWN = 10 };
+
+static json_t *items_of(const json_t *answer, const char *list)
+{
+    return json_object_get(json_object_get(answer, list), "items");
+}
+
+/* All pages as one answer, or the page that the options name; the arena's. NULL: the error was printed. */
+static json_t *affected_fetch(struct cli *cli, const char *question, int *ret_exit)
+{
+    static const char *const lists[] = { "stored", "downloads", "contained", "unknown", NULL };
+    struct arena *a = &cli->arena;
+    const char *path = cli_query(cli, arena_printf(a, "/affected?q=%s", cli_escape(cli, question)),
+                                 (const char *const[]){ "versions", "page", "size", NULL });
+
+    if (cli_option(cli, "page") || cli_option(cli, "size"))
+        return json_in(a, cli_must(cli, "GET", path, NULL, ret_exit));
+    path = arena_printf(a, "%s&size=%d", path, LARGEST_PAGE);
+    json_t *answer = json_in(a, cli_must(cli, "GET", path, NULL, ret_exit));
+    for (int page = 1; json_flag_at(answer, "hasMore"); page++) {
+        json_t *next =
+            json_in(a, cli_must(cli, "GET", arena_printf(a, "%s&page=%d", path, page), NULL, ret_exit));
+        if (!next)
+            return NULL;
+        for (const char *const *list = lists; *list; list++)
+            json_array_extend(items_of(answer, *list), items_of(next, *list));
+        json_object_set_new(answer, "hasMore", json_boolean(json_flag_at(next, "hasMore")));
+    }
+    return answer;
+}
+
+static void list_print(const json_t *answer, const char *list, const char *title, const char *const columns[])
+{
+    long long total = json_integer_value(json_object_get(json_object_get(answer, list), "total"));
+    long long shown = (long long)json_array_size(items_of(answer, list));
+
+    printf("\n%s: %lld", title, total);
+    if (shown < total)
+        printf(" (%lld shown)", shown);
+    printf("\n");
+    if (shown)
+        cli_table(items_of(answer, list), columns);
+}
+
+static void download_describe(struct cli *cli, json_t *download)
+{
+    const json_t *job = json_object_get(download, "job");
+    const char *via = json_string_at(download, "token_label");
+
+    if (!json_string_at(download, "user"))
+        json_object_set_new(download, "user",
+                            json_string(json_flag_at(download, "erased") ? "(erased)" : "(anonymous)"));
+    if (!json_string_at(download, "repository"))
+        json_object_set_new(download, "repository", json_string("(deleted)"));
+    if (json_is_object(job))
+        via =
+            arena_printf(&cli->arena, "job %s %s", json_get_text(job, "subject"), json_get_text(job, "run"));
+    json_object_set_new(download, "via", json_string(via ? via : json_get_text(download, "token_id")));
+}
+
+static void downloads_print(struct cli *cli, const json_t *answer)
+{
+    const json_t *period = json_get_nested(answer, "downloads.complete"),
+                 *gaps = json_object_get(period, "gaps");
+    json_t *download;
+    size_t i;
+
+    if (!items_of(answer, "downloads")) {
+        printf("\nDownloaded: hidden; you need 'read' of api_download_permissions\n");
+        return;
+    }
+    if (!json_is_object(period)) {
+        printf("\nDownloaded: unknown; the record begins when the cluster has finished its upgrade\n");
+        return;
+    }
+    json_array_foreach (items_of(answer, "downloads"), i, download)
+        download_describe(cli, download);
+    list_print(answer, "downloads", "Downloaded",
+               (const char *const[]){ "USER:user", "TOKEN OR JOB:via", "ADDRESS:address",
+                                      "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
+                                      "FIRST:first", "LAST:last", "COUNT:count", NULL });
+    cli_print_line(arena_printf(&cli->arena, "The record is complete from %s until %s%s",
+                                json_get_text(period, "from"), json_get_text(period, "until"),
+                                json_array_size(gaps) ? ", but can lack downloads in these gaps:" : "."));
+    if (json_array_size(gaps))
+        cli_table(gaps,
+                  (const char *const[]){ "NODE:node", "FROM:from", "UNTIL:until", "REASON:reason", NULL });
+}
+
+int cli_affected(struct cli *cli, int argc, char **argv)
+{
+    int code = CLI_FAILED;
+    json_t *answer = affected_fetch(cli, argv[0], &code);
+
+    if (!answer)
+        return code;
+    if (cli->json) {
+        cli_print_json(answer);
+        return CLI_OK;
+    }
+    cli_table(json_object_get(answer, "packages"),
+              (const char *const[]){ "FORMAT:format", "PACKAGE:package", "VERSIONS:versions", NULL });
+    list_print(answer, "stored", "Stored",
+               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version", NULL });
+    downloads_print(cli, answer);
+    list_print(answer, "contained", "Contained",
+               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
+                                      "TAGS:tags", "RELATION:relation", "DEPENDENCY:dependency",
+                                      "VERSIONS:dependency_versions", NULL });
+    if (!json_flag_at(answer, "contents_ready"))
+        printf("Not all stored packages have been read yet, so this list can lack some.\n");
+    json_t *unknown = items_of(answer, "unknown");
+    while (json_array_size(unknown) > UNKNOWN_SHOWN && !cli_option(cli, "page") && !cli_option(cli, "size"))
+        json_array_remove(unknown, json_array_size(unknown) - 1);
+    list_print(answer, "unknown", "Unknown contents",
+               (const char *const[]){ "REPOSITORY:repository", "PACKAGE:package", "VERSION:version",
+                                      "TAGS:tags", "WHY:reason", NULL });
+    return CLI_OK;
+}
