@@ -19,6 +19,9 @@
 #include "pantera/base/work.h"
 #include "pantera/blob.h"
 #include "pantera/http/tls.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/advisories/advisory.h"
+#include "pantera/meta/advisories/match.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/backup.h"
@@ -267,6 +270,28 @@ static void render_jobs(struct buf *b, struct meta_reader *r)
         deletions_held(r));
 }
 
+static void render_advisories(struct buf *b, struct meta_reader *r)
+{
+    int64_t records = 0, newest_ms = 0, failing = 0;
+    struct advisory_source *all;
+    struct arena a;
+
+    arena_init(&a);
+    for (unsigned i = advisory_sources(r, &a, &all); i-- > 0;) {
+        records += all[i].records;
+        newest_ms = all[i].newest_ms > newest_ms ? all[i].newest_ms : newest_ms;
+        failing += *all[i].problem && json_has_text(advisory_sources_followed(r), all[i].name);
+    }
+    arena_release(&a);
+    one(b, "pantera_advisory_records", "gauge", "Stored OSV records.", (uint64_t)records);
+    one(b, "pantera_advisory_newest_timestamp_seconds", "gauge", "The date of the newest record.",
+        (uint64_t)newest_ms / 1000);
+    one(b, "pantera_advisory_sources_failing", "gauge", "Followed sources with a problem.",
+        (uint64_t)failing);
+    one(b, "pantera_advisory_matches_total", "counter",
+        "Matches of new records and blocks, in the whole cluster.", (uint64_t)matches_total(r));
+}
+
 static void render_certificate(const char *use, const char *file, int64_t expires_ms, void *arg)
 {
     struct buf *b = arg;
@@ -309,6 +334,7 @@ static void metrics_render(struct http_request *req, bool names)
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, with its write-ahead log.",
         meta_bytes(worker_of(req)->reader) + meta_wal_bytes());
     render_jobs(&b, worker_of(req)->reader);
+    render_advisories(&b, worker_of(req)->reader);
     trust_metrics(&b);
     webhooks_metrics(&b, worker_of(req)->reader, names);
     disk_metrics(&b, names);

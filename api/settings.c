@@ -10,11 +10,12 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/base/typed.h"
+#include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/artifacts/download_record.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/setting.h"
 
-enum kind { FIXED, MS, DURATION, SECONDS, COUNT, BOOL, PATH, LEVEL };
+enum kind { FIXED, MS, DURATION, SECONDS, COUNT, BOOL, PATH, LEVEL, URLS };
 
 /* --- the table --- */
 
@@ -38,6 +39,7 @@ static json_t *networks_json(const struct config *c)
 #define JSON_COUNT(v) json_integer((json_int_t)(v))
 #define JSON_BOOL(v) json_boolean(v)
 #define JSON_PATH(v) json_string(v)
+#define JSON_URLS(v) (v)
 #define JSON_LEVEL(v) json_string(v)
 
 #define SETTING(section, key, kind, least, most, standard, since)                                            \
@@ -96,6 +98,9 @@ static const struct row *row_find(const char *section, const char *key)
 
 static json_t *row_schema(const struct row *row)
 {
+    if (row->kind == URLS)
+        return json_pack("{s:[s, s], s:{s:s}, s:I}", "type", "array", "null", "items", "type", "string",
+                         "maxItems", (json_int_t)row->most);
     if (row->kind == BOOL)
         return json_pack("{s:[s, s]}", "type", "boolean", "null");
     if (row->kind == PATH || row->kind == LEVEL)
@@ -245,6 +250,24 @@ static bool path_good(const struct row *row, const char *text)
     return true;
 }
 
+/* Readers see these URLs, so they must have no place for a secret. */
+static bool urls_good(const struct row *row, const json_t *urls)
+{
+    bool good = json_is_array(urls) && json_array_size(urls) <= (size_t)row->most;
+    struct client_url url;
+    struct arena a;
+
+    arena_init(&a);
+    for (size_t i = 0; good && i < json_array_size(urls); i++) {
+        const char *text = json_string_value(json_array_get(urls, i)),
+                   *host = text ? strstr(text, "://") : NULL;
+        good = host && strchr(host + strlen("://"), '/') && *path_file_name(text) && !strpbrk(text, "?# ") &&
+               client_url(&a, NULL, text, &url, NULL) == OK;
+    }
+    arena_release(&a);
+    return good;
+}
+
 /* *ret: the value to store; a new reference. JSON null removes the setting, so that the node's
  * configuration applies again. */
 static enum err value_check(const struct worker *w, const struct row *row, json_t *value, json_t **ret,
@@ -272,6 +295,11 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
         e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be true or false", row->section, row->key);
     else if (row->kind == LEVEL && (!text || !log_level_parse(text, &level)))
         e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be debug, info, warn or error", row->section, row->key);
+    else if (row->kind == URLS && !urls_good(row, value))
+        e = fail(why, ERR_BAD_REQUEST,
+                 "'%s.%s' must be a list like [\"https://mirror.example/osv/all.zip\"], "
+                 "of at most %lld URLs without credentials or a query",
+                 row->section, row->key, (long long)row->most);
     else if (row->kind == PATH && !path_good(row, text))
         e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be a path like /metrics", row->section, row->key);
     else if (row->kind <= COUNT && !(e = number_check(row, value, &n, why))) {

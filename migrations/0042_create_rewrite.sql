@@ -13,7 +13,7 @@ CREATE TABLE rewrite (
 -- What a webhook's requests look like: 'standard', 'slack' or 'teams'.
 ALTER TABLE webhook ADD COLUMN format TEXT NOT NULL DEFAULT 'standard';
 
--- OSV records (pantera/meta/advisories/advisory.h). A withdrawn one stays, so that an older copy cannot undo that.
+-- OSV records (pantera/meta/advisories/advisory.h). Withdrawn ones stay, to keep older copies out.
 CREATE TABLE advisory (
     revision INTEGER PRIMARY KEY,           -- each new copy of a record gets the next number
     id TEXT NOT NULL COLLATE NOCASE,
@@ -59,6 +59,19 @@ CREATE TABLE advisory_package (
     PRIMARY KEY (family, key, revision, part)
 ) WITHOUT ROWID;
 CREATE INDEX advisory_package_by_id ON advisory_package (id);
+
+-- What new records and blocks have matched (pantera/meta/advisories/match.h). Earlier blocks are not new.
+CREATE TABLE advisory_match (
+    id INTEGER PRIMARY KEY,
+    found_ms INTEGER NOT NULL,
+    advisory TEXT COLLATE NOCASE,           -- NULL: a block is the cause
+    block INTEGER NOT NULL,                 -- or 0
+    repo_id INTEGER NOT NULL,
+    name TEXT NOT NULL,
+    data TEXT NOT NULL
+);
+CREATE INDEX advisory_match_by_name ON advisory_match (repo_id, name);
+INSERT INTO counter (name, value) SELECT 'matched_block', value FROM counter WHERE name = 'block';
 
 CREATE TABLE advisory_source (
     name TEXT PRIMARY KEY,

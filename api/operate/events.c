@@ -86,6 +86,11 @@ static const char *commit_type(const json_t *before, const json_t *after)
     return json_object_size(before) > json_object_size(after) ? "artifact_deleted" : "artifact_changed";
 }
 
+static bool is_match(const struct audit_row *row)
+{
+    return strcmp(row->action, "advisory.match") == 0;
+}
+
 /* The event without its framing: {type, timestamp, data}. NULL: the row is no event. */
 static json_t *event_json(const struct audit_row *row, enum permission *ret_need)
 {
@@ -112,7 +117,9 @@ static json_t *event_json(const struct audit_row *row, enum permission *ret_need
             data, "repository",
             json_stringn(row->resource, path ? (size_t)(path - row->resource) : strlen(row->resource)));
         if (path)
-            json_object_set_new(data, "path", json_string(path + 1));
+            json_object_set_new(data, is_match(row) ? "name" : "path", json_string(path + 1));
+        if (is_match(row))
+            json_object_update_new(data, json_loads(row->after, 0, NULL));
     }
     json_t *files = strcmp(type, "artifact_deleted") == 0 ? before : after;
     if (json_object_size(files))
@@ -161,6 +168,8 @@ static void subject_note(struct event *e, const struct audit_row *row)
     const char *version = e->about == ABOUT_PACKAGE ? strrchr(slash + 2, '@') : NULL;
     e->subject = version ? strndup(slash + 1, (size_t)(version - slash - 1)) : strdup(slash + 1);
     check(e->subject != NULL);
+    if (is_match(row)) /* REPOSITORY/PACKAGE */
+        e->about = ABOUT_PACKAGE;
 }
 
 /* HTML, §9.2.5: the fields `id`, `event` and `data`, and an empty line. */

@@ -18,6 +18,7 @@
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/upgrade.h"
+#include "src/jobs/advisories/advisories.h"
 #include "src/jobs/contents.h"
 #include "src/jobs/job.h"
 
@@ -53,7 +54,7 @@ bool jobs_idle(void)
     for (unsigned i = 0; i < KINDS; i++)
         if (atomic_load(&jobs.running[i]))
             return false;
-    return previews_idle() && contents_idle();
+    return previews_idle() && matcher_idle() && contents_idle();
 }
 
 /* --- proposals --- */
@@ -343,6 +344,19 @@ static void schedule_rewrite(struct arena *a)
     schedule_now("rewrite");
 }
 
+static void schedule_advisories(struct arena *a)
+{
+    static uint64_t next_ms; /* monotonic */
+    struct job_row row;
+
+    if (clock_mono_ms() < next_ms)
+        return;
+    next_ms = clock_mono_ms() + REPORT_EVERY_MS;
+    if (advisory_sources_due(jobs.worker->reader, a) &&
+        job_active(jobs.worker->reader, a, "advisories", &row) != OK)
+        schedule_now("advisories");
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct job_row row;
@@ -354,6 +368,8 @@ static void on_timer(uv_timer_t *timer)
     contents_tick(jobs.worker);
     schedule();
     schedule_rewrite(&a);
+    schedule_advisories(&a);
+    matcher_tick(jobs.worker);
     for (unsigned i = 0; i < KINDS; i++)
         if (!atomic_load(&jobs.running[i]) && job_active(jobs.worker->reader, &a, kinds[i].name, &row) == OK)
             begin(i, row.id);

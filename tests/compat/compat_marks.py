@@ -20,7 +20,7 @@ WITHOUT_REQUEST = {
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite"],
     "only a job or a sweep proposes it": [
         "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
-        "advisory.report",
+        "advisory.report", "advisory.match", "advisories",
         "contents.queue", "contents.put", "contents.sweep",
         "blob.move", "rewrite.step", "unchanged"],
     "it needs something that the older cluster cannot store": [
@@ -120,6 +120,8 @@ def written(address):
         ("operation", ["block.remove"], "DELETE", "/blocks/1"),
         ("operation", ["block.feed"], "POST", "/block-imports", {"records": [{"id": "MAL-1"}]}),
         ("operation", ["advisory.import"], "POST", "/advisory-imports", {"records": [{"id": "GHSA-1"}]}),
+        ("setting", ["advisories sources", "advisories interval"], "PUT", "/settings/advisories",
+         {"sources": [], "interval": "2h"}),
         ("operation", ["read_only.put"], "PUT", "/read-only", {"reason": "moving"}),
         ("operation", ["read_only.delete"], "DELETE", "/read-only"),
         ("operation", ["signing_key.replace"], "POST", "/auth/signing-key", {}),

@@ -5,6 +5,8 @@
 
 #include "pantera/base/json.h"
 #include "pantera/format.h"
+#include "pantera/format/osv.h"
+#include "pantera/parse/cvss.h"
 #include "src/formats/common/inventory/readers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -17,7 +19,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     arena_init(&a);
     if (format_purl_subject(&a, arena_strndup(&a, (const char *)data, size), &subject, NULL) == OK)
         check(json_string_length(json_object_get(subject, "package")) > 0);
-    json_decref(format_osv_subjects(&a, json_in(&a, json_loadb((const char *)data, size, 0, NULL))));
+    (void)osv_record_read(&a, "record.json", (const char *)data, size);
+    check(cvss_score(arena_strndup(&a, (const char *)data, size)) <= 100);
     const char *text = arena_strndup(&a, (const char *)data, size);
     struct file_inventory inventory = { .arena = &a,
                                         .size = strlen(text),

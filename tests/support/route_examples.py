@@ -221,6 +221,12 @@ class Scene:
         return self.put(f"{API}/users/{self.victim}/identities/keycloak", {"subject": self.new}, "keycloak")
 
     @once
+    def advisory(self):
+        entry = {"package": {"ecosystem": "npm", "name": "vulnerable"}, "versions": ["1.0.0"]}
+        self.must("POST", f"{API}/advisory-imports", {"records": [{"id": "GHSA-2", "affected": [entry]}]})
+        return "GHSA-2"
+
+    @once
     def block(self):
         return self.must("POST", f"{API}/blocks", {"format": "npm", "package": self.new, **REASON})["id"]
 
@@ -387,6 +393,7 @@ PARAMETERS = {
     "identities/:provider": "identity",
     "sessions/:id": "session_id",
     "presets/:name": "preset",
+    "advisories/:id": "advisory",
     "blocks/:id": "block",
     "service-accounts/:name": "service_account",
     "trust-rules/:name": "trust_rule",

@@ -19,6 +19,7 @@ const SECTIONS = {
     follow_redirects: 'switch'
   },
   http_server: {request_timeout: 'text', idle_timeout: 'text'},
+  advisories: {sources: 'list', interval: 'text'},
   downloads: {keep_days: 'number', max_rows: 'number', addresses: 'switch'},
   logging: {level: 'word', access: 'switch'},
   metrics: {endpoint: 'text', enabled: 'switch'},

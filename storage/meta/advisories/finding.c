@@ -8,6 +8,7 @@
 #include "pantera/base/strbuf.h"
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/setting.h"
 #include "storage/meta/advisories/aliases.h"
 #include "storage/meta/sql.h"
 
@@ -69,13 +70,18 @@ const char *finding_first_fix(struct arena *a, const struct finding *f, const ch
 
 bool finding_applies(struct meta_reader *r, const struct finding *f, int64_t repo_id, const char *type)
 {
+    return type_is_proxy(type) && finding_fits_proxy(r, f, repo_id);
+}
+
+bool finding_fits_proxy(struct meta_reader *r, const struct finding *f, int64_t proxy_id)
+{
     const char *host = strstr(f->registry, "//");
 
-    if (!host || !type_is_proxy(type))
-        return type_is_proxy(type);
+    if (!host)
+        return true;
     struct sql *q = sql_read(r, "SELECT 1 FROM repository r, json_each(r.config, '$.repo.remotes') j "
                                 "WHERE r.id = ? AND instr(lower(j.value), lower(substr(?, 1, ?)))");
-    sql_bind(q, "isi", repo_id, host, 2 + (int64_t)strcspn(host + 2, "/"));
+    sql_bind(q, "isi", proxy_id, host, 2 + (int64_t)strcspn(host + 2, "/"));
     bool found = sql_row(q);
     sql_end(q);
     return found;
@@ -261,12 +267,8 @@ struct findings findings_of_version(struct meta_reader *r, struct arena *a, cons
     return only_covering(a, findings_of_package(r, a, type, key), version);
 }
 
-struct findings findings_of_advisory(struct meta_reader *r, struct arena *a, const char *id)
+static void advisory_append(struct meta_reader *r, struct arena *a, const char *id, struct findings *all)
 {
-    struct findings all = { 0 };
-
-    if (!advisories_ready(r))
-        return all;
     struct sql *packages =
         sql_read(r, WITH_ALIAS_SET "SELECT DISTINCT family, key FROM advisory_package "
                                    "INDEXED BY advisory_package_by_id WHERE id IN alias_set ORDER BY 1, 2");
@@ -275,9 +277,17 @@ struct findings findings_of_advisory(struct meta_reader *r, struct arena *a, con
         struct sql *q = sql_read(r, WITH_ALIAS_SET PACKAGE_ROWS
                                  "WHERE family = ?2 AND key = ?3 AND id IN alias_set ORDER BY id, part");
         sql_bind(q, "sss", id, sql_str(packages, 0, NULL), sql_str(packages, 1, NULL));
-        findings_append(r, a, q, &all);
+        findings_append(r, a, q, all);
     }
     sql_end(packages);
+}
+
+struct findings findings_of_advisory(struct meta_reader *r, struct arena *a, const char *id)
+{
+    struct findings all = { 0 };
+
+    if (advisories_ready(r))
+        advisory_append(r, a, id, &all);
     return all;
 }
 
@@ -296,6 +306,37 @@ struct findings findings_of_family(struct meta_reader *r, struct arena *a, const
         package_append(r, a, family, sql_str(q, 0, NULL), &all);
     sql_end(q);
     return all;
+}
+
+struct findings findings_latest(struct meta_reader *r, struct arena *a, unsigned records)
+{
+    struct findings all = { 0 };
+
+    if (!advisories_ready(r))
+        return all;
+    struct sql *q = sql_read(r, "SELECT id FROM advisory WHERE NOT withdrawn ORDER BY revision DESC LIMIT ?");
+    sql_bind(q, "i", (int64_t)records);
+    while (sql_row(q)) {
+        const char *id = sql_str(q, 0, NULL);
+        bool is_listed = false;
+        for (unsigned i = 0; i < all.count; i++)
+            is_listed = is_listed || finding_has_id(&all.items[i], id);
+        if (!is_listed)
+            advisory_append(r, a, id, &all);
+    }
+    sql_end(q);
+    return all;
+}
+
+int64_t advisory_modified_ms(struct meta_reader *r, const char *id)
+{
+    if (!advisories_ready(r))
+        return 0;
+    struct sql *q = sql_read(r, "SELECT modified_ms FROM advisory WHERE id = ?");
+    sql_bind(q, "s", id);
+    int64_t modified_ms = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return modified_ms;
 }
 
 const char *advisory_record(struct meta_reader *r, struct arena *a, const char *id)
@@ -347,4 +388,20 @@ unsigned advisory_sources(struct meta_reader *r, struct arena *a, struct advisor
     }
     sql_end(q);
     return count;
+}
+
+struct advisory_source advisory_source_get(struct meta_reader *r, struct arena *a, const char *name)
+{
+    struct advisory_source *all;
+    unsigned count = advisory_sources(r, a, &all);
+
+    for (unsigned i = 0; i < count; i++)
+        if (strcmp(all[i].name, name) == 0)
+            return all[i];
+    return (struct advisory_source){ .name = name, .problem = "", .position = "" };
+}
+
+const json_t *advisory_sources_followed(struct meta_reader *r)
+{
+    return json_object_get(setting_now(r, ADVISORIES_SETTING), "sources");
 }

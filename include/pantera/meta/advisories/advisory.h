@@ -60,6 +60,8 @@ struct findings findings_of_advisory(struct meta_reader *r, struct arena *a, con
  * finding, and stop at an empty page. */
 struct findings findings_of_family(struct meta_reader *r, struct arena *a, const char *type,
                                    const char *after_key, unsigned packages);
+/* The findings of the records that were stored last. */
+struct findings findings_latest(struct meta_reader *r, struct arena *a, unsigned records);
 
 bool finding_covers(struct arena *a, const struct finding *f, const char *version);
 /* The lowest fixed version above `version` that the finding does not cover, or NULL. `version` NULL: the
@@ -69,11 +71,13 @@ bool finding_has_id(const struct finding *f, const char *id);
 /* Public records never match hosted names: true only for a proxy, which must have a remote on the host of
  * f->registry if the finding names one. */
 bool finding_applies(struct meta_reader *r, const struct finding *f, int64_t repo_id, const char *type);
+bool finding_fits_proxy(struct meta_reader *r, const struct finding *f, int64_t proxy_id);
 /* The schema Finding of the API, as a new reference. `version` is as for finding_first_fix. */
 json_t *finding_json(struct arena *a, const struct finding *f, const char *version);
 
 /* The OSV record with this id as JSON text, with shortened prose. NULL: unknown or withdrawn. */
 const char *advisory_record(struct meta_reader *r, struct arena *a, const char *id);
+int64_t advisory_modified_ms(struct meta_reader *r, const char *id); /* also of a withdrawn one; or 0 */
 
 bool advisories_ready(struct meta_reader *r);                   /* false: the replica has an older schema */
 bool advisories_exist(struct meta_reader *r, const char *type); /* false: "no finding" says nothing */
@@ -90,5 +94,12 @@ struct advisory_source {
 };
 /* The source with the latest update comes first. Returns their number. */
 unsigned advisory_sources(struct meta_reader *r, struct arena *a, struct advisory_source **ret);
+/* An unknown source has only its name. */
+struct advisory_source advisory_source_get(struct meta_reader *r, struct arena *a, const char *name);
+
+#define ADVISORIES_SETTING "advisories"
+enum { ADVISORIES_INTERVAL_MS = 3600 * 1000 };
+/* The URLs in the settings, or NULL. Borrowed as from setting_now. */
+const json_t *advisory_sources_followed(struct meta_reader *r);
 
 #endif

@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds and stores what new records and blocks match. */
+#include "pantera/meta/advisories/match.h"
+
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "pantera/meta/advisories/advisory.h"
+#include "pantera/meta/artifacts/contents.h"
+#include "pantera/meta/artifacts/download_record.h"
+#include "pantera/meta/artifacts/package.h"
+#include "pantera/meta/policy/block.h"
+#include "pantera/meta/policy/notation.h"
+#include "storage/meta/advisories/aliases.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
+#include "storage/meta/ops.h"
+
+/* A step ends after the cause with which it has STEP_MATCHES, and never has more than MATCHES_MOST. */
+enum { STEP_CAUSES = 4000, STEP_MATCHES = 100, MATCHES_MOST = 1100, VERSIONS_MOST = 20 };
+enum { ROWS_KEPT = 50000, ROWS_LISTED = 5000 };
+
+static int64_t counter_value(struct meta_reader *r, const char *name)
+{
+    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = ?");
+
+    sql_bind(q, "s", name);
+    int64_t value = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return value;
+}
+
+bool matches_due(struct meta_reader *r)
+{
+    return advisories_ready(r) && (counter_value(r, "advisory") > counter_value(r, "matched_advisory") ||
+                                   counter_value(r, "block") > counter_value(r, "matched_block"));
+}
+
+int64_t matches_total(struct meta_reader *r)
+{
+    return advisories_ready(r) ? counter_value(r, "advisory_match") : 0;
+}
+
+void matches_each(struct meta_reader *r, int64_t since_ms,
+                  void (*each)(const struct advisory_match *match, void *arg), void *arg)
+{
+    if (!advisories_ready(r))
+        return;
+    int64_t after_id = matches_total(r) - ROWS_LISTED;
+    struct sql *q =
+        sql_read(r, "SELECT m.id, m.found_ms, r.name, m.name, m.data FROM advisory_match m "
+                    "CROSS JOIN repository r ON r.id = m.repo_id WHERE m.id > ? AND m.found_ms >= ? AND "
+                    "(EXISTS (SELECT 1 FROM advisory_package p WHERE p.id = m.advisory) OR "
+                    "EXISTS (SELECT 1 FROM block b WHERE b.id = m.block)) ORDER BY m.id DESC");
+    sql_bind(q, "ii", after_id, since_ms);
+    while (sql_row(q))
+        each(&(struct advisory_match){ sql_int(q, 0), sql_int(q, 1), sql_str(q, 2, NULL), sql_str(q, 3, NULL),
+                                       sql_str(q, 4, NULL) },
+             arg);
+    sql_end(q);
+}
+
+/* --- searching for one cause --- */
+
+struct match_search {
+    struct meta_reader *reader;
+    struct arena *arena;
+    const struct finding *finding; /* of a block: only its package and versions */
+    const struct block *block;     /* or NULL */
+    json_t *places;                /* the matches, by repository and name */
+    json_t *hosted;                /* the covered versions that hosted repositories have, as keys */
+    bool is_proxied;
+};
+
+/* `how` is "stored", "downloaded" or "contained". */
+static void place_note(struct match_search *s, int64_t repo_id, const char *name, const char *version,
+                       const char *how)
+{
+    json_t *key = json_sprintf("%lld/%s", (long long)repo_id, name);
+    json_t *place = json_object_get(s->places, json_string_value(key));
+
+    if (key && !place) {
+        place = json_pack("{s:I, s:s, s:{s:[], s:b, s:b, s:b}}", "repo_id", (json_int_t)repo_id, "name", name,
+                          "data", "versions", "stored", false, "downloaded", false, "contained", false);
+        json_object_set_new(s->places, json_string_value(key), place);
+    }
+    json_decref(key);
+    json_t *data = json_object_get(place, "data"), *versions = json_object_get(data, "versions");
+    json_object_set_new(data, how, json_true());
+    if (json_array_size(versions) < VERSIONS_MOST && !json_has_text(versions, version))
+        json_array_append_new(versions, json_string(version));
+}
+
+static bool cause_applies(const struct match_search *s, int64_t repo_id, bool is_proxy)
+{
+    if (s->block)
+        return !block_exempts(s->block, repo_id);
+    return is_proxy && finding_fits_proxy(s->reader, s->finding, repo_id);
+}
+
+static void match_stored(const struct package_stored *stored, void *arg)
+{
+    struct match_search *s = arg;
+    const struct finding *f = s->finding;
+    const struct meta_format *rules = package_rules(s->arena, f->family, f->key);
+    const char *version = stored->version ? stored->version : "";
+
+    if (rules != package_rules(s->arena, f->family, stored->name))
+        version = package_stem(s->arena, f->family, stored->name).versions;
+    if ((!*version && rules->notation) || !range_contains(rules, f->versions, version))
+        return;
+    if (cause_applies(s, stored->repo_id, type_is_proxy(stored->type)))
+        place_note(s, stored->repo_id, stored->name, version, "stored");
+    else if (!s->block && !type_is_proxy(stored->type))
+        json_object_set_new(s->hosted, version, json_null());
+}
+
+static bool match_downloaded(const struct download_record *record, void *arg)
+{
+    struct match_search *s = arg;
+
+    if (cause_applies(s, record->repo_id, record->is_proxied))
+        place_note(s, record->repo_id, record->name, record->version, "downloaded");
+    return true;
+}
+
+/* A version that is hosted here, and that no proxy has had, is not the public one. */
+static void match_contained(const struct contents_match *match, void *arg)
+{
+    struct match_search *s = arg;
+
+    if (match->contains && (s->is_proxied || !json_object_get(s->hosted, match->versions)))
+        place_note(s, match->holder.repo_id, match->holder.name, match->versions, "contained");
+}
+
+static void digest_search(struct match_search *s)
+{
+    unsigned char digest[32];
+
+    if (!hex_decode(s->block->key, 2 * sizeof digest, digest))
+        return;
+    struct sql *q =
+        sql_read(s->reader, "SELECT a.repo_id, ifnull(a.name, a.path), ifnull(a.version, '') FROM artifact a "
+                            "WHERE a.blob_id IN (SELECT id FROM blob WHERE sha256 = ?)");
+    sql_bind(q, "b", digest, sizeof digest);
+    while (sql_row(q))
+        if (!block_exempts(s->block, sql_int(q, 0)))
+            place_note(s, sql_int(q, 0), sql_str(q, 1, NULL), sql_str(q, 2, NULL), "stored");
+    sql_end(q);
+}
+
+static json_t *places_find(struct meta_reader *r, struct arena *a, const struct finding *f,
+                           const struct block *block)
+{
+    struct match_search s = { r, a, f, block, json_in(a, json_object()), json_in(a, json_object()), false };
+
+    if (block && strcmp(block->kind, BLOCK_DIGEST) == 0) {
+        digest_search(&s);
+        return s.places;
+    }
+    package_find(r, a, f->family, f->key, match_stored, &s);
+    download_records_each(r, f->family, f->key, f->versions, match_downloaded, &s);
+    s.is_proxied = json_object_size(s.places) > 0;
+    contents_find(r, f->family, f->key, f->versions, match_contained, &s);
+    return s.places;
+}
+
+static void matches_append(json_t *matches, json_t *places, const struct finding *f, int64_t block_id)
+{
+    const char *key;
+    json_t *place;
+
+    json_object_foreach (places, key, place) {
+        json_t *block = block_id ? json_integer(block_id) : json_null();
+        json_object_update_new(json_object_get(place, "data"),
+                               json_pack("{s:s?, s:o, s:s, s:s, s:s, s:b, s:s}", "advisory", f->id, "block",
+                                         block, "format", f->family, "package", f->package, "severity",
+                                         severity_name(f->severity), "malware", f->is_malware, "summary",
+                                         f->summary));
+        if (json_array_size(matches) < MATCHES_MOST)
+            json_array_append(matches, place);
+    }
+}
+
+/* Nearly all records match nothing, and this is much cheaper than merging their aliases. */
+static bool record_may_match(struct meta_reader *r, struct arena *a, const char *id)
+{
+    struct sql *q = sql_read(r, "SELECT family, key, versions, registry FROM advisory_package WHERE id = ?");
+    bool found = false;
+
+    sql_bind(q, "s", id);
+    while (!found && sql_row(q)) {
+        const struct finding part = { .family = sql_str(q, 0, NULL),
+                                      .key = sql_str(q, 1, NULL),
+                                      .versions = sql_str(q, 2, NULL),
+                                      .registry = sql_str(q, 3, NULL) };
+        found = json_object_size(places_find(r, a, &part, NULL)) > 0;
+    }
+    sql_end(q);
+    return found;
+}
+
+static void record_search(struct meta_reader *r, struct arena *a, struct sql *row, json_t *matches)
+{
+    const char *id = sql_str(row, 1, NULL);
+
+    if (!record_may_match(r, a, id))
+        return;
+    struct findings all = findings_of_advisory(r, a, id);
+    for (unsigned i = 0; i < all.count; i++)
+        matches_append(matches, places_find(r, a, &all.items[i], NULL), &all.items[i], 0);
+}
+
+static void block_search(struct meta_reader *r, struct arena *a, struct sql *row, json_t *matches)
+{
+    const struct block b = { .id = sql_int(row, 0),
+                             .kind = sql_str(row, 1, NULL),
+                             .key = sql_str(row, 2, NULL),
+                             .exempt = sql_str(row, 3, NULL) };
+    const struct finding f = { .family = b.kind,
+                               .key = b.key,
+                               .package = sql_str(row, 4, NULL),
+                               .versions = sql_str(row, 5, NULL),
+                               .summary = sql_str(row, 6, NULL) };
+
+    matches_append(matches, places_find(r, a, &f, &b), &f, b.id);
+}
+
+/* --- one step --- */
+
+struct cause_kind {
+    const char *counter, *cursor;
+    const char *rows; /* between two numbers, which are the first column */
+    void (*search)(struct meta_reader *r, struct arena *a, struct sql *row, json_t *matches);
+};
+
+/* Returns the new cursor. */
+static json_int_t causes_search(struct meta_reader *r, const struct cause_kind *kind, json_t *matches)
+{
+    int64_t cursor = counter_value(r, kind->cursor), end = counter_value(r, kind->counter);
+    struct sql *q = sql_read(r, kind->rows);
+    struct arena a;
+
+    if (end > cursor + STEP_CAUSES)
+        end = cursor + STEP_CAUSES;
+    arena_init(&a);
+    sql_bind(q, "ii", cursor, end);
+    while (json_array_size(matches) < STEP_MATCHES && sql_row(q)) {
+        cursor = sql_int(q, 0);
+        kind->search(r, &a, q, matches);
+        arena_reset(&a);
+    }
+    sql_end(q);
+    arena_release(&a);
+    return json_array_size(matches) < STEP_MATCHES ? end : cursor;
+}
+
+/* The blocks of feeds are left out, because their records speak for them. */
+json_t *matches_search(struct meta_reader *r)
+{
+    static const struct cause_kind blocks = {
+        "block", "matched_block",
+        "SELECT id, kind, key, exempt, package, versions, reason FROM block INDEXED BY block_by_id "
+        "WHERE id > ? AND id <= ? AND kind <> '" BLOCK_UPSTREAM "' AND " NOT_OF_FEED " ORDER BY id",
+        block_search
+    };
+    static const struct cause_kind records = {
+        "advisory", "matched_advisory",
+        "SELECT revision, id FROM advisory WHERE revision > ? AND revision <= ? ORDER BY revision",
+        record_search
+    };
+    json_t *matches = json_array();
+    json_int_t block = causes_search(r, &blocks, matches), revision = causes_search(r, &records, matches);
+
+    return json_pack("{s:I, s:I, s:o}", "block", block, "revision", revision, "matches", matches);
+}
+
+/* --- storing --- */
+
+/* A new copy or an alias of a record is news only if it names another version, or turns out to be malware. */
+static bool match_is_new(struct txn *t, const json_t *match, const char *data)
+{
+    struct sql *q =
+        sql_txn(t, WITH_ALIAS_SET
+                "SELECT value FROM json_each(?2, '$.versions') EXCEPT SELECT v.value FROM advisory_match m, "
+                "json_each(m.data, '$.versions') v WHERE m.repo_id = ?3 AND m.name = ?4 AND "
+                "(m.advisory IN alias_set OR m.block = ?2 ->> 'block') AND "
+                "m.data ->> 'package' = ?2 ->> 'package' AND m.data ->> 'malware' >= ?2 ->> 'malware'");
+
+    sql_bind(q, "ssis", arg_text(json_object_get(match, "data"), "advisory"), data,
+             arg_int(match, "repo_id", 0), arg_text(match, "name"));
+    bool is_new = sql_row(q);
+    sql_end(q);
+    return is_new;
+}
+
+static void match_store(struct txn *t, const json_t *match)
+{
+    json_t *data = json_object_get(match, "data");
+    const char *text = json_text(txn_arena(t), json_incref(data)), *name = json_get_text(match, "name");
+    int64_t repo_id = arg_int(match, "repo_id", 0);
+    struct sql *q = sql_txn(t, "SELECT name || '/' || ? FROM repository WHERE id = ?");
+
+    sql_bind(q, "si", name, repo_id);
+    const char *resource = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    if (!resource || !match_is_new(t, match, text))
+        return;
+    int64_t id = counter_next(t, "advisory_match");
+    check(sql_do(t,
+                 "INSERT INTO advisory_match (id, found_ms, repo_id, block, advisory, name, data) VALUES (?, "
+                 "?, ?, ?, ?, ?, ?)",
+                 "iiiisss", id, txn_now(t), repo_id, arg_int(data, "block", 0), arg_text(data, "advisory"),
+                 name, text) == OK);
+    check(sql_do(t, "DELETE FROM advisory_match WHERE id <= ?", "i", id - ROWS_KEPT) == OK);
+    audit_append(t, &(struct audit_entry){ .actor = "system",
+                                           .action = "advisory.match",
+                                           .type = "advisory",
+                                           .resource = resource,
+                                           .after = data });
+}
+
+enum err op_advisory_match(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const json_t *match;
+    size_t i;
+
+    json_array_foreach (json_object_get(args, "matches"), i, match)
+        match_store(t, match);
+    return sql_do(t,
+                  "INSERT INTO counter (name, value) VALUES ('matched_advisory', ?), ('matched_block', ?) "
+                  "ON CONFLICT (name) DO UPDATE SET value = max(value, excluded.value)",
+                  "ii", arg_int(args, "revision", 0), arg_int(args, "block", 0));
+}
