@@ -4,6 +4,7 @@
 
 #include <string.h>
 
+#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/meta/artifacts/contents_queue.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
@@ -144,7 +145,7 @@ struct image_part {
     bool is_platform;
 };
 
-/* Leaves out the parts that are not stored, such as the platforms that nobody has pulled through a proxy. */
+/* Leaves out the parts that were deleted. */
 static unsigned image_parts(struct image_walk *w, const char *path, struct image_part **ret)
 {
     struct sql *q =
@@ -217,6 +218,33 @@ static void unknown_images(struct meta_reader *r, int64_t repo_id, const char *t
     sql_end(q);
 }
 
+/* A pull does not bring an image's SBOM into a proxy. The cached tags of a name stand for its manifests. */
+static void unknown_proxied(struct meta_reader *r, int64_t repo_id, const char *type,
+                            contents_unknown_cb *each, void *arg)
+{
+    struct sql *q = sql_read(r, "SELECT r.name, a.path FROM repository r CROSS JOIN artifact a "
+                                "ON a.repo_id = r.id WHERE r.id = ? AND a.doc IS NULL");
+    const char *tags = type_versions(type);
+
+    sql_bind(q, "i", repo_id);
+    while (sql_row(q)) {
+        struct arena a;
+        arena_init(&a);
+        const char *path = sql_str(q, 1, NULL);
+        struct file_identity file = file_identify(&a, type, path);
+        const struct contents_holder holder = { repo_id,      sql_str(q, 0, NULL), type, path, file.package,
+                                                file.version, .is_image = true };
+        bool is_listed = file.version && !file.belongs_to;
+        if (is_listed && !strstr(path, tags))
+            is_listed = !artifact_has_folder(
+                r, repo_id, arena_printf(&a, "%s%.*s", file.package, (int)strlen(tags) - 1, tags));
+        if (is_listed)
+            each(&holder, "the SBOMs of a proxy's images are not read", arg);
+        arena_release(&a);
+    }
+    sql_end(q);
+}
+
 static void unknown_packages(struct meta_reader *r, contents_unknown_cb *each, void *arg)
 {
     struct sql *q = sql_read(r, "SELECT " HOLDER_COLUMNS ", coalesce(f.problem, '" NOT_READ_YET "') "
@@ -239,9 +267,13 @@ void contents_unknown(struct meta_reader *r, contents_unknown_cb *each, void *ar
     if (!reader_has(r, "content_file"))
         return;
     struct sql *q = sql_read(r, "SELECT id, type FROM repository ORDER BY name");
-    while (sql_row(q))
-        if (type_has_images(sql_str(q, 1, NULL)))
-            unknown_images(r, sql_int(q, 0), sql_str(q, 1, NULL), each, arg);
+    while (sql_row(q)) {
+        const char *type = sql_str(q, 1, NULL);
+        if (type_has_images(type) && type_is_proxy(type))
+            unknown_proxied(r, sql_int(q, 0), type, each, arg);
+        else if (type_has_images(type))
+            unknown_images(r, sql_int(q, 0), type, each, arg);
+    }
     sql_end(q);
     unknown_packages(r, each, arg);
 }

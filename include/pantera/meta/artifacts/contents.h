@@ -13,7 +13,7 @@
 struct contents_holder {
     int64_t repo_id;
     const char *repo, *type, *path;
-    const char *name, *version; /* as the artifact has them; the version of an image is its digest */
+    const char *name, *version; /* as the artifact has them; the version of a hosted image is its digest */
     bool is_image;
     const char **tags;
     unsigned tag_count;

@@ -32,11 +32,11 @@ bool inventory_wanted(struct arena *a, const char *type, const char *path)
 {
     const char *format = arena_strndup(a, type, type_format_length(type));
 
-    if (!format_find(format))
+    if (!format_find(format) || type_is_proxy(type))
         return false;
     if (format_has_images(format))
         return !strstr(path, type_versions(type)) || file_identify(a, type, path).belongs_to;
-    return !type_is_proxy(type) && (is_named_like_sbom(path) || format_has_contents(format, path));
+    return is_named_like_sbom(path) || format_has_contents(format, path);
 }
 
 void inventory_item_add(struct file_inventory *v, const char *format, const char *package,
@@ -62,7 +62,7 @@ static const char *requirement_alone(struct arena *a, const struct notation *not
 
     if (comment)
         *comment = 0;
-    if (notation->intervals || notation->enclosures)
+    if (notation->intervals || (notation->enclosures && *notation->enclosures == '['))
         return text;
     if (*text == '[' && strchr(text, ']'))
         text = strchr(text, ']') + 1;
