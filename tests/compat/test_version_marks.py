@@ -11,6 +11,7 @@ from command_line import Cli
 from compat_installation import launcher
 from compat_marks import Request, put_repository, requests_for
 from compat_releases import RELEASES
+from download_record import affected, downloads
 from linters import marks
 from linters.tree import ROOT
 from npm_kit import publish, put_npm
@@ -104,6 +105,17 @@ def test_every_marked_row_has_an_example(rows_after):
     assert requests_for(rows, "localhost:1")
     with pytest.raises(AssertionError, match="no example"):
         requests_for([rows[0]._replace(name=("novel",))], "localhost:1")
+
+
+@pytest.mark.long
+def test_the_record_of_downloads_begins_with_the_upgrade(make_cluster):
+    mixed = Mixed(make_cluster, RELEASES[2], "old")
+    mixed.admin.put("/files/early", b"x")
+    mixed.admin.get("/files/early")
+    answer = affected(mixed.admin, "file:early")
+    assert (answer["stored"]["total"], answer["downloads"]["complete"]) == (1, None)
+    mixed.finish()
+    assert downloads(mixed.admin, "file:early", 1)[0]["user"] == "admin"
 
 
 def ordinary_work(mixed, address):

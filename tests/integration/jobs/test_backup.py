@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+from download_record import affected
 from pantera import PASSWORD, Client, Patient, figure, figure_of, scale, wait_until
 from command_line import Cli
 from backups import Load, back_up, folder_storage, objects, put_storage, wait_job
@@ -278,6 +279,8 @@ def test_restore_where_the_store_survived(make_cluster, cluster, tmp_path):
     assert "sign in with a user of the backup" in said and "401" not in cli.err
     wait_until("alice", lambda: Client(other.node(1), "alice", PASSWORD).api("GET", "/auth/me").status == 200)
     assert Patient(other.node(1), "alice", PASSWORD).get("/files/one").body == b"1"
+    period = affected(Patient(other.node(1), "alice", PASSWORD), "file:one")["downloads"]["complete"]
+    assert {gap["reason"] for gap in period["gaps"]} == {"unreported"}  # the downloads after the backup
 
 
 def test_restore_refuses(cluster, make_node, tmp_path):
