@@ -54,3 +54,15 @@ def test_an_image_is_recorded_by_tag_and_by_digest(place, is_judged):
     for asked in (image, name):
         assert downloads(admin, f"docker:{asked}@{digest}", 1)
         assert {row["version"] for row in downloads(admin, f"docker:{asked}", 2)} == {"1", digest}
+
+
+@pytest.mark.parametrize("kind", [kind for kind in FORMATS if kind.has_versions], ids=str)
+def test_the_understood_question_can_be_asked_again(place, kind):
+    """The console makes its links and blocks from it."""
+    asked = question_of(kind, kind.packages[0], "1.0.0")
+    other = question_of(kind, kind.packages[0], "1.1.0")["versions"]
+    (first,) = affected(place.admin, asked["question"], versions=f"{asked['versions']} || {other}")[
+        "packages"
+    ]
+    again = affected(place.admin, f"{first['format']}:{first['package']}", versions=first["versions"])
+    assert again["packages"] == [first]

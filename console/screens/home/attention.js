@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// What needs attention: failing upstreams, suspended retention rules, and for operators also backups,
-// certificates, disks, members, upgrades and the directory.
+// What needs attention: new advisories, failing upstreams, suspended retention rules, and for operators also
+// backups, certificates, disks, members, upgrades and the directory.
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
 import {size, t, when} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
+import {recentMatches} from '../affected/matches.js';
 import {liveStorages} from '../system/live.js';
 import {readMetrics} from '../system/metrics.js';
 import {obstacleText} from '../system/upgrade.js';
@@ -148,13 +149,14 @@ async function failingComparison() {
 /** @type {(all: Json[], stats: Json, reader: Reader) => Promise<{count: number, card: HTMLElement}>} */
 export async function attention(all, stats, reader) {
   const operator = reader.may('api_admin_permissions', 'admin');
-  const [metrics, status, unsafeBackups, directory] = await Promise.all([
+  const [metrics, status, unsafeBackups, directory, matches] = await Promise.all([
     operator && readMetrics(reader), operator && get('/cluster'), operator ? backupsBesideFiles(all) : [],
-    operator && reader.may('api_role_permissions', 'read') ? failingComparison() : []
+    operator && reader.may('api_role_permissions', 'read') ? failingComparison() : [],
+    reader.me.anonymous ? [] : recentMatches()
   ]);
   const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
-    ...directory, ...upstreams(all), ...suspendedRules(all, reader),
+    ...matches, ...directory, ...upstreams(all), ...suspendedRules(all, reader),
     ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];

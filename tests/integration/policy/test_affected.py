@@ -2,6 +2,8 @@
 """The record of downloads, and the question who is affected."""
 
 import contextlib
+import csv
+import json
 import os
 import sqlite3
 import time
@@ -9,13 +11,18 @@ from datetime import datetime
 
 import pytest
 
+from browser import use
 from command_line import Cli
 from download_record import SEES_DOWNLOADS, affected, downloads, fill_record
 from drivers import FORMATS
-from npm_kit import old_and_new, publish, put_npm, put_proxy
+from job_issuer import GRANT, job_token, key_set, trust_rule
+from npm_clients import Home
+from npm_kit import api_token, document, old_and_new, publish, put_group, put_npm, put_proxy, tgz
 from pantera import Client, Node, figure_of, wait_until
+from sboms import push_image_with_syft_sbom
 from stand_ins import BOTH
 from upstream import Upstream
+from webhook_receiver import Receiver
 
 KINDS = {kind.name: kind for kind in FORMATS}
 BAD, BAD_FILE = "npm:debug@4.4.2", "debug/-/debug-4.4.2.tgz"
@@ -235,3 +242,93 @@ def test_many_downloads_cause_few_writes(make_node):
     wait_until("some repetitions", lambda: counted() > clients + 1, pause=0.5)
     assert counted() - clients - 1 <= 96 * (time.monotonic() - began + 2)
     assert period(admin)["gaps"] == []
+
+
+def token_of_job(admin):
+    admin.must("PUT", "/service-accounts/builder", {"roles": ["ann"]})
+    admin.must("PUT", "/trust-rules/ci", trust_rule("https://ci.example", "builder", ["all"], keys=key_set()))
+    grant = GRANT | {"subject_token": job_token("https://ci.example")}
+    return Client(admin.node).must("POST", "/auth/token/exchange", grant)["access_token"]
+
+
+def install(folder, node, token, version):
+    home = Home(folder, f"http://127.0.0.1:{node.port}/all/", token)
+    project = home.project()
+    home.npm("install", f"debug@{version}", cwd=project)
+    return {"debug": home.has(project, "debug")}
+
+
+@pytest.mark.long
+def test_an_advisory_arrives_on_three_nodes(cluster, upstream, tmp_path):
+    leader = cluster.leader()
+    admin = cluster.others(leader)[0].admin()
+    put_proxy(admin, "mirror", upstream.url)
+    put_group(admin, "all", "mirror")
+    admin.must("PUT", "/repositories/images", {"repo": {"type": "docker", "storage": "default"}})
+    ann, bob, cat = (
+        api_token(person(admin, name, {"all": ["read"]}), "laptop") for name in ("ann", "bob", "cat")
+    )
+    for node, token in zip(cluster.nodes, (ann, bob, token_of_job(admin)), strict=True):
+        installed = install(tmp_path / f"home{node.id}", node, token, "4.4.2")
+    push_image_with_syft_sbom(admin, "images/shop/app", "1", installed)
+    push_image_with_syft_sbom(admin, "images/team/app", "1", install(tmp_path / "cat", leader, cat, "4.4.1"))
+    downloads(admin, "npm:debug", 4)
+    wait_until("the SBOMs", lambda: affected(admin, "npm:debug")["contained"]["total"] == 2, 90, 0.2)
+    with Receiver() as receiver:
+        admin.must("PUT", "/webhooks/security", {"url": receiver.url, "events": ["advisory_matched"]})
+        admin.must("POST", "/advisory-imports", {"records": [ADVISORY]})
+        wait_until("the event", lambda: ADVISORY["id"] in str(receiver.taken), 90)
+
+    def check(node, stored):
+        cli = Cli(tmp_path / f"cli{node.id}-{stored}", f"http://127.0.0.1:{node.api_port}").login()
+        for question in (BAD, "CVE-2025-1"):
+            answer = cli.json("affected", question)
+            who = sorted(
+                (d["user"], d["job"]["run"] if d["job"] else d["token_label"])
+                for d in answer["downloads"]["items"]
+            )
+            assert who == [("ann", "laptop"), ("bob", "laptop"), ("builder", "99")]
+            assert [(c["package"], c["relation"]) for c in answer["contained"]["items"]] == [
+                ("shop/app", "contains")
+            ]
+            assert (answer["stored"]["total"], answer["unknown"]["total"]) == (stored, 0)
+
+    check(leader, stored=1)
+    partial = person(admin, "tess", {"mirror/@team/*": ["read"], "images/team/*": ["read"], **SEES_DOWNLOADS})
+    answer = affected(partial, "CVE-2025-1")
+    assert [answer[part]["total"] for part in ("stored", "downloads", "contained", "unknown")] == [0] * 4
+    put_proxy(admin, "mirror", upstream.url, quota=1)
+    wait_until("the eviction", lambda: affected(admin, BAD)["stored"]["total"] == 0, 120, 0.5)
+    leader.kill()
+    killed = time.time()
+    assert cluster.leader() is not leader
+    for node in cluster.others(leader):
+        node.wait_ready()
+        check(node, stored=0)
+        downloads(admin, fetch_new_file(node.admin(), f"later{node.id}"), 1)
+    assert seconds(period(admin)["until"]) <= killed
+    leader.start()
+    wait_until("the period goes on", lambda: seconds(period(admin)["until"]) > killed, 90, 0.2)
+    assert [(gap["node"], gap["reason"]) for gap in period(admin)["gaps"]] == [(leader.id, "unreported")]
+
+
+@pytest.mark.long
+def test_the_console(make_node, upstream, tmp_path):
+    node, label, export = make_node(), '=1+1,"<b>";@x', tmp_path / "affected.csv"
+    admin = node.admin()
+    put_proxy(admin, "mirror", upstream.url)
+    put_npm(admin)
+    needs = {"dependencies": {"debug": "^4.0.0"}}
+    app = document("app", "1.0.0", tgz("app", "1.0.0", **needs))
+    app["versions"]["1.0.0"] |= needs
+    admin.put("/npm/app", json.dumps(app).encode())
+    Client(node, token=api_token(admin, label)).get(f"/mirror/{BAD_FILE}")
+    downloads(admin, BAD, 1)
+    admin.must("POST", "/advisory-imports", {"records": [ADVISORY]})
+    wait_until("the dependency", lambda: affected(admin, BAD)["contained"]["total"], 60, 0.2)
+    wait_until("the match", lambda: admin.must("GET", "/advisory-matches")["total"], 60, 0.2)
+    use("affected", [node], tmp_path, advisory=ADVISORY["id"], label=label, csv=str(export))
+    rows = {row["kind"]: row for row in csv.DictReader(export.read_text("utf-8-sig").splitlines())}
+    assert set(rows) == {"complete", "stored", "downloads", "may_resolve_to"}
+    assert rows["downloads"]["token_label"] == "'=1+1,\"<b>\";'@x"
+    assert admin.repo("GET", f"/mirror/{BAD_FILE}").status == 403
