@@ -10,6 +10,8 @@
 
 #include "pantera/base/work.h"
 #include "pantera/sign.h"
+#include "pantera/meta/advisories/advisory.h"
+#include "pantera/meta/advisories/reported.h"
 
 struct node node;
 
@@ -207,6 +209,16 @@ STAND_IN(unsigned, registry_private_names, struct registry *r, const struct repo
 {
     memset(ret, 0, count * sizeof *ret);
     return count;
+}
+
+STAND_IN(json_t *, reported_keys, struct meta_reader *r, struct arena *a, const char *type, int64_t limit)
+{
+    return NULL;
+}
+
+STAND_IN(bool, advisories_exist, struct meta_reader *r, const char *type)
+{
+    return false;
 }
 
 STAND_IN(bool, registry_asks_upstream, struct registry *r, struct arena *a, const struct repo *repo,
