@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Verdicts beside osv-scanner's, and scores beside those of the Python package cvss."""
 
+import collections
 import itertools
 import json
 import random
@@ -36,25 +37,33 @@ def import_all(admin, records):
 
 
 def generate(rng, number):
-    """A record, a version at or beside one that it names, and whether a `limit` excludes that version."""
+    """A record, a version at or beside one that it names, the verdict by the order in ECOSYSTEMS, and the
+    reason why osv-scanner may differ."""
     ecosystem = rng.choice(list(ECOSYSTEMS))
     _, name, endings = ECOSYSTEMS[ecosystem]
     ladder = [n + ending for n in NUMBERS for ending in endings]
     *places, listed, limit = rng.sample(range(1, len(ladder) - 1), rng.randint(3, 8))
-    kinds = itertools.cycle(["introduced", rng.choice(["fixed", "fixed", "last_affected"])])
-    events = [f"{next(kinds)} {ladder[place]}" for place in sorted(places)]
+    asked = rng.choice([*places, listed]) + rng.choice([-1, 0, 0, 1])
+    places.sort()
     if rng.random() < 0.3:
-        events[0] = "introduced 0"
+        places[0] = 0
+    steps = list(zip(itertools.cycle(["introduced", rng.choice(["fixed", "last_affected"])]), places))
+    events = [f"{kind} {ladder[place] if place else 0}" for kind, place in steps]
+    is_inside, excuse = sum(asked >= place + (kind == "last_affected") for kind, place in steps) % 2, None
+    named = {ladder[place] for place in [*places, asked]}
+    if any({n + "-p1", n + ".1"} <= named for n in NUMBERS):
+        excuse = "unlike Composer, it puts 1.0.0-p1 above 1.0.0.1"
     if rng.random() < 0.2:
         rng.shuffle(events)
-    has_limit = rng.random() < 0.02
-    events += [f"limit {ladder[limit]}"] * has_limit
+    if rng.random() < 0.02:
+        events.append(f"limit {ladder[limit]}")
+        if asked >= limit:
+            is_inside, excuse = False, "it ignores `limit`"
     record = osv_record(f"T-{number}", name % number, ",".join(events), ecosystem, [ladder[listed]])
     if rng.random() < 0.02:
         record["withdrawn"] = day(1)
-    asked = rng.choice([*places, listed]) + rng.choice([-1, 0, 0, 1])
     package = record["affected"][0]["package"] | {"version": ladder[asked]}
-    return record, package, has_limit and asked >= limit and asked != listed
+    return record, package, "withdrawn" not in record and bool(is_inside or asked == listed), excuse
 
 
 def scanner_finds(folder, records, packages):
@@ -77,21 +86,19 @@ def scanner_finds(folder, records, packages):
 def test_verdicts_equal_those_of_osv_scanner(make_node, tmp_path):
     rng, admin = random.Random(1), make_node().admin()
     cases = [generate(rng, number) for number in range(10_000)]
-    records, packages, _ = zip(*cases, strict=True)
+    records, packages, *_ = zip(*cases, strict=True)
     import_all(admin, records)
-    theirs, limited, unexplained = scanner_finds(tmp_path, records, packages), 0, []
-    for record, package, is_beyond_limit in cases:
+    theirs, differences = scanner_finds(tmp_path, records, packages), collections.Counter()
+    for record, package, is_affected, excuse in cases:
         kind = ECOSYSTEMS[package["ecosystem"]][0]
         text = urllib.parse.quote(f"{kind}:{package['name']}@{package['version']}")
         ours = bool(admin.must("GET", f"/advisories?package={text}")["items"])
-        if is_beyond_limit:  # OSV's schema excludes these versions, but osv-scanner ignores `limit`
-            assert not ours, (record, package)
-            limited += record["id"] in theirs
-        elif ours != (record["id"] in theirs):
-            unexplained.append((ours, package, record["affected"][0]["ranges"]))
-    figure(f"osv-scanner finds {len(theirs)} of {len(cases)} affected, {limited} of them beyond a limit")
-    assert not unexplained, (len(unexplained), unexplained[:5])
-    assert 3000 < len(theirs) < 7000
+        assert ours == is_affected, json.dumps([record, package])
+        if ours != (record["id"] in theirs):
+            assert excuse, json.dumps([record, package])
+            differences[excuse] += 1
+    figure(f"osv-scanner finds {len(theirs)} of {len(cases)} affected; differences: {dict(differences)}")
+    assert 3000 < len(theirs) < 8000
 
 
 BASE_3 = "AV:NALP AC:LH PR:NLH UI:NR S:UC C:HLN I:HLN A:HLN"
