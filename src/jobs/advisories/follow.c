@@ -22,8 +22,9 @@ enum {
     LIST_BYTES = 256 << 10,                  /* with more changes than fit, the archive is faster */
     OVERLAP_MS = 3600 * 1000,                /* a record can enter the list after a newer one */
     ARCHIVE_EVERY_MS = 7 * 24 * 3600 * 1000, /* brings what the list has missed */
-    BATCH_RECORDS = 200,
-    BATCH_BYTES = 256 << 10, /* with prose */
+    /* A batch is an entry of the log, and every node keeps hundreds of entries in memory. */
+    BATCH_RECORDS = 64,
+    BATCH_BYTES = 96 << 10, /* with prose */
 };
 
 struct follower {

@@ -12,6 +12,7 @@
 struct import {
     struct txn *txn;
     const char *source;
+    bool is_followed;
     int64_t newest_ms;
     int stored, withdrawn, unchanged, invalid;
     struct block_changes blocks;
@@ -75,7 +76,7 @@ static int64_t severity_of(const json_t *rated)
 
 static const json_t *packages_of(const json_t *record)
 {
-    const json_t *packages = json_get_nested(record, "advisory.packages");
+    const json_t *packages = json_object_get(json_object_get(record, "advisory"), "packages");
 
     return packages ? packages : json_object_get(record, "blocks");
 }
@@ -174,14 +175,14 @@ static bool record_store(struct import *im, const json_t *record)
 }
 
 /* The leader notes the update of a source that it follows only after the last batch (advisory.report). */
-static void source_update(const struct import *im, bool is_followed)
+static void source_update(const struct import *im)
 {
     check(sql_do(im->txn,
                  "INSERT INTO advisory_source (name, records, newest_ms, updated_ms) VALUES (?1, ?2, ?3, ?4) "
                  "ON CONFLICT DO UPDATE SET records = records + ?2, newest_ms = max(newest_ms, ?3), "
                  "updated_ms = max(updated_ms, ?4)",
                  "siii", im->source, (int64_t)im->stored, im->newest_ms,
-                 is_followed ? (int64_t)0 : txn_now(im->txn)) == OK);
+                 im->is_followed ? (int64_t)0 : txn_now(im->txn)) == OK);
 }
 
 /* An older node sends only blocks, and an older schema has room only for them. */
@@ -206,13 +207,15 @@ static enum err records_import(struct import *im, const json_t *args, struct why
             return e;
     }
     if (im->stored || im->withdrawn || im->unchanged)
-        source_update(im, json_flag_at(args, "followed"));
+        source_update(im);
     return OK;
 }
 
 enum err op_advisory_import(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    struct import im = { .txn = t, .source = arg_text(args, "source") ? arg_text(args, "source") : "import" };
+    struct import im = { .txn = t,
+                         .source = arg_text(args, "source") ? arg_text(args, "source") : "import",
+                         .is_followed = json_flag_at(args, "followed") };
     enum err e = records_import(&im, args, why);
 
     if (e == OK)
