@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The page of a package: how to install it, its readme, versions, dependencies and files, and why a version
 // is blocked. An image has other parts, which are in screens/package/image.js.
-import {call, encodePath, get} from './api.js';
+import {encodePath, get} from './api.js';
 import {action, downloadUrl, packageUrl, repositoryUrl, row, rows, screen, tag, time} from './components.js';
 import {h} from './dom.js';
 import {readme} from './readme.js';
 import {aboutCard, stateTag} from './screens/package/about.js';
 import {versionActions} from './screens/package/actions.js';
 import {imageFacts, imageParts, shortName} from './screens/package/image.js';
+import {releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
+import {findingsCard, severityTag} from './screens/policy/findings.js';
 import {dateTime, number, size, t, translated, when} from './texts.js';
 import {command, copyField} from './ui/copy.js';
 import {formatBadge, formatOf} from './ui/formats.js';
@@ -23,12 +25,13 @@ export const reasonText = (code) => translated(`reason.${code}`) ?? code;
 // blocks.
 function warning({blocked, state, reason}, release) {
   if (!blocked) return state && notice('warn', h('strong', null, t(state)), reason && `: ${reason}`);
+  const needsWaiver = blocked.reason.startsWith('VULNERABLE');
   return notice(
       'bad',
       h('p', null, h('strong', null, t('blocked')), `: ${reasonText(blocked.reason)}. `,
         blocked.until ? t('blocked.until', {when: when(blocked.until), date: dateTime(blocked.until)}) :
-                        t('blocked.forever')),
-      release &&
+                        t(needsWaiver ? 'blocked.waivable' : 'blocked.forever')),
+      release && !needsWaiver &&
           (translated(`reason.${blocked.reason}`) ?
                action(t('release'), release) :
                h('a', {class: 'button', href: '/console/policy/blocks'}, t('package.to blocks'))));
@@ -76,7 +79,8 @@ function versionsCard(repository, about, shown) {
         shortName(v.version) || t('no version')),
       v.version === about.latest && about.versions.length > 1 && tag(t('package.latest'), 'info'),
       cached.length > 0 && isStored(v) && tag(t('package.cached'), 'good'),
-      v.tags?.filter((text) => text !== 'latest').map((text) => tag(text)), stateTag(v), time(v.published));
+      v.tags?.filter((text) => text !== 'latest').map((text) => tag(text)), stateTag(v), severityTag(v),
+      time(v.published));
   const always = [shown, about.latest, ...cached.slice(0, VERSIONS_AT_FIRST).map((v) => v.version)];
   const first = about.versions.filter((v, i) => i < VERSIONS_AT_FIRST || always.includes(v.version));
   const list = h('ul', {class: 'rows versions'}, first.map(line));
@@ -121,12 +125,9 @@ export async function packagePage([repository, name], query, reader) {
       await get(`${base}?version=${encodeURIComponent(shown)}`);
   const about = {...all, repository: member, actions, title};  // a group's versions can be in several members
   const version = {...listed, ...(image && imageFacts(image))};
-  async function release() {
-    await call(
-        'POST', `/repositories/${encodeURIComponent(about.repository)}/cooldown/unblock`,
-        {artifact: name, version: shown});
-    await reader.reload();
-  }
+  const release = () => releaseDialog(reader, member, name, shown);
+  const waive = reader.may('api_cooldown_permissions', 'write') &&
+      ((advisory) => waiverDialog(reader, {advisory, repo: member}));
   const {main, side} =
       image ? imageParts(repository, about, image, query) : await packageParts(repository, about, version);
   const explain = !reader.me.anonymous &&
@@ -150,5 +151,5 @@ export async function packagePage([repository, name], query, reader) {
             card({title: t('install'), actions: explain}, command(version.install.join('\n'))) :
             h('p', null, explain),
         h('aside', {'aria-label': t('package.about')}, aboutCard(repository, about, version), side),
-        h('div', null, main)));
+        h('div', null, findingsCard(version, waive), main)));
 }

@@ -18,6 +18,7 @@ import {
 } from './components.js';
 import {h} from './dom.js';
 import {form, formDialog} from './form.js';
+import {releaseDialog, waiverDialog} from './screens/policy/exceptions.js';
 import {sourceTags, Stored} from './stored.js';
 import {t, translated} from './texts.js';
 import {formatBadge} from './ui/formats.js';
@@ -54,10 +55,7 @@ const blockedRow = (reader) => (item) =>
         tag(item.repo === '*' ? t('all repositories') : item.repo),
         mayChange(reader) && item.repo !== '*' &&
             action(
-                t('release'),
-                () => reader.send(
-                    'POST', `/repositories/${encodeURIComponent(item.repo)}/cooldown/unblock`,
-                    {artifact: item.package_name, version: item.version}),
+                t('release'), () => releaseDialog(reader, item.repo, item.package_name, item.version),
                 {kind: 'quiet', name: `${t('release')}: ${item.package_name} ${item.version}`}));
 
 export async function blocked(_, query, reader) {
@@ -103,6 +101,7 @@ const blockRow = (reader, sourceTag) => (item) => {
           h('strong', null, name), item.versions, item.reason, ' · ', t('by', {name: item.created_by}),
           until(item.expires)),
       sourceTag(item.id), !item.active && tag(t('expired'), 'warn'),
+      item.released && tag(t('block.released', {names: item.released.join(', ')}), 'bad'),
       item.problem ? tag(t('block.problem'), 'bad', item.problem) :
                      item.package && tag(t('block.matches', {n: item.matches})),
       mayChange(reader) &&
@@ -153,6 +152,42 @@ export async function exemptions(_, query, reader) {
       nothing('', 'none.exemptions', 'none.exemptions.why'));
   await list.first;
   return policyScreen(reader, 'about exemptions', adder('new exemption', newExemption, reader), list.element);
+}
+
+// --- releases and waivers ---
+
+const exceptionRow = (reader, item, name, detail, takeBack) =>
+    row(badge(),
+        subject(
+            h('strong', null, name), detail, item.reason && `${item.reason} · `,
+            t('by', {name: item.created_by ?? '?'}), until(item.expires)),
+        tag(item.repo ?? t('all repositories')), !item.active && tag(t('expired'), 'warn'),
+        mayChange(reader) &&
+            carefully(
+                t('take back'), t('ask.take back', {name}), takeBack,
+                {kind: 'quiet', name: `${t('take back')}: ${name} ${detail}`}));
+
+export async function releases(_, query, reader) {
+  const line = (item) => exceptionRow(
+      reader, item, item.package, item.version,
+      () => reader.send(
+          'POST', `/repositories/${encodeURIComponent(item.repo)}/cooldown/unrelease`,
+          {artifact: item.package, version: item.version}));
+  const list = endless(
+      (last, n) => get(`/cooldown/releases?size=100&page=${n}`), line,
+      nothing('', 'none.releases', 'none.releases.why'));
+  await list.first;
+  return policyScreen(reader, 'about releases', null, list.element);
+}
+
+export async function waivers(_, query, reader) {
+  const line = (item) => exceptionRow(
+      reader, item, item.advisory, item.packages.join(', ') || t('waiver.unknown'),
+      () => reader.send('DELETE', `/waivers/${item.id}`));
+  const list = endless(
+      (last, n) => get(`/waivers?size=100&page=${n}`), line, nothing('', 'none.waivers', 'none.waivers.why'));
+  await list.first;
+  return policyScreen(reader, 'about waivers', adder('new waiver', waiverDialog, reader), list.element);
 }
 
 // --- rules ---

@@ -93,6 +93,22 @@ CREATE TABLE object_mark (
     PRIMARY KEY (kind, name)
 ) WITHOUT ROWID;
 
+-- Why a version was released, and until when (pantera/meta/policy/released.h).
+ALTER TABLE cooldown_decision ADD COLUMN reason TEXT;
+ALTER TABLE cooldown_decision ADD COLUMN until_ms INTEGER; -- NULL: no end
+
+-- Advisories that refuse nothing (pantera/meta/policy/advisory_rule.h).
+CREATE TABLE waiver (
+    id INTEGER PRIMARY KEY,
+    advisory TEXT NOT NULL COLLATE NOCASE,  -- any of its ids
+    repo_id INTEGER NOT NULL,               -- 0: in every proxy
+    reason TEXT NOT NULL,
+    until_ms INTEGER NOT NULL,              -- 0: no end
+    created_ms INTEGER NOT NULL,
+    created_by TEXT
+);
+CREATE INDEX waiver_by_advisory ON waiver (advisory, repo_id);
+
 -- Folders without files (pantera/meta/artifacts/made_folder.h).
 CREATE TABLE made_folder (
     repo_id INTEGER NOT NULL,

@@ -8,6 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/offer.h"
@@ -28,6 +29,7 @@ struct package_listing {
     const struct reach *reach;
     const char *type, *prefix, *after;
     int64_t *members;
+    int64_t latest_member; /* has the latest version of the package that is being merged */
     struct member_row *rows;
     unsigned member_count, count, limit;
     json_t *items;
@@ -129,13 +131,29 @@ static int rows_compare(const void *a, const void *b)
     return strcmp(((const struct member_row *)a)->row.name, ((const struct member_row *)b)->row.name);
 }
 
-static void row_merge(const struct package_listing *l, struct package_row *all, struct member_row m)
+static void row_merge(struct package_listing *l, struct package_row *all, struct member_row m)
 {
     m.row.latest = offers_latest(l->offers, l->reader, m.member_id, &m.row);
-    if (package_row_is_later(type_rules(l->type), &m.row, all))
+    if (package_row_is_later(type_rules(l->type), &m.row, all)) {
         all->latest = m.row.latest;
+        l->latest_member = m.member_id;
+    }
     if (m.row.updated_ms > all->updated_ms)
         all->updated_ms = m.row.updated_ms;
+}
+
+static void findings_add(const struct package_listing *l, const struct package_row *row, json_t *item)
+{
+    struct arena *a = l->arena;
+
+    if (!*row->latest || !offers_from_proxy(l->offers, l->reader, l->latest_member))
+        return;
+    const char *type = arena_printf(a, "%s-proxy", type_family(a, l->type));
+    struct findings found =
+        findings_of_version(l->reader, a, type, package_key(a, type, row->name), row->latest);
+    for (unsigned i = 0; i < found.count; i++)
+        if (finding_applies(l->reader, &found.items[i], l->latest_member, type))
+            finding_summarize(a, &found.items[i], row->latest, item);
 }
 
 static void listing_run(struct search_job *j, struct meta_reader *r)
@@ -161,6 +179,7 @@ static void listing_run(struct search_job *j, struct meta_reader *r)
                                                   package_title(l->arena, l->type, all.name, all.path),
                                                   "latest", *all.latest ? all.latest : NULL, "updated",
                                                   clock_rfc3339(all.updated_ms, time)));
+        findings_add(l, &all, json_array_get(l->items, json_array_size(l->items) - 1));
     }
     l->more = at < l->count;
 }

@@ -20,6 +20,7 @@
 #include "pantera/meta/accounts/trust.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/packages/model.h"
@@ -223,6 +224,34 @@ static void blocks_add(struct http_request *req, const struct repo *member, cons
     }
 }
 
+/* A list of versions has only summaries, because findings repeat in many versions. */
+static void findings_add(struct http_request *req, const struct repo *member, const struct view *v)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    struct findings found = findings_of_package(r, a, member->type, package_key(a, member->type, v->package));
+    const char *version;
+    json_t *item;
+
+    for (unsigned i = 0; i < found.count; i++) {
+        const struct finding *f = &found.items[i];
+        if (!finding_applies(r, f, member->id, member->type))
+            continue;
+        json_object_foreach (v->versions, version, item) {
+            if (!*version || !finding_covers(a, f, version))
+                continue;
+            finding_summarize(a, f, version, item);
+            if (!v->version)
+                continue;
+            json_t *shown = finding_json(a, f, version);
+            json_object_set_new(shown, "waived", json_boolean(finding_waived_until(r, f, member->id)));
+            if (!json_object_get(item, "findings"))
+                json_object_set_new(item, "findings", json_array());
+            json_array_append_new(json_object_get(item, "findings"), shown);
+        }
+    }
+}
+
 static const char *text_of(const void *item, const char *key)
 {
     const char *text = json_string_value(json_object_get(*(json_t *const *)item, key));
@@ -408,6 +437,7 @@ static json_t *page_make(struct http_request *req, const struct repo *asked, con
     releases_show(req, asked, v, about);
     tags_add(v, about->tags);
     blocks_add(req, member, v);
+    findings_add(req, member, v);
     if (!json_object_size(v->versions))
         return NULL;
     const char *holder = may_see(principal_of(req), member->name) ? member->name : asked->name;

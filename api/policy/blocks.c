@@ -15,6 +15,7 @@
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/released.h"
 
 /* --- reading --- */
 
@@ -22,6 +23,7 @@ struct matching {
     struct http_request *req;
     const struct block *block;
     json_t *versions; /* as keys */
+    json_t *released;
 };
 
 static void on_stored(const struct package_stored *s, void *arg)
@@ -36,6 +38,19 @@ static void on_stored(const struct package_stored *s, void *arg)
     if ((*version || !rules->notation) && block_applies(b, s->repo_id, s->type) &&
         may_repo(principal_of(m->req), s->repo, REPO_READ) && range_contains(rules, b->versions, version))
         json_object_set_new_nocheck(m->versions, version, json_null());
+}
+
+static void on_released(const struct released *r, void *arg)
+{
+    struct matching *m = arg;
+    struct arena *a = &m->req->arena;
+    const struct block *b = m->block;
+    bool overrules = r->created_ms >= b->created_ms && (!r->until_ms || r->until_ms > clock_wall_ms());
+
+    if (overrules && strcmp(type_family(a, r->type), b->kind) == 0 && block_applies(b, r->repo_id, r->type) &&
+        may_repo(principal_of(m->req), r->repo, REPO_READ) &&
+        range_contains(package_rules(a, b->kind, b->key), b->versions, r->version))
+        json_array_append_new(m->released, json_sprintf("%s@%s", r->repo, r->version));
 }
 
 struct known {
@@ -68,12 +83,15 @@ static enum err name_check(struct http_request *req, const char *format, const c
  * work if that is so. */
 static json_t *with_effect(struct http_request *req, const struct block *b, json_t *item)
 {
-    struct matching m = { req, b, json_object() };
+    struct matching m = { req, b, json_object(), json_in(&req->arena, json_array()) };
     struct why why;
 
     package_find(worker_of(req)->reader, &req->arena, b->kind, b->key, on_stored, &m);
     json_object_set_new(item, "matches", json_integer((json_int_t)json_object_size(m.versions)));
     json_decref(m.versions);
+    released_each(worker_of(req)->reader, b->key, on_released, &m);
+    if (json_array_size(m.released))
+        json_object_set(item, "released", m.released);
     if (block_check(&req->arena, b, &why) || name_check(req, b->kind, b->package, true, &why))
         json_object_set_new(
             item, "problem",

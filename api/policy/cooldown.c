@@ -176,25 +176,6 @@ static bool repository_seen(struct http_request *req)
     return api_repository(req, req->params[0], &row);
 }
 
-void cooldown_unblock_post(struct http_request *req)
-{
-    json_t *body = req->call->body;
-    const char *artifact = json_string_at(body, "artifact"), *version = json_string_at(body, "version");
-    struct repository_row repo;
-    struct why why;
-    if (!api_repository(req, req->params[0], &repo))
-        return;
-    json_t *args = json_pack("{s:s, s:s, s:s*, s:s}", "repo", req->params[0], "package", artifact, "version",
-                             version, "by", principal_of(req)->name);
-    if (meta_reader_schema(worker_of(req)->reader) < V0_3 &&
-        unblock_make_plain(&req->arena, repo.type, args, &why) != OK) {
-        json_decref(args);
-        reply_refuse(req, ERR_BAD_REQUEST, &why);
-        return;
-    }
-    api_propose(req, "cooldown.unblock", args, api_done_204);
-}
-
 static void unblock_step(struct http_request *req, json_t *result)
 {
     json_t *args = req->context;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Exemptions from cooldown: name patterns of packages that are never blocked, with a reason and an
- * expiry time. cooldown.c unblocks single versions. */
+ * expiry time. exceptions.c releases single versions. */
 #include <stdlib.h>
 #include <string.h>
 

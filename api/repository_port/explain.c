@@ -11,8 +11,13 @@
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "api/repository_port/explain_policy.h"
+#include "api/repository_port/explain_question.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/accounts/token.h"
+#include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/reach.h"
@@ -24,6 +29,10 @@ struct asked { /* the request as it came, and the explained one */
     unsigned header_count;
     struct explanation explanation;
     const char *repository, *package; /* NULL: the question was a URL */
+    const char *method;               /* of a change; NULL: GET */
+    const char *user, *token;         /* for whom an administrator asks, or NULL */
+    struct principal *caller;
+    const char *proof; /* describes `token` */
 };
 
 /* --- what would help --- */
@@ -45,9 +54,10 @@ static json_t *fix_of(struct http_request *req, const struct explanation *e, con
     if (!repo)
         return NULL;
     if (strcmp(s->name, "policy") == 0 && s->verdict == EXPLAIN_REFUSED && e->package && e->version &&
-        may(p, PERM_COOLDOWN_WRITE))
+        !strstr(s->text, REASON_VULNERABLE) && may(p, PERM_COOLDOWN_WRITE))
         return fix("release this version", "POST", arena_printf(a, "%s/cooldown/unblock", repo),
-                   json_pack("{s:s, s:s}", "artifact", e->package, "version", e->version));
+                   json_pack("{s:s, s:s, s:b}", "artifact", e->package, "version", e->version,
+                             "unless_malware", true));
     if (strcmp(s->name, "negative cache") == 0 && e->path && may(p, PERM_REPO_REMOVE) &&
         may_repo(p, s->repo, REPO_DELETE))
         return fix("ask upstream again for this file", "DELETE",
@@ -81,7 +91,7 @@ static json_t *step_json(const char *name, enum explain_verdict verdict, const c
                      repo, "text", text, "fix", fix);
 }
 
-static json_t *identity(struct http_request *req)
+static json_t *identity(struct http_request *req, const struct asked *asked, int status)
 {
     const struct principal *p = principal_of(req);
     static const char *const ways[] = { [TOKEN_NONE] = "a password",
@@ -89,6 +99,11 @@ static json_t *identity(struct http_request *req)
                                         [TOKEN_REFRESH] = "a session",
                                         [TOKEN_API] = "an API token" };
 
+    if (asked->user)
+        return step_json("identity", status == 401 ? EXPLAIN_REFUSED : EXPLAIN_PASSED, NULL,
+                         readable(&req->arena, arena_printf(&req->arena, "the request is from '%s'%s",
+                                                            asked->user, asked->proof)),
+                         NULL);
     return step_json("identity", EXPLAIN_PASSED, NULL,
                      arena_printf(&req->arena, "you are '%s', signed in with %s", p->name, ways[p->via]),
                      NULL);
@@ -96,16 +111,18 @@ static json_t *identity(struct http_request *req)
 
 /* The registry notes steps only after the format has checked the permission. So without a step, a 401 or
  * 403 is about the permission; later it is about a policy. */
-static json_t *steps_json(struct http_request *req, const struct explanation *e, int status, const char *text)
+static json_t *steps_json(struct http_request *req, const struct asked *asked, int status, const char *text)
 {
+    const struct explanation *e = &asked->explanation;
     const struct principal *p = principal_of(req);
     json_t *steps = json_array();
     bool refused = false;
 
-    json_array_append_new(steps, identity(req));
-    if (e->count)
+    json_array_append_new(steps, identity(req, asked, status));
+    if (e->count && !asked->method)
         json_array_append_new(steps,
-                              step_json("permission", EXPLAIN_PASSED, NULL, "your roles allow it", NULL));
+                              step_json("permission", EXPLAIN_PASSED, NULL,
+                                        asked->user ? "the roles allow it" : "your roles allow it", NULL));
     for (size_t i = 0; i < e->count; i++) {
         const struct explain_step *s = &e->steps[i];
         refused = refused || s->verdict == EXPLAIN_REFUSED;
@@ -168,9 +185,14 @@ static void explained(struct http_request *req, int status, const void *body, si
                        : e->error   ? e->error
                                     : arena_strndup(&req->arena, body ? body : "", size < 500 ? size : 500);
 
-    json_t *steps = steps_json(req, e, status, readable(&req->arena, text));
+    bool may_read =
+        asked->package && !asked->method && status != 401 && may_see(principal_of(req), asked->repository);
 
-    if (asked->package && status != 401)
+    req->principal = asked->caller;
+    if (asked->method && status < 400)
+        status = 0;
+    json_t *steps = steps_json(req, asked, status, readable(&req->arena, text));
+    if (may_read)
         policy_steps_add(req, asked, steps);
     req->explanation = NULL;
     reach_lift(req);
@@ -181,9 +203,10 @@ static void explained(struct http_request *req, int status, const void *body, si
     req->header_count = asked->header_count;
     text = readable(&req->arena, text);
     reply_json(req, 200,
-               json_pack("{s:s, s:i, s:s*, s:s*, s:s*, s:o}", "url", readable(&req->arena, asked->url),
-                         "status", status, "error", text, "package", readable(&req->arena, e->package),
-                         "version", readable(&req->arena, e->version), "steps", steps));
+               json_pack("{s:s*, s:s, s:i, s:s*, s:s*, s:s*, s:o}", "method", asked->method, "url",
+                         readable(&req->arena, asked->url), "status", status, "error", text, "package",
+                         readable(&req->arena, e->package), "version", readable(&req->arena, e->version),
+                         "steps", steps));
 }
 
 /* The path and query of a URL; also of one without scheme and host. */
@@ -233,14 +256,77 @@ static const char *index_url(struct http_request *req, const char *repository, c
     return text_replace(&req->arena, url, "{suite}", suite);
 }
 
+/* Limits the request's principal as the token does. */
+static enum err token_assume(struct http_request *req, struct asked *asked, struct why *why)
+{
+    struct meta_reader *r = worker_of(req)->reader;
+    struct arena *a = &req->arena;
+    struct token_use use = { 0 };
+    struct token token;
+
+    if (token_get(r, a, asked->user, asked->token, &token, why) != OK)
+        return fail(why, ERR_UNAUTHORIZED, "the user has no token with this id");
+    if (token.revoked || (token.expires_ms && token.expires_ms <= clock_wall_ms()))
+        return fail(why, ERR_UNAUTHORIZED, "the token %s", token.revoked ? "is revoked" : "has expired");
+    token_use_get(r, a, asked->user, asked->token, &use);
+    struct principal *p = arena_alloc(a, sizeof *p);
+    *p = *principal_of(req);
+    p->via = TOKEN_API;
+    p->scope = use.scope && *use.scope ? use.scope : NULL;
+    req->principal = p;
+    asked->proof = use.scope ? ", with a token" : ", with a token whose limits are not recorded";
+    if (p->scope)
+        asked->proof = arena_printf(a, ", with a token that is limited to %s", p->scope);
+    return OK;
+}
+
+/* See auth_guard_cb. */
+static void rehearse(struct http_request *req, enum err e, const struct why *why, void *arg)
+{
+    struct asked *asked = arg;
+    struct why reason = { "" };
+
+    req->user = asked->caller->name; /* for the access log */
+    if (e != OK) {
+        req->principal = asked->caller;
+        reply_fail(req, e, why);
+        return;
+    }
+    if (asked->token)
+        e = token_assume(req, asked, &reason);
+    if (e == OK && asked->method)
+        e = explain_change(req, strcmp(asked->method, "DELETE") == 0, &reason);
+    if (e != OK)
+        reply_fail(req, e, &reason);
+    else if (asked->method)
+        http_reply(req, 204, NULL, "", 0);
+    else
+        api_repository_rehearse(req);
+}
+
 void explain_get(struct http_request *req)
 {
     struct arena *a = &req->arena;
-    const char *url = query_get(a, req->query, "url"), *package = query_get(a, req->query, "package");
-    const char *repository = query_get(a, req->query, "repository");
+    const char *user = query_get(a, req->query, "user"), *token = query_get(a, req->query, "token_id");
+    struct explain_question q = { .method = json_string_at(req->call->query, "method"),
+                                  .url = query_get(a, req->query, "url"),
+                                  .repository = query_get(a, req->query, "repository"),
+                                  .package = query_get(a, req->query, "package") };
     struct asked *asked;
+    struct why why;
     size_t n;
 
+    enum err e = explain_question_read(a, &q, &why);
+    if (token && !user)
+        e = fail(&why, ERR_BAD_REQUEST, "'token_id' needs 'user', the token's owner");
+    if (user && !may_everything(principal_of(req)))
+        e = fail(&why, ERR_FORBIDDEN, "no permission: only an administrator can ask for another user");
+    if (e != OK) {
+        reply_refuse(req, e, &why);
+        return;
+    }
+    const char *url = q.url, *repository = q.repository, *package = q.package;
+    bool is_read = !q.method || strcmp(q.method, "GET") == 0 || strcmp(q.method, "HEAD") == 0;
     bool by_name = !url && repository && *repository && package && *package;
     if (by_name)
         url = index_url(req, repository, package);
@@ -255,7 +341,12 @@ void explain_get(struct http_request *req)
                              .headers = req->headers,
                              .header_count = req->header_count,
                              .repository = by_name ? repository : NULL,
-                             .package = by_name ? package : NULL };
+                             .package = by_name ? package : NULL,
+                             .method = is_read ? NULL : q.method,
+                             .user = user,
+                             .token = token,
+                             .caller = req->principal,
+                             .proof = "" };
     n = strcspn(asked->url, "?");
     req->target = arena_strndup(&req->arena, asked->url, n);
     req->query = asked->url[n] ? asked->url + n + 1 : "";
@@ -264,5 +355,8 @@ void explain_get(struct http_request *req)
     asked->url = req->target;
     req->explanation = &asked->explanation;
     http_rehearse(req, explained, asked);
-    api_repository_rehearse(req);
+    if (user)
+        auth_as(worker_of(req)->auth, req, user, PERM_SCOPED, rehearse, asked);
+    else
+        rehearse(req, OK, NULL, asked);
 }

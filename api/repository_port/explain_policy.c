@@ -8,8 +8,10 @@
 #include <strings.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/registry/document.h"
@@ -167,6 +169,15 @@ static void package_explain(struct inquiry *q, const char *key)
     blocks_of(r, family, key, on_block, q);
     if (stem)
         blocks_of(r, family, stem, on_block, q);
+    struct advisory_rule rule = advisory_rule_read(q->member->id, q->member->type,
+                                                   json_get_nested(q->member->config, "repo.advisories"));
+    struct advisory_refusals refusals = advisory_refusals_of(r, a, &rule, key);
+    for (unsigned i = 0; i < refusals.count && i < STEPS_MOST; i++) {
+        const struct advisory_refusal *f = &refusals.items[i];
+        explain(q->req, "policy", q->member->name, EXPLAIN_REFUSED,
+                "the rule for advisories holds back the versions %s%s%s: %s", f->versions,
+                f->spared ? ", except " : "", f->spared ? f->spared : "", f->reason);
+    }
     for (unsigned i = 0; i < q->held_count; i++)
         refusal_add(q, q->held[i].version, q->held[i].released_ms);
 }

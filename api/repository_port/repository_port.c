@@ -9,6 +9,7 @@
 
 #include "api/dialects/stand_in/stand_in.h"
 #include "api/internal.h"
+#include "api/repository_port/explain_question.h"
 #include "api/settings.h"
 #include "pantera/auth/component.h"
 #include "pantera/base/text.h"
@@ -351,6 +352,24 @@ void api_repository_rehearse(struct http_request *req)
         reply_fail(req, e, &why);
     else
         guarded(req, OK, NULL, path + 1);
+}
+
+enum err api_repository_locate(struct http_request *req, const struct repo **ret, const char **ret_image,
+                               struct why *why)
+{
+    const char *base, *rest, *name;
+    char *path;
+    enum err e = path_decode(&req->arena, req->target, strlen(req->target), &path, why);
+
+    if (e != OK)
+        return e;
+    bool has_root = root_of(req, path, &base, &rest) != NULL;
+    *ret = repo_find(req, req->principal, has_root ? rest : unprefixed(req, path + 1), &name, &rest);
+    const char *end = strstr(rest, "/manifests/");
+    if (!end)
+        end = strstr(rest, "/blobs/");
+    *ret_image = has_root && end ? arena_strndup(&req->arena, rest, (size_t)(end - rest)) : NULL;
+    return *ret ? OK : refusal_repo(req->principal, name, false, REPO_READ, why);
 }
 
 void api_on_repository_request(struct http_request *req)

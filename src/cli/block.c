@@ -39,7 +39,7 @@ int cli_block_list(struct cli *cli, int argc, char **argv)
     return cli_show(cli, rows,
                     (const char *const[]){ "ID:id", "FORMAT:format", "WHAT:package", "VERSIONS:versions",
                                            "UNTIL:expires", "EXEMPT:exempt", "REASON:reason",
-                                           "MATCHES:matches", NULL });
+                                           "MATCHES:matches", "RELEASED:released", NULL });
 }
 
 /* Says how the server understood the block. Takes `block`. */

@@ -2,6 +2,7 @@
 /* `pantera explain`: why a URL is answered as it is. */
 #include <stdio.h>
 
+#include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
 /* Shows what would help, or does it with --fix. */
@@ -34,7 +35,16 @@ int cli_explain(struct cli *cli, int argc, char **argv)
     const char *path = argc == 1 ? arena_printf(&cli->arena, "/explain?url=%s", first)
                                  : arena_printf(&cli->arena, "/explain?repository=%s&package=%s", first,
                                                 cli_escape(cli, argv[1]));
-    json_t *told = cli_must(cli, "GET", path, NULL, &code);
+    static const struct {
+        const char *option, *parameter;
+    } passed[] = { { "method", "method" }, { "as", "user" }, { "token-id", "token_id" } };
+    struct strbuf full = strbuf_in(&cli->arena);
+    strbuf_puts(&full, path);
+    for (size_t i = 0; i < sizeof passed / sizeof *passed; i++)
+        if (cli_option(cli, passed[i].option))
+            strbuf_printf(&full, "&%s=%s", passed[i].parameter,
+                          cli_escape(cli, cli_option(cli, passed[i].option)));
+    json_t *told = cli_must(cli, "GET", full.text, NULL, &code);
     const json_t *steps = json_object_get(told, "steps");
     const char *error = json_string_value(json_object_get(told, "error"));
 
@@ -49,7 +59,11 @@ int cli_explain(struct cli *cli, int argc, char **argv)
         char *text = arena_printf(&cli->arena, "%s%s%s%s", index ? " for the index " : "", index ? index : "",
                                   error ? ": " : "", error ? error : "");
         cli_tame(text);
-        printf("The answer is %d%s\n", (int)json_integer_value(json_object_get(told, "status")), text);
+        int status = (int)json_integer_value(json_object_get(told, "status"));
+        if (status)
+            printf("The answer is %d%s\n", status, text);
+        else
+            puts("The answer depends on what is sent");
     }
     code = fixes(cli, steps);
     json_decref(told);

@@ -36,7 +36,9 @@ static int list_show(struct cli *cli, const char *path, const char *parameter, c
 int cli_package_list(struct cli *cli, int argc, char **argv)
 {
     return list_show(cli, path_of(cli, argv[0], "/packages?limit=1000&prefix=", argc > 1 ? argv[1] : ""),
-                     "after", (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated", NULL });
+                     "after",
+                     (const char *const[]){ "NAME:name", "LATEST:latest", "UPDATED:updated",
+                                            "SEVERITY:severity", "FIXED:fixed", NULL });
 }
 
 static json_t *blocked_text(const json_t *blocked)
@@ -59,7 +61,8 @@ int cli_package_show(struct cli *cli, int argc, char **argv)
             json_object_set_new(row, "blocked", blocked_text(json_object_get(row, "blocked")));
     return cli_show(cli, json_incref(rows),
                     (const char *const[]){ "VERSION:version", "PUBLISHED:published", "BY:by",
-                                           "DOWNLOADS:downloads", "STATE:state", "BLOCKED:blocked", NULL });
+                                           "DOWNLOADS:downloads", "STATE:state", "SEVERITY:severity",
+                                           "FIXED:fixed", "BLOCKED:blocked", NULL });
 }
 
 int cli_package_delete(struct cli *cli, int argc, char **argv)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "src/cli/cli.h"
 
 /* "a.b=1" as {"a": {"b": 1}}. A value that is not JSON is a text. NULL: there is no '='. */
@@ -83,7 +84,35 @@ int cli_cooldown_blocked(struct cli *cli, int argc, char **argv)
 
 int cli_cooldown_release(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "POST", cli_path(cli, "repositories", argv[0], "/cooldown/unblock"),
+    struct arena *a = &cli->arena;
+    json_t *body = json_in(a, json_pack("{s:s, s:s, s:s*, s:s*, s:b}", "artifact", argv[1], "version",
+                                        argv[2], "reason", cli_option(cli, "reason"), "expires",
+                                        cli_option(cli, "expires"), "unless_malware", true));
+    struct cli_request r = { .method = "POST",
+                             .path = cli_path(cli, "repositories", argv[0], "/cooldown/unblock"),
+                             .text = json_text(a, json_incref(body)) };
+    json_t *answer = json_in(a, cli_send(cli, &r));
+
+    if (r.status != 409 || !strstr(json_get_text(answer, "message"), "malware"))
+        return cli_report(cli, &r, answer);
+    cli_say("warning: this version is blocked as malware");
+    if (!cli_confirm(cli, "Every reader of the repository will be able to install it.", argv[2]))
+        return CLI_FAILED;
+    json_object_del(body, "unless_malware");
+    return cli_do(cli, "POST", r.path, json_incref(body));
+}
+
+int cli_cooldown_releases(struct cli *cli, int argc, char **argv)
+{
+    return pages_show(cli, "/cooldown/releases",
+                      (const char *const[]){ "REPOSITORY:repo", "PACKAGE:package", "VERSION:version",
+                                             "ACTIVE:active", "UNTIL:expires", "BY:created_by",
+                                             "REASON:reason", NULL });
+}
+
+int cli_cooldown_unrelease(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "POST", cli_path(cli, "repositories", argv[0], "/cooldown/unrelease"),
                   json_pack("{s:s, s:s}", "artifact", argv[1], "version", argv[2]));
 }
 
@@ -104,6 +133,68 @@ int cli_cooldown_exempt(struct cli *cli, int argc, char **argv)
 int cli_cooldown_unexempt(struct cli *cli, int argc, char **argv)
 {
     return cli_do(cli, "DELETE", cli_path(cli, "cooldown/exemptions", argv[0], ""), NULL);
+}
+
+/* --- the rule for advisories --- */
+
+int cli_advisory_waivers(struct cli *cli, int argc, char **argv)
+{
+    return pages_show(cli, "/waivers",
+                      (const char *const[]){ "ID:id", "ADVISORY:advisory", "PACKAGES:packages",
+                                             "REPOSITORY:repo", "ACTIVE:active", "UNTIL:expires",
+                                             "REASON:reason", NULL });
+}
+
+int cli_advisory_waive(struct cli *cli, int argc, char **argv)
+{
+    int code =
+        cli_do(cli, "POST", "/waivers",
+               json_pack("{s:s, s:s*, s:s*, s:s*}", "advisory", argv[0], "repo", argc > 1 ? argv[1] : NULL,
+                         "reason", cli_option(cli, "reason"), "expires", cli_option(cli, "expires")));
+
+    if (code == CLI_OK && !json_array_size(json_object_get(cli->result, "packages")))
+        cli_say("warning: no advisory has the id '%s' yet", argv[0]);
+    return code;
+}
+
+int cli_advisory_unwaive(struct cli *cli, int argc, char **argv)
+{
+    return cli_do(cli, "DELETE", cli_path(cli, "waivers", argv[0], ""), NULL);
+}
+
+int cli_advisory_preview(struct cli *cli, int argc, char **argv)
+{
+    static const char prefix[] = "advisories.";
+    struct strbuf path = strbuf_in(&cli->arena);
+    struct arena *a = &cli->arena;
+    int code;
+
+    strbuf_puts(&path, cli_path(cli, "repositories", argv[0], "/advisory-preview"));
+    for (int i = 1; i < argc; i++) {
+        const char *key = argv[i], *sign = strchr(key, '=');
+        if (!sign) {
+            cli_say("'%s' must be KEY=VALUE, such as refuse_from=high", key);
+            return CLI_USAGE;
+        }
+        if (strncmp(key, prefix, strlen(prefix)) == 0)
+            key += strlen(prefix);
+        strbuf_printf(&path, "%c%s=%s", i == 1 ? '?' : '&',
+                      cli_escape(cli, arena_strndup(a, key, (size_t)(sign - key))),
+                      cli_escape(cli, sign + 1));
+    }
+    json_t *answer = cli->result = json_in(a, cli_must(cli, "GET", path.text, NULL, &code));
+    if (!answer || cli->json)
+        return code;
+    cli_table(json_object_get(answer, "items"),
+              (const char *const[]){ "PACKAGE:package", "VERSION:version", "ADVISORIES:advisories",
+                                     "DOWNLOADS:downloads", "BY:downloaders", NULL });
+    if (json_is_true(json_object_get(answer, "hasMore")))
+        cli_say("warning: the rule refuses more versions than these");
+    if (!json_is_true(json_object_get(answer, "complete")))
+        cli_say("warning: the record of downloads does not cover the whole period");
+    if (!json_is_true(json_object_get(answer, "has_advisories")))
+        cli_say("warning: the server has no advisories of this format");
+    return code;
 }
 
 /* --- storages --- */

@@ -11,7 +11,16 @@
 #include "pantera/meta/accounts/role.h"
 #include "storage/meta/internal.h"
 
-enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS, USERS_OF_ROLE, NO_CACHE };
+enum key_shape {
+    WHOLE,
+    SECOND_TEXT,
+    FIRST_TEXT,
+    FIRST_INT,
+    INT_AND_TEXT,
+    TWO_TEXTS,
+    USERS_OF_ROLE,
+    NO_CACHE
+};
 #define UNCACHED(table)                                                                                      \
     {                                                                                                        \
         table, GEN_KINDS, NO_CACHE                                                                           \
@@ -41,6 +50,8 @@ static const struct watched {
     { "upstream_purge", GEN_PURGE, FIRST_INT },
     { "cooldown_block", GEN_COOLDOWN, INT_AND_TEXT },
     { "cooldown_decision", GEN_COOLDOWN, INT_AND_TEXT },
+    { "waiver", GEN_REPO, WHOLE },
+    { "downloaded_version", GEN_USE, SECOND_TEXT },
     { "blob", GEN_BLOB, WHOLE },
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
     { "retired_name", GEN_FOLDER, INT_AND_TEXT },
@@ -52,7 +63,7 @@ static const struct watched {
     UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),
     UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
     UNCACHED("download_erasure"), UNCACHED("download_gap"), UNCACHED("download_record"),
-    UNCACHED("download_reporter"), UNCACHED("downloaded_version"), UNCACHED("downloader"),
+    UNCACHED("download_reporter"), UNCACHED("downloader"),
     UNCACHED("import_session"), UNCACHED("indicator"), UNCACHED("job"), UNCACHED("node"),
     UNCACHED("read_only"), UNCACHED("repo_sweep"), UNCACHED("repository_stats"), UNCACHED("request_minute"),
     UNCACHED("repository_hour"), UNCACHED("node_disk"), UNCACHED("property"),
@@ -145,6 +156,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
     sqlite3_value *first = w->shape == WHOLE ? NULL : key_value(change, op, 0);
     if (w->shape == FIRST_TEXT)
         hash = hash_text(text_of(first));
+    else if (w->shape == SECOND_TEXT)
+        hash = hash_text(text_of(key_value(change, op, 1)));
     else if (w->shape == FIRST_INT)
         hash = (uint64_t)sqlite3_value_int64(first);
     else if (w->shape == INT_AND_TEXT)

@@ -270,6 +270,16 @@ class Scene:
         return wait_until("a delivery", lambda: self.must("GET", f"{path}/deliveries")["items"])[0]["id"]
 
     @once
+    def waiver(self):
+        return self.must("POST", f"{API}/waivers", {"advisory": self.new, **REASON})["id"]
+
+    @once_per_repository
+    def released(self):
+        version = {"artifact": "lib", "version": "1.0.0"}
+        self.must("POST", f"{API}/repositories/{self.repo}/cooldown/unblock", version)
+        return version
+
+    @once
     def exemption(self):
         return self.must("POST", f"{API}/cooldown/exemptions", {"package": self.new, **REASON})["id"]
 
@@ -400,6 +410,7 @@ PARAMETERS = {
     "webhooks/:name": "webhook",
     "deliveries/:event": "delivery",
     "exemptions/:id": "exemption",
+    "waivers/:id": "waiver",
     "jobs/:id": "job",
     "storages/:name": "storage",
     "storages/:alias": "own_storage",
@@ -510,6 +521,8 @@ EXAMPLES = {
     "cooldown_config_put": Example({"enabled": False, "minimum_allowed_age": "5d"}),
     "cooldown_exemptions_post": lambda s: Example({"package": s.new, **REASON}),
     "cooldown_unblock_post": Example({"artifact": "lib", "version": "1.0.0"}),
+    "cooldown_unrelease_post": lambda s: Example(s.released),
+    "waivers_post": lambda s: Example({"advisory": s.new, **REASON}),
     "blocks_post": lambda s: Example({"format": "npm", "package": s.new, **REASON}),
     "blocks_put": Example({"reason": "another"}),
     "advisories_import": Example({"source": "example", "records": [{"id": "GHSA-1"}]}),

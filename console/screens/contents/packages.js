@@ -5,6 +5,7 @@ import {endless, filtered, packageUrl, row, time} from '../../components.js';
 import {h} from '../../dom.js';
 import {t} from '../../texts.js';
 import {emptyState} from '../../ui/parts.js';
+import {findingTags} from '../policy/findings.js';
 import {nothingYet, repositoryApi as api, repositoryScreen} from '../repositories/frame.js';
 
 /**
@@ -30,6 +31,7 @@ export async function repository([name], query, reader) {
           (/** @type {Json} */ p) => row(
               h('a', {href: packageUrl(name, p.title ?? p.name)}, p.title ?? p.name),
               h('span', {class: 'version'}, p.latest),
+              findingTags(p),
               time(p.updated),
               ),
           text ? noMatch(text) : nothingYet(name, repo),

@@ -16,6 +16,7 @@ const SECTIONS = Object.entries({
   main: /^(description|remotes|members|upload_to)$/,
   storage: /^(storage|quota|content-length-max)$/,
   cooldown: /^cooldown\./,
+  advisories: /^advisories\./,
   cache: /^cache\./,
   cleanup: /^(retention|keep_deleted)$/,
   resolving: /^(order|deny_upstream|allow_upstream|partial_indexes)$/,

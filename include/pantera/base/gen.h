@@ -17,7 +17,7 @@ enum gen_kind {
     /* kind          hash for gen_get               what has changed */
     GEN_USER,     /* of the user's name             the user, its roles, tokens, second factor */
     GEN_POLICY,   /* 0                              implied roles, settings, keys, providers, exemptions */
-    GEN_REPO,     /* 0                              repositories and storage aliases */
+    GEN_REPO,     /* 0                              repositories, storage aliases and waivers */
     GEN_ARTIFACT, /* gen_artifact_hash(repo, path)  the artifact at a path */
     GEN_BLOB,     /* 0                              a blob's missing object was replaced */
     GEN_UPSTREAM, /* as GEN_ARTIFACT                what a proxy knows about the path */
@@ -28,6 +28,7 @@ enum gen_kind {
     GEN_BLOCK,    /* gen_block_hash(kind, key)      blocks of a key; key "": of a whole kind */
     GEN_FOLDER, /* as GEN_ARTIFACT                any artifact below a folder, at any depth; a retired name */
     GEN_PACKAGE, /* gen_package_hash(repo, name)   the visible files of a package; "": of any package */
+    GEN_USE,     /* of the family's name           the set of versions that were downloaded */
     GEN_COMMIT,  /* 0                              any row */
     GEN_KINDS
 };

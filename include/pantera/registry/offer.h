@@ -22,5 +22,6 @@ bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
 /* The latest of the member's stored versions that offers_version accepts, or "". */
 const char *offers_latest(struct offers *o, struct meta_reader *r, int64_t member_id,
                           const struct package_row *package);
+bool offers_from_proxy(struct offers *o, struct meta_reader *r, int64_t member_id);
 
 #endif

@@ -88,12 +88,19 @@ static uint64_t stamp_of(const struct repo *repo, struct warm_entry *e)
         e->judged_by[3] = gen_number(GEN_COOLDOWN, gen_artifact_hash(repo->id, key));
         arena_release(&a);
     }
-    return gen_sum(e->judged_by, sizeof e->judged_by / sizeof *e->judged_by) + 1;
+    uint64_t rules = repository_kind(repo) == REPO_PROXY ? repo_entry_of(repo)->stamp : 0;
+    return gen_sum(e->judged_by, sizeof e->judged_by / sizeof *e->judged_by) + rules + 1;
+}
+
+/* False if a verdict can change although stamp_of does not. */
+static bool verdicts_last(const struct policy_view *v)
+{
+    return !v->ends_ms && !v->use_hash;
 }
 
 /* `path` is as for policy_path_block_verdict. */
 static enum err judge(struct registry *r, const struct repo *repo, struct warm_entry *e, const char *path,
-                      struct why *why, int64_t *ret_until_ms)
+                      struct why *why, int64_t *ret_until_ms, bool *ret_lasts)
 {
     struct arena a;
 
@@ -107,6 +114,8 @@ static enum err judge(struct registry *r, const struct repo *repo, struct warm_e
         err = policy_refuse(why, v, subject.name, subject.versions, &verdict);
         *ret_until_ms = verdict.until_ms;
     }
+    if (ret_lasts)
+        *ret_lasts = verdicts_last(v);
     policy_view_release(v);
     arena_release(&a);
     if (!err && repository_kind(repo) == REPO_PROXY) {
@@ -123,8 +132,9 @@ enum err entry_judge(struct registry *r, const struct repo *repo, struct warm_en
 
     if (e->allowed_stamp == stamp)
         return OK;
-    enum err err = judge(r, repo, e, NULL, why, ret_until_ms);
-    e->allowed_stamp = err ? 0 : stamp;
+    bool lasts;
+    enum err err = judge(r, repo, e, NULL, why, ret_until_ms, &lasts);
+    e->allowed_stamp = err == OK && lasts ? stamp : 0;
     return err;
 }
 
@@ -142,7 +152,7 @@ enum err entry_enforce(struct registry *r, const struct repo *proxy, struct warm
     enum err err = policy_enforce(r->worker, proxy, d, why, ret_until_ms);
     struct policy_view *v = policy_view_get(r, proxy, d->package);
     bool has_current_rule = repo_entry_of(proxy)->stamp == gen_get(GEN_REPO, 0);
-    if (err == OK && is_as_stored && has_current_rule && !v->exemption_count &&
+    if (err == OK && is_as_stored && has_current_rule && !v->exemption_count && verdicts_last(v) &&
         e->judged_by[3] == gen_number(GEN_COOLDOWN, v->hash))
         e->ripe_stamp = stamp;
     policy_view_release(v);
@@ -154,7 +164,7 @@ bool entry_is_blocked_descriptor(struct registry *r, const struct repo *repo, st
     int64_t until_ms;
     struct why why;
 
-    return judge(r, repo, e, e->path, &why, &until_ms) == OK;
+    return judge(r, repo, e, e->path, &why, &until_ms, NULL) == OK;
 }
 
 enum err registry_copy_allowed(struct registry *r, const struct repo *from, const char *path,
@@ -167,7 +177,7 @@ enum err registry_copy_allowed(struct registry *r, const struct repo *from, cons
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
     enum err err = entry_judge(r, from, e, why, &until_ms);
     if (err == OK)
-        err = judge(r, to, e, NULL, why, &until_ms);
+        err = judge(r, to, e, NULL, why, &until_ms, NULL);
     warm_release(e);
     return err;
 }

@@ -144,6 +144,13 @@ bool offers_name(struct offers *o, struct meta_reader *r, int64_t member_id,
     return json_is_false(json_object_get(o->ours, package));
 }
 
+bool offers_from_proxy(struct offers *o, struct meta_reader *r, int64_t member_id)
+{
+    const struct group_member *member = offers_member(o, r, member_id);
+
+    return member && member->proxy;
+}
+
 bool offers_version(struct offers *o, struct meta_reader *r, int64_t member_id,
                     const struct artifact_label *file)
 {

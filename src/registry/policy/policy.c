@@ -68,7 +68,8 @@ static struct cooldown_verdict judge_blocks(const struct policy_view *v, struct 
          i < v->block_count && strcmp(v->blocks[i].key, key) == 0; i++) {
         const struct policy_block *b = &v->blocks[i];
         if (b->until_ms > now && b->created_ms > decided_ms &&
-            range_contains(package_rules(a, v->type, key), b->versions, version))
+            range_contains(package_rules(a, v->type, key), b->versions, version) &&
+            !(b->spared && range_contains(package_rules(a, v->type, key), b->spared, version)))
             return block_refusal(b);
     }
     return (struct cooldown_verdict){ .allowed = true };

@@ -8,7 +8,10 @@
 #include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
+#include "pantera/meta/policy/advisory_rule.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/setting.h"
@@ -47,10 +50,18 @@ static void unseen_free(struct policy_unseen *u)
     free(u);
 }
 
+static void view_end_at(struct policy_view *v, int64_t ms)
+{
+    if (ms && (!v->ends_ms || ms < v->ends_ms))
+        v->ends_ms = ms;
+}
+
 static void add_row(const struct cooldown_row_of *row, void *arg)
 {
     struct policy_view *v = arg;
 
+    if (row->allowed)
+        view_end_at(v, row->until_ms);
     if (v->count == v->capacity) {
         v->capacity = v->capacity ? 2 * v->capacity : 8;
         v->rows = realloc(v->rows, v->capacity * sizeof *v->rows);
@@ -75,24 +86,59 @@ static void add_seen(const char *version, int64_t seen_ms, void *arg)
     v->rows[v->count - 1].seen_ms = seen_ms;
 }
 
+static struct policy_block *block_append(struct policy_view *v)
+{
+    if (v->block_count == v->block_capacity) {
+        v->block_capacity = v->block_capacity ? 2 * v->block_capacity : 4;
+        v->blocks = realloc(v->blocks, v->block_capacity * sizeof *v->blocks);
+        check(v->blocks != NULL);
+    }
+    return &v->blocks[v->block_count++];
+}
+
 static void add_block(const struct block *b, void *arg)
 {
     struct policy_view *v = arg;
 
     if (!block_applies(b, v->repo_id, v->type))
         return;
-    if (v->block_count == v->block_capacity) {
-        v->block_capacity = v->block_capacity ? 2 * v->block_capacity : 4;
-        v->blocks = realloc(v->blocks, v->block_capacity * sizeof *v->blocks);
-        check(v->blocks != NULL);
-    }
-    v->blocks[v->block_count++] = (struct policy_block){
+    *block_append(v) = (struct policy_block){
         .key = arena_strdup(&v->arena, b->key),
         .versions = arena_strdup(&v->arena, b->versions),
         .reason = arena_strdup(&v->arena, b->reason),
         .created_ms = b->created_ms,
         .until_ms = b->until_ms,
     };
+}
+
+static void refusals_load(struct policy_view *v, struct meta_reader *r, const struct repo *repo,
+                          const char *key)
+{
+    struct advisory_rule rule =
+        advisory_rule_read(repo->id, repo->type, json_get_nested(repo->config, "repo.advisories"));
+    struct arena a;
+
+    if (!advisory_rule_refuses(&rule))
+        return;
+    arena_init(&a);
+    uint64_t use_hash = hash_text(type_family(&a, repo->type));
+    uint64_t use_stamp = gen_get(GEN_USE, use_hash); /* before the rows are read */
+    struct advisory_refusals all = advisory_refusals_of(r, &a, &rule, key);
+    for (unsigned i = 0; i < all.count; i++)
+        *block_append(v) = (struct policy_block){
+            .key = arena_strdup(&v->arena, all.items[i].key),
+            .versions = arena_strdup(&v->arena, all.items[i].versions),
+            .spared = arena_strdup_or_null(&v->arena, all.items[i].spared),
+            .reason = arena_strdup(&v->arena, all.items[i].reason),
+            .created_ms = COOLDOWN_FOREVER_MS, /* so that no release overrules it */
+            .until_ms = COOLDOWN_FOREVER_MS,
+        };
+    view_end_at(v, all.ends_ms);
+    if (rule.only_unused && all.count) {
+        v->use_hash = use_hash;
+        v->stamp += use_stamp;
+    }
+    arena_release(&a);
 }
 
 static void exemptions_load(struct policy_view *v, struct meta_reader *r, const char *key)
@@ -128,7 +174,7 @@ int policy_blocks_compare(const void *a, const void *b)
     return strcmp(x->key, y->key);
 }
 
-/* Blocks arrive in the order of their stored keys, which differs only before migration 35. */
+/* Blocks arrive in the order of their stored keys, which differs before migration 35. Refusals follow. */
 static void blocks_sort(struct policy_view *v)
 {
     for (unsigned i = 1; i < v->block_count; i++)
@@ -144,6 +190,8 @@ static uint64_t view_stamp(const struct policy_view *v)
     uint64_t sum = gen_get(GEN_COOLDOWN, v->hash) + gen_get(GEN_BLOCK, v->block_hash) +
                    gen_get(GEN_POLICY, 0) + gen_get(GEN_REPO, 0);
 
+    if (v->use_hash)
+        sum += gen_get(GEN_USE, v->use_hash);
     if (v->scope >= POLICY_DIGESTS)
         sum += gen_get(GEN_BLOCK, gen_block_hash(BLOCK_DIGEST, ""));
     if (v->scope == POLICY_FILES)
@@ -164,6 +212,7 @@ static void content_add_blocks(struct digester *d, const struct policy_block *bl
         content_add(d, blocks[i].key, blocks[i].created_ms);
         content_add(d, blocks[i].versions, blocks[i].until_ms);
         content_add(d, blocks[i].reason, 0);
+        content_add(d, blocks[i].spared, 0);
     }
 }
 
@@ -222,6 +271,7 @@ struct policy_view *policy_view_load(struct meta_reader *r, const struct repo *r
     if (stem) /* sorts before the key, which it begins */
         blocks_of(r, family, stem, add_block, v);
     blocks_of(r, family, *key ? key : NULL, add_block, v);
+    refusals_load(v, r, repo, key);
     blocks_sort(v);
     if (v->rule.enabled)
         exemptions_load(v, r, key);
@@ -256,8 +306,9 @@ static struct policy_view *view_get(struct registry *r, const struct repo *repo,
     struct cache_key key = cache_key_of_text(2 * repo->id + (scope == POLICY_FILES), package);
     struct cache_entry *cached = cache_find(cache, key);
     struct policy_view *v = cached ? container_of(cached, struct policy_view, cached) : NULL;
+    bool has_ended = v && v->ends_ms && v->ends_ms <= clock_wall_ms();
 
-    if (!v || v->stamp != view_stamp(v) || v->repo_stamp != repo_entry_of(repo)->stamp) {
+    if (!v || has_ended || v->stamp != view_stamp(v) || v->repo_stamp != repo_entry_of(repo)->stamp) {
         v = policy_view_load(r->worker->reader, repo, package, scope);
         v->repo_stamp = repo_entry_of(repo)->stamp;
         v->cached.key = key;
@@ -297,12 +348,12 @@ uint64_t policy_view_stamp(const struct policy_view *v)
 
 bool policy_view_idle(const struct policy_view *v)
 {
-    return !v->rule.enabled && !v->count && !v->block_count && !v->digest_count;
+    return !v->rule.enabled && !v->count && !v->block_count && !v->digest_count && !v->ends_ms;
 }
 
 int64_t policy_view_until(const struct policy_view *v, int64_t now_ms)
 {
-    int64_t until = 0;
+    int64_t until = v->ends_ms;
 
     for (unsigned i = 0; i < v->exemption_count; i++) {
         int64_t end = v->exemptions[i].until_ms;
@@ -371,6 +422,7 @@ static void blocks_parcel(struct parcel *p, struct policy_block **blocks, unsign
         parcel_text(p, &block->key);
         parcel_text(p, &block->versions);
         parcel_text(p, &block->reason);
+        parcel_text_or_null(p, &block->spared);
         PARCEL_NUMBER(p, block->created_ms);
         PARCEL_NUMBER(p, block->until_ms);
     }

@@ -19,9 +19,10 @@ struct policy_exemption {
     struct exempted what;
     int64_t until_ms; /* 0: until somebody removes it */
 };
-struct policy_block { /* a block of the package for the whole cluster (meta/policy/block.h) */
+struct policy_block { /* a block of the package (meta/policy/block.h), or an advisory_refusal */
     const char *key, *versions, *reason;
     int64_t created_ms, until_ms;
+    const char *spared; /* the range that passes nevertheless, or NULL */
 };
 struct policy_date { /* of a file that a proxy has stored */
     const char *version;
@@ -43,6 +44,8 @@ struct policy_view {
     enum policy_scope scope;
     uint64_t hash, block_hash, package_hash, stamp; /* for the generations, and their sum */
     unsigned char content[32]; /* a digest of what verdicts depend on; not of POLICY_RULES */
+    int64_t ends_ms;           /* a release or a waiver ends then, and the view with it; 0: never */
+    uint64_t use_hash;         /* for GEN_USE; 0: no verdict depends on downloads */
     struct cooldown_rule rule;
     struct policy_row *rows; /* sorted by version, an "allowed" row before blocks */
     unsigned count, capacity;
@@ -74,7 +77,7 @@ bool policy_has_cooldown(struct registry *r, const struct repo *repo, const char
 void policy_view_release(struct policy_view *v); /* NULL is fine */
 uint64_t policy_view_stamp(const struct policy_view *v);
 bool policy_view_idle(const struct policy_view *v); /* everything is allowed */
-/* When the next exemption ends. 0: never. */
+/* When the next exemption, release or waiver ends. 0: never. */
 int64_t policy_view_until(const struct policy_view *v, int64_t now_ms);
 /* Any thread notes a new version without a date, whose age counts from now on. The worker's
  * policy_view_flush stores the notes. */

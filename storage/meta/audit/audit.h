@@ -42,6 +42,7 @@ AUDIT_FAMILY(device);
 AUDIT_FAMILY(repo_key);
 AUDIT_FAMILY(block);
 AUDIT_FAMILY(exemption);
+AUDIT_FAMILY(waiver);
 AUDIT_FAMILY(policy_block);
 AUDIT_FAMILY(feed);
 AUDIT_FAMILY(threat);

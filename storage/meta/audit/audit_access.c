@@ -157,6 +157,14 @@ static json_t *block_read(struct txn *t, const json_t *args, bool after)
 }
 const struct audit_family audit_family_block = { block_name, block_read };
 
+static const char *waiver_name(struct txn *t, const json_t *args)
+{
+    const char *repo = arg_text(args, "repo"), *advisory = text_of(t, args, "advisory");
+
+    return repo ? arena_printf(txn_arena(t), "%s/%s", repo, advisory) : advisory;
+}
+const struct audit_family audit_family_waiver = { waiver_name, block_read };
+
 /* cooldown.exempt names a package, cooldown.unexempt only the id of the exemption. */
 static const char *exemption_name(struct txn *t, const json_t *args)
 {

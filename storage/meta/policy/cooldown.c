@@ -8,9 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/policy/released.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/old_keys.h"
@@ -53,15 +55,17 @@ void cooldown_state(struct meta_reader *r, int64_t repo_id, const char *key, con
     sql_end(q);
 }
 
-#define ROWS(package)                                                                                        \
-    "SELECT version, NULL, decided_ms, 0, key FROM cooldown_decision WHERE repo_id = ?1 AND "                \
+#define ROWS_UNTIL(until, package)                                                                           \
+    "SELECT version, NULL, decided_ms, " until ", key FROM cooldown_decision WHERE repo_id = ?1 AND "        \
     "decision = 'allow'" package " UNION ALL "                                                               \
     "SELECT version, reason, released_ms, until_ms, key FROM cooldown_block WHERE repo_id = ?1" package
+#define ROWS(package) (has_ends ? ROWS_UNTIL("until_ms", package) : ROWS_UNTIL("0", package))
 
 void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
                    void (*each)(const struct cooldown_row_of *row, void *arg), void *arg)
 {
     struct key_reader keys;
+    bool has_ends = reader_has(r, "waiver");
 
     key_reader_for_repo(&keys, r, repo_id);
     const char *of_package = keys.old ? ROWS(MAY_BE_OLD_KEY("key")) : ROWS(" AND key = ?2");
@@ -79,10 +83,40 @@ void cooldown_rows(struct meta_reader *r, int64_t repo_id, const char *key,
             row.version = arena_printf(&keys.arena, "%s %s", row_key, sql_str(q, 0, NULL));
         row.allowed = !row.reason;
         row.by_age = row.reason && is_age(row.reason);
-        each(&row, arg);
+        bool has_ended = row.allowed && row.until_ms && row.until_ms <= clock_wall_ms();
+        if (!has_ended)
+            each(&row, arg);
     }
     sql_end(q);
     key_reader_release(&keys);
+}
+
+#define RELEASED_WITH(terms, where)                                                                          \
+    "SELECT r.id, r.name, r.type, d.key, d.version, d.decided_ms, d.decided_by, " terms                      \
+    " FROM repository r CROSS JOIN cooldown_decision d ON d.repo_id = r.id WHERE " where                     \
+    " ORDER BY d.decided_ms DESC"
+#define RELEASED(terms) (key ? RELEASED_WITH(terms, "d.key = ?") : RELEASED_WITH(terms, "? IS NULL"))
+
+void released_each(struct meta_reader *r, const char *key,
+                   void (*each)(const struct released *release, void *arg), void *arg)
+{
+    struct sql *q =
+        sql_read(r, reader_has(r, "waiver") ? RELEASED("d.reason, d.until_ms") : RELEASED("NULL, 0"));
+
+    sql_bind(q, "s", key);
+    while (sql_row(q)) {
+        const struct released release = { .repo_id = sql_int(q, 0),
+                                          .repo = sql_str(q, 1, NULL),
+                                          .type = sql_str(q, 2, NULL),
+                                          .key = sql_str(q, 3, NULL),
+                                          .version = sql_str(q, 4, NULL),
+                                          .created_ms = sql_int(q, 5),
+                                          .by = sql_str(q, 6, NULL),
+                                          .reason = sql_str(q, 7, NULL),
+                                          .until_ms = sql_int(q, 8) };
+        each(&release, arg);
+    }
+    sql_end(q);
 }
 
 /* The '+' stops SQLite from using an index for the filter: it walks the index of the ORDER BY
@@ -328,6 +362,8 @@ enum err op_cooldown_review(struct txn *t, const json_t *args, json_t **ret_resu
     return OK;
 }
 
+#define ONE_DECISION " FROM cooldown_decision WHERE repo_id = ? AND key = ? AND version = ?"
+
 enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *package = arg_text(args, "package"), *version = arg_text(args, "version"), *key;
@@ -354,9 +390,9 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     if (!type)
         return fail(why, ERR_NOT_FOUND, "the repository does not exist any more");
     key = package_key_to_store(t, type, package);
-    q = sql_txn(t, "SELECT 1 FROM cooldown_decision WHERE repo_id = ? AND key = ? AND version = ?");
+    q = sql_txn(t, txn_has(t, "waiver") ? "SELECT until_ms" ONE_DECISION : "SELECT NULL" ONE_DECISION);
     sql_bind(q, "iss", repo_id, key, version);
-    allowed = sql_row(q);
+    allowed = sql_row(q) && (sql_null(q, 0) || sql_int(q, 0) > txn_now(t));
     sql_end(q);
     if (!allowed)
         check(!sql_do(t,
@@ -373,25 +409,37 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
     return OK;
 }
 
-static void allow(struct txn *t, int64_t repo_id, const char *key, const char *version, const char *by)
+struct release_terms {
+    const char *by, *reason;
+    int64_t until_ms; /* 0: no end */
+};
+
+static void allow(struct txn *t, int64_t repo_id, const char *key, const char *version,
+                  struct release_terms terms)
 {
     check(!sql_do(t,
                   "INSERT INTO cooldown_decision (repo_id, key, version, decision, decided_ms, "
                   "decided_by) VALUES (?, ?, ?, 'allow', ?, ?) ON CONFLICT (repo_id, key, version) "
                   "DO UPDATE SET decided_ms = excluded.decided_ms, decided_by = excluded.decided_by",
-                  "issis", repo_id, key, version, txn_now(t), by));
+                  "issis", repo_id, key, version, txn_now(t), terms.by));
+    if (txn_has(t, "waiver"))
+        check(!sql_do(t,
+                      "UPDATE cooldown_decision SET reason = ?, until_ms = nullif(?, 0) "
+                      "WHERE repo_id = ? AND key = ? AND version = ?",
+                      "siiss", terms.reason, terms.until_ms, repo_id, key, version));
     check(!sql_do(t, "DELETE FROM cooldown_block WHERE repo_id = ? AND key = ? AND version = ?", "iss",
                   repo_id, key, version));
 }
 
 /* Rows have a version as the index spells it. Allows the known spellings of `w`, and returns their number. */
 static size_t spellings_allow(struct txn *t, int64_t repo_id, const char *type, struct written w,
-                              const char *by)
+                              struct release_terms terms)
 {
     struct arena *a = txn_arena(t);
     const char *key = package_key_to_store(t, type, w.name), **found = NULL;
     size_t count = 0;
     struct sql *q = sql_txn(t, "SELECT version FROM cooldown_block WHERE repo_id = ?1 AND key = ?2 UNION "
+                               "SELECT version FROM cooldown_decision WHERE repo_id = ?1 AND key = ?2 UNION "
                                "SELECT version FROM cooldown_seen WHERE repo_id = ?1 AND key = ?2 UNION "
                                "SELECT version FROM artifact INDEXED BY artifact_by_name "
                                "WHERE repo_id = ?1 AND name IN (?2, ?3) AND doc IS NOT NULL");
@@ -404,7 +452,7 @@ static size_t spellings_allow(struct txn *t, int64_t repo_id, const char *type, 
         }
     sql_end(q);
     for (size_t i = 0; i < count; i++)
-        allow(t, repo_id, key, found[i], by);
+        allow(t, repo_id, key, found[i], terms);
     return count;
 }
 
@@ -451,7 +499,6 @@ enum err unblock_make_plain(struct arena *a, const char *type, json_t *args, str
 enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *repo = arg_text(args, "repo"), *version = arg_text(args, "version"), *type;
-    const char *by = arg_text(args, "by");
     struct arena *a = txn_arena(t);
     struct written w = { "", "" };
     int64_t id;
@@ -462,13 +509,42 @@ enum err op_cooldown_unblock(struct txn *t, const json_t *args, json_t **ret_res
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
     if ((e = decided_read(a, type, args, &w, why)))
         return e;
-    if (spellings_allow(t, id, type, w, by))
+    struct release_terms terms = { arg_text(args, "by"), arg_text(args, "reason"),
+                                   arg_int(args, "until_ms", 0) };
+    if (spellings_allow(t, id, type, w, terms))
         return OK;
     /* The version is not known yet, so upstream may spell it in either way. */
-    allow(t, id, package_key_to_store(t, type, w.name), w.versions, by);
+    allow(t, id, package_key_to_store(t, type, w.name), w.versions, terms);
     if (version && version_read(a, package_rules(a, type, w.name), version))
-        allow(t, id, package_key_to_store(t, type, w.name), version, by);
+        allow(t, id, package_key_to_store(t, type, w.name), version, terms);
     return OK;
+}
+
+enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *repo = arg_text(args, "repo"), *type, **found = NULL;
+    struct arena *a = txn_arena(t);
+    struct written w = { "", "" };
+    size_t count = 0;
+    int64_t id;
+
+    if (!repo || !repo_by_name(t, repo, &id, &type))
+        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
+    enum err e = decided_read(a, type, args, &w, why);
+    if (e != OK)
+        return e;
+    const char *key = package_key_to_store(t, type, w.name);
+    struct sql *q = sql_txn(t, "SELECT version FROM cooldown_decision WHERE repo_id = ? AND key = ?");
+    sql_bind(q, "is", id, key);
+    while (sql_row(q))
+        if (version_is(type_rules(type), sql_str(q, 0, NULL), w.versions)) {
+            found = arena_grow(a, found, count, sizeof *found);
+            found[count++] = sql_str(q, 0, a);
+        }
+    sql_end(q);
+    for (size_t i = 0; i < count; i++)
+        check(!sql_do(t, "DELETE" ONE_DECISION, "iss", id, key, found[i]));
+    return count ? OK : fail(why, ERR_NOT_FOUND, "%.100s %.60s is not released", w.name, w.versions);
 }
 
 enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -492,7 +568,7 @@ enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret
     }
     sql_end(q);
     for (int64_t i = 0; i < n; i++)
-        allow(t, id, rows[i].key, rows[i].version, arg_text(args, "by"));
+        allow(t, id, rows[i].key, rows[i].version, (struct release_terms){ .by = arg_text(args, "by") });
     *ret_result = json_pack("{s:I, s:b, s:I}", "unblocked", (json_int_t)n, "more", n == limit, "before_ms",
                             (json_int_t)before);
     return OK;
@@ -504,6 +580,8 @@ bool cooldown_forget(struct txn *t, int64_t repo_id, int64_t limit)
 
     if (!txn_has(t, "cooldown_decision"))
         return true;
+    if (txn_has(t, "waiver"))
+        check(!sql_do(t, "DELETE FROM waiver WHERE repo_id = ?", "i", repo_id));
     check(!sql_do(t,
                   "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
                   "version FROM cooldown_block WHERE repo_id = ? LIMIT ?)",

@@ -100,6 +100,8 @@ await run(async () => {
   await page.getByLabel('Language').selectOption('de');
   await see(/zu neu. Die Sperre endet in 7 Tagen/);
   await press('Freigeben');
+  await fill('Grund', 'dringend');
+  await page.getByRole('dialog').getByRole('button', { name: 'Freigeben' }).click();
   await page.getByText(/zu neu/).waitFor({ state: 'detached' });
   await see(`--registry=${order.repositories}/proxy/`);
   await page.getByLabel('Sprache').selectOption('en');

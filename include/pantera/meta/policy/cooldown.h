@@ -16,7 +16,7 @@
  *            of another: "D in P of <ms>" (src/registry/policy/named.c).
  *          cooldown.exempt {repo?, package, version, reason, until_ms, by?} → {id}
  *          cooldown.unexempt {id, by?}
- *          cooldown.unblock {repo, package, version, by?}: allows a version for good, even if it is
+ *          cooldown.unblock {repo, package, version, by?}: allows a version (released.h), even if it is
  *            not blocked now.
  *          cooldown.unblock_all {repo, before_ms?, by?, limit?} → {unblocked, more, before_ms}:
  *            while there is more, repeat it with the before_ms of the first answer.
@@ -80,8 +80,8 @@ struct cooldown_state {
 void cooldown_state(struct meta_reader *r, int64_t repo_id, const char *key, const char *version,
                     int64_t now_ms, struct cooldown_state *ret);
 
-/* Lists all rows of a package, including blocks that have ended. With the key "" those of all packages; then
- * `version` is "KEY VERSION". Strings are valid until `each` returns. */
+/* Lists all rows of a package, including ended blocks, but not ended releases. With the key "" those of all
+ * packages; then `version` is "KEY VERSION". Strings are valid until `each` returns. */
 struct cooldown_row_of {
     const char *version, *reason; /* reason: of a block */
     bool allowed, by_age;

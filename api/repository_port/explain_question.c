@@ -1,0 +1,172 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads what people paste into `explain`, and judges requests that must not be rehearsed. */
+#include "api/repository_port/explain_question.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "api/internal.h"
+#include "pantera/auth/patterns.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/registry/document.h"
+#include "pantera/reply/explain.h"
+
+enum { SENTENCE_WORDS = 3 };
+
+/* The words before the package in the messages of clients. */
+static const char *const leads[] = {
+    "No matching version found for ",
+    "No matching distribution found for ",
+    "satisfies the requirement ",
+    "there is no version of ",
+    "Couldn't find any versions for ",
+    "Could not find artifact ",
+    "Could not transfer artifact ",
+    "Could not find package ",
+    "Could not find a matching version of package ",
+    "select a version for the requirement ",
+    "no matching package named ",
+    "Unable to find package ",
+    "Unable to locate package ",
+    "No match for argument: ",
+    "No package with name ",
+};
+
+/* The word at `text`, without quotes and the punctuation of its sentence. */
+static const char *word_read(struct arena *a, const char *text)
+{
+    text += strspn(text, "'\"`");
+    size_t length = strcspn(text, " \t\r\n'\"`");
+
+    while (length && strchr(".,:;)>]", text[length - 1]))
+        length--;
+    return arena_strndup(a, text, length);
+}
+
+static const char *message_package(struct arena *a, const char *text)
+{
+    for (size_t i = 0; i < sizeof leads / sizeof *leads; i++) {
+        const char *lead = strcasestr(text, leads[i]);
+        if (lead)
+            return word_read(a, lead + strlen(leads[i]));
+    }
+    const char *missing = strcasestr(text, "Could not find ");
+    const char *quoted = missing ? strstr(missing, " '") : NULL;
+    return quoted ? word_read(a, quoted + 1) : NULL;
+}
+
+static const char *message_url(const char *text)
+{
+    for (const char *at = strstr(text, "http"); at; at = strstr(at + 1, "http"))
+        if (strncmp(at, "http://", 7) == 0 || strncmp(at, "https://", 8) == 0)
+            return at;
+    return NULL;
+}
+
+static const char *message_method(const char *text, const char *url)
+{
+    static const char *const methods[] = { "PUT", "POST", "PATCH", "DELETE" };
+
+    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
+        const char *at = strstr(text, methods[i]);
+        if (at && at < url && (at == text || !isalpha((unsigned char)at[-1])) &&
+            at[strlen(methods[i])] == ' ')
+            return methods[i];
+    }
+    return NULL;
+}
+
+/* Paths and ranges can have blanks too, but not a row of plain words outside a folder. */
+static bool is_sentence(const char *text)
+{
+    unsigned words = 0;
+
+    if (text[strcspn(text, " /")] == '/')
+        return false;
+    for (const char *at = strchr(text, ' '); at && words < SENTENCE_WORDS; at = strchr(at + 1, ' '))
+        words = isalpha((unsigned char)at[1]) ? words + 1 : 0;
+    return words == SENTENCE_WORDS;
+}
+
+enum err explain_question_read(struct arena *a, struct explain_question *q, struct why *why)
+{
+    const char *text = q->url ? q->url : q->package;
+    char *method = q->method ? arena_strdup(a, q->method) : NULL;
+
+    for (char *c = method; c && *c; c++)
+        *c = (char)toupper((unsigned char)*c);
+    q->method = method;
+    if (!text)
+        return OK;
+    const char *package = message_package(a, text), *url = message_url(text);
+    bool is_address = *text == '/' || (url == text && !strstr(text, " - ") && !strstr(text, ": "));
+    if (q->url && is_address)
+        return OK;
+    if (package && q->repository) {
+        q->package = package;
+        q->url = NULL;
+    } else if (package) {
+        return fail(why, ERR_BAD_REQUEST, "this message is about '%.100s'; name the repository too", package);
+    } else if (url) {
+        q->url = word_read(a, url);
+        if (!q->method)
+            q->method = message_method(text, url);
+    } else if (is_sentence(text)) {
+        return fail(why, ERR_BAD_REQUEST,
+                    "found no URL and no package in this message; give the package's name");
+    }
+    return OK;
+}
+
+/* --- changes --- */
+
+static enum err permission_explain(struct http_request *req, const struct repo *repo, const char *image,
+                                   bool deletes, struct why *why)
+{
+    const struct principal *p = principal_of(req);
+    enum repo_action action = deletes ? REPO_DELETE : REPO_WRITE;
+    struct strbuf names = strbuf_in(&req->arena);
+
+    if (may_repo(p, repo->name, action) ||
+        (image && may_image(p, repo->name, image, deletes ? IMAGE_DELETE : IMAGE_PUSH))) {
+        explain(req, "permission", repo->name, EXPLAIN_PASSED, "the roles allow it");
+        return OK;
+    }
+    if (!may_see(p, repo->name))
+        return fail(why, ERR_FORBIDDEN,
+                    "no permission: it takes 'write' on the member that takes the group's uploads");
+    if (!may_part(p, repo->name, action))
+        return refusal_repo(p, repo->name, true, action, why);
+    for (const char **name = may_patterns(&req->arena, p, repo->name, action); *name; name++)
+        strbuf_printf(&names, " %s", *name);
+    explain(req, "permission", repo->name, EXPLAIN_SKIPPED, "the roles allow it only for:%s", names.text);
+    return OK;
+}
+
+enum err explain_change(struct http_request *req, bool deletes, struct why *why)
+{
+    const struct repo *repo = NULL;
+    const char *image = NULL;
+    enum err e = api_repository_locate(req, &repo, &image, why);
+
+    if (e != OK)
+        return e;
+    const char *upload_to = json_string_value(json_get_nested(repo->config, "repo.upload_to"));
+    const struct repo *member =
+        upload_to && !deletes ? registry_repo(worker_of(req)->registry, upload_to) : NULL;
+    if (member)
+        repo = member;
+    e = permission_explain(req, repo, image, deletes, why);
+    if (e != OK)
+        return e;
+    if (!deletes && repository_kind(repo) != REPO_LOCAL)
+        return fail(why, ERR_METHOD, "only hosted repositories and groups with 'upload_to' take uploads");
+    const char *policy = json_get_text(json_object_get(repo->config, "repo"), "write_policy");
+    if (!deletes && strcmp(policy, "never") == 0)
+        return fail(why, ERR_FORBIDDEN, "the repository has the write policy 'never'");
+    explain(req, "storage", repo->name, EXPLAIN_SKIPPED,
+            "the change was not tried: its content, an existing version, a quota or read-only mode can still "
+            "stop it");
+    return OK;
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of `explain` that need no rehearsal: reading pasted messages, and judging changes. */
+#ifndef API_EXPLAIN_QUESTION_H
+#define API_EXPLAIN_QUESTION_H
+
+#include "pantera/registry.h"
+
+struct explain_question {
+    const char *method, *url, *repository, *package; /* each can be NULL */
+};
+/* If `url` or `package` is a client's error message, replaces it by the request or the package that it names.
+ * BAD_REQUEST: it names neither. */
+enum err explain_question_read(struct arena *a, struct explain_question *q, struct why *why);
+
+/* Notes the steps of an upload to req->target, or of its deletion, without running a handler. Returns the
+ * refusal, or OK if the answer depends on the content. */
+enum err explain_change(struct http_request *req, bool deletes, struct why *why);
+
+/* repository_port.c: the repository of req->target. *ret_image is NULL unless the path is an image's. */
+enum err api_repository_locate(struct http_request *req, const struct repo **ret, const char **ret_image,
+                               struct why *why);
+
+#endif

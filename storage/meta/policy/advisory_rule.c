@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Which ranges a proxy's rule refuses, and the rows of waivers. */
+#include "pantera/meta/policy/advisory_rule.h"
+
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
+#include "pantera/meta/policy/notation.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+enum { WAIVERS_MOST = 5000, PAGE_PACKAGES = 200 };
+
+struct advisory_rule advisory_rule_read(int64_t repo_id, const char *type, const json_t *keys)
+{
+    struct advisory_rule rule = { .repo_id = repo_id, .type = type };
+
+    if (!keys)
+        return rule;
+    if (!severity_read(json_get_text(keys, "refuse_from"), &rule.from))
+        rule.from = SEVERITY_UNKNOWN;
+    rule.refuses_unknown = json_is_true(json_object_get(keys, "refuse_unknown"));
+    rule.only_fixed = json_is_true(json_object_get(keys, "only_fixed"));
+    rule.only_unused = json_is_true(json_object_get(keys, "only_unused"));
+    return rule;
+}
+
+bool advisory_rule_refuses(const struct advisory_rule *rule)
+{
+    return rule->from != SEVERITY_UNKNOWN || rule->refuses_unknown;
+}
+
+static bool rule_matches(const struct advisory_rule *rule, const struct finding *f)
+{
+    if (f->is_malware || f->is_informational || (rule->only_fixed && !*f->fixes))
+        return false;
+    if (f->severity == SEVERITY_UNKNOWN)
+        return rule->refuses_unknown;
+    return rule->from != SEVERITY_UNKNOWN && f->severity >= rule->from;
+}
+
+/* Only this proxy's downloads count: a proxy without a rule must not open the others. */
+static void used_versions_add(struct meta_reader *r, int64_t repo_id, const char *family, const char *key,
+                              struct strbuf *range)
+{
+    struct sql *q =
+        sql_read(r, "SELECT version FROM downloaded_version WHERE family = ? AND key = ? AND repo_id = ?");
+
+    sql_bind(q, "ssi", family, key, repo_id);
+    while (sql_row(q)) {
+        const char *version = sql_str(q, 0, NULL);
+        if (*version && !strpbrk(version, " |<>=*"))
+            strbuf_printf(range, "%s%s", range->length ? " || " : "", version);
+    }
+    sql_end(q);
+}
+
+static void refusal_add(struct meta_reader *r, struct arena *a, const struct advisory_rule *rule,
+                        const struct finding *f, const char *key, struct advisory_refusals *all)
+{
+    if (!rule_matches(rule, f) || !finding_applies(r, f, rule->repo_id, rule->type))
+        return;
+    int64_t waived_ms = finding_waived_until(r, f, rule->repo_id);
+    if (waived_ms) {
+        if (waived_ms != INT64_MAX && (!all->ends_ms || waived_ms < all->ends_ms))
+            all->ends_ms = waived_ms;
+        return;
+    }
+    struct strbuf spared = strbuf_in(a);
+    /* Beside a name with a stem stand revisions, which cannot be compared with a fix. */
+    if (rule->only_fixed && !package_stem(a, rule->type, key).name) {
+        const char *last_fix = finding_first_fix(a, f, NULL);
+        if (!last_fix)
+            return;
+        strbuf_printf(&spared, ">=%s", last_fix);
+    }
+    if (rule->only_unused)
+        used_versions_add(r, rule->repo_id, f->family, key, &spared);
+    all->items = arena_grow(a, all->items, all->count, sizeof *all->items);
+    all->items[all->count++] = (struct advisory_refusal){
+        .id = f->id,
+        .key = key,
+        .reason = arena_printf(a, REASON_VULNERABLE "%s (%s)%s%s", f->id, severity_name(f->severity),
+                               *f->fixes ? ", fixed in " : "", f->fixes),
+        .versions = f->versions,
+        .spared = spared.length ? spared.text : NULL,
+    };
+}
+
+struct advisory_refusals advisory_refusals_of(struct meta_reader *r, struct arena *a,
+                                              const struct advisory_rule *rule, const char *key)
+{
+    struct advisory_refusals all = { 0 };
+
+    if (!advisory_rule_refuses(rule))
+        return all;
+    if (*key) {
+        struct findings found = findings_of_package(r, a, rule->type, key);
+        for (unsigned i = 0; i < found.count; i++)
+            refusal_add(r, a, rule, &found.items[i], key, &all);
+        return all;
+    }
+    for (;;) {
+        struct findings page = findings_of_family(r, a, rule->type, key, PAGE_PACKAGES);
+        if (!page.count)
+            return all;
+        for (unsigned i = 0; i < page.count; i++) {
+            key = page.items[i].key;
+            refusal_add(r, a, rule, &page.items[i], key, &all);
+        }
+    }
+}
+
+const char *advisory_rule_next_used(struct meta_reader *r, struct arena *a, const struct advisory_rule *rule,
+                                    const char *after)
+{
+    if (!reader_has(r, "downloaded_version"))
+        return NULL;
+    struct sql *q = sql_read(r, "SELECT key FROM downloaded_version "
+                                "WHERE family = ? AND key > ? AND repo_id = ? ORDER BY key LIMIT 1");
+    sql_bind(q, "ssi", type_family(a, rule->type), after, rule->repo_id);
+    const char *key = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return key;
+}
+
+void finding_summarize(struct arena *a, const struct finding *f, const char *version, json_t *item)
+{
+    json_int_t count = json_integer_value(json_object_get(item, "finding_count"));
+    const char *fix = finding_first_fix(a, f, version), *so_far = arg_text(item, "fixed");
+
+    json_object_set_new(item, "finding_count", json_integer(count + 1));
+    if (!count)
+        json_object_set_new(item, "severity", json_string(severity_name(f->severity)));
+    if (so_far)
+        fix = finding_covers(a, f, so_far) ? finding_first_fix(a, f, so_far) : so_far;
+    if (fix && (so_far || !count))
+        json_object_set_new(item, "fixed", json_string(fix));
+    else
+        json_object_del(item, "fixed");
+}
+
+/* --- waivers --- */
+
+int64_t finding_waived_until(struct meta_reader *r, const struct finding *f, int64_t repo_id)
+{
+    int64_t latest = 0;
+
+    for (unsigned i = 0; i < f->id_count; i++) {
+        struct sql *q = sql_read(r, "SELECT until_ms FROM waiver WHERE advisory = ? AND repo_id IN (0, ?)");
+        sql_bind(q, "si", f->ids[i], repo_id);
+        while (sql_row(q)) {
+            int64_t until = sql_int(q, 0) ? sql_int(q, 0) : INT64_MAX;
+            if (until > latest)
+                latest = until;
+        }
+        sql_end(q);
+    }
+    return latest > clock_wall_ms() ? latest : 0;
+}
+
+unsigned waivers_list(struct meta_reader *r, struct arena *a, struct waiver **ret)
+{
+    unsigned count = 0;
+
+    *ret = NULL;
+    if (!reader_has(r, "waiver"))
+        return 0;
+    struct sql *q = sql_read(r, "SELECT w.id, w.created_ms, w.until_ms, w.advisory, w.reason, w.created_by, "
+                                "r.name FROM waiver w LEFT JOIN repository r ON r.id = w.repo_id "
+                                "WHERE w.repo_id = 0 OR r.id IS NOT NULL ORDER BY w.id DESC");
+    while (sql_row(q)) {
+        *ret = arena_grow(a, *ret, count, sizeof **ret);
+        (*ret)[count++] = (struct waiver){ .id = sql_int(q, 0),
+                                           .created_ms = sql_int(q, 1),
+                                           .until_ms = sql_int(q, 2),
+                                           .advisory = sql_str(q, 3, a),
+                                           .reason = sql_str(q, 4, a),
+                                           .by = sql_str(q, 5, a),
+                                           .repo = sql_str(q, 6, a) };
+    }
+    sql_end(q);
+    return count;
+}
+
+enum err op_waiver_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *advisory = arg_text(args, "advisory"), *reason = arg_text(args, "reason");
+    const char *repo = arg_text(args, "repo");
+
+    if (!advisory || !reason)
+        return fail(why, ERR_BAD_REQUEST, "'advisory' and 'reason' are required");
+    struct sql *q = sql_txn(t, "SELECT (SELECT id FROM repository WHERE name = ?), count(*) FROM waiver");
+    sql_bind(q, "s", repo);
+    check(sql_row(q));
+    int64_t repo_id = sql_int(q, 0), count = sql_int(q, 1);
+    sql_end(q);
+    if (repo && !repo_id)
+        return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo);
+    if (count >= WAIVERS_MOST)
+        return fail(why, ERR_BAD_REQUEST, "there are %d waivers already; remove some", WAIVERS_MOST);
+    int64_t id = counter_next(t, "waiver");
+    check(sql_do(t, "DELETE FROM waiver WHERE advisory = ? AND repo_id = ?", "si", advisory, repo_id) == OK);
+    check(sql_do(t,
+                 "INSERT INTO waiver (id, advisory, repo_id, reason, until_ms, created_ms, created_by) "
+                 "VALUES (?, ?, ?, ?, ?, ?, ?)",
+                 "isisiis", id, advisory, repo_id, reason, arg_int(args, "until_ms", 0), txn_now(t),
+                 arg_text(args, "by")) == OK);
+    *ret_result = json_pack("{s:I}", "id", (json_int_t)id);
+    return OK;
+}
+
+enum err op_waiver_remove(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    int64_t id = arg_int(args, "id", 0);
+
+    check(sql_do(t, "DELETE FROM waiver WHERE id = ?", "i", id) == OK);
+    return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "there is no waiver %lld", (long long)id);
+}
