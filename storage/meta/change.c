@@ -11,7 +11,16 @@
 #include "pantera/meta/accounts/role.h"
 #include "storage/meta/internal.h"
 
-enum key_shape { WHOLE, FIRST_TEXT, FIRST_INT, INT_AND_TEXT, TWO_TEXTS, USERS_OF_ROLE, NO_CACHE };
+enum key_shape {
+    WHOLE,
+    SECOND_TEXT,
+    FIRST_TEXT,
+    FIRST_INT,
+    INT_AND_TEXT,
+    TWO_TEXTS,
+    USERS_OF_ROLE,
+    NO_CACHE
+};
 #define UNCACHED(table)                                                                                      \
     {                                                                                                        \
         table, GEN_KINDS, NO_CACHE                                                                           \
@@ -41,13 +50,20 @@ static const struct watched {
     { "upstream_purge", GEN_PURGE, FIRST_INT },
     { "cooldown_block", GEN_COOLDOWN, INT_AND_TEXT },
     { "cooldown_decision", GEN_COOLDOWN, INT_AND_TEXT },
+    { "waiver", GEN_REPO, WHOLE },
+    { "downloaded_version", GEN_USE, SECOND_TEXT },
     { "blob", GEN_BLOB, WHOLE },
     { "artifact", GEN_ARTIFACT, INT_AND_TEXT },
     { "retired_name", GEN_FOLDER, INT_AND_TEXT },
     { "block", GEN_BLOCK, TWO_TEXTS },
+    { "advisory_package", GEN_BLOCK, TWO_TEXTS },
     /* clang-format off */
+    UNCACHED("advisory"), UNCACHED("advisory_alias"), UNCACHED("advisory_source"), UNCACHED("advisory_match"),
     UNCACHED("audit"), UNCACHED("audit_anchor"), UNCACHED("counter"), UNCACHED("deleted_artifact"),
+    UNCACHED("content_file"), UNCACHED("content_item"), UNCACHED("content_link"), UNCACHED("content_package"),
     UNCACHED("device_login"), UNCACHED("download"), UNCACHED("excluded_member"), UNCACHED("garbage"),
+    UNCACHED("download_erasure"), UNCACHED("download_gap"), UNCACHED("download_record"),
+    UNCACHED("download_reporter"), UNCACHED("downloader"),
     UNCACHED("import_session"), UNCACHED("indicator"), UNCACHED("job"), UNCACHED("node"),
     UNCACHED("read_only"), UNCACHED("repo_sweep"), UNCACHED("repository_stats"), UNCACHED("request_minute"),
     UNCACHED("repository_hour"), UNCACHED("node_disk"), UNCACHED("property"),
@@ -55,7 +71,7 @@ static const struct watched {
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"), UNCACHED("object_mark"), UNCACHED("made_folder"),
     UNCACHED("comparison_failure"),
-    UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("withdrawn_record"),
+    UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"),
     /* clang-format on */
 };
 
@@ -140,6 +156,8 @@ static void hold(struct meta *m, const struct watched *w, sqlite3_changeset_iter
     sqlite3_value *first = w->shape == WHOLE ? NULL : key_value(change, op, 0);
     if (w->shape == FIRST_TEXT)
         hash = hash_text(text_of(first));
+    else if (w->shape == SECOND_TEXT)
+        hash = hash_text(text_of(key_value(change, op, 1)));
     else if (w->shape == FIRST_INT)
         hash = (uint64_t)sqlite3_value_int64(first);
     else if (w->shape == INT_AND_TEXT)

@@ -221,6 +221,12 @@ class Scene:
         return self.put(f"{API}/users/{self.victim}/identities/keycloak", {"subject": self.new}, "keycloak")
 
     @once
+    def advisory(self):
+        entry = {"package": {"ecosystem": "npm", "name": "vulnerable"}, "versions": ["1.0.0"]}
+        self.must("POST", f"{API}/advisory-imports", {"records": [{"id": "GHSA-2", "affected": [entry]}]})
+        return "GHSA-2"
+
+    @once
     def block(self):
         return self.must("POST", f"{API}/blocks", {"format": "npm", "package": self.new, **REASON})["id"]
 
@@ -262,6 +268,16 @@ class Scene:
         self.must("PUT", path, {"url": self.own_url})
         self.new_victim()
         return wait_until("a delivery", lambda: self.must("GET", f"{path}/deliveries")["items"])[0]["id"]
+
+    @once
+    def waiver(self):
+        return self.must("POST", f"{API}/waivers", {"advisory": self.new, **REASON})["id"]
+
+    @once_per_repository
+    def released(self):
+        version = {"artifact": "lib", "version": "1.0.0"}
+        self.must("POST", f"{API}/repositories/{self.repo}/cooldown/unblock", version)
+        return version
 
     @once
     def exemption(self):
@@ -387,12 +403,14 @@ PARAMETERS = {
     "identities/:provider": "identity",
     "sessions/:id": "session_id",
     "presets/:name": "preset",
+    "advisories/:id": "advisory",
     "blocks/:id": "block",
     "service-accounts/:name": "service_account",
     "trust-rules/:name": "trust_rule",
     "webhooks/:name": "webhook",
     "deliveries/:event": "delivery",
     "exemptions/:id": "exemption",
+    "waivers/:id": "waiver",
     "jobs/:id": "job",
     "storages/:name": "storage",
     "storages/:alias": "own_storage",
@@ -503,8 +521,11 @@ EXAMPLES = {
     "cooldown_config_put": Example({"enabled": False, "minimum_allowed_age": "5d"}),
     "cooldown_exemptions_post": lambda s: Example({"package": s.new, **REASON}),
     "cooldown_unblock_post": Example({"artifact": "lib", "version": "1.0.0"}),
+    "cooldown_unrelease_post": lambda s: Example(s.released),
+    "waivers_post": lambda s: Example({"advisory": s.new, **REASON}),
     "blocks_post": lambda s: Example({"format": "npm", "package": s.new, **REASON}),
     "blocks_put": Example({"reason": "another"}),
+    "advisories_import": Example({"source": "example", "records": [{"id": "GHSA-1"}]}),
     "blocks_import": Example(
         {
             "records": [
@@ -551,6 +572,7 @@ EXAMPLES = {
     "cache_delete": lambda s: Example(last=s.proxy),
     "packages_yank_post": Example(REASON),
     "packages_status_put": Example({"status": "quarantined", **REASON}),
+    "affected_get": Example(query="q=file:dir/f"),
     "explain_get": Example(query="url=/hidden-file/dir/f"),
     "markdown_post": Example(body={"text": "# A readme"}),
     "search_get": Example(query="q=dir"),

@@ -134,7 +134,11 @@ struct oci_call { /* in the request's arena, like all that its members point to 
     const char *short_image;
     enum err short_err; /* what the request for short_image gave */
     struct why short_why;
-    bool tag_moved; /* remote_manifest.c: the request has begun again because of that */
+    bool tag_moved;                /* remote_manifest.c: the request has begun again because of that */
+    struct {                       /* the manifest that a proxy or a group last tried to send */
+        const char *path, *digest; /* digest NULL: it was not judged, and `member` is unset */
+        struct repo_ref member;
+    } pull;
 };
 /* Finds the repository again after an asynchronous step. NULL: it was deleted; the error reply is
  * sent. */
@@ -156,6 +160,9 @@ void oci_json(struct http_request *req, const char *type, json_t *body);
 void oci_blob(struct oci_call *c, const struct repo *repo);    /* blobs.c */
 void oci_uploads(struct oci_call *c, const struct repo *repo); /* uploads.c */
 void oci_upload(struct oci_call *c, const struct repo *repo);
+/* Records the download of a tag, or of a manifest that is sent as a document. A HEAD of a tag counts, because
+ * clients pull by the digest that it gives. */
+void oci_note_pull(struct oci_call *c, const struct repo *repo, const char *version);
 void oci_manifest(struct oci_call *c, const struct repo *repo);        /* manifests.c */
 extern const struct publish oci_manifest_publish;                      /* push.c */
 void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c */

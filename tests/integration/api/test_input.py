@@ -28,6 +28,8 @@ def resolved(document, schema):
     reference = schema.get("allOf", [schema])[0].get("$ref")
     if not reference:
         return schema
+    if schema.get("x-keys-by-type"):
+        return {"type": "object"}
     base = resolved(document, document["components"]["schemas"][reference.split("/")[-1]])
     return base | schema | {"properties": base.get("properties", {}) | schema.get("properties", {})}
 
@@ -120,8 +122,8 @@ def test_wrong_input_is_named_and_changes_nothing(world, document, route):
                 assert json.loads(trial.send(query="dry_run=true").body)["dry_run"] is True
                 if ":" in route.pattern:
                     assert trial.send(headers={"If-Match": '"another"'}).status == 412
-        # The row of a prepared member is written after its answer.
-        assert [row for row in world.audit(prepared) if row["actor"] != "admin"] == []
+        # Changes of members are logged after their answer, so those rows can be of an earlier request.
+        assert [row for row in world.audit(prepared) if row["resource_type"] != "cluster"] == []
 
         response = trial.send(query="colour=red")  # as a program for an earlier release may
         assert response.status != 400, response.body

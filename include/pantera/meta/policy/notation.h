@@ -56,6 +56,8 @@ struct notation {
     bool least_is_lowest;   /* ">=2.0" includes them */
     bool intervals;         /* "[1.0,2.0)" */
     const char *enclosures; /* two characters that can stand around a range: "()" */
+    /* The sign that is implied before a bare version among the dependencies of a package; or NULL. */
+    const char *declared_sign;
 
     /* For a format whose names contain a version, such as conan's "zlib/1.3/_/_". `stem` gives the name
      * without the version, or NULL if the name has no version. Ranges beside a stem follow `stem_rules`. */
@@ -77,6 +79,9 @@ enum err package_read(struct arena *a, const char *type, const char *text, const
 struct written package_stem(struct arena *a, const char *type, const char *name);
 /* The package and the version that `name` is a part of. The result has no name if `name` stands alone. */
 struct written package_parent(struct arena *a, const char *type, const char *name);
+/* The package and the version by which blocks name a file, from those in its row (each may be NULL). A file
+ * outside of packages is its own package, with its path as the name and the version "". */
+struct written package_of_file(struct arena *a, const char *type, const char *path, struct written stored);
 /* The rules for the versions that stand beside `name`. Never NULL. */
 const struct meta_format *package_rules(struct arena *a, const char *type, const char *name);
 
