@@ -260,6 +260,10 @@ struct disk *disk_watch_home(const char *folder)
     return NULL;
 }
 
+void disk_home_is_full(void)
+{
+}
+
 void disk_unwatch(struct disk *d)
 {
 }
