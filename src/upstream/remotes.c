@@ -164,8 +164,9 @@ enum err upstream_check(const json_t *repo, struct why *why)
         return fail(why, ERR_BAD_REQUEST, "there may be at most %d remotes", UPSTREAM_REMOTES);
     json_array_foreach ((json_t *)remotes, i, remote) {
         const char *url;
-        if ((e = remote_check(remote, why)))
-            return e;
+        struct why cause = { "" };
+        if ((e = remote_check(remote, &cause)))
+            return i ? fail(why, e, "'remotes[%zu]': %s", i, cause.text) : fail(why, e, "%s", cause.text);
         /* The URL tells which remote a masked secret belongs to (meta/secret.h). */
         url = json_string_value(json_object_get(remote, "url"));
         for (size_t k = 0; k < i; k++)

@@ -160,6 +160,10 @@ def test_wrong_input_is_named_and_changes_nothing(world, document, route):
     # The schema cannot see these mistakes.
     ("PUT", "/users/new", {"pass": PASSWORD, "roles": ["admin", "missing"]}, "roles[1]"),
     ("PUT", "/repositories/new", {"repo": {"type": "file", "storage": "missing"}}, "repo.storage"),
+    ("PUT", "/repositories/new",
+     {"repo": {"type": "file-proxy", "storage": "default",
+               "remotes": [{"url": "https://first.example"}, {"url": "second"}]}},
+     "repo.remotes[1]"),
     ("PUT", "/repositories/new", {"repo": {"type": "file"}}, "repo.storage"),
     ("PUT", "/repositories/new",
      {"repo": {"type": "file", "storage": "default",
