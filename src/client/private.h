@@ -14,7 +14,7 @@ enum {
     CLIENT_BUFFER_BYTES = 128 << 10,
     CLIENT_SWEEP_MS = 250, /* how often requests are checked for stalls */
     CLIENT_IDLE_CONNECTIONS = 64,
-    CLIENT_URL_BYTES = 8 << 10,
+    CLIENT_URL_BYTES = 100 << 10, /* the longest header that libcurl reads */
     CLIENT_HOST_BYTES = 256,
     CLIENT_CONNECT_MS = 10000,
 };

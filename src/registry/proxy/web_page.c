@@ -15,6 +15,27 @@ static bool begins_with(const char *at, const char *end, const char *start)
     return (size_t)(end - at) >= strlen(start) && strncasecmp(at, start, strlen(start)) == 0;
 }
 
+static bool is_archive(const char *path)
+{
+    static const char *const endings[] = { ".jar", ".war", ".aar", ".zip", ".gz",  ".tgz",
+                                           ".xz",  ".bz2", ".zst", ".apk", ".whl", ".nupkg" };
+
+    for (size_t i = 0; i < sizeof endings / sizeof *endings; i++)
+        if (text_has_suffix(path, endings[i]))
+            return true;
+    return false;
+}
+
+/* An archive begins with binary bytes. "Access denied<br>" and {"error": "blocked"} have none. */
+static bool is_notice(const char *data, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        if (iscntrl((unsigned char)data[i]) && !isspace((unsigned char)data[i]))
+            return begins_with(data, data + size, "\xff\xfe<");
+    return memmem(data, size, "<br", 3) || memmem(data, size, "</", 2) ||
+           begins_with(data, data + size, "{\"");
+}
+
 bool web_page_is_suspected(const struct flight *f)
 {
     const struct flight_order *o = &f->order;
@@ -23,8 +44,11 @@ bool web_page_is_suspected(const struct flight *f)
                            ? o->may_be_html
                            : !o->package || !o->version || strcasestr(path_file_name(o->path), ".htm");
 
-    return !may_be_html && !o->expected.kinds && !f->facts.digests.kinds && type &&
-           begins_with(type, type + strlen(type), "text/html");
+    if (o->expected.kinds || f->facts.digests.kinds)
+        return false;
+    if (!o->document && is_archive(o->path))
+        return true;
+    return !may_be_html && type && begins_with(type, type + strlen(type), "text/html");
 }
 
 /* Skips blanks, comments and XML's declaration. */
@@ -56,5 +80,5 @@ bool web_page_begins(const char *path, const char *data, size_t size)
     for (size_t i = 0; i < sizeof tags / sizeof *tags; i++)
         if (begins_with(at, end, tags[i]))
             return true;
-    return false;
+    return is_archive(path) && is_notice(data, size);
 }

@@ -59,6 +59,14 @@ def test_a_firewalls_answer_is_not_kept(bench, status, body):
     assert bench.admin.get(f"/{proxy}/{path}").body == zipped({})
 
 
+@pytest.mark.parametrize("kind", ["maven", "file"])
+def test_a_notice_of_any_type_is_not_kept_as_an_archive(bench, kind):
+    proxy = bench.proxy(kind)
+    for n, body in enumerate((b"", PAGE, b"Denied<br>", b'{"error": "blocked"}', "<p>".encode("utf-16"))):
+        bench.up.files[f"g/a/{n}/a-{n}.jar"] = body
+        bench.admin.get(f"/{proxy}/g/a/{n}/a-{n}.jar", 502)
+
+
 def test_a_pom_that_is_called_html_is_kept(bench):
     path, pom = "g/a/1/a-1.pom", b"<?xml version='1.0'?><!-- <html> --><project/>"
     bench.up.files[path], bench.up.headers[path] = pom, HTML
