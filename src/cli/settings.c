@@ -219,8 +219,18 @@ int cli_storage_delete(struct cli *cli, int argc, char **argv)
 
 int cli_provider_list(struct cli *cli, int argc, char **argv)
 {
-    return cli_get(
-        cli, "/auth-providers", "providers",
+    int code;
+    json_t *answer = json_in(&cli->arena, cli_must(cli, "GET", "/auth-providers", NULL, &code)), *provider;
+    json_t *providers = json_object_get(answer, "providers");
+    size_t i;
+
+    if (!providers)
+        return code;
+    json_array_foreach (providers, i, provider)
+        if (json_object_get(provider, "comparison_failure"))
+            cli_say("warning: the comparison with the directory keeps failing; --json has the reason");
+    return cli_show(
+        cli, json_incref(providers),
         (const char *const[]){ "ID:id", "KIND:type", "ENABLED:enabled", "CONFIGURATION:config", NULL });
 }
 

@@ -144,25 +144,29 @@ static void maven_prefixes_add(struct copy *c)
     }
 }
 
+/* One request for each key, so that a refused key does not take the others with it. A value that is here may
+ * have been set here, so it stays, and `verify` names it. */
 static void file_properties_copy(struct copy *c, const char *path, json_t *properties)
 {
     struct arena a;
     const char *key;
-    json_t *values;
+    json_t *values, *has = NULL;
 
     arena_init(&a);
     const char *url = arena_printf(&a, "/repositories/%s/properties?path=%s",
                                    percent_encode(&a, c->im->repo, false), percent_encode(&a, path, false));
-    json_t *changed = json_in(&a, json_object());
-    json_object_foreach (properties, key, values)
-        if (!property_is_generated(key))
-            json_object_set(changed, key, values);
-    const json_t *has =
-        json_object_size(changed) ? json_object_get(api_get(c->m->cli, &a, url), "properties") : NULL;
-    if (json_object_size(changed) && !json_equal(has, changed)) {
-        struct answer r = api_ask(c->m->cli, &a, "PATCH", url, json_pack("{s:O}", "set", changed));
+    json_object_foreach (properties, key, values) {
+        const char *missing = arena_printf(&a, "the property %s is missing here", key);
+        if (property_is_generated(key) || is_accepted(c, path, missing))
+            continue;
+        if (!has)
+            has = json_object_get(api_get(c->m->cli, &a, url), "properties");
+        const json_t *here = json_object_get(has, key);
+        if (here && (!c->im->overwrite || json_equal(here, values)))
+            continue;
+        struct answer r = api_ask(c->m->cli, &a, "PATCH", url, json_pack("{s:{s:O}}", "set", key, values));
         if (r.status != 200)
-            migration_fail(c->m, "%s/%s: its properties: %s", c->im->repo, path, answer_error(&a, &r));
+            migration_fail(c->m, "%s/%s: %s: %s", c->im->repo, path, missing, answer_error(&a, &r));
     }
     arena_release(&a);
 }

@@ -14,7 +14,8 @@ bool difference_is_accepted(const struct migration *m, const char *text)
 
     json_array_foreach (json_object_get(m->plan, "accepted"), i, line)
         if (strcmp(json_string_value(line), text) == 0 ||
-            fnmatch(json_string_value(line), text, FNM_NOESCAPE) == 0)
+            (strchr(json_string_value(line), '*') &&
+             fnmatch(json_string_value(line), text, FNM_NOESCAPE) == 0))
             return true;
     return false;
 }

@@ -322,6 +322,11 @@ def test_settings_and_properties_of_artifactory(node, pantera, artifactory):
     assert "deep: not translated: xrayIndex" in shown and "mixed: ivy becomes the type file" in shown
     node.admin().must("PATCH", "/repositories/ivy/properties?path=a", {"remove": ["qa"]})
     assert pantera.differences() == ["ivy/a: the property qa is missing here"]
+    node.admin().must("PATCH", "/repositories/ivy/properties?path=a", {"set": {"qa": ["rejected"]}})
+    artifactory.files["ivy"]["a"][1].update({"with blank": ["x"], "team": ["red"]})
+    pantera("migrate", "run", code=1)
+    assert sorted(pantera.differences()) == ["ivy/a: the property qa has other values here",
+                                             "ivy/a: the property with blank is missing here"]
 
 
 @pytest.mark.long
