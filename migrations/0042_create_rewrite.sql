@@ -149,7 +149,7 @@ CREATE INDEX content_file_unread ON content_file (id) WHERE kind = 'unread';
 CREATE TABLE content_package (
     id INTEGER PRIMARY KEY,
     family TEXT NOT NULL,
-    key TEXT NOT NULL,
+    key TEXT NOT NULL COLLATE NOCASE,       -- some tools write package URLs in lower case
     versions TEXT NOT NULL,
     exact INTEGER NOT NULL,                 -- 1: `versions` is one version; 0: a plain range
     UNIQUE (family, key, versions, exact)

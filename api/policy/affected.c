@@ -333,6 +333,9 @@ void affected_get(struct http_request *req)
         reply_refuse(req, e, &why);
         return;
     }
+    if (!may_repo_any(principal_of(req), REPO_READ))
+        reply_warn(req, "this answer covers only the hosted repositories and proxies that your roles name; "
+                        "others can be affected too");
     j->arg = f;
     search_job_start(j, req, affected_find, affected_answer);
 }

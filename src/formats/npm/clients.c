@@ -17,10 +17,20 @@ static struct written npm_split(struct arena *a, const char *text)
 
 const struct notation npm_notation = { NODE_SEMVER, .name_example = "left-pad@1.3.0", .split = npm_split };
 
+/* npm also installs optional and peer dependencies, which a package's page does not show. */
+static void manifest_read(struct package_contents *c, char *text, const char *key)
+{
+    contents_from_json(c, text, key);
+    if (!c->declared)
+        return;
+    contents_from_json(c, text, "optionalDependencies");
+    contents_from_json(c, text, "peerDependencies");
+}
+
 const struct format_clients npm_clients = {
     .name_always = "^(@[^/]+/)?[^/]+$",
     .name_seldom = NAME_WITH_VERSION,
-    .contents = { { "*.tgz", NULL, "package.json", contents_from_json, .key = "dependencies" } },
+    .contents = { { "*.tgz", NULL, "package.json", manifest_read, .key = "dependencies" } },
     .purl = "npm",
     .osv = "npm",
     .purl_separator = "/",

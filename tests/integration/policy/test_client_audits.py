@@ -57,6 +57,7 @@ def test_npm_gets_both_sources_and_nothing_about_hosted_names(bench):
     announce(bench, record("T-1", "npm", "ours", "lib", "both", "fixed", aliases=["GHSA-1"]))
     bench.admin.must("POST", "/block-imports", {"records": [record("MAL-1", "npm", "evil", "ours")]})
     theirs = {
+        "error": "a text where npm expects a list",
         "both": [{"url": "https://up.example/GHSA-1", "severity": "high"}],
         "lib": [{"url": "https://up.example/GHSA-11", "severity": "low"}],
     }

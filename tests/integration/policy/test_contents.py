@@ -81,6 +81,8 @@ def test_every_kind_of_attachment_is_read_and_other_images_are_unknown(bench):
     tag_value = f"SPDXVersion: SPDX-2.3\r\nExternalRef: PACKAGE-MANAGER purl {purl}\r\n"
     listing = {
         "nested": (CYCLONEDX, {"components": [cyclonedx(purl)]}),
+        "subject": (CYCLONEDX, cyclonedx("pkg:npm/x@1.0.0") | {"metadata": {"component": {"purl": purl}}}),
+        "capitals": (CYCLONEDX, cyclonedx(purl.replace("bad", "Bad"))),
         "xml": ("application/vnd.cyclonedx+xml", xml.encode()),
         "spdx2": ("application/spdx+json", spdx(*(f"pkg:npm/p{n}@1.0.0" for n in range(1100)), purl)),
         "spdx3": ("application/spdx+json", {"@graph": [{"software_packageUrl": purl}]}),
@@ -121,8 +123,9 @@ def test_declared_ranges_mean_what_the_clients_make_of_them(bench, tmp_path):
     cases = {  # the path, the file, versions that it may resolve to, and one that it may not
         "npm": (
             "app/-/app-1.0.0.tgz",
-            tgz("app", "1.0.0", dependencies={"lib": "^1.2.0", "alias": "npm:real@~2.1", "any": "latest"}),
-            ["lib@1.9.0", "lib@<1.2.1", "lib", "real@2.1.5", "any@7.0.0"],
+            tgz("app", "1.0.0", dependencies={"lib": "^1.2.0", "alias": "npm:real@~2.1", "any": "latest"},
+                optionalDependencies={"optional": "1.0.0"}),
+            ["lib@1.9.0", "lib@<1.2.1", "lib", "real@2.1.5", "any@7.0.0", "optional@1.0.0"],
             "lib@<1.2.0 || >=2.0.0",
         ),
         "pypi": (

@@ -77,6 +77,15 @@ static bool component_read(struct file_inventory *v, struct span object, unsigne
     return true;
 }
 
+/* The subject of a CycloneDX document can be the affected package itself. Alone it is no list of contents. */
+static bool subject_read(struct file_inventory *v, struct span document)
+{
+    struct span metadata = span_get(document, "metadata");
+    struct span subject = metadata.at ? span_get(metadata, "component") : metadata;
+
+    return v->kind != INVENTORY_SBOM || !subject.at || component_read(v, subject, 0);
+}
+
 /* The text inside a wrapper. `at` is NULL if the object is no wrapper. */
 static struct span wrapped_text(struct arena *a, struct span object)
 {
@@ -121,7 +130,7 @@ enum err sbom_read(struct file_inventory *v, const char *text, struct why *why)
     unsigned wrappers = 0;
 
     for (; wrappers < WRAPPERS_MOST && span_read(document.at, document.size, &object); wrappers++) {
-        if (!component_read(v, object, 0))
+        if (!component_read(v, object, 0) || !subject_read(v, object))
             return fail(why, ERR_BAD_REQUEST, "the SBOM's components are nested too deep");
         document = wrapped_text(v->arena, object);
         if (!document.at)

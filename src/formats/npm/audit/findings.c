@@ -53,8 +53,12 @@ void npm_audit_merge_bulk(struct arena *a, json_t *answer, json_t *ours)
 {
     json_t *list = json_object_get(ours, "list"), *findings, *finding;
     const char *name;
+    void *next;
     size_t i;
 
+    json_object_foreach_safe (answer, next, name, findings)
+        if (!json_is_array(findings)) /* npm crashes on upstream's {"error": "..."} */
+            json_object_del(answer, name);
     json_object_foreach (json_object_get(ours, "findings"), name, findings)
         json_array_foreach (findings, i, finding)
             if (finding_has_any(finding, json_object_get(list, name)) &&
