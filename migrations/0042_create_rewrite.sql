@@ -10,8 +10,8 @@ CREATE TABLE rewrite (
     visited INTEGER NOT NULL DEFAULT 0
 );
 
--- What a webhook's requests look like: 'standard', 'slack' or 'teams'.
-ALTER TABLE webhook ADD COLUMN format TEXT NOT NULL DEFAULT 'standard';
+-- What a webhook's requests look like: 'slack', 'teams', or 'standard', which NULL means too.
+ALTER TABLE webhook ADD COLUMN format TEXT;
 
 -- OSV records (pantera/meta/advisories/advisory.h). Withdrawn ones stay, to keep older copies out.
 CREATE TABLE advisory (

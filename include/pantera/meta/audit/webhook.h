@@ -27,7 +27,7 @@ enum { WEBHOOKS_MOST = 100 };
 /* SQL: the format of the current row of `webhook`. Before migration 42 the table lacks the column, and the
  * name means the constant of the outer query. */
 #define WEBHOOK_FORMAT_SQL                                                                                   \
-    "(SELECT (SELECT format FROM webhook same WHERE same.id = webhook.id) "                                  \
+    "(SELECT ifnull((SELECT format FROM webhook same WHERE same.id = webhook.id), format) "                  \
     "FROM (SELECT '" WEBHOOK_STANDARD "' AS format))"
 
 struct webhook {
