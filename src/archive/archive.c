@@ -479,6 +479,9 @@ static enum err unpacker_next(struct input_filter *f, const void **ret, size_t *
     enum err e = unpack_block(w, ret, ret_size);
 
     budget_add_unpacked(*ret_size);
+    /* libarchive takes a cut bzip2 header for the end of the input. */
+    if (!e && !*ret_size && !w->gzip && archive_filter_bytes(w->packed, -1) == 0)
+        return fail(w->why, ERR_BAD_REQUEST, "the header of the compressed text is damaged");
     return e;
 }
 
