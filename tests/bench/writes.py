@@ -16,8 +16,10 @@ ROLE = json.dumps({"permissions": {"bench": ["read"]}})
 
 
 def role_script(token, ports):
+    """Each body differs from the stored role, because the server does not write what changes nothing."""
     request = (f"return wrk.format('PUT', '/api/v1/roles/bench-' .. id .. '-' .. (n % 1000), "
-               f"{{['Authorization']='Bearer {token}', ['Content-Type']='application/json'}}, '{ROLE}')")
+               f"{{['Authorization']='Bearer {token}', ['Content-Type']='application/json'}}, "
+               f"(('{ROLE}'):gsub('bench', os.time() .. n)))")
     return LUA % {"addresses": ", ".join(f'"{p}"' for p in ports), "request": request}
 
 

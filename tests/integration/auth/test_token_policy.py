@@ -126,7 +126,7 @@ def what_is_wrong_is_refused(a, b):
                        ("api_token_max_expiry_days", 0), ("api_token_max_expiry_days", True),
                        ("allow_permanent_tokens", "yes"), ("api_token_max_ttl_seconds", DAY + 1),
                        ("access_token_ttl_seconds", "60x"), ("access_token_ttl_seconds", ""),
-                       ("what", 1), ("allow_permanent_tokens", None)):
+                       ("what", 1), ("allow_permanent_tokens", 1)):
         r = a.api("PUT", POLICY, {"refresh_token_expiry_seconds": 4000, key: value})
         assert r.status == 400 and r.json()["error"] == "BAD_REQUEST" and key in r.json()["message"], (key, r)
     assert a.api("PUT", POLICY, {"access_token_ttl_seconds": 60,

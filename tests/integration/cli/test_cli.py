@@ -25,6 +25,8 @@ OTHER = "Another-Pass-2!"
 ELSEWHERE = {"migrate": "test_migrate.py", "export": "test_migrate.py",
              "version": "test_cli_usage.py", "config": "test_config_in_git.py",
              "setup": "test_setup.py", "explain": "test_setup.py", "affected": "test_affected.py",
+             "advisory": "test_advisories.py", "cooldown releases": "test_advisory_rule.py",
+             "cooldown unrelease": "test_advisory_rule.py",
              "audit": "test_audit.py", "import": "test_import.py", "backup": "test_backup.py",
              "job": "test_backup.py", "check": "test_check.py", "block": "test_blocks.py",
              "read-only": "test_read_only.py", "retention": "test_retention.py",

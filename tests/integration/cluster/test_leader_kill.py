@@ -163,7 +163,7 @@ def test_planned_stop_hands_leadership_over(make_cluster):
 
     def write():
         while not stop.is_set():
-            r = admin.api("PUT", "/roles/steady", {"permissions": {"x": ["read"]}})
+            r = admin.api("PUT", "/roles/steady", {"permissions": {f"x{time.monotonic_ns()}": ["read"]}})
             if r.status == 201:
                 acknowledged.append(time.monotonic())
             else:

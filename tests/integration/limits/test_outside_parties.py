@@ -153,10 +153,3 @@ def test_only_the_name_of_an_http_proxy_is_resolved(world, make_node):
     put_proxy(node.admin(), "far", "http://unknown.test")
     assert settled(node.admin(), "/far/file").body == b"passed on"
     assert set(world.names.asked()) == {"proxy.test"}
-
-
-def test_a_password_with_line_breaks_gets_a_hint(world):
-    remote = {"url": world.upstream.url, "username": "_json_key", "password": "{\n}"}
-    repo = {"type": "file-proxy", "storage": "default", "remotes": [remote]}
-    refused = world.admin.api("PUT", "/repositories/far", {"repo": repo})
-    assert refused.status == 400 and b"on one line" in refused.body

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Who belongs to a cluster, and what a node may do that does not: leaving, returning, moving."""
+import itertools
 import json
 import os
 import struct
@@ -47,7 +48,7 @@ def test_removed_member(cluster):
             except OSError:
                 pass  # refused already
             wait_until("the connection is refused", peer.closed)
-        admin.put_role("later", {"r": ["read"]})  # what was sent before has been handled
+        admin.put_role(f"later-{restarted}", {"r": ["read"]})  # what was sent before has been handled
         assert not has_role(admin, "after-removal")
         assert victim.id not in members(admin)
 
@@ -137,7 +138,7 @@ def test_slow_member(cluster):
     leader = cluster.leader()
     slow = cluster.others(leader)[0]
     admin = leader.admin()
-    stop = threading.Event()
+    stop, numbers = threading.Event(), itertools.count()
 
     def stutter():
         while not stop.is_set():
@@ -147,7 +148,7 @@ def test_slow_member(cluster):
             stop.wait(0.03)
 
     def write():
-        admin.put_role("again", {"r": ["read"]})
+        admin.put_role("again", {f"r{next(numbers)}": ["read"]})  # an equal role would not be written
         return members(admin)[slow.id]["slow"]
 
     thread = threading.Thread(target=stutter)
