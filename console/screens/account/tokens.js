@@ -153,7 +153,7 @@ export async function newToken(reader, maker = '/auth/token/generate') {
   formDialog(
       t('new token'),
       [
-        {name: 'label', type: 'text', required: true, hint: ''}, // help.label is about repositories
+        {name: 'label', type: 'text', required: true, hint: ''},  // help.label is about repositories
         {name: 'expiry_days', type: 'number', required: true, default: 30},
         {name: 'repositories', label: t('token.scope'), widget: () => scopePicker(repositories, reader)},
       ],
