@@ -19,7 +19,7 @@ struct import {
 };
 
 struct stored_copy {
-    int64_t revision; /* 0: there is none */
+    int64_t revision; /* The revision is 0 if no copy is stored. */
     int64_t modified_ms;
     bool is_same, has_packages;
 };

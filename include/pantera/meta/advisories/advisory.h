@@ -38,7 +38,7 @@ struct finding {
     const char *registry;                /* the URL of the only registry that the finding is about, or "" */
     const char *summary, *link, *source; /* or "" */
     enum severity severity;              /* the highest of the set */
-    int score;                           /* CVSS in tenths: 98 is 9.8; -1: there is none */
+    int score;                           /* The CVSS score times ten, or -1 without a score. */
     const char *vector;                  /* of the score, or "" */
     bool is_malware;
     bool is_informational;             /* for example "unmaintained" */
