@@ -212,6 +212,9 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_cluster_reachable", "gauge", "Members that this node reaches.", f.reachable);
     one(b, "pantera_cluster_slow_members", "gauge",
         "Members that the leader gives no lease because writes had to wait for them.", f.slow);
+    one(b, "pantera_cluster_key_file_incomplete", "gauge",
+        "1: meta.secrets.key_file is unreadable, or lacks a key that a restore needs.",
+        f.key_file_incomplete);
     one(b, "pantera_replica_damaged", "gauge", "1: the replica or the log of this node is known to be bad.",
         f.damaged);
     one(b, "pantera_replica_disputed", "gauge", "1: replicas differ, and no majority agrees.", f.disputed);

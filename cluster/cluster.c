@@ -133,6 +133,7 @@ void cluster_figures(const struct cluster *shared, struct cluster_figures *ret)
         .slow = atomic_load(&c->f_slow),
         .damaged = atomic_load(&c->f_damaged),
         .disputed = atomic_load(&c->f_disputed),
+        .key_file_incomplete = atomic_load(&c->key_file_incomplete),
         .compared_rows = atomic_load(&c->f_compared_rows),
         .compared_ms = atomic_load(&c->f_compared_ms),
         .set_aside_ms = c->set_aside_ms,

@@ -96,7 +96,10 @@ void identity_new(struct cluster *c)
 {
     random_uuid(c->cluster_id);
     struct key_list l = { .count = 1 };
-    seal_key_new(l.keys);
+    if (c->key_file)
+        l = *key_file_keys(c);
+    else
+        seal_key_new(l.keys);
     keys_use(c, &l);
     identity_found(c);
 }

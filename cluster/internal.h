@@ -261,6 +261,8 @@ struct cluster {
     struct key_list *key_list; /* the one that `keys` points into */
     uint64_t keys_told_us;     /* tell the members again then */
     struct rotation *rotation;
+    struct key_file *key_file; /* NULL: the cluster makes its keys itself */
+    _Atomic bool key_file_incomplete;
 
     /* history (history.c) */
     uint64_t applied_at_start;               /* the last entry in the replica when this process began */
@@ -400,9 +402,17 @@ void history_claim(struct cluster *c, struct claim *ret);
 bool history_may_lead(struct cluster *c); /* after an election, or by a transfer */
 bool history_may_vote(struct cluster *c, const struct raft_request_vote *rv);
 
+/* key_file.c */
+enum err key_file_open(struct cluster *c, struct why *why); /* blocks; close it also after a failure */
+void key_file_close(struct cluster *c);
+const struct key_list *key_file_keys(const struct cluster *c); /* only before the first step */
+void key_file_step(struct cluster *c);
+void key_file_refresh(struct cluster *c); /* the file is pending until a new read has ended */
+bool key_file_is_pending(const struct cluster *c);
+/* The key for a rotation; not while the file is pending. CONFLICT: `why` says how to correct the file. */
+enum err key_file_new_key(const struct cluster *c, struct seal_key *ret, struct why *why);
+
 /* keys.c */
-/* Writes a chain of keys in the format of the file cluster.key. */
-void keys_text(const struct seal_key *k, char ret[CLUSTER_KEY_FILE_BYTES]);
 void keys_use(struct cluster *c, const struct key_list *l);
 void keys_free(struct cluster *c);
 void keys_step(struct cluster *c);

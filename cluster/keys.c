@@ -5,7 +5,8 @@
  *
  * Rotation: when all members have the present list, the leader adds a new key behind the first one. When
  * all members have it, it becomes the first one. When all members use it, the operation secrets.reseal seals
- * all secrets again. No key is ever dropped, because a backup anywhere may need it. */
+ * all secrets again. No key is ever dropped, because a backup anywhere may need it. The new key is
+ * random, or the first one of the operator's file (key_file.c). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -189,7 +190,10 @@ static void end(struct rotation *r, enum err e, const struct why *why)
 {
     struct cluster *c = r->cluster;
     c->change_busy = false;
-    proposal_finish(c, r->command, e, why, e ? NULL : json_pack("{s:s}", "key", r->key.id), 0);
+    json_t *result = NULL;
+    if (e == OK)
+        result = json_pack("{s:s, s:b}", "key", r->key.id, "from_file", c->key_file != NULL);
+    proposal_finish(c, r->command, e, why, result, 0);
     explicit_bzero(r->key.key, sizeof r->key.key);
     free(r);
 }
@@ -209,6 +213,7 @@ void keys_rotate(struct cluster *c, struct proposal *command)
     r->until_us = clock_mono_us() + ROTATE_MS * 1000;
     c->change_busy = true;
     c->rotation = r;
+    key_file_refresh(c);
 }
 
 /* CONFLICT: one more key would push the oldest one out of a member's list. */
@@ -228,17 +233,28 @@ static enum err room_for_key(struct cluster *c, struct why *why)
     return OK;
 }
 
+static enum err choose_key(struct cluster *c, struct seal_key *ret, struct why *why)
+{
+    if (key_file_is_pending(c))
+        return fail(why, ERR_CONFLICT, "reading meta.secrets.key_file hangs on node %d", c->options->id);
+    if (c->key_file)
+        return key_file_new_key(c, ret, why);
+    seal_key_new(ret);
+    return OK;
+}
+
 /* Call it only when all members answer, so that a refused rotation leaves no useless key behind. */
 static void add_key(struct cluster *c, struct rotation *r)
 {
     struct key_list l = { 0 };
     struct why why = { "" };
-    if (room_for_key(c, &why)) {
+    if (key_file_is_pending(c) && clock_mono_us() < r->until_us)
+        return;
+    if (room_for_key(c, &why) != OK || choose_key(c, &r->key, &why) != OK) {
         c->rotation = NULL;
         end(r, ERR_CONFLICT, &why);
         return;
     }
-    seal_key_new(&r->key);
     add(&l, cluster_seal_key(c));
     add(&l, &r->key);
     add_all(&l, cluster_seal_key(c));
@@ -283,4 +299,5 @@ void keys_step(struct cluster *c)
     int missing = c->leader ? tell_members(c) : 0;
     if (c->rotation)
         rotate_on(c, missing);
+    key_file_step(c);
 }

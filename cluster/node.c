@@ -551,9 +551,12 @@ enum err cluster_start(const struct cluster_options *o, struct cluster **ret, st
     c->last_state = -1;
     c->next_forward_id = random_u64();
     enum err e = add_peers(c, why) ? OK : ERR_BAD_REQUEST;
+    if (e == OK)
+        e = key_file_open(c, why);
     if (!e && !c->alone)
         e = open_tls(c, why);
     if (e) {
+        key_file_close(c);
         free(c);
         return e;
     }
@@ -683,5 +686,6 @@ void cluster_stop(struct cluster *c, unsigned grace_ms)
     uv_sem_destroy(&c->stopped);
     disk_unwatch(c->disk);
     keys_free(c);
+    key_file_close(c);
     free(c);
 }

@@ -486,6 +486,7 @@ static enum err start_cluster(struct program *p, struct why *why)
                                  .cert_file = c->cluster_cert,
                                  .key_file = c->cluster_key,
                                  .ca_file = c->cluster_ca,
+                                 .seal_key_file = c->seal_key_file,
                                  .election_ms = c->election_ms,
                                  .heartbeat_ms = c->heartbeat_ms,
                                  .lease_ms = c->lease_ms,
@@ -502,6 +503,7 @@ static int usage(FILE *to)
           "  --recover: the other members of the cluster are lost for good; the next start goes on with\n"
           "  this one alone (docs/operate/recovery.md). --replace-keys: with a new key for tokens.\n"
           "  --print-cluster-key: prints the file cluster.key, which a restore needs; the node may run.\n"
+          "  --new-cluster-key: prints a random key, as a line for meta.secrets.key_file.\n"
           "  --manual PAGE: prints pantera.1, panterad.8 or pantera.yml.5 for man(1). --version, --help\n",
           to);
     return to == stderr ? 2 : 0;
@@ -648,6 +650,18 @@ static int print_cluster_key(const char *config_file)
     return 1;
 }
 
+static int print_new_cluster_key(void)
+{
+    char text[CLUSTER_KEY_FILE_BYTES];
+    struct seal_key key;
+    seal_key_new(&key);
+    keys_text(&key, text);
+    if (fputs(text, stdout) != EOF && fflush(stdout) == 0)
+        return 0;
+    fprintf(stderr, "panterad: cannot write the key: %s\n", strerror(errno));
+    return 1;
+}
+
 int main(int argc, char **argv)
 {
     const char *config_file = NULL;
@@ -663,6 +677,8 @@ int main(int argc, char **argv)
             return printf("panterad %s (%s)\n", PANTERA_VERSION, panterad_commit), 0;
         if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
             return usage(stdout);
+        if (strcmp(argv[i], "--new-cluster-key") == 0)
+            return print_new_cluster_key();
         if (strcmp(argv[i], "--manual") == 0 && i + 1 < argc)
             return manual_print(argv[i + 1]) ? 0 : usage(stderr);
         if ((strcmp(argv[i], "-f") == 0 || strcmp(argv[i], "--config-file") == 0) && i + 1 < argc)

@@ -115,6 +115,7 @@ static void panterad_print(void)
          "which continues alone, and exit");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
     item("--print-cluster-key", "print the file cluster.key of this node, which a restore needs, and exit");
+    item("--new-cluster-key", "print a random key, as a line for meta.secrets.key_file, and exit");
     item("--manual PAGE", "print a manual page: pantera.1, panterad.8 or pantera.yml.5");
     item("--version", "print the version and the commit of the source");
     item("--help", "print the usage");

@@ -36,6 +36,7 @@ struct cluster_options {
     const struct cluster_peer *peers; /* the first members, including this node */
     unsigned peer_count;
     const char *cert_file, *key_file, *ca_file;
+    const char *seal_key_file; /* has the keys for a new cluster and for rotations; NULL: they are random */
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms; /* 0: 500, 40, 500, 100 */
     bool upgrade_hold; /* the schema changes only after the operator has finalized the upgrade */
     /* Notes the version that the content of a change needs, by the tables of the layers above: keys of
@@ -125,6 +126,8 @@ struct cluster_figures {
     uint64_t compared_rows;
     int64_t compared_ms;  /* when this node last led a whole round of comparing to its end; or 0 */
     int64_t set_aside_ms; /* when it last set a bad replica aside; or 0 */
+    /* seal_key_file is unreadable, or lacks a key of this node */
+    bool key_file_incomplete;
 };
 void cluster_figures(const struct cluster *c, struct cluster_figures *ret);
 

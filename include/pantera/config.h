@@ -91,6 +91,7 @@ struct config {
     /* meta.mail; NULL: not set */
     const char *mail_url, *mail_from, *mail_user, *mail_password;
     bool mail_tls;
+    const char *seal_key_file; /* meta.secrets.key_file, or NULL */
     /* first start only */
     const char *maintenance_token; /* or NULL */
     bool upgrade_hold;

@@ -244,6 +244,9 @@ int cli_cluster_rotate_key(struct cli *cli, int argc, char **argv)
     json_t *answer = cli_must(cli, "POST", "/cluster/rotate-key", NULL, &code);
     if (answer && cli->json)
         cli_print_json(answer);
+    else if (json_is_true(json_object_get(answer, "from_file")))
+        printf("key %s from meta.secrets.key_file seals all secrets\n",
+               json_string_value(json_object_get(answer, "key")));
     else if (answer)
         printf(
             "key %s seals all secrets: save the new cluster.key of any node (panterad --print-cluster-key)\n",

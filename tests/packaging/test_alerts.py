@@ -20,6 +20,7 @@ HEALTHY = {
     "pantera_ldap_server_failures_total": ONCE,
     "pantera_sandbox_failures_total": ONCE,
     "pantera_webhooks_failing": ONCE,
+    "pantera_cluster_key_file_incomplete": "0x117 1 1 1",
     "pantera_replica_damaged": ZERO,
     "pantera_replica_disputed": ZERO,
     "pantera_replica_replaced_timestamp_seconds": ZERO,
@@ -44,6 +45,7 @@ CASES = {
     "damaged": ([HEALTHY | {"pantera_replica_damaged": ONE}], ["ReplicaDamaged"]),
     "disputed": ([HEALTHY | {"pantera_replica_disputed": ONE}], ["ReplicasDiffer"]),
     "replaced": ([HEALTHY | {"pantera_replica_replaced_timestamp_seconds": ONE}], ["ReplicaReplaced"]),
+    "key-file": ([HEALTHY | {"pantera_cluster_key_file_incomplete": ONE}], ["KeyFileIncomplete"]),
     "idle": ([HEALTHY | {"pantera_replica_compared_rows_total": ONE}], ["ReplicasNotCompared"]),
 }
 

@@ -176,6 +176,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "this cluster has never made a complete backup"
+      - alert: PanteraKeyFileIncomplete
+        expr: pantera_cluster_key_file_incomplete == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: meta.secrets.key_file lacks a key that a restore needs"
+          description: "Add the lines of `panterad --print-cluster-key` to the file or secret, and to your copy of it."
       - alert: PanteraCheckOld
         expr: time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind="check"} > 0) > 35 * 86400
         labels: {severity: warning}

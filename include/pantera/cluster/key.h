@@ -9,4 +9,8 @@
 #define CLUSTER_KEY_FILE "cluster.key"
 enum { CLUSTER_KEYS_MOST = 200, CLUSTER_KEY_FILE_BYTES = CLUSTER_KEYS_MOST * 74 + 1 };
 
+struct seal_key;
+/* Writes a chain of keys in the format of the file cluster.key. */
+void keys_text(const struct seal_key *k, char ret[CLUSTER_KEY_FILE_BYTES]);
+
 #endif
