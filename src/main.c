@@ -11,6 +11,7 @@
 
 #include "pantera/api.h"
 #include "pantera/auth/directory.h"
+#include "pantera/auth/loss.h"
 #include "pantera/base/cache.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/fault.h"
@@ -24,6 +25,7 @@
 #include "pantera/format.h"
 #include "pantera/http/tls.h"
 #include "pantera/jobs.h"
+#include "pantera/meta/backup.h"
 #include "pantera/packages/rebuild.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry.h"
@@ -601,6 +603,7 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     if (!e && p.tls)
         e = tls_context_watch(p.tls, "http", NULL, &why);
     meta_set_hidden(roles_hidden);
+    meta_set_rights_lost(grants_are_lost);
     formats_connect();
     registry_set_rebuild(package_rebuild);
     if (!e)

@@ -38,6 +38,15 @@ uint64_t meta_wal_bytes(void);
 #define HOLD_SETTING "deletions_held"
 bool deletions_held(struct meta_reader *r);
 
+/* Appends to `undone` a sentence for each revocation or block that `newest_path` has and `path` lacks, and if
+ * `applies`, carries it into `path`. A sentence says so if that is impossible. Both files are closed copies
+ * of one cluster's replica. Carried secrets may be sealed with any key that the newest copy uses. */
+enum err meta_restrictions_carry(const char *path, const char *newest_path, bool applies, int64_t now_ms,
+                                 json_t *undone, struct why *why);
+/* meta_restrictions_carry needs grants_are_lost (pantera/auth/loss.h). Set it before the cluster starts. */
+typedef bool meta_rights_lost(const json_t *before, const json_t *after);
+void meta_set_rights_lost(meta_rights_lost *judge);
+
 /* Turns a copy of a cluster's replica, a file that nobody uses, into the first replica of another
  * cluster. Forgets what belongs to the first cluster's nodes: its log, members, uploads and jobs. Holds
  * deletions. */

@@ -8,5 +8,7 @@
 #include "pantera/meta.h"
 
 bool admin_remains(struct txn *t);
+/* Stricter: that user also has a password, or an identity at an enabled provider. */
+bool admin_can_sign_in(struct txn *t);
 
 #endif

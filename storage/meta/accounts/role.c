@@ -103,28 +103,39 @@ void role_list(struct meta_reader *r, struct arena *a, const struct role_query *
 
 /* Two forms of permissions grant everything: {"all_permission": …} and {"*": [… "*" …]}. A service account
  * does not count, because nobody can sign in as it. */
-#define ADMIN_ROLES(and_admitted)                                                                            \
+#define ADMIN_ROLES(and_user, and_admitted)                                                                  \
     "SELECT 1 FROM role r WHERE r.enabled"                                                                   \
     " AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"                                         \
     "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"                 \
-    " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND u.provider <> '" PROVIDER_SERVICE "'"             \
+    " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND u.provider <> '" PROVIDER_SERVICE "'" and_user    \
     " AND (r.name = 'default/' || u.provider" and_admitted                                                   \
     "  OR EXISTS (SELECT 1 FROM user_role x WHERE x.role = r.name AND x.user = u.name)))"
 #define AND_NOT_REFUSED " AND NOT EXISTS (" LINK_REFUSING("u.name") ")"
 
 bool admin_remains(struct txn *t)
 {
-    struct sql *q = txn_has(t, LINK_STATE_SCHEMA) ? sql_txn(t, ADMIN_ROLES(AND_NOT_REFUSED) " LIMIT 1")
-                                                  : sql_txn(t, ADMIN_ROLES("") " LIMIT 1");
+    struct sql *q = txn_has(t, LINK_STATE_SCHEMA) ? sql_txn(t, ADMIN_ROLES("", AND_NOT_REFUSED) " LIMIT 1")
+                                                  : sql_txn(t, ADMIN_ROLES("", "") " LIMIT 1");
     bool remains = sql_row(q);
     sql_end(q);
     return remains;
 }
 
+#define AND_CAN_SIGN_IN                                                                                      \
+    " AND ((u.provider = 'local' AND u.password NOT NULL) OR EXISTS (SELECT 1 FROM user_link k"              \
+    " JOIN auth_provider p ON p.type = k.provider WHERE k.user = u.name AND p.enabled))"
+
+bool admin_can_sign_in(struct txn *t)
+{
+    if (txn_has(t, LINK_STATE_SCHEMA))
+        return sql_exists(t, ADMIN_ROLES(AND_CAN_SIGN_IN, AND_NOT_REFUSED), "", NULL, NULL);
+    return sql_exists(t, ADMIN_ROLES(AND_CAN_SIGN_IN, ""), "", NULL, NULL);
+}
+
 /* Only a change of such a role can remove the last administrator, so other changes need not read them all. */
 static bool makes_an_admin(struct txn *t, const char *role)
 {
-    return sql_exists(t, ADMIN_ROLES("") " AND r.name = ?", "s", role, NULL);
+    return sql_exists(t, ADMIN_ROLES("", "") " AND r.name = ?", "s", role, NULL);
 }
 
 static enum err name_arg(const json_t *args, const char **ret, struct why *why)

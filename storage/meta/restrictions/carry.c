@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Runs rules.def on two copies of the replica. A run that only lists makes the same changes and rolls them
+ * back, so both kinds of run report the same. */
+#include "pantera/base/text.h"
+#include "pantera/meta/backup.h"
+#include "storage/meta/accounts/admin.h"
+#include "storage/meta/ops.h"
+#include "storage/meta/restrictions/rights.h"
+
+enum { OLDEST_SCHEMA = 41, STATEMENTS_MOST = 5 };
+
+static const struct restriction_rule {
+    const char *table, *find, *apply[STATEMENTS_MOST];
+    meta_op *operation;
+    int schema;
+    bool can_lock_out;
+} rules[] = {
+#define RULE(name, ...) { .table = name, __VA_ARGS__ },
+#define NO_RULE(reason, ...)
+#include "storage/meta/restrictions/rules.def"
+#undef RULE
+#undef NO_RULE
+};
+
+struct rule_run {
+    const struct restriction_rule *rule;
+    struct txn *txn;
+    sqlite3 *db;
+    sqlite3_stmt *found, *apply[STATEMENTS_MOST];
+};
+
+static enum err comparison_failed(sqlite3 *db, const char *subject, struct why *why)
+{
+    return fail(why, ERR_IO, "cannot compare with the newest state (%s): %.200s", subject,
+                sqlite3_errmsg(db));
+}
+
+/* --- one restriction --- */
+
+/* CONFLICT: the operation has refused to remove the last administrator. */
+static enum err restriction_apply(struct rule_run *run, struct why *why)
+{
+    if (run->rule->operation) {
+        json_t *args = json_pack("{s:s}", "name", sqlite3_column_text(run->found, 1)), *result = NULL;
+        enum err e = run->rule->operation(run->txn, args, &result, why);
+        json_decref(args);
+        json_decref(result);
+        return e;
+    }
+    for (size_t i = 0; i < STATEMENTS_MOST && run->apply[i]; i++) {
+        sqlite3_stmt *stmt = run->apply[i];
+        for (int n = 1; n <= sqlite3_bind_parameter_count(stmt); n++)
+            check(sqlite3_bind_value(stmt, n, sqlite3_column_value(run->found, n)) == SQLITE_OK);
+        if (sqlite3_step(stmt) != SQLITE_DONE)
+            return comparison_failed(run->db, run->rule->table, why);
+        sqlite3_reset(stmt);
+    }
+    return OK;
+}
+
+/* CONFLICT: nothing has changed, because no administrator would be left. */
+static enum err restriction_apply_keeping_admin(struct rule_run *run, struct why *why)
+{
+    bool had_admin = admin_remains(run->txn), could_sign_in = admin_can_sign_in(run->txn);
+
+    connection_exec(run->db, "SAVEPOINT restriction");
+    enum err e = restriction_apply(run, why);
+    if (e != OK && e != ERR_CONFLICT)
+        return e;
+    if ((had_admin && !admin_remains(run->txn)) || (could_sign_in && !admin_can_sign_in(run->txn)))
+        e = ERR_CONFLICT;
+    if (e == ERR_CONFLICT)
+        connection_exec(run->db, "ROLLBACK TO restriction");
+    connection_exec(run->db, "RELEASE restriction");
+    return e;
+}
+
+static enum err restriction_carry(struct rule_run *run, json_t *undone, struct why *why)
+{
+    const struct restriction_rule *rule = run->rule;
+    enum err e = rule->can_lock_out ? restriction_apply_keeping_admin(run, why) : restriction_apply(run, why);
+    const char *sentence = (const char *)sqlite3_column_text(run->found, 0), *remark = "";
+
+    if (e == ERR_CONFLICT)
+        remark = "; this cannot be applied again, because no administrator could sign in";
+    else if (e != OK)
+        return e;
+    else if (!rule->apply[0] && !rule->operation)
+        remark = "; this cannot be applied again: repeat it if you still want it";
+    if (sentence)
+        json_array_append_new(undone, json_sprintf("%s%s", sentence, remark));
+    return OK;
+}
+
+/* --- one rule --- */
+
+/* The findings are materialized, because the statements change the tables that the query reads. */
+static bool rule_prepare(struct rule_run *run)
+{
+    const char *query = arena_printf(txn_arena(run->txn),
+                                     "WITH found AS MATERIALIZED (%s) SELECT * FROM found", run->rule->find);
+
+    for (size_t i = 0; i < STATEMENTS_MOST && run->rule->apply[i]; i++)
+        if (sqlite3_prepare_v2(run->db, run->rule->apply[i], -1, &run->apply[i], NULL) != SQLITE_OK)
+            return false;
+    return sqlite3_prepare_v2(run->db, query, -1, &run->found, NULL) == SQLITE_OK;
+}
+
+static enum err rule_carry(struct txn *t, const struct restriction_rule *rule, json_t *undone,
+                           struct why *why)
+{
+    struct rule_run run = { .rule = rule, .txn = t, .db = t->connection->db };
+    int status = rule_prepare(&run) ? sqlite3_step(run.found) : SQLITE_ERROR;
+    enum err e = OK;
+
+    for (; status == SQLITE_ROW && e == OK; status = sqlite3_step(run.found))
+        e = restriction_carry(&run, undone, why);
+    if (e == OK && status != SQLITE_DONE)
+        e = comparison_failed(run.db, rule->table, why);
+    sqlite3_finalize(run.found);
+    for (size_t i = 0; i < STATEMENTS_MOST; i++)
+        sqlite3_finalize(run.apply[i]);
+    return e;
+}
+
+/* --- the two copies --- */
+
+static void sql_now_ms(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    sqlite3_result_int64(context, txn_now(sqlite3_user_data(context)));
+}
+
+static enum err copies_open(struct txn *t, const char *path, const char *newest_path, struct why *why)
+{
+    struct arena *a = txn_arena(t);
+    const char *attach = arena_printf(a, "ATTACH 'file:%s?immutable=1&mode=ro' AS newest",
+                                      percent_encode(a, newest_path, true));
+    int status = sqlite3_open_v2(path, &t->connection->db,
+                                 SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX | SQLITE_OPEN_URI, NULL);
+    sqlite3 *db = t->connection->db;
+
+    if (status != SQLITE_OK || sqlite3_exec(db, attach, NULL, NULL, NULL) != SQLITE_OK)
+        return comparison_failed(db, "opening", why);
+    connection_exec(db, "PRAGMA temp_store = MEMORY");
+    check(sqlite3_create_function(db, "now_ms", 0, SQLITE_UTF8, t, sql_now_ms, NULL, NULL) == SQLITE_OK);
+    rights_functions_add(db);
+    return OK;
+}
+
+static int common_schema(struct txn *t)
+{
+    struct sql *q = sql_txn(t, "SELECT min(o.value + 0, n.value + 0) FROM local_state o "
+                               "JOIN newest.local_state n USING (name) WHERE name = 'schema'");
+    int schema = sql_row(q) ? (int)sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return schema;
+}
+
+static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct why *why)
+{
+    sqlite3 *db = t->connection->db;
+    int schema = common_schema(t);
+    enum err e = OK;
+
+    if (schema < OLDEST_SCHEMA)
+        return fail(why, ERR_NOT_IMPLEMENTED, "schema %d is too old for a comparison with the newest state",
+                    schema);
+    connection_exec(db, "BEGIN");
+    for (size_t i = 0; e == OK && i < sizeof rules / sizeof *rules; i++)
+        if (rules[i].schema <= schema)
+            e = rule_carry(t, &rules[i], undone, why);
+    if (e != OK || !applies)
+        return e; /* closing the connection rolls back */
+    if (sqlite3_exec(db, "COMMIT", NULL, NULL, NULL) != SQLITE_OK ||
+        sqlite3_wal_checkpoint_v2(db, "main", SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) != SQLITE_OK)
+        return comparison_failed(db, "writing", why);
+    return OK;
+}
+
+enum err meta_restrictions_carry(const char *path, const char *newest_path, bool applies, int64_t now_ms,
+                                 json_t *undone, struct why *why)
+{
+    struct connection c = { .db = NULL };
+    struct txn t = { .connection = &c, .now_ms = now_ms };
+
+    arena_init(&t.arena);
+    enum err e = copies_open(&t, path, newest_path, why);
+    if (e == OK)
+        e = rules_carry(&t, applies, undone, why);
+    arena_release(&t.arena);
+    connection_close(&c);
+    return e;
+}
