@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Runs rules.def on two copies of the replica. A run that only lists makes the same changes and rolls them
  * back, so both kinds of run report the same. */
+#include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/restrictions/rights.h"
 
-enum { OLDEST_SCHEMA = 41, STATEMENTS_MOST = 5 };
+enum { STATEMENTS_MOST = 5 };
 
 static const struct restriction_rule {
     const char *table, *find, *apply[STATEMENTS_MOST];
@@ -163,7 +164,7 @@ static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct 
     int schema = common_schema(t);
     enum err e = OK;
 
-    if (schema < OLDEST_SCHEMA)
+    if (schema < V0_2) /* the first release with backups */
         return fail(why, ERR_NOT_IMPLEMENTED, "schema %d is too old for a comparison with the newest state",
                     schema);
     connection_exec(db, "BEGIN");

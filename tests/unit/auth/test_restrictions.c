@@ -2,6 +2,7 @@
 /* What meta_restrictions_carry takes from the newest replica into an older one. */
 #include "pantera/auth/loss.h"
 #include "pantera/base/json.h"
+#include "pantera/base/release.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/meta/backup.h"
 
@@ -24,7 +25,7 @@ static const char moment[] =
     "('ann', 'c2');"
     "INSERT INTO auth_provider VALUES (7, 'oidc', 1, '{}', 1, 1, 1);"
     "INSERT INTO user_link (issuer, subject, user, provider, created_ms) VALUES ('i', 's', 'ann', 'oidc', 1);"
-    "INSERT INTO trust_rule VALUES ('ci', 1, 'bot', '{}', 1); INSERT INTO signing_key VALUES ('k1', '', '', "
+    "INSERT INTO signing_key VALUES ('k1', '', '', "
     "1, 1);"
     "INSERT INTO repository (id, name, type, config, created_ms, updated_ms) VALUES"
     " (1, 'libs', 'npm-proxy', '{\"repo\":{\"remotes\":[{\"url\":\"u\"}]}}', 1, 1),"
@@ -36,11 +37,12 @@ static const char moment[] =
     "NULL);"
     "INSERT INTO cooldown_decision (repo_id, key, version, decision, decided_ms) VALUES (1, 'p', '1', "
     "'allow', 1);"
-    "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, created_ms)"
-    " VALUES (1, 'hook', 'u', '[]', '[]', 1, 's', 0, 1);"
     "INSERT INTO setting VALUES ('components', '{\"core\":{\"visibility\":\"public\"}}', 1, NULL),"
     " ('old_server', '{\"until_ms\":9000}', 1, NULL);";
 
+#define A_WEBHOOK                                                                                            \
+    "INSERT INTO webhook (id, name, url, events, repositories, enabled, secret, position, created_ms)"       \
+    " VALUES (1, 'hook', 'u', '[]', '[]', 1, 's', 0, 1);"
 #define ROLES_OF_ANN "SELECT group_concat(role) FROM user_role WHERE user = 'ann'"
 #define REVOKED "SELECT group_concat(id) FROM token WHERE revoked_ms"
 #define LOCKS_OUT "; this cannot be applied again, because no administrator could sign in"
@@ -93,7 +95,7 @@ static const struct example {
       "SELECT state ->> 'refused' FROM user_link", "1", "" },
     { "UPDATE trust_rule SET config = '[]'",
       "the trust rule 'ci' was changed, which counts as removed: save it again",
-      "SELECT name FROM trust_rule", "", NULL },
+      "SELECT name FROM trust_rule", "", "INSERT INTO trust_rule VALUES ('ci', 1, 'bot', '{}', 1)" },
     /* roles */
     { "UPDATE user_role SET role = 'view' WHERE role = 'dev'", "'ann' lost the role 'dev'", ROLES_OF_ANN,
       "project/libs/operator,view", NULL },
@@ -127,9 +129,9 @@ static const struct example {
       "the signing key K1 of 'libs' was deleted; rebuild its indexes to sign them anew",
       "SELECT group_concat(id) FROM repo_key", "K2", NULL },
     /* webhooks and settings */
-    { "DELETE FROM webhook", "the webhook 'hook' was deleted", "SELECT id FROM webhook", "", NULL },
+    { "DELETE FROM webhook", "the webhook 'hook' was deleted", "SELECT id FROM webhook", "", A_WEBHOOK },
     { "UPDATE webhook SET enabled = 0, secret = 't'", "the webhook 'hook' was disabled",
-      "SELECT secret || enabled FROM webhook", "t0", NULL },
+      "SELECT secret || enabled FROM webhook", "t0", A_WEBHOOK },
     { "UPDATE setting SET value = '{}' WHERE name = 'components'", "the component 'core' was deleted",
       "SELECT value FROM setting WHERE name = 'components'", "{}", NULL },
     { "UPDATE setting SET value = replace(replace(value, 'public', 'private'), '9000', '3')",
@@ -251,7 +253,8 @@ static void restrictions_are_listed_and_carried(void **state)
 
 static void the_restored_copy_may_have_an_older_schema(void **state)
 {
-    examples_check(41);
+    examples_check(V0_3);
+    examples_check(V0_2);
 }
 
 static void every_table_has_a_rule_or_a_reason(void **state)
