@@ -8,16 +8,15 @@ PANTERA_TEST_BACKUP_SEEDS=FIRST-LAST runs other seeds."""
 import copy
 import hashlib
 import os
-import random
 from dataclasses import dataclass
 
 import pytest
 
 from backup_site import QUICK_GC, Site, objects, spoil
 from drivers import FORMATS
+from package_sequence import LONG_SEEDS, PackageSequence
 from pantera import wait_until
 
-FIRST, LAST = map(int, os.environ.get("PANTERA_TEST_BACKUP_SEEDS", "1-4").split("-"))
 RECORD_BYTES = 64  # of a backup's list of objects; a record begins with a name (16 bytes) and a SHA-256
 HARMS = (spoil, os.unlink, lambda path: os.truncate(path, path.stat().st_size // 2))
 
@@ -30,74 +29,17 @@ class Saved:
     store_repaired: bool = False  # since the backup; a repair gives an object another name
 
 
-class Sequence:
+class Sequence(PackageSequence):
     """A node, and a model of what it and its backups hold."""
 
     def __init__(self, site, seed):
-        self.site, self.random = site, random.Random(seed)
-        self.kinds, self.packages = {}, {}
-        self.saved, self.published = {}, 0
-        site.job("/retention")  # after this run, the daily one cannot start between two steps
-        for kind in FORMATS:
-            for number, package in enumerate(kind.packages[:2]):  # some drivers list a whole repository
-                repo = f"{kind}{number}"
-                site.put_repository(repo, kind.name, retention=[{"keep_versions": 2}])
-                self.kinds[repo], self.packages[repo, package] = kind, {}
-        for name in self.packages:
-            self.publish_version(name)
-
-    def versions(self, site, name):
-        return self.kinds[name[0]].versions(site.admin, *name)
-
-    def download(self, site, name, version):
-        return self.kinds[name[0]].download(site.admin, *name, version)
-
-    def await_index(self, site, name, versions):
-        """Some formats write their indexes after the answer."""
-        wait_until(f"{name} lists {sorted(versions)}", lambda: self.versions(site, name) == set(versions))
-
-    def publish_version(self, name):
-        self.published += 1
-        version = f"1.{self.published}.0"
-        content = self.random.choice(["shared", version])
-        response = self.kinds[name[0]].publish(self.site.admin, *name, version, content)
-        assert response.status < 300, (name, response)
-        self.await_index(self.site, name, {*self.packages[name], version})
-        response = self.download(self.site, name, version)
-        assert response.status == 200, (name, response)
-        self.packages[name][version] = response.body
+        super().__init__(site, seed, FORMATS)
+        self.saved = {}
 
     # --- the steps ---
 
-    def publish(self):
-        for name in self.random.sample(list(self.packages), 16):
-            self.publish_version(name)
-
-    def delete(self):
-        for name in self.random.sample(list(self.packages), 6):
-            if self.packages[name]:
-                version = self.random.choice(list(self.packages[name]))
-                response = self.kinds[name[0]].delete(self.site.admin, *name, version)
-                assert response.status < 300, (name, response)
-                del self.packages[name][version]
-                self.await_index(self.site, name, self.packages[name])
-
-    def retain(self):
-        """Other tests judge what retention deletes. Here it must keep the newest two versions."""
-        row = self.site.job("/retention")
-        assert row["state"] == "done", row
-        for name, versions in self.packages.items():
-            for version in list(versions)[:-2]:
-                if self.download(self.site, name, version).status == 404:
-                    del versions[version]
-            self.await_index(self.site, name, versions)
-
     def collect(self):
         self.site.collect_garbage()
-
-    def rotate(self):
-        for _ in range(self.random.randint(1, 4)):
-            self.site.admin.must("POST", "/cluster/rotate-key")
 
     def back_up(self, may_fail=False):
         """Also prunes. That never costs the last complete backup with artifacts."""
@@ -148,12 +90,13 @@ class Sequence:
         mended = path.exists() and path.read_bytes() == data
         assert (row["state"] == "done", self.site.listed()[name]) == (mended, mended), row
 
-    STEPS = [publish] * 4 + [back_up] * 4 + [delete, retain, collect, rotate, damage_store, damage_backup] * 2
+    STEPS = (["publish"] * 4 + ["back_up"] * 4
+             + ["delete", "retain", "collect", "rotate", "damage_store", "damage_backup"] * 2)
 
     def run(self, count):
-        for step in [*self.random.choices(self.STEPS, k=count), Sequence.back_up, Sequence.publish]:
-            print(step.__name__)  # pytest shows the sequence of a failed test
-            step(self)
+        for step in [*self.random.choices(self.STEPS, k=count), "back_up", "publish"]:
+            print(step)  # pytest shows the sequence of a failed test
+            getattr(self, step)()
             self.assert_copies_are_whole()
         self.collect()
 
@@ -195,7 +138,7 @@ class Sequence:
 
 
 @pytest.mark.parametrize("seed, steps", [
-    (0, 6), *(pytest.param(seed, 40, marks=pytest.mark.long) for seed in range(FIRST, LAST + 1))])
+    (0, 6), *(pytest.param(seed, 40, marks=pytest.mark.long) for seed in LONG_SEEDS)])
 def test_complete_backups_restore(make_node, tmp_path, seed, steps):
     sequence = Sequence(Site(make_node(config=QUICK_GC), tmp_path / "backups"), seed)
     sequence.run(steps)
