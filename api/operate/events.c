@@ -28,6 +28,7 @@ enum { FEED = 4096, ROWS = 500, LOOK_MS = 50, QUIET_MS = 15000, SLOW_MS = 15000 
 #define OWN PERM_UNSET           /* no permission, but being the actor */
 
 enum { DELETED = -1 };
+enum { AHEAD_MOST = 10000 }; /* rows that another node may show a moment before this one */
 
 struct event {
     int64_t seq;
@@ -108,7 +109,7 @@ static json_t *event_json(const struct audit_row *row, enum permission *ret_need
     const char *type = commit ? commit_type(before, after) : kinds[i].type,
                *path = strchr(row->resource, '/');
     json_t *data = json_object();
-    if (*ret_need == OWN) {
+    if (*ret_need == OWN || *ret_need == PERM_ANYONE) {
         json_object_update_new(data, json_loads(row->after, 0, NULL));
     } else if (*ret_need != IN_REPOSITORY) {
         json_object_set_new(data, "name", json_string(row->resource));
@@ -326,6 +327,8 @@ static bool feed_read(struct worker *w, struct events *v)
         struct event *place = &v->feed[rows[i].seq % FEED];
         event_free(place);
         *place = event_make(&rows[i]);
+        if (rows[i].seq != v->last + 1) /* the gap of a restore */
+            v->begin = rows[i].seq;
         v->last = rows[i].seq;
     }
     if (v->begin <= v->last - FEED)
@@ -440,14 +443,21 @@ static void look(uv_timer_t *timer)
 
 /* --- requests --- */
 
-/* Where the client stopped; -1: it names no place. */
-static int64_t place_of(const struct http_request *req)
+/* Where the client stopped; -1: it names no place. An id far in the future is from a history that this
+ * cluster does not have, so everything since the last restore is new to that client. */
+static int64_t place_of(struct http_request *req)
 {
     const char *text = http_header(req, "last-event-id");
     char *end;
     long long seq = text ? strtoll(text, &end, 10) : -1;
 
-    return text && *text && !*end && seq >= 0 ? seq : -1;
+    if (!text || !*text || *end || seq < 0)
+        return -1;
+    struct meta_reader *reader = worker_of(req)->reader;
+    if (seq <= audit_last(reader) + AHEAD_MOST)
+        return seq;
+    int64_t restore = audit_last_restore(reader);
+    return restore ? restore - 1 : 0;
 }
 
 void events_stream(struct http_request *req, const char *greeting)

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/ids.h"
+#include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
@@ -14,6 +15,8 @@
 #include "pantera/meta/setting.h"
 
 #include "storage/meta/artifacts/download_write.h"
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
 
 enum { JOB_SCHEMA = 16 }; /* the first schema of which there are backups */
@@ -126,6 +129,21 @@ static void begin_history(struct txn *t)
     check(!sql_do(t, "INSERT OR REPLACE INTO local_state (name, value) VALUES ('history', ?)", "s", text));
 }
 
+/* Readers of events continue after their last id, so ids must not be given out again. A copy that has applied
+ * no entry has been here before. Nodes before 0.4.0 would take the gap for damage. */
+static void skip_event_ids(struct txn *t, const struct restore_order *order)
+{
+    bool is_repeated =
+        sql_exists(t, "SELECT 1 FROM local_state WHERE name = 'applied' AND value = 0", "", NULL, NULL);
+
+    if (order->cluster_schema < V0_4)
+        return;
+    if (is_repeated)
+        check(sql_do(t, "DELETE FROM audit WHERE seq = (SELECT max(seq) FROM audit) AND action = ?", "s",
+                     AUDIT_RESTORE) == OK);
+    audit_append_restore(t);
+}
+
 /* Others, such as the one for backups, stay where they are. */
 #define WITH_ARTIFACTS                                                                                       \
     "SELECT repo, name FROM storage_alias s WHERE "                                                          \
@@ -200,7 +218,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
     static const char *const not_copied[] = { "upload", "garbage", "upload_session", "upload_chunk", NULL };
     static const char *const sealed[] = { "signing_key", "user_mfa", "user_mfa_code", "repo_key", NULL };
     struct connection c = { .db = NULL };
-    struct txn t = { .connection = &c, .key = order->key };
+    struct txn t = { .connection = &c, .key = order->key, .now_ms = order->job->updated_ms };
     int schema;
     enum err e = OK;
 
@@ -216,6 +234,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
                  schema, order->cluster_schema);
     if (!e) {
         connection_exec(c.db, "BEGIN IMMEDIATE");
+        skip_event_ids(&t, order);
         begin_history(&t);
         forget_all(&t, of_nodes, &c);
         note_job(&t, order->job);

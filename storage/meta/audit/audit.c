@@ -78,8 +78,9 @@ static struct sql *count_statement(struct meta_reader *r, const struct audit_que
 
 static int64_t count(struct meta_reader *r, const struct audit_query *u, int64_t from, int64_t to)
 {
-    int64_t n = to - from + 1; /* seq has no gaps */
-    if (u->actor || u->action || u->resource || u->type) {
+    int64_t n = to - from + 1;
+    bool may_have_gap = audit_last_restore(r) > from;
+    if (may_have_gap || u->actor || u->action || u->resource || u->type) {
         struct sql *q = count_statement(r, u);
         sql_bind(q, "ssssiii", u->actor, u->action, u->resource, u->type, from, to, (int64_t)AUDIT_LOOK_AT);
         n = sql_row(q) ? sql_int(q, 0) : 0;
@@ -194,6 +195,15 @@ int64_t audit_last(struct meta_reader *r)
     return last;
 }
 
+int64_t audit_last_restore(struct meta_reader *r)
+{
+    struct sql *q = sql_read(
+        r, "SELECT max(seq) FROM audit INDEXED BY audit_by_action WHERE action = '" AUDIT_RESTORE "'");
+    int64_t seq = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return seq;
+}
+
 /* --- the chain --- */
 
 static void anchor_read(struct meta_reader *r, struct audit_check *c)
@@ -232,7 +242,8 @@ static void bad(struct audit_check *c, int64_t seq, const char *reason)
 static void row_check(struct audit_check *c, const struct audit_row *row, const void *prev, size_t prev_size)
 {
     unsigned char hash[32];
-    if (row->seq != c->next_seq) {
+    bool skips_numbers = row->seq > c->next_seq && strcmp(row->action, AUDIT_RESTORE) == 0;
+    if (row->seq != c->next_seq && !skips_numbers) {
         bad(c, c->next_seq, "the row is missing");
         return;
     }
@@ -252,7 +263,8 @@ static void row_check(struct audit_check *c, const struct audit_row *row, const 
     memcpy(c->hash, row->hash, 32);
     c->time_ms = row->time_ms;
     c->next_seq = row->seq + 1;
-    c->count++;
+    if (c->count++ == 0)
+        c->first_seq = row->seq;
 }
 
 void audit_check_step(struct meta_reader *r, struct audit_check *c, unsigned limit)

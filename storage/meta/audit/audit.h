@@ -82,6 +82,10 @@ struct audit_entry {
     const json_t *before, *after;
 };
 void audit_append(struct txn *t, const struct audit_entry *e);
+/* Appends the row of a restore, with a number above all that the first cluster can have given out. Only such
+ * a row may follow a gap in the numbers. */
+#define AUDIT_RESTORE "cluster.restore"
+void audit_append_restore(struct txn *t);
 
 /* If a job has made this change of artifacts with the token `token_id`, adds a row with the job's origin for
  * each new file. */

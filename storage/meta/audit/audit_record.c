@@ -192,7 +192,7 @@ static const char *or_empty(const char *text)
     return text ? text : "";
 }
 
-void audit_append(struct txn *t, const struct audit_entry *e)
+static void row_append(struct txn *t, const struct audit_entry *e, int64_t least_seq)
 {
     struct audit_row head, row = {
         .actor = or_empty(e->actor),
@@ -205,7 +205,7 @@ void audit_append(struct txn *t, const struct audit_entry *e)
         .after = value_text(txn_arena(t), e->after),
     };
     head_read(t, &head);
-    row.seq = head.seq + 1;
+    row.seq = head.seq < least_seq ? least_seq : head.seq + 1;
     row.time_ms = txn_now(t) > head.time_ms ? txn_now(t) : head.time_ms;
     audit_hash(&row, head.hash, row.hash);
     check(!sql_do(t,
@@ -215,6 +215,25 @@ void audit_append(struct txn *t, const struct audit_entry *e)
                   "iissssssssbb", row.seq, row.time_ms, row.actor, row.address, row.request_id, row.action,
                   row.type, row.resource, row.before, row.after, (const void *)head.hash, (size_t)32,
                   (const void *)row.hash, (size_t)32));
+}
+
+void audit_append(struct txn *t, const struct audit_entry *e)
+{
+    row_append(t, e, 0);
+}
+
+/* A backup does not know the last number of its cluster, or of clusters that were restored from it before.
+ * The time in microseconds is above them all, since no cluster writes a million rows a second. It stays below
+ * 2^53, so JavaScript reads it exactly. */
+void audit_append_restore(struct txn *t)
+{
+    struct audit_row head;
+
+    head_read(t, &head);
+    json_t *detail = json_pack("{s:I}", "last_kept_id", (json_int_t)head.seq);
+    struct audit_entry e = { .actor = "system", .action = AUDIT_RESTORE, .type = "cluster", .after = detail };
+    row_append(t, &e, txn_now(t) * 1000);
+    json_decref(detail);
 }
 
 /* --- operations --- */
@@ -254,7 +273,7 @@ enum err op_audit_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
 {
     int64_t before = arg_int(args, "before_ms", 0), limit = arg_int(args, "limit", 500);
     struct audit_row head, last = { 0 };
-    int64_t first = 0;
+    int64_t first = 0, deleted = 0;
     if (limit < 1 || limit > 500)
         return fail(why, ERR_BAD_REQUEST, "audit.sweep: limit is 1 to 500");
     head_read(t, &head);
@@ -264,13 +283,14 @@ enum err op_audit_sweep(struct txn *t, const json_t *args, json_t **ret_result, 
         size_t size;
         const void *hash = sql_blob(q, 2, &size);
         first = first ? first : sql_int(q, 0);
+        deleted++;
         last.seq = sql_int(q, 0);
         last.time_ms = sql_int(q, 1);
         if (hash && size == 32)
             memcpy(last.hash, hash, 32);
     }
     sql_end(q);
-    *ret_result = json_pack("{s:I}", "deleted", (json_int_t)(first ? last.seq - first + 1 : 0));
+    *ret_result = json_pack("{s:I}", "deleted", (json_int_t)deleted);
     if (!first)
         return OK;
     check(!sql_do(t, "DELETE FROM audit WHERE seq <= ?", "i", last.seq));

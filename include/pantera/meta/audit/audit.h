@@ -40,6 +40,9 @@ void audit_list(struct meta_reader *r, struct arena *a, const struct audit_query
 void audit_after(struct meta_reader *r, struct arena *a, int64_t seq, unsigned limit, struct audit_row **ret,
                  unsigned *ret_count);
 int64_t audit_last(struct meta_reader *r);
+/* The seq of the newest restore's row, or 0. The numbers have a gap before each such row, and nowhere
+ * else. */
+int64_t audit_last_restore(struct meta_reader *r);
 
 /* Rows name a repository by the name that it had then. Finds the repository that had `name` at the row
  * `seq`, through all later renames. Returns its present name; NULL: it has been deleted. */
