@@ -26,6 +26,7 @@ static const struct stored_setting {
     { "old_server", V0_3, NULL },
     { "presets", V0_3, NULL },
     { "deletions_held", V0_3, "a request can only end this hold" },
+    { "predecessors", V0_4, "only a restore writes it" },
     { "advisories", V0_4, NULL },
     { "upgrade", V0_4, "an older leader cannot migrate, so it keeps every hold" },
     { 0 },

@@ -18,6 +18,7 @@
 #include "pantera/base/stall.h"
 #include "pantera/base/work.h"
 #include "pantera/blob.h"
+#include "pantera/cluster/outbox.h"
 #include "pantera/http/tls.h"
 #include "pantera/base/json.h"
 #include "pantera/meta/advisories/advisory.h"
@@ -273,6 +274,20 @@ static void render_jobs(struct buf *b, struct meta_reader *r)
         deletions_held(r));
 }
 
+static void render_shipping(struct buf *b, struct cluster *c)
+{
+    struct shipping_report now;
+
+    outbox_status(c, &now);
+    head(b, "pantera_backup_lag_seconds", "gauge",
+         "Age of the oldest change that the continuous backup cannot restore yet.");
+    buf_printf(b, "pantera_backup_lag_seconds %.3f\n", shipping_lag_seconds(&now));
+    head(b, "pantera_backup_state", "gauge", "1: the continuous backup is in this state.");
+    for (enum shipping_state state = 0; state < SHIPPING_STATES; state++)
+        buf_printf(b, "pantera_backup_state{state=\"%s\"} %d\n", shipping_state_name(state),
+                   state == now.state);
+}
+
 static void render_advisories(struct buf *b, struct meta_reader *r)
 {
     int64_t records = 0, newest_ms = 0, failing = 0;
@@ -337,6 +352,7 @@ static void metrics_render(struct http_request *req, bool names)
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, with its write-ahead log.",
         meta_bytes(worker_of(req)->reader) + meta_wal_bytes());
     render_jobs(&b, worker_of(req)->reader);
+    render_shipping(&b, worker_of(req)->cluster);
     render_advisories(&b, worker_of(req)->reader);
     trust_metrics(&b);
     webhooks_metrics(&b, worker_of(req)->reader, names);

@@ -13,9 +13,10 @@
 #include "pantera/meta/advisories/advisory.h"
 #include "pantera/meta/artifacts/download_record.h"
 #include "pantera/meta/policy/cooldown.h"
+#include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/setting.h"
 
-enum kind { FIXED, MS, DURATION, SECONDS, COUNT, BOOL, PATH, LEVEL, URLS };
+enum kind { FIXED, MS, DURATION, SECONDS, COUNT, BOOL, PATH, LEVEL, URLS, STORAGE };
 
 /* --- the table --- */
 
@@ -40,6 +41,7 @@ static json_t *networks_json(const struct config *c)
 #define JSON_BOOL(v) json_boolean(v)
 #define JSON_PATH(v) json_string(v)
 #define JSON_URLS(v) (v)
+#define JSON_STORAGE(v) json_string(v)
 #define JSON_LEVEL(v) json_string(v)
 
 #define SETTING(section, key, kind, least, most, standard, since)                                            \
@@ -103,7 +105,7 @@ static json_t *row_schema(const struct row *row)
                          "maxItems", (json_int_t)row->most);
     if (row->kind == BOOL)
         return json_pack("{s:[s, s]}", "type", "boolean", "null");
-    if (row->kind == PATH || row->kind == LEVEL)
+    if (row->kind == PATH || row->kind == LEVEL || row->kind == STORAGE)
         return json_pack("{s:[s, s]}", "type", "string", "null");
     const char *duration = row->kind == COUNT ? NULL : "string";
     return json_pack("{s:[s, s*, s], s:I, s:I}", "type", "integer", duration, "null", "minimum",
@@ -268,6 +270,17 @@ static bool urls_good(const struct row *row, const json_t *urls)
     return good;
 }
 
+static bool storage_good(const struct worker *w, const char *name)
+{
+    struct alias_row row;
+    struct arena a;
+
+    arena_init(&a);
+    bool good = name && alias_get(w->reader, &a, 0, name, &row) == OK;
+    arena_release(&a);
+    return good;
+}
+
 /* *ret: the value to store; a new reference. JSON null removes the setting, so that the node's
  * configuration applies again. */
 static enum err value_check(const struct worker *w, const struct row *row, json_t *value, json_t **ret,
@@ -300,6 +313,9 @@ static enum err value_check(const struct worker *w, const struct row *row, json_
                  "'%s.%s' must be a list like [\"https://mirror.example/osv/all.zip\"], "
                  "of at most %lld URLs without credentials or a query",
                  row->section, row->key, (long long)row->most);
+    else if (row->kind == STORAGE && !storage_good(w, text))
+        e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be the name of a storage that exists", row->section,
+                 row->key);
     else if (row->kind == PATH && !path_good(row, text))
         e = fail(why, ERR_BAD_REQUEST, "'%s.%s' must be a path like /metrics", row->section, row->key);
     else if (row->kind <= COUNT && !(e = number_check(row, value, &n, why))) {

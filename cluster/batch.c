@@ -9,10 +9,10 @@
 #include "cluster/internal.h"
 #include "cluster/wire.h"
 #include "pantera/base/clock.h"
-#include "pantera/base/ids.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/replay.h"
 
 struct outcome {
     struct proposal *proposal;
@@ -235,7 +235,7 @@ static void propose_migration(struct cluster *c, int number)
     struct batch *b = calloc(1, sizeof *b);
     check(b != NULL);
     b->cluster = c;
-    b->id = random_u64();
+    b->id = batch_id_new(clock_wall_ms());
     b->migration = number;
     unsigned char payload[4] = { (unsigned char)number, (unsigned char)(number >> 8),
                                  (unsigned char)(number >> 16), (unsigned char)(number >> 24) };
@@ -255,8 +255,8 @@ static void run_waiting(struct cluster *c)
     struct batch *b = calloc(1, sizeof *b + most * sizeof b->outcomes[0]);
     check(b != NULL);
     b->cluster = c;
-    b->id = random_u64();
     int64_t now = clock_wall_ms();
+    b->id = batch_id_new(now);
     const void *changes;
     size_t size;
     meta_batch_begin(c->meta);

@@ -100,6 +100,10 @@ bool cluster_is_leaving(const struct cluster *c)
     return atomic_load(&((struct cluster *)(uintptr_t)c)->is_leaving);
 }
 
+unsigned cluster_recoveries(const struct cluster *c)
+{
+    return c->recoveries;
+}
 bool cluster_alone(const struct cluster *c)
 {
     return c->alone;

@@ -53,6 +53,7 @@ enum frame_type {
     FRAME_COMPARE,       /* compare.c describes COMPARE and DIGEST */
     FRAME_DIGEST,
     FRAME_VERDICT, /* leader → member: what to do about its replica (damage.c) */
+    FRAME_SHIPPED, /* leader → member: how far the continuous backup has come (outbox.c) */
 };
 
 struct key_list {
@@ -172,6 +173,7 @@ struct cluster {
     _Atomic int64_t f_compared_ms;
     int64_t set_aside_ms; /* constant after the start */
     struct histogram commit_times;
+    struct outbox *outbox;
 
     /* state of this node */
     char cluster_id[37];
@@ -472,6 +474,15 @@ void identity_new(struct cluster *c);   /* of a new cluster, which this node fou
 void identity_found(struct cluster *c); /* this node founds the log of its cluster again */
 void identity_read_keys(struct cluster *c, const char *name);
 void identity_write(struct cluster *c, const char *name, const char *text); /* durable and at once */
+
+/* outbox.c */
+struct entry;
+void outbox_open(struct cluster *c);
+void outbox_close(struct cluster *c);
+/* Call it after each entry, also a repeated one. With NULL, it only notes the state of the replica. */
+void outbox_applied(struct cluster *c, uint64_t index, const struct entry *e);
+void outbox_step(struct cluster *c);
+bool outbox_told(struct cluster *c, int from, const void *data, size_t size);
 
 /* restore.c */
 void restore_if_asked(struct cluster *c); /* before the replica is opened */

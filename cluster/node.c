@@ -54,42 +54,48 @@ static void apply_chained(struct cluster *c, uint64_t index, const struct entry 
         atomic_store(&c->current_until_us, 0);
 }
 
-static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **ret)
+static void apply_entry(struct cluster *c, uint64_t index, const struct entry *e)
 {
-    struct cluster *c = fsm->data;
-    /* libraft 0.15 does not pass the index, and increments last_applied after this returns. */
-    uint64_t index = raft_last_applied(&c->raft) + 1;
-    struct entry e;
     uint32_t number;
-    *ret = NULL;
-    c->entry_bytes = c->entry_bytes * 0.98 + (double)buf->len * 0.02;
-    if (c->diverged)
-        return 0;
-    if (!entry_decode(buf->base, buf->len, &e))
-        log_fatal("cluster", "log entry %llu is not one of ours", (unsigned long long)index);
     if (index <= meta_applied(c->meta)) {
-        history_repeated(c, index, e.batch_id);
-        return 0;
+        history_repeated(c, index, e->batch_id);
+        return;
     }
-    meta_next_entry(c->meta, e.kind == ENTRY_NOOP ? 0 : e.batch_id);
-    if (batch_is_ours(c, e.batch_id)) {
+    meta_next_entry(c->meta, e->kind == ENTRY_NOOP ? 0 : e->batch_id);
+    if (batch_is_ours(c, e->batch_id)) {
         batch_applied(c, index);
         agreement_applied(c);
-        return 0;
+        return;
     }
     if (meta_batch_open(c->meta))
         meta_batch_rollback(c->meta);
-    if (e.kind == ENTRY_CHAINED)
-        apply_chained(c, index, &e);
-    else if (e.kind == ENTRY_CHANGESET)
-        meta_apply_changeset(c->meta, index, e.payload, e.payload_size);
-    else if (e.kind == ENTRY_MIGRATE && entry_migration(&e, &number))
+    if (e->kind == ENTRY_CHAINED)
+        apply_chained(c, index, e);
+    else if (e->kind == ENTRY_CHANGESET)
+        meta_apply_changeset(c->meta, index, e->payload, e->payload_size);
+    else if (e->kind == ENTRY_MIGRATE && entry_migration(e, &number))
         meta_apply_migration(c->meta, index, (int)number);
     else
         meta_note_applied(c->meta, index);
     history_applied(c);
     agreement_applied(c);
     compare_applied(c);
+}
+
+static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **ret)
+{
+    struct cluster *c = fsm->data;
+    /* libraft 0.15 does not pass the index, and increments last_applied after this returns. */
+    uint64_t index = raft_last_applied(&c->raft) + 1;
+    struct entry e;
+    *ret = NULL;
+    c->entry_bytes = c->entry_bytes * 0.98 + (double)buf->len * 0.02;
+    if (c->diverged)
+        return 0;
+    if (!entry_decode(buf->base, buf->len, &e))
+        log_fatal("cluster", "log entry %llu is not one of ours", (unsigned long long)index);
+    apply_entry(c, index, &e);
+    outbox_applied(c, index, &e);
     return 0;
 }
 
@@ -372,6 +378,7 @@ static void on_tick(uv_timer_t *timer)
         lease_step(c);
         members_step(c);
         health_step(c);
+        outbox_step(c);
         bound_log(c);
         publish_figures(c);
     }
@@ -459,6 +466,7 @@ void node_start_raft(struct cluster *c)
     bootstrap_if_founder(c, dir);
     bool has_others = o->peer_count > 1 && !folder_has(o, "recover");
     recover_if_asked(c);
+    outbox_applied(c, 0, NULL);
     c->running = true;
     lease_started(c);
     check_loaded(c, damage_load_log(c), "raft_start");
@@ -564,6 +572,7 @@ enum err cluster_start(const struct cluster_options *o, struct cluster **ret, st
     c->disk = disk_watch_home(o->data_dir); /* on a full disk: frees room for the log */
     c->health.disk = (uint8_t)disk_state(c->disk);
     uv_sem_init(&c->stopped, 0);
+    outbox_open(c);
     loop_init(&c->loop, "cluster", -1);
     loop_start(&c->loop, setup, c);
     if (c->start_err) {
@@ -655,6 +664,7 @@ static void on_stop(struct task *task)
 {
     struct cluster *c = container_of(task, struct stop_task, task)->c;
     c->stopping = true;
+    outbox_step(c);
     atomic_store(&c->inspection.canceled, true);
     node_stop_step(c);
 }
@@ -687,5 +697,6 @@ void cluster_stop(struct cluster *c, unsigned grace_ms)
     disk_unwatch(c->disk);
     keys_free(c);
     key_file_close(c);
+    outbox_close(c);
     free(c);
 }

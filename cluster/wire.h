@@ -60,7 +60,7 @@ enum entry_kind { ENTRY_CHANGESET = 1, ENTRY_MIGRATE = 2, ENTRY_NOOP = 3, ENTRY_
  * u32. NOOP: no payload. CHAINED: a changeset, with `chain` between the head and the payload. */
 struct entry {
     enum entry_kind kind;
-    uint64_t batch_id;   /* random, so that a leader recognizes its own open batch */
+    uint64_t batch_id;   /* from batch_id_new, so that a leader recognizes its own open batch */
     const void *payload; /* borrowed by the encoder; the decoder points into its input */
     size_t payload_size;
     uint64_t chain; /* of the replica on which the changeset was made */

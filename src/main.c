@@ -26,6 +26,7 @@
 #include "pantera/http/tls.h"
 #include "pantera/jobs.h"
 #include "pantera/meta/backup.h"
+#include "pantera/jobs/backups.h"
 #include "pantera/packages/rebuild.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry.h"
@@ -448,6 +449,7 @@ static void stop(struct program *p)
     for (uint64_t now_us = clock_mono_us(); registry_copies_pending(now_us);)
         usleep(1000); /* keeps the files that proxies have just sent */
     cluster_retire(p->cluster, 3000);
+    shipping_stop();
     if (!settled(p)) {
         log_info("main", "stopped, without waiting for what still runs");
         log_flush(1000);

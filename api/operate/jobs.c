@@ -8,6 +8,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
+#include "pantera/cluster/outbox.h"
 #include "pantera/http/tether.h"
 #include "pantera/jobs/backups.h"
 #include "pantera/meta/backup.h"
@@ -115,16 +116,46 @@ void backups_verify_post(struct http_request *req)
         job_start(req, "verify", api_with_body(req, json_object()));
 }
 
+void backups_continuous_get(struct http_request *req)
+{
+    const struct worker *w = worker_of(req);
+    int64_t period_ms = shipping_period_ms(w);
+    struct shipping_report now;
+    char earliest[32];
+
+    outbox_status(w->cluster, &now);
+    if (now.state == SHIPPING_OFF && period_ms) /* The leader has not reported yet. */
+        now.state = SHIPPING_STARTING;
+    json_t *problem =
+        *now.problem.text ? json_text_foreign(now.problem.text, strlen(now.problem.text)) : NULL;
+    reply_json(req, 200,
+               json_pack("{s:s, s:s, s:I, s:f, s:I, s:s?, s:o?, s:b}", "state",
+                         shipping_state_name(now.state), "storage", shipping_storage(w), "period_seconds",
+                         (json_int_t)(period_ms / 1000), "lag_seconds", shipping_lag_seconds(&now), "entry",
+                         (json_int_t)now.index, "earliest",
+                         now.earliest_ms ? clock_rfc3339_ms(now.earliest_ms, earliest) : NULL, "problem",
+                         problem, "key_from_file", w->config->seal_key_file != NULL));
+}
+
 void restore_post(struct http_request *req)
 {
     const json_t *body = req->call->body;
+    const char *time = json_string_at(body, "time");
+    bool is_dry_run = json_flag_at(body, "dry_run");
+    bool has_key = json_string_at(body, "secret_key") || worker_of(req)->config->seal_key_file || is_dry_run;
     struct why why = { "" };
+    int64_t time_ms;
 
-    if (!json_string_at(body, "secret_key") && !json_flag_at(body, "without_secrets"))
+    if (time && (!clock_parse_rfc3339(time, &time_ms) || !rfc3339_ms(time) || time_ms > clock_wall_ms()))
+        reply_fail_text(req, ERR_BAD_REQUEST,
+                        "'time' must be in the past, like 2026-03-22T10:00:00Z; mind the time zone");
+    else if (time && json_flag_at(body, "without_secrets"))
+        reply_fail_text(req, ERR_BAD_REQUEST, "'time' needs the file cluster.key, because the log is sealed");
+    else if (!has_key && !json_flag_at(body, "without_secrets"))
         reply_fail_text(req, ERR_BAD_REQUEST,
                         "'secret_key' is required: the content of the file cluster.key. Or send "
                         "\"without_secrets\": true");
-    else if (meta_unused(worker_of(req)->reader, &why))
+    else if (!is_dry_run && meta_unused(worker_of(req)->reader, &why))
         reply_refuse(req, ERR_CONFLICT, &why);
     else if (storage_exists(req, json_get_text(body, "storage")))
         job_start(req, "restore", api_with_body(req, json_object()));
@@ -184,8 +215,9 @@ static json_t *backup_json(const struct backup_entry *b)
         version = json_object_get(b->manifest, "version");
     if (b->vanished) /* nothing else is known */
         return json_pack("{s:s}", "name", b->name);
-    return json_pack("{s:s, s:b, s:b, s:s*, s:s*}", "name", b->name, "complete", b->complete, "metadata_only",
-                     b->metadata_only, "made", made, "version", json_string_value(version));
+    return json_pack("{s:s, s:b, s:b, s:b, s:s*, s:s*}", "name", b->name, "base", b->is_base, "complete",
+                     b->complete, "metadata_only", b->metadata_only, "made", made, "version",
+                     json_string_value(version));
 }
 
 static json_t *backups_json(const struct catalog *c)

@@ -110,6 +110,9 @@ const char *cluster_data_dir(const struct cluster *c);
 int cluster_node_id(const struct cluster *c);
 const char *cluster_name(const struct cluster *c); /* the random id (UUID) of the cluster */
 bool cluster_alone(const struct cluster *c);       /* a cluster of one without a peer listener */
+/* Tells how often the cluster was recovered or restored. Each time, the replica may change without an
+ * entry. */
+unsigned cluster_recoveries(const struct cluster *c);
 /* The worst state of the data folders that writes need. Uploads are refused unless it is DISK_OK. */
 enum disk_state cluster_disk(const struct cluster *c);
 /* Figures for /metrics. Does not wait for the cluster thread. */

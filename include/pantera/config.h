@@ -79,6 +79,8 @@ struct config {
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms, wait_ms;
     uint64_t proxies_quota; /* bytes of all proxies together; 0: no limit */
     /* meta.gc */
+    uint64_t backup_period_ms;
+    const char *backup_storage;
     uint64_t gc_grace_ms;           /* default 10 min: how long the object of a deleted blob stays */
     uint64_t gc_interval_ms;        /* default 30 s */
     uint64_t dashboard_interval_ms; /* default 10 s */

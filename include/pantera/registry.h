@@ -185,6 +185,11 @@ void registry_gc_stop(struct registry *r);
 /* While held, the garbage collector of this process starts no deletion of objects: a backup still
  * needs those that its copy of the metadata names. Calls may nest. Any thread. */
 void registry_gc_hold(bool hold);
+/* The collector keeps the objects that lost their last name at this time or later, because the continuous
+ * backup needs them. Any thread. */
+#define GC_KEEP_ALL 0
+#define GC_KEEP_NOTHING INT64_MAX
+void registry_gc_keep_since(int64_t wall_ms);
 
 /* The random id of this start of the process, for the operation upload.reserve (meta/artifacts/blob.h). */
 void registry_incarnation(char ret[33]);

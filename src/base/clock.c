@@ -65,6 +65,15 @@ static void digits_put(char *at, unsigned count, int value)
         at[--count] = (char)('0' + rest % 10);
 }
 
+char *clock_rfc3339_ms(int64_t wall_ms, char ret_text[32])
+{
+    char seconds[32];
+
+    snprintf(ret_text, 32, "%.19s.%03uZ", clock_rfc3339(wall_ms, seconds),
+             (unsigned)((uint64_t)wall_ms % 1000));
+    return ret_text;
+}
+
 char *clock_http_date(int64_t wall_ms, char ret_text[32])
 {
     time_t seconds = (time_t)(wall_ms / 1000);

@@ -199,19 +199,50 @@ bool seal_key_read(const char *line, struct seal_key *ret)
     return sscanf(line, "%8s %64s", ret->id, hex) == 2 && strlen(hex) == 64 && hex_decode(hex, 64, ret->key);
 }
 
+_Static_assert(SEAL_HEAD_BYTES == NONCE + TAG, "sealed bytes begin with the nonce and the tag");
+
+void seal_in_place(const struct seal_key *key, const char *aad, unsigned char *head, size_t size)
+{
+    unsigned char *data = head + SEAL_HEAD_BYTES;
+    int n;
+    random_bytes(head, NONCE);
+    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
+    check(c && EVP_EncryptInit_ex(c, EVP_aes_256_gcm(), NULL, key->key, head) == 1);
+    check(EVP_EncryptUpdate(c, NULL, &n, (const unsigned char *)aad, (int)strlen(aad)) == 1);
+    check(EVP_EncryptUpdate(c, data, &n, data, (int)size) == 1);
+    check(EVP_EncryptFinal_ex(c, data + n, &n) == 1);
+    check(EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_GET_TAG, TAG, head + NONCE) == 1);
+    EVP_CIPHER_CTX_free(c);
+}
+
+bool unseal_in_place(const struct seal_key *key, const char *aad, unsigned char *head, size_t size)
+{
+    unsigned char *data = head + SEAL_HEAD_BYTES;
+    int n, last;
+    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
+    check(c && EVP_DecryptInit_ex(c, EVP_aes_256_gcm(), NULL, key->key, head) == 1);
+    check(EVP_DecryptUpdate(c, NULL, &n, (const unsigned char *)aad, (int)strlen(aad)) == 1);
+    check(EVP_DecryptUpdate(c, data, &n, data, (int)size) == 1);
+    check(EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_SET_TAG, TAG, head + NONCE) == 1);
+    bool good = EVP_DecryptFinal_ex(c, data + n, &last) == 1;
+    EVP_CIPHER_CTX_free(c);
+    return good;
+}
+
+const struct seal_key *seal_key_find(const struct seal_key *key, const char *id, size_t id_size)
+{
+    while (key && (id_size != strlen(key->id) || memcmp(id, key->id, id_size) != 0))
+        key = key->next;
+    return key;
+}
+
 char *seal(struct arena *a, const struct seal_key *key, const char *aad, const void *data, size_t size)
 {
-    unsigned char *out = arena_alloc(a, NONCE + TAG + size);
-    int n;
-    random_bytes(out, NONCE);
-    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
-    check(c && EVP_EncryptInit_ex(c, EVP_aes_256_gcm(), NULL, key->key, out) == 1);
-    check(EVP_EncryptUpdate(c, NULL, &n, (const unsigned char *)aad, (int)strlen(aad)) == 1);
-    check(EVP_EncryptUpdate(c, out + NONCE + TAG, &n, data, (int)size) == 1);
-    check(EVP_EncryptFinal_ex(c, out + NONCE + TAG + n, &n) == 1);
-    check(EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_GET_TAG, TAG, out + NONCE) == 1);
-    EVP_CIPHER_CTX_free(c);
-    return arena_printf(a, "s1.%s.%s", key->id, base64url_encode(a, out, NONCE + TAG + size));
+    unsigned char *out = arena_alloc(a, SEAL_HEAD_BYTES + size);
+    if (size)
+        memcpy(out + SEAL_HEAD_BYTES, data, size);
+    seal_in_place(key, aad, out, size);
+    return arena_printf(a, "s1.%s.%s", key->id, base64url_encode(a, out, SEAL_HEAD_BYTES + size));
 }
 
 enum err unseal(struct arena *a, const struct seal_key *key, const char *aad, const char *sealed, void **ret,
@@ -221,28 +252,18 @@ enum err unseal(struct arena *a, const struct seal_key *key, const char *aad, co
     size_t size;
     if (!text)
         return fail(why, ERR_BAD_REQUEST, "not a sealed value");
-    size_t id_size = (size_t)(text - sealed - 3);
-    while (key && (id_size != strlen(key->id) || memcmp(sealed + 3, key->id, id_size) != 0))
-        key = key->next;
+    key = seal_key_find(key, sealed + 3, (size_t)(text - sealed - 3));
     if (!key)
         return fail(why, ERR_FORBIDDEN, "sealed with another cluster key");
     unsigned char *raw = base64_decode(a, text + 1, strlen(text + 1), &size);
     /* Only one spelling is allowed, but base64_decode accepts two alphabets. */
-    if (!raw || size < NONCE + TAG || strcmp(base64url_encode(a, raw, size), text + 1) != 0)
+    if (!raw || size < SEAL_HEAD_BYTES || strcmp(base64url_encode(a, raw, size), text + 1) != 0)
         return fail(why, ERR_BAD_REQUEST, "not a sealed value");
-    unsigned char *out = arena_alloc(a, size - NONCE - TAG + 1);
-    int n, last, good;
-    EVP_CIPHER_CTX *c = EVP_CIPHER_CTX_new();
-    check(c && EVP_DecryptInit_ex(c, EVP_aes_256_gcm(), NULL, key->key, raw) == 1);
-    check(EVP_DecryptUpdate(c, NULL, &n, (const unsigned char *)aad, (int)strlen(aad)) == 1);
-    check(EVP_DecryptUpdate(c, out, &n, raw + NONCE + TAG, (int)(size - NONCE - TAG)) == 1);
-    check(EVP_CIPHER_CTX_ctrl(c, EVP_CTRL_GCM_SET_TAG, TAG, raw + NONCE) == 1);
-    good = EVP_DecryptFinal_ex(c, out + n, &last);
-    EVP_CIPHER_CTX_free(c);
-    if (good != 1)
+    size -= SEAL_HEAD_BYTES;
+    if (!unseal_in_place(key, aad, raw, size))
         return fail(why, ERR_FORBIDDEN, "sealed value was tampered with or moved");
-    *ret = out;
-    *ret_size = size - NONCE - TAG;
+    *ret = memcpy(arena_alloc(a, size + 1), raw + SEAL_HEAD_BYTES, size);
+    *ret_size = size;
     return OK;
 }
 

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "src/cli/cli.h"
 
@@ -61,6 +63,26 @@ int cli_backup_list(struct cli *cli, int argc, char **argv)
                                            "VERSION:version", NULL });
 }
 
+int cli_backup_status(struct cli *cli, int argc, char **argv)
+{
+    int code;
+    json_t *status = json_in(&cli->arena, cli_must(cli, "GET", "/backups/continuous", NULL, &code));
+    if (!status)
+        return code;
+    const char *problem = json_string_at(status, "problem");
+    if (cli->json) {
+        cli_print_json(status);
+        return CLI_OK;
+    }
+    json_object_set_new(status, "lag",
+                        json_sprintf("%.1f s", json_number_value(json_object_get(status, "lag_seconds"))));
+    code = cli_show(
+        cli, json_pack("[O]", status),
+        (const char *const[]){ "STATE:state", "STORAGE:storage", "LAG:lag", "EARLIEST:earliest", NULL });
+    cli_print_line(problem);
+    return code;
+}
+
 /* The content of a cluster.key. NULL: the error was printed. */
 static const char *key_of(struct cli *cli, const char *path)
 {
@@ -76,21 +98,41 @@ static const char *key_of(struct cli *cli, const char *path)
     return NULL;
 }
 
+/* A cluster whose keys come from a secret can restore without --key-file. */
+static int key_check(struct cli *cli)
+{
+    int code;
+    if (cli_option(cli, "key-file") || cli_option(cli, "without-secrets") || cli_option(cli, "dry-run"))
+        return CLI_OK;
+    json_t *status = json_in(&cli->arena, cli_must(cli, "GET", "/backups/continuous", NULL, &code));
+    if (!status || json_flag_at(status, "key_from_file"))
+        return code;
+    cli_say("--key-file: give the file cluster.key of the cluster that was backed up; if it is lost, "
+            "use --without-secrets");
+    return CLI_USAGE;
+}
+
 int cli_backup_restore(struct cli *cli, int argc, char **argv)
 {
     const char *file = cli_option(cli, "key-file"), *key = file ? key_of(cli, file) : NULL;
-    if (file && !key)
+    int64_t time_ms = 0;
+    char time[32];
+    if ((file && !key) || !cli_option_time(cli, "time", &time_ms))
         return CLI_USAGE;
-    if (!file && !cli_option(cli, "without-secrets")) {
-        cli_say("--key-file: give the file cluster.key of the cluster that was backed up; if it is lost, "
-                "use --without-secrets");
-        return CLI_USAGE;
-    }
-    return cli_job_started(cli, "/restore",
-                           json_pack("{s:s, s:s*, s:s*, s:b, s:b}", "storage", argv[0], "backup",
-                                     argc > 1 ? argv[1] : NULL, "secret_key", key, "keep_storages",
-                                     cli_option(cli, "keep-storages") != NULL, "without_secrets",
-                                     cli_option(cli, "without-secrets") != NULL));
+    int code = key_check(cli);
+    if (code)
+        return code;
+    json_t *order =
+        json_pack("{s:s, s:s*, s:s*, s:b, s:b}", "storage", argv[0], "backup", argc > 1 ? argv[1] : NULL,
+                  "secret_key", key, "keep_storages", cli_option(cli, "keep-storages") != NULL,
+                  "without_secrets", cli_option(cli, "without-secrets") != NULL);
+    if (cli_option(cli, "time"))
+        json_object_set_new(order, "time", json_string(clock_rfc3339_ms(time_ms, time)));
+    if (cli_option(cli, "no-reapply"))
+        json_object_set_new(order, "reapply", json_false());
+    if (cli_option(cli, "dry-run"))
+        json_object_set_new(order, "dry_run", json_true());
+    return cli_job_started(cli, "/restore", order);
 }
 
 int cli_check(struct cli *cli, int argc, char **argv)

@@ -46,7 +46,10 @@ bool cli_time_parse(struct arena *a, const char *text, int64_t *ret_ms)
         text = arena_printf(a, "%.*sT%.5s%s%s%s", DATE_END, text, text + DATE_END + 1,
                             *rest == ':' ? "" : ":00", rest, strpbrk(rest, "Zz+-") ? "" : "Z");
     }
-    return clock_parse_rfc3339(text, ret_ms);
+    if (!clock_parse_rfc3339(text, ret_ms))
+        return false;
+    *ret_ms += rfc3339_ms(text) % 1000;
+    return true;
 }
 
 bool cli_option_time(struct cli *cli, const char *name, int64_t *ret_ms)

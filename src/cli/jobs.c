@@ -64,8 +64,42 @@ static void notes_show(const json_t *progress)
         cli_say("the log of the leader has the notes about the other packages");
 }
 
+/* A command that fails prints nothing on standard output. */
+static void result_line(const json_t *progress, const char *text)
+{
+    if (json_object_get(progress, "lost"))
+        cli_say("%s", text);
+    else
+        cli_print_line(text);
+}
+
+/* Shows which time a restore has reached, and what going back undoes. */
+static void reached_show(struct cli *cli, const json_t *progress)
+{
+    const json_t *undone = json_object_get(progress, "undone"), *text;
+    const char *reached = json_string_at(progress, "reached"), *gap = json_string_at(progress, "gap_until");
+    const char *effect = json_flag_at(progress, "reapplied") ? "applies again" : "undoes";
+    json_int_t count = json_integer_value(json_object_get(progress, "undone_count"));
+    struct arena *a = &cli->arena;
+    size_t i;
+
+    if (cli->json || !reached)
+        return;
+    result_line(progress, arena_printf(a, "reached the state of %s", reached));
+    if (gap)
+        result_line(progress, arena_printf(a, "the log has nothing between then and %s", gap));
+    if (count)
+        result_line(progress, arena_printf(a, "later revocations and blocks, which the restore %s:", effect));
+    json_array_foreach (undone, i, text)
+        result_line(progress, arena_printf(a, "  %s", json_string_value(text)));
+    if (count > (json_int_t)json_array_size(undone))
+        result_line(progress, arena_printf(a, "  the log of the leader names all %lld", count));
+}
+
 static int ended(struct cli *cli, const json_t *job)
 {
+    if (strcmp(json_get_text(job, "state"), "done") == 0 || json_get_nested(job, "progress.lost"))
+        reached_show(cli, json_object_get(job, "progress"));
     notes_show(json_object_get(job, "progress"));
     bool done = strcmp(json_get_text(job, "state"), "done") == 0;
     if (done && json_integer_value(json_object_get(json_object_get(job, "progress"), "lost")) == 0) {
@@ -100,14 +134,18 @@ void cli_pause(struct cli *cli, unsigned ms)
 #define RESTORED                                                                                             \
     "sign in with a user of the backup; nothing is deleted until `pantera backup allow-deletions`"
 
-/* The end of a restore replaces the users of the cluster, so our session ends with it. `losses`: what the job
- * reported before the restart; "" for none. */
-static int restored(struct cli *cli, int code, const char *losses)
+/* The end of a restore replaces the users of the cluster, so our session ends with it. `progress` is what the
+ * job reported before the restart. */
+static int restored(struct cli *cli, int code, json_t *progress)
 {
+    const char *losses = json_get_text(progress, "losses");
+
     if (code != CLI_SIGN_IN)
         return code;
+    reached_show(cli, progress);
     if (!*losses) {
-        cli->result = json_in(&cli->arena, json_pack("{s:s, s:s}", "state", "done", "message", RESTORED));
+        cli->result = json_in(&cli->arena, json_pack("{s:s, s:s, s:O}", "state", "done", "message", RESTORED,
+                                                     "progress", progress));
         if (!cli->json)
             puts("restored: " RESTORED);
         return CLI_OK;
@@ -120,7 +158,8 @@ static int restored(struct cli *cli, int code, const char *losses)
 /* Nodes may restart meanwhile, so a server that does not answer is asked again. */
 static int wait_for(struct cli *cli, long long id)
 {
-    const char *path = arena_printf(&cli->arena, "/jobs/%lld", id), *losses = "";
+    const char *path = arena_printf(&cli->arena, "/jobs/%lld", id);
+    json_t *before_restart = NULL;
     bool people = !cli->json && isatty(STDERR_FILENO);
     for (;;) {
         int code;
@@ -134,14 +173,14 @@ static int wait_for(struct cli *cli, long long id)
             json_decref(job);
             return code;
         }
-        const json_t *progress = json_object_get(job, "progress");
+        json_t *progress = json_object_get(job, "progress");
         if (strcmp(json_get_text(progress, "phase"), "restarting") == 0) {
             cli->restoring = true;
-            losses = arena_strdup(&cli->arena, json_get_text(progress, "losses"));
+            before_restart = json_in(&cli->arena, json_incref(progress));
         }
         json_decref(job);
         if (!job && code != CLI_UNAVAILABLE)
-            return cli->restoring ? restored(cli, code, losses) : code;
+            return cli->restoring ? restored(cli, code, before_restart) : code;
         cli_pause(cli, LOOK_EVERY_MS);
     }
 }

@@ -19,6 +19,7 @@
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/registry.h"
 #include "pantera/registry/mend.h"
+#include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/check.h"
 
 enum { SHOWN = 20, ADOPTED_AT_A_TIME = 500 };
@@ -264,10 +265,21 @@ static enum err check_folder(struct check *c, unsigned first, struct why *why)
 
 /* --- all --- */
 
+/* All objects of another cluster look like surplus. */
+static enum err refuse_foreign_store(struct check *c, struct why *why)
+{
+    struct line newest;
+    enum err e = line_newest(c->job, c->store, &newest, why);
+
+    return e ? e : line_refuse_foreign(c->job, c->name, &newest, why);
+}
+
 static enum err check_store(struct check *c, unsigned first, struct why *why)
 {
     enum err e = registry_store_open(&c->job->worker, c->name, &c->store, why);
 
+    if (e == OK && c->deletes_surplus)
+        e = refuse_foreign_store(c, why);
     for (; first < 256 && !e; first++) {
         json_object_set_new(c->job->progress, "store", json_string(c->name));
         job_note(c->job, "folder", first);

@@ -41,11 +41,18 @@ static void on_listed(struct blob_list *l, enum err e, const struct why *why)
 enum err store_list(struct job *j, struct blob_store *s, const char *folder, struct blob_list *ret,
                     struct why *why)
 {
-    char after[sizeof ret->entries->name] = "";
+    return store_list_after(j, s, folder, "", ret, why);
+}
+
+enum err store_list_after(struct job *j, struct blob_store *s, const char *folder, const char *name,
+                          struct blob_list *ret, struct why *why)
+{
+    char after[sizeof ret->entries->name];
     struct blob_list page;
     enum err e;
 
     *ret = (struct blob_list){ .count = 0 };
+    snprintf(after, sizeof after, "%s", name);
     do {
         struct wait w = { .done = false };
         blob_list(s, &page, folder, after, on_listed, &w);
@@ -142,7 +149,7 @@ enum err store_sift(struct job *j, struct blob_store *store, const char *folder,
 
 /* --- documents --- */
 
-static int memory_file(struct why *why)
+int memory_file(struct why *why)
 {
     int fd = memfd_create("document", MFD_CLOEXEC);
 
@@ -151,23 +158,41 @@ static int memory_file(struct why *why)
     return fd;
 }
 
+static void on_put_step(struct blob_put *p, enum err e, const struct why *why, void *arg)
+{
+    wait_over(arg, e, why);
+}
+
+enum err store_write(struct job *j, struct blob_store *s, const char *key, const void *data, size_t size,
+                     struct why *why)
+{
+    struct wait written = { .done = false }, finished = { .done = false };
+    struct blob_put put;
+    enum err e = blob_room(s, (int64_t)size, why);
+
+    e = e ? e : blob_put_begin(s, &put, key, (int64_t)size, 0, why);
+    if (e)
+        return e;
+    if (size) {
+        blob_put_write(&put, data, size, on_put_step, &written);
+        e = wait_for(j, &written, why);
+    }
+    if (e) {
+        blob_put_abort(&put);
+        return e;
+    }
+    blob_put_finish(&put, on_put_step, &finished);
+    return wait_for(j, &finished, why);
+}
+
 enum err store_put_json(struct job *j, struct blob_store *s, const char *key, const json_t *value,
                         struct why *why)
 {
-    struct transfer t = TRANSFER_INIT;
-    int fd = memory_file(why);
-    enum err e = ERR_IO;
+    char *text = json_dumps(value, JSON_INDENT(2));
 
-    if (fd < 0)
-        return e;
-    if (json_dumpfd(value, fd, JSON_INDENT(2)) == 0) {
-        t.from_fd = fd;
-        t.size = lseek(fd, 0, SEEK_END);
-        t.to = s;
-        snprintf(t.to_key, sizeof t.to_key, "%s", key);
-        e = transfer_run(j, &t, why);
-    }
-    close(fd);
+    check(text != NULL);
+    enum err e = store_write(j, s, key, text, strlen(text), why);
+    free(text);
     return e;
 }
 

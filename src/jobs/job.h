@@ -117,10 +117,14 @@ MUST_USE enum err transfers_end(struct transfers *all, struct why *why);
 /* All objects of a folder; free it with blob_list_free. */
 enum err store_list(struct job *j, struct blob_store *s, const char *folder, struct blob_list *ret,
                     struct why *why);
+enum err store_list_after(struct job *j, struct blob_store *s, const char *folder, const char *name,
+                          struct blob_list *ret, struct why *why);
 enum err store_delete(struct job *j, struct blob_store *s, const char *key, struct why *why);
 /* Deletes the objects of a folder for which `wanted` returns false, several at a time. */
 enum err store_sift(struct job *j, struct blob_store *s, const char *folder,
                     bool (*wanted)(const char *name, void *arg), void *arg, struct why *why);
+enum err store_write(struct job *j, struct blob_store *s, const char *key, const void *data, size_t size,
+                     struct why *why);
 enum err store_put_json(struct job *j, struct blob_store *s, const char *key, const json_t *value,
                         struct why *why);
 enum err store_get_json(struct job *j, struct blob_store *s, const char *key, int64_t size, json_t **ret,
@@ -130,6 +134,7 @@ enum err store_read(struct job *j, struct blob_store *s, const char *key, int64_
                     struct why *why);
 /* A file of this node's data folder that vanishes when it is closed. -1: `why` says the reason. */
 int scratch_file(struct job *j, struct why *why);
+int memory_file(struct why *why); /* This file is like a scratch file, but in memory. */
 
 /* --- preview.c --- */
 bool previews_idle(void); /* any thread */

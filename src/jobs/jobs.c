@@ -19,6 +19,7 @@
 #include "pantera/meta/secret.h"
 #include "pantera/meta/upgrade.h"
 #include "src/jobs/advisories/advisories.h"
+#include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/contents.h"
 #include "src/jobs/job.h"
 
@@ -32,8 +33,9 @@ static const struct kind {
 #define JOB(name, since) { #name, job_##name, since },
 #include "src/jobs/jobs.def"
 #undef JOB
+    { "shipping", job_ship, 0 }, /* The shipper gets a thread like a job, but has no row. */
 };
-enum { KINDS = sizeof kinds / sizeof *kinds };
+enum { KINDS = sizeof kinds / sizeof *kinds, SHIPPER = KINDS - 1 };
 
 static struct {
     struct worker *worker;
@@ -256,10 +258,12 @@ static void *thread_main(void *arg)
     loop_init(&j->worker.loop, "job", -1);
     j->worker.client = client_new(&j->worker.loop);
     j->worker.reader = meta_reader_open(cluster_data_dir(j->worker.cluster), &why);
-    if (j->worker.reader)
-        run(j, &kinds[kind]);
-    else
+    if (!j->worker.reader)
         log_error("jobs", "%s: %s", j->kind, why.text);
+    else if (kind == SHIPPER)
+        (void)job_ship(j, &why);
+    else
+        run(j, &kinds[kind]);
     client_free(j->worker.client);
     meta_reader_close(j->worker.reader);
     loop_release(&j->worker.loop);
@@ -362,6 +366,8 @@ static void on_timer(uv_timer_t *timer)
     struct job_row row;
     struct arena a;
 
+    if (shipping_tick(jobs.worker, atomic_load(&jobs.running[SHIPPER])))
+        begin(SHIPPER, 0);
     if (!cluster_is_leader(jobs.worker->cluster) || !cluster_current(jobs.worker->cluster))
         return;
     arena_init(&a);
@@ -370,7 +376,7 @@ static void on_timer(uv_timer_t *timer)
     schedule_rewrite(&a);
     schedule_advisories(&a);
     matcher_tick(jobs.worker);
-    for (unsigned i = 0; i < KINDS; i++)
+    for (unsigned i = 0; i < SHIPPER; i++)
         if (!atomic_load(&jobs.running[i]) && job_active(jobs.worker->reader, &a, kinds[i].name, &row) == OK)
             begin(i, row.id);
     arena_release(&a);

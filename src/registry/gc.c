@@ -65,6 +65,12 @@ static bool leads(const struct gc *gc)
 }
 
 static atomic_uint holds;
+static _Atomic int64_t keep_since_ms = GC_KEEP_NOTHING;
+
+void registry_gc_keep_since(int64_t wall_ms)
+{
+    keep_since_ms = wall_ms;
+}
 
 void registry_gc_hold(bool hold)
 {
@@ -206,9 +212,10 @@ static void delete_next(struct gc *gc)
 static void gc_batch(struct gc *gc)
 {
     const struct worker *w = gc->registry->worker;
+    int64_t kept_ms = keep_since_ms, before_ms = gc->ripe_ms < kept_ms ? gc->ripe_ms : kept_ms;
 
     arena_reset(&gc->arena);
-    garbage_list(w->reader, &gc->arena, gc->ripe_ms, gc->stuck, GC_BATCH, &gc->rows, &gc->count);
+    garbage_list(w->reader, &gc->arena, before_ms, gc->stuck, GC_BATCH, &gc->rows, &gc->count);
     memset(gc->gone, 0, sizeof gc->gone);
     gc->next = 0;
     if (gc->count && may_delete(gc) && !deletions_held(w->reader))

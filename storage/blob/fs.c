@@ -126,14 +126,14 @@ static int open_object(struct fs_store *s, const char *key)
     return open(path, O_RDONLY | O_CLOEXEC);
 }
 
-/* Tells a missing file from a folder that is not mounted: all objects are in "blobs", so that
- * folder must exist. */
+/* Tells a missing file from a folder that is not mounted: the first folder of the key, such as
+ * "blobs", must exist. */
 static enum err read_fail(struct fs_store *s, int errno_value, const char *key, struct why *ret)
 {
     char path[PATH_BYTES];
     struct why why;
     enum err e = fs_fail(&why, errno_value, "read", key);
-    snprintf(path, sizeof path, "%s/blobs", s->root);
+    snprintf(path, sizeof path, "%s/%.*s", s->root, (int)strcspn(key, "/"), key);
     if (e == ERR_NOT_FOUND && access(path, F_OK) < 0)
         e = fail(&why, ERR_STORE_DOWN, "the store's folder '%.150s' is not there; is it mounted?", path);
     if (e != ERR_NOT_FOUND)

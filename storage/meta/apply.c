@@ -199,14 +199,14 @@ static bool apply_apart(struct connection *c, const void *data, size_t size)
     return fits && pass(c, data, size, true, NULL);
 }
 
-bool apply_changeset(struct connection *c, const void *data, size_t size)
+bool apply_changeset(struct connection *c, const void *data, size_t size, const char *undo)
 {
     if (size == 0 || apply_all(c, data, size))
         return true;
-    connection_exec(c->db, "ROLLBACK; BEGIN IMMEDIATE");
+    connection_exec(c->db, undo);
     if (apply_apart(c, data, size))
         return true;
-    connection_exec(c->db, "ROLLBACK; BEGIN IMMEDIATE");
+    connection_exec(c->db, undo);
     return false;
 }
 

@@ -199,6 +199,15 @@ static void hold_deletions(struct txn *t, int64_t now_ms)
                   HOLD_SETTING, now_ms));
 }
 
+static void note_predecessors(struct txn *t, const struct restore_order *order)
+{
+    char *text = json_dumps(order->predecessors, JSON_COMPACT);
+
+    check(!sql_do(t, "INSERT OR REPLACE INTO setting (name, value, updated_ms) VALUES (?, ?, ?)", "ssi",
+                  PREDECESSORS_SETTING, text ? text : "[]", order->job->updated_ms));
+    free(text);
+}
+
 enum err meta_unused(struct meta_reader *r, struct why *why)
 {
     struct sql *q = sql_read(r, "SELECT 1 FROM repository WHERE name <> 'files' UNION ALL "
@@ -238,6 +247,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         begin_history(&t);
         forget_all(&t, of_nodes, &c);
         note_job(&t, order->job);
+        note_predecessors(&t, order);
         hold_deletions(&t, order->job->updated_ms);
         download_reporters_lose(&t, 0, order->job->updated_ms);
         if (order->storage)

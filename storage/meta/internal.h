@@ -67,6 +67,10 @@ void connection_expect_fit(bool on);
 void connection_exec(sqlite3 *db, const char *sql); /* or dies */
 void connection_close(struct connection *c);
 int connection_schema(sqlite3 *db); /* the last migration that was applied */
+/* Returns NULL if this version does not know the migration. */
+const struct migration *migration_find(int number);
+/* The caller has a transaction open. */
+void connection_migrate(struct connection *c, const struct migration *migration);
 
 /* copy.c: moves what was committed from the WAL to the main file. The simulation has its own thread. */
 struct checkpointer {
@@ -84,8 +88,9 @@ void wal_committed(void);             /* after each COMMIT of the writer */
 void change_hold_generations(struct meta *m, const void *changeset, int size);
 const char *change_table(size_t i); /* the tables that it knows; NULL after the last one */
 
-/* apply.c: applies to the open transaction. False: the changeset does not fit, and nothing has changed. */
-bool apply_changeset(struct connection *c, const void *data, size_t size);
+/* apply.c: applies to the open transaction. False: the changeset does not fit, and nothing has changed.
+ * `undo` is the SQL that takes a failed attempt back and leaves a transaction open. */
+bool apply_changeset(struct connection *c, const void *data, size_t size, const char *undo);
 /* A digest of this replica's rows with the keys that the changeset names. */
 uint64_t changeset_rows_digest(struct connection *c, const void *data, size_t size);
 

@@ -14,6 +14,7 @@
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/migrations.h"
+#include "pantera/meta/replay.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/internal.h"
@@ -43,9 +44,9 @@ static void execute(struct meta *m, const char *text)
     check(sql_do(&(struct txn){ .connection = &m->connection }, text, "") == OK);
 }
 
-static void write_state(struct meta *m, const char *name, int64_t value)
+static void write_state(struct connection *c, const char *name, int64_t value)
 {
-    struct txn t = { .connection = &m->connection };
+    struct txn t = { .connection = c };
     check(sql_do(&t,
                  "INSERT INTO local_state (name, value) VALUES (?, ?) "
                  "ON CONFLICT (name) DO UPDATE SET value = excluded.value",
@@ -81,16 +82,30 @@ static void write_history(struct meta *m, uint64_t index, bool begins)
                  "s", text) == OK);
 }
 
-static void read_history(struct meta *m)
+static void read_history(struct connection *c, struct meta_history *ret)
 {
-    struct txn t = { .connection = &m->connection };
+    struct txn t = { .connection = c };
+    uint64_t stored_applied = (uint64_t)read_state(c->db, "applied");
     unsigned long long applied = 0, index = 0, batch_id = 0, chain = 0;
     struct sql *q = sql_txn(&t, "SELECT value FROM local_state WHERE name = 'history'");
     if (sql_row(q) &&
         sscanf(sql_str(q, 0, NULL), "%llx %llx %llx %llx", &applied, &index, &batch_id, &chain) == 4 &&
-        applied == m->applied) /* otherwise a version without history wrote last */
-        m->history = (struct meta_history){ index, batch_id, chain };
+        applied == stored_applied) /* otherwise a version without history wrote last */
+        *ret = (struct meta_history){ index, batch_id, chain };
     sql_end(q);
+}
+
+void meta_reader_history(struct meta_reader *r, struct meta_history *ret)
+{
+    *ret = (struct meta_history){ 0 };
+    read_history(&r->connection, ret);
+}
+
+void history_advance(struct meta_history *h, const struct log_entry *entry)
+{
+    h->chain = chained(h->chain, entry->index, entry->batch_id);
+    h->index = entry->index;
+    h->batch_id = entry->batch_id;
 }
 
 void meta_next_entry(struct meta *m, uint64_t batch_id)
@@ -142,7 +157,7 @@ struct meta *meta_open(const char *dir)
             "the replica '%s' has schema %d, made by a newer panterad; this one (version " PANTERA_VERSION
             ") knows schemas up to %d: start the newer version",
             m->path, m->schema, meta_schema_known());
-    read_history(m);
+    read_history(&m->connection, &m->history);
     connection_expect_fit(false);
     return m;
 }
@@ -269,7 +284,7 @@ static void commit_at(struct meta *m, uint64_t index, bool migration)
 {
     if (m->schema >= SEARCH_GROUPS_SCHEMA)
         search_add_group(&m->connection);
-    write_state(m, "applied", (int64_t)index);
+    write_state(&m->connection, "applied", (int64_t)index);
     write_history(m, index, migration);
     gen_hold(&m->held, GEN_COMMIT, 0);
     execute(m, "COMMIT");
@@ -299,7 +314,7 @@ static bool apply_and_commit(struct meta *m, uint64_t index, const void *data, s
 {
     connection_expect_fit(true);
     wal_begin(&m->connection);
-    bool fits = apply_changeset(&m->connection, data, size);
+    bool fits = apply_changeset(&m->connection, data, size, "ROLLBACK; BEGIN IMMEDIATE");
     if (fits) {
         change_hold_generations(m, data, (int)size);
         commit_at(m, index, false);
@@ -339,23 +354,33 @@ bool meta_apply_chained(struct meta *m, uint64_t index, uint64_t chain, const vo
     return false;
 }
 
+const struct migration *migration_find(int number)
+{
+    for (size_t i = 0; i < migrations_count; i++)
+        if (migrations[i].number == number)
+            return &migrations[i];
+    return NULL;
+}
+
+void connection_migrate(struct connection *c, const struct migration *migration)
+{
+    tables_forget(c);
+    connection_exec(c->db, migration->sql);
+    write_state(c, "schema", migration->number);
+}
+
 void meta_apply_migration(struct meta *m, uint64_t index, int number)
 {
     check(!m->recorder);
     if (index <= m->applied)
         return;
-    const struct migration *migration = NULL;
-    for (size_t i = 0; i < migrations_count; i++)
-        if (migrations[i].number == number)
-            migration = &migrations[i];
+    const struct migration *migration = migration_find(number);
     if (!migration)
         log_fatal("storage", "migration %d is not known to this version: upgrade this node", number);
     connection_exec(m->connection.db, "PRAGMA temp_store = FILE"); /* it may sort or rewrite a whole table */
     wal_begin(&m->connection);
     if (number > m->schema) {
-        tables_forget(&m->connection);
-        connection_exec(m->connection.db, migration->sql);
-        write_state(m, "schema", number);
+        connection_migrate(&m->connection, migration);
         m->schema = number;
         log_info("storage", "migrating to %s", migration->name);
     }

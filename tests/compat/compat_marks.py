@@ -17,7 +17,7 @@ WITHOUT_REQUEST = {
     "a node proposes it in the background": [
         "provider.report", "download.record", "download.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
-        "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite"],
+        "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite", "base"],
     "only a job or a sweep proposes it": [
         "job.run", "job.step", "job.end", "garbage.adopt", "retention.done", "deleted.lose", "repo.storage",
         "advisory.report", "advisory.match", "advisories",
@@ -138,6 +138,10 @@ def written(address):
         ("job", ["backup"], "POST", "/backups", {"storage": "backups"}),
         ("argument", ["job.start args.verify"], "POST", "/backups", {"storage": "backups", "verify": 50}),
         ("job", ["verify"], "POST", "/backups/verify", {"storage": "backups"}),
+        ("argument", [f"job.start args.{name}" for name in ("time", "dry_run", "reapply")], "POST", "/restore",
+         {"storage": "backups", "time": "2020-01-01T00:00:00Z", "dry_run": True, "reapply": True}),
+        ("setting", ["backup period", "backup storage"], "PUT", "/settings/backup",
+         {"period": "1d", "storage": "backups"}),
         ("job", ["retention"], "POST", "/retention"),
         ("job", ["relocate"], "POST", "/repositories/target/relocate", {"storage": "second"}),
         ("argument", ["* only_new"], "PUT", "/storages/once", s3, {"If-None-Match": "*"}),

@@ -79,6 +79,11 @@ def _(s):
     s.expect(404, "GET", f"/backups?storage={s.name('storage')}")
 
 
+@case("GET /backups/continuous", "200")
+def _(s):
+    s.expect(200, "GET", "/backups/continuous", shape={"state": str, "storage": str, "entry": int})
+
+
 @case("POST /restore", "400; 409 because this cluster is not new")
 def _(s):
     s.repo()

@@ -20,6 +20,8 @@ void clock_wall_follow(int64_t wall_ms);
 
 /* RFC 3339 UTC to the second ("2026-03-22T10:00:00Z"); needs 21 bytes. */
 char *clock_rfc3339(int64_t wall_ms, char ret_text[32]);
+/* This form has milliseconds: "2026-03-22T10:00:00.250Z". */
+char *clock_rfc3339_ms(int64_t wall_ms, char ret_text[32]);
 /* RFC 9110 §5.6.7 IMF-fixdate; needs 30 bytes. */
 char *clock_http_date(int64_t wall_ms, char ret_text[32]);
 /* All three forms of RFC 9110 §5.6.7; false if none. */

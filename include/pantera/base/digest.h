@@ -74,5 +74,12 @@ char *seal(struct arena *a, const struct seal_key *key, const char *aad, const v
  * changed. */
 enum err unseal(struct arena *a, const struct seal_key *key, const char *aad, const char *sealed, void **ret,
                 size_t *ret_size, struct why *why);
+/* Searches `key` and those behind it. Returns NULL if none has the id. */
+const struct seal_key *seal_key_find(const struct seal_key *key, const char *id, size_t id_size);
+/* These two serve large data. `head` has SEAL_HEAD_BYTES for the nonce and the tag, and `size` bytes of data
+ * follow them. Unsealing returns false if the key, `aad` or a byte differs. */
+enum { SEAL_HEAD_BYTES = 28 };
+void seal_in_place(const struct seal_key *key, const char *aad, unsigned char *head, size_t size);
+bool unseal_in_place(const struct seal_key *key, const char *aad, unsigned char *head, size_t size);
 
 #endif

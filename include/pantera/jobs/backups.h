@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "pantera/blob.h"
+#include "pantera/worker.h"
 
 enum { BACKUP_NAME = 40, BACKUP_CLUSTER = 8 };
 
@@ -23,6 +24,10 @@ struct backup_entry {
     bool complete; /* nothing is known that would prevent a full restore */
     /* The sizes of its files in the storage; -1: missing. */
     int64_t manifest_bytes, db_bytes, objects_bytes;
+    /* The continuous backup has made it. The line is 0 for other backups, and if the manifest is unusable. */
+    bool is_base;
+    unsigned line;
+    struct meta_history history;
 };
 
 struct catalog {
@@ -35,5 +40,11 @@ struct catalog {
 void catalog_read(struct loop *loop, struct blob_store *store, struct catalog *ret,
                   void (*on_done)(struct catalog *c, enum err e, const struct why *why));
 void catalog_release(struct catalog *c);
+
+/* --- the continuous backup --- */
+int64_t shipping_period_ms(const struct worker *w);   /* The period is 0 while it is turned off. */
+const char *shipping_storage(const struct worker *w); /* The name is valid until the next setting_now. */
+/* Lets the shipper store the last entries and end; jobs_idle tells when it has. Any thread. */
+void shipping_stop(void);
 
 #endif

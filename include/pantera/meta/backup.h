@@ -46,6 +46,8 @@ enum err meta_restrictions_carry(const char *path, const char *newest_path, bool
 /* meta_restrictions_carry needs grants_are_lost (pantera/auth/loss.h). Set it before the cluster starts. */
 typedef bool meta_rights_lost(const json_t *before, const json_t *after);
 void meta_set_rights_lost(meta_rights_lost *judge);
+/* The setting lists the short ids of the clusters whose shipped log this one may continue. */
+#define PREDECESSORS_SETTING "predecessors"
 
 /* Turns a copy of a cluster's replica, a file that nobody uses, into the first replica of another
  * cluster. Forgets what belongs to the first cluster's nodes: its log, members, uploads and jobs. Holds
@@ -59,7 +61,8 @@ struct restore_order {
     const struct seal_key *key; /* the first cluster's, which the new one takes over */
     /* Drops what was sealed with the first cluster's key: `key` is another one. */
     bool without_secrets;
-    const struct job_row *job; /* the only job that the new cluster knows: the one that restores it */
+    const json_t *predecessors; /* This list becomes the value of PREDECESSORS_SETTING. */
+    const struct job_row *job;  /* the only job that the new cluster knows: the one that restores it */
 };
 /* May be repeated. NOT_IMPLEMENTED: the backup's schema is too new or too old. */
 enum err meta_restore(const char *path, const struct restore_order *order, struct why *why);

@@ -21,6 +21,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
 #include "pantera/registry.h"
+#include "src/jobs/backup/continuous/log.h"
 
 enum { LOST_IN_MANIFEST = 100 };
 enum { VERIFY_PERCENT = 5 }; /* the share of the older copies that a backup reads by default */
@@ -31,6 +32,7 @@ struct backup {
     struct catalog earlier;
     char cluster[BACKUP_CLUSTER + 1], name[BACKUP_NAME];
     bool metadata_only;
+    const struct line *line; /* Only a base has a line. */
     struct object_list objects;
     /* the stores that the objects are in */
     struct store_names store_names;
@@ -72,7 +74,7 @@ static void choose_name(struct backup *b)
         clock_rfc3339(ms, time);
         for (char *colon = time; (colon = strchr(colon, ':'));)
             *colon = '-';
-        snprintf(b->name, sizeof b->name, "%.20s-%s", time, b->cluster);
+        snprintf(b->name, sizeof b->name, "%.20s%s-%s", time, b->line ? BASE_MARK : "", b->cluster);
     } while (name_taken(&b->earlier, b->name));
     json_object_set_new(b->manifest, "named_ms", json_integer(ms));
 }
@@ -106,7 +108,7 @@ static enum err upload(struct backup *b, int fd, int64_t size, const char *suffi
  * Returns its descriptor and a reader of it. -1: the data folder has no room. */
 static int duplicate_replica(struct job *j, const struct meta_copy *copy, struct meta_reader **ret)
 {
-    const char *path = arena_printf(&j->arena, "%s/backup.db", cluster_data_dir(j->worker.cluster));
+    const char *path = arena_printf(&j->arena, "%s/%s.db", cluster_data_dir(j->worker.cluster), j->kind);
     struct transfer t = TRANSFER_INIT;
     uint64_t free_bytes, size_bytes;
     struct why why;
@@ -126,6 +128,21 @@ static int duplicate_replica(struct job *j, const struct meta_copy *copy, struct
         close(t.to_fd);
     unlink(path);
     return whole ? t.to_fd : -1;
+}
+
+/* A base needs no objects, because the collector keeps those of the whole period. */
+static enum err note_place_in_line(struct backup *b, struct meta_reader *frozen, struct why *why)
+{
+    struct meta_history h;
+
+    meta_reader_history(frozen, &h);
+    if (h.index < b->line->after)
+        return fail(why, ERR_CONFLICT, "an older copy of the replica is still in use, so the base must wait");
+    json_object_set_new(b->manifest, "log",
+                        json_pack("{s:I, s:I, s:I, s:I}", "line", (json_int_t)b->line->number, "index",
+                                  (json_int_t)h.index, "batch_id", (json_int_t)h.batch_id, "chain",
+                                  (json_int_t)h.chain));
+    return OK;
 }
 
 /* Also writes the list of objects into the file `list_fd`. */
@@ -153,8 +170,10 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
     if (e == OK)
         json_object_set_new(b->manifest, "cluster_version",
                             json_string(release_for_schema(meta_reader_schema(frozen))));
-    e = e ? e
-          : object_list_make(b->job, frozen, b->metadata_only, list_fd, &b->objects, &b->store_names, why);
+    if (e == OK && b->line)
+        e = note_place_in_line(b, frozen, why);
+    else if (e == OK)
+        e = object_list_make(b->job, frozen, b->metadata_only, list_fd, &b->objects, &b->store_names, why);
     meta_reader_close(frozen);
     e = e ? e : upload(b, duplicate >= 0 ? duplicate : copy.fd, (int64_t)copy.size_bytes, "db", why);
     if (duplicate >= 0)
@@ -193,7 +212,7 @@ static unsigned verify_folder(const struct backup *b)
 {
     for (size_t i = b->earlier.count; i--;) {
         const struct backup_entry *last = &b->earlier.entries[i];
-        if (last->manifest && last->metadata_only == b->metadata_only &&
+        if (last->manifest && !last->is_base && last->metadata_only == b->metadata_only &&
             strcmp(last->cluster, b->cluster) == 0)
             return (unsigned)json_integer_value(json_object_get(last->manifest, "verify_next")) % 256;
     }
@@ -277,9 +296,11 @@ static void backup_close(struct backup *b)
     json_decref(b->manifest);
 }
 
-enum err job_backup(struct job *j, struct why *why)
+enum err backup_make(struct job *j, const struct line *line, struct why *why)
 {
-    struct backup b = { .job = j, .metadata_only = json_is_true(json_object_get(j->args, "metadata_only")) };
+    struct backup b = { .job = j,
+                        .line = line,
+                        .metadata_only = line || json_is_true(json_object_get(j->args, "metadata_only")) };
     const char *storage = json_string_value(json_object_get(j->args, "storage"));
     const char *cluster = cluster_name(j->worker.cluster);
 
@@ -294,4 +315,9 @@ enum err job_backup(struct job *j, struct why *why)
     registry_gc_hold(false);
     backup_close(&b);
     return e;
+}
+
+enum err job_backup(struct job *j, struct why *why)
+{
+    return backup_make(j, NULL, why);
 }

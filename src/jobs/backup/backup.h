@@ -7,7 +7,8 @@
  *     backups/NAME.objects    the objects of the backup (object_list.h): all that the metadata names, or
  *                             only the index documents
  *     backups/NAME.damaged    exists while a part of the backup is known to be missing or damaged
- *     backups/CLUSTER/ab/...  the objects of all backups of a cluster, each once */
+ *     backups/CLUSTER/ab/...  the objects of all backups of a cluster, each once
+ *     backups/log/...         the log that a cluster ships (continuous/log.h) */
 #ifndef JOBS_BACKUP_H
 #define JOBS_BACKUP_H
 
@@ -17,13 +18,22 @@
 enum { BACKUP_FORMAT = 1 };
 
 #define BACKUPS "backups"
+#define BASE_MARK "-base" /* The name of a base has it between the time and the cluster. */
+
+/* --- backup.c --- */
+struct line;
+/* Writes a backup as the job's arguments say. With a line, it is a base of that line and has no objects. */
+enum err backup_make(struct job *j, const struct line *line, struct why *why);
 
 /* --- backup_read.c --- */
 /* Waits for catalog_read. Release the catalog always. */
 enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why);
-/* The backup with that name; NULL: the newest one. Fails if its manifest is unusable. */
+/* The backup with that name; NULL: the newest one that is no base. Fails if its manifest is unusable. */
 enum err catalog_choose(const struct catalog *c, const char *name, struct backup_entry **ret,
                         struct why *why);
+/* `cluster` is the short id in the name of a backup or a line. */
+bool is_this_cluster(const struct job *j, const char *cluster);
+bool backup_key_is_in(const struct backup_entry *b, const struct seal_key *keys);
 /* Reads every page and index of a copy of the replica. DIGEST_MISMATCH: it is damaged. Call this before any
  * query, because a query that meets damage ends the process. */
 enum err backup_inspect(struct job *j, struct meta_reader *frozen, struct why *why);
@@ -43,6 +53,7 @@ enum err backup_mark(struct job *j, struct blob_store *s, struct backup_entry *b
 enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, struct why *why);
 
 /* --- prune.c --- */
+enum err backup_delete(struct job *j, struct blob_store *s, const char *name, struct why *why);
 /* Keeps the newest `keep` complete backups of a cluster that are of the kind `metadata_only`. Deletes older
  * backups and the objects that no other backup needs. With `metadata_only`, backups with artifacts stay. */
 enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, bool metadata_only,

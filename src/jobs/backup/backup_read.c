@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/scrub.h"
@@ -52,13 +53,25 @@ static enum err manifest_usable(const struct backup_entry *b, struct why *why)
 enum err catalog_choose(const struct catalog *c, const char *name, struct backup_entry **ret, struct why *why)
 {
     for (size_t i = c->count; i--;) {
-        if (name && strcmp(c->entries[i].name, name) != 0)
+        if (name ? strcmp(c->entries[i].name, name) != 0 : c->entries[i].is_base)
             continue;
         *ret = &c->entries[i];
         return manifest_usable(*ret, why);
     }
     return name ? fail(why, ERR_NOT_FOUND, "there is no backup '%.60s' in this storage", name)
                 : fail(why, ERR_NOT_FOUND, "there is no backup in this storage");
+}
+
+bool is_this_cluster(const struct job *j, const char *cluster)
+{
+    return strncmp(cluster_name(j->worker.cluster), cluster, BACKUP_CLUSTER) == 0;
+}
+
+bool backup_key_is_in(const struct backup_entry *b, const struct seal_key *keys)
+{
+    const char *id = json_get_text(b->manifest, "key");
+
+    return seal_key_find(keys, id, strlen(id)) != NULL;
 }
 
 /* Fetches the file NAME.`suffix`, which has `bytes` in the storage, and compares it with the manifest. */
@@ -101,8 +114,8 @@ enum err backup_inspect(struct job *j, struct meta_reader *frozen, struct why *w
 enum err backup_metadata(struct job *j, struct blob_store *s, const struct backup_entry *b, const char *path,
                          struct why *why)
 {
+    unlink(arena_printf(&j->arena, "%s-wal", path)); /* SQLite would apply the WAL of a killed attempt. */
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-
     if (fd < 0)
         return fail(why, ERR_IO, "cannot write '%.150s': %s", path, strerror(errno));
     enum err e = fetch(j, s, b, "db", b->db_bytes, fd, why);

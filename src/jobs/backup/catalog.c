@@ -43,6 +43,23 @@ static bool size_fits(const json_t *manifest, const char *file, int64_t bytes)
     return json_is_integer(size) && json_integer_value(size) == bytes;
 }
 
+/* The manifest has the bits of the batch id and the chain as signed numbers, because jansson has no
+ * others. */
+static void base_place_read(struct backup_entry *b)
+{
+    json_int_t line, index, batch_id, chain;
+
+    if (json_unpack(json_object_get(b->manifest, "log"), "{s:I, s:I, s:I, s:I}", "line", &line, "index",
+                    &index, "batch_id", &batch_id, "chain", &chain) != 0) {
+        b->complete = false;
+        return;
+    }
+    b->line = (unsigned)line;
+    b->history = (struct meta_history){ .index = (uint64_t)index,
+                                        .batch_id = (uint64_t)batch_id,
+                                        .chain = (uint64_t)chain };
+}
+
 static void entry_judge(struct backup_entry *b)
 {
     json_int_t format = json_integer_value(json_object_get(b->manifest, "format"));
@@ -52,6 +69,8 @@ static void entry_judge(struct backup_entry *b)
     b->complete =
         format == BACKUP_FORMAT && !b->marked && json_array_size(json_object_get(b->manifest, "lost")) == 0 &&
         size_fits(b->manifest, "db", b->db_bytes) && size_fits(b->manifest, "objects", b->objects_bytes);
+    if (b->is_base)
+        base_place_read(b);
 }
 
 static void fetch_more(struct reading *r);
@@ -141,6 +160,7 @@ static void entries_make(struct reading *r)
         snprintf(b->name, sizeof b->name, "%.*s", (int)(suffix - name), name);
         if (suffix - name > BACKUP_CLUSTER)
             memcpy(b->cluster, suffix - BACKUP_CLUSTER, BACKUP_CLUSTER);
+        b->is_base = strstr(b->name, BASE_MARK "-") != NULL;
         b->manifest_bytes = r->files[i].size;
         b->db_bytes = file_bytes(r, b->name, "db");
         b->objects_bytes = file_bytes(r, b->name, "objects");

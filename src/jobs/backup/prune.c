@@ -23,7 +23,7 @@ struct prune {
     size_t old_count;
 };
 
-static enum err delete_backup(struct prune *p, const char *name, struct why *why)
+enum err backup_delete(struct job *j, struct blob_store *s, const char *name, struct why *why)
 {
     static const char *const suffixes[] = { "json", "db", "objects", "damaged", NULL };
     char key[96];
@@ -31,12 +31,12 @@ static enum err delete_backup(struct prune *p, const char *name, struct why *why
 
     for (unsigned i = 0; suffixes[i] && !e; i++) {
         snprintf(key, sizeof key, BACKUPS "/%s.%s", name, suffixes[i]);
-        e = store_delete(p->job, p->store, key, why);
+        e = store_delete(j, s, key, why);
     }
     if (e)
         return e;
     log_info("jobs", "backup %s is deleted: there are enough newer ones", name);
-    job_add(p->job, "pruned", 1);
+    job_add(j, "pruned", 1);
     return OK;
 }
 
@@ -77,7 +77,7 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
     p->old = arena_alloc(&p->job->arena, (c->count + 1) * sizeof *p->old);
     for (size_t i = c->count; i-- && !e;) {
         struct backup_entry *b = &c->entries[i];
-        if (strcmp(b->cluster, p->cluster) != 0)
+        if (b->is_base || strcmp(b->cluster, p->cluster) != 0)
             continue;
         if (b->vanished) /* a store that lists what it cannot read gives no ground for deleting */
             return fail(why, ERR_UNAVAILABLE,
@@ -107,7 +107,7 @@ enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster,
     e = e ? e : choose(&p, &catalog, why);
     e = e ? e : job_confirm(j, why); /* another attempt may be copying objects that no list names yet */
     for (size_t i = p.old_count; i-- && !e;)
-        e = delete_backup(&p, p.old[i], why);
+        e = backup_delete(j, s, p.old[i], why);
     for (unsigned first = 0; p.old_count && first < 256 && !e; first++) {
         place_folder(&place, first, folder);
         e = store_sift(j, s, folder, is_wanted, &p, why);

@@ -10,17 +10,18 @@
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/registry.h"
-#include "src/jobs/backup/backup.h"
+#include "src/jobs/backup/continuous/log.h"
 
 struct verification {
     struct job *job;
     struct blob_store *store;
-    struct catalog catalog;
+    int64_t lost_before;
     struct backup_entry *backup;
     struct meta_reader *metadata;
     struct object_list objects;
@@ -143,43 +144,75 @@ static enum err note_result(struct verification *v, const char *name, struct why
 
     if (!e && catalog_choose(&now, name, &b, why))
         e = fail(why, ERR_CONFLICT, "backup %s was pruned while it was verified", name);
-    e = e ? e : backup_mark(v->job, v->store, b, job_lost(v->job) > 0, why);
+    e = e ? e : backup_mark(v->job, v->store, b, job_lost(v->job) > v->lost_before, why);
     e = e ? e : backups_mark_lost(&v->copying, &now, why);
     catalog_release(&now);
     return e;
 }
 
-static enum err verify(struct verification *v, struct why *why)
+static enum err verify(struct job *j, struct blob_store *s, struct backup_entry *b, struct why *why)
 {
-    const char *name = json_string_value(json_object_get(v->job->args, "backup"));
-    enum err e = catalog_choose(&v->catalog, name, &v->backup, why);
+    struct verification v = { .job = j, .store = s, .backup = b, .lost_before = job_lost(j) };
 
+    json_object_set_new(j->progress, "backup", json_string(b->name));
+    enum err e = read_files(&v, why);
+    if (err_is_loss(e)) {
+        job_lose(j, "backup %s (%s)", b->name, why->text);
+        e = OK;
+    } else if (e == OK) {
+        e = read_objects(&v, why);
+    }
+    e = e ? e : note_result(&v, b->name, why);
+    copying_release(&v.copying);
+    object_list_close(&v.objects);
+    meta_reader_close(v.metadata);
+    for (unsigned i = 0; i < v.live_count; i++)
+        blob_store_close(v.live[i]);
+    return e;
+}
+
+/* After damage, a new base makes the newest state restorable again. */
+static enum err verify_continuous(struct job *j, struct blob_store *s, const struct catalog *c,
+                                  struct backup_entry *base, struct why *why)
+{
+    const char *storage = json_get_text(j->args, "storage");
+    enum err e = verify(j, s, base, why);
+
+    e = e ? e : log_verify(j, s, c, why);
+    if (e == OK && job_lost(j) && is_this_cluster(j, base->cluster) && shipping_period_ms(&j->worker) &&
+        strcmp(shipping_storage(&j->worker), storage) == 0)
+        e = base_order(j, storage, why);
+    return e;
+}
+
+/* Without a name, this reads the newest base with the log, and the newest other backup. */
+static enum err verify_chosen(struct job *j, struct blob_store *s, const struct catalog *c, struct why *why)
+{
+    const char *name = json_string_at(j->args, "backup");
+    struct backup_entry *base = NULL, *backup;
+
+    for (size_t i = 0; !name && i < c->count; i++)
+        if (c->entries[i].is_base)
+            base = &c->entries[i];
+    enum err e = base ? verify_continuous(j, s, c, base, why) : OK;
     if (e)
         return e;
-    json_object_set_new(v->job->progress, "backup", json_string(v->backup->name));
-    e = read_files(v, why);
-    if (err_is_loss(e))
-        job_lose(v->job, "backup %s (%s)", v->backup->name, why->text);
-    else if (e || (e = read_objects(v, why)))
-        return e;
-    return note_result(v, v->backup->name, why);
+    e = catalog_choose(c, name, &backup, why);
+    if (e == ERR_NOT_FOUND && base)
+        return OK;
+    return e ? e : verify(j, s, backup, why);
 }
 
 enum err job_verify(struct job *j, struct why *why)
 {
-    struct verification v = { .job = j };
-    const char *storage = json_string_value(json_object_get(j->args, "storage"));
+    struct blob_store *store = NULL;
+    struct catalog catalog = { .count = 0 };
 
     json_object_clear(j->progress);
-    enum err e = registry_store_open(&j->worker, storage ? storage : "", &v.store, why);
-    e = e ? e : catalog_load(j, v.store, &v.catalog, why);
-    e = e ? e : verify(&v, why);
-    copying_release(&v.copying);
-    object_list_close(&v.objects);
-    meta_reader_close(v.metadata);
-    catalog_release(&v.catalog);
-    for (unsigned i = 0; i < v.live_count; i++)
-        blob_store_close(v.live[i]);
-    blob_store_close(v.store);
+    enum err e = registry_store_open(&j->worker, json_get_text(j->args, "storage"), &store, why);
+    e = e ? e : catalog_load(j, store, &catalog, why);
+    e = e ? e : verify_chosen(j, store, &catalog, why);
+    catalog_release(&catalog);
+    blob_store_close(store);
     return e;
 }

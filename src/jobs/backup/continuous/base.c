@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The job `base` backs the metadata up for the newest line of the shipped log, and then deletes the bases and
+ * pieces that the period no longer needs. */
+#include <stdlib.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/time.h"
+#include "pantera/registry.h"
+#include "src/jobs/backup/continuous/log.h"
+
+bool base_is_before(const struct backup_entry *a, const struct backup_entry *b)
+{
+    return a->line != b->line ? a->line < b->line : a->history.index < b->history.index;
+}
+
+/* The settled time bounds a clock that has jumped ahead. It moves in steps, so it is always a little late. */
+int64_t period_begin_ms(const struct worker *w)
+{
+    int64_t now_ms = clock_wall_ms(), bound_ms = time_settled(w->reader) + 2 * (int64_t)TIME_SETTLE_MS;
+
+    return (now_ms < bound_ms ? now_ms : bound_ms) - shipping_period_ms(w);
+}
+
+enum err base_order(struct job *j, const char *storage, struct why *why)
+{
+    enum err e = job_propose(
+        j, "job.start", json_pack("{s:s, s:{s:s}}", "kind", "base", "args", "storage", storage), NULL, why);
+
+    return e == ERR_CONFLICT ? OK : e;
+}
+
+/* Returns the base from which the beginning of the period is restored, or NULL if all bases are younger. */
+static const struct backup_entry *oldest_needed(const struct catalog *c, int64_t begin_ms)
+{
+    const struct backup_entry *needed = NULL;
+
+    for (const struct backup_entry *b = c->entries; b < c->entries + c->count; b++)
+        if (b->line && b->complete && batch_id_time(b->history.batch_id) <= begin_ms &&
+            (!needed || base_is_before(needed, b)))
+            needed = b;
+    return needed;
+}
+
+static bool piece_is_needed(const char *name, void *base_index)
+{
+    struct piece_name piece;
+
+    return !piece_name_read(name, &piece) || piece.last >= *(uint64_t *)base_index;
+}
+
+/* The bases go first, so that none stays without its pieces. */
+static enum err prune_before(struct job *j, struct blob_store *s, const struct catalog *c,
+                             const struct backup_entry *needed, struct why *why)
+{
+    struct line line = line_of_base(needed);
+    uint64_t index = needed->history.index;
+    struct lines lines;
+    char folder[64];
+    enum err e = lines_load(j, s, &lines, why);
+
+    for (const struct backup_entry *b = c->entries; e == OK && b < needed; b++)
+        if (b->is_base && !b->foreign_format && base_is_before(b, needed))
+            e = backup_delete(j, s, b->name, why);
+    for (size_t i = 0; e == OK && i < lines.count && lines.all[i].number < line.number; i++)
+        e = line_delete(j, s, &lines.all[i], why);
+    free(lines.all);
+    return e ? e : store_sift(j, s, line_folder(&line, folder), piece_is_needed, &index, why);
+}
+
+static enum err prune(struct job *j, struct blob_store *s, struct why *why)
+{
+    struct catalog catalog;
+
+    if (deletions_held(j->worker.reader) || !shipping_period_ms(&j->worker))
+        return OK;
+    enum err e = catalog_load(j, s, &catalog, why);
+    const struct backup_entry *needed = e ? NULL : oldest_needed(&catalog, period_begin_ms(&j->worker));
+    if (needed)
+        e = prune_before(j, s, &catalog, needed, why);
+    catalog_release(&catalog);
+    return e;
+}
+
+enum err job_base(struct job *j, struct why *why)
+{
+    struct blob_store *store = NULL;
+    struct line line = { .number = 0 };
+    enum err e = registry_store_open(&j->worker, json_get_text(j->args, "storage"), &store, why);
+
+    e = e ? e : line_newest(j, store, &line, why);
+    if (e == OK && !line_is_ours(j, &line))
+        e = fail(why, ERR_CONFLICT, "this cluster does not ship its log to the storage");
+    e = e ? e : backup_make(j, &line, why);
+    e = e ? e : prune(j, store, why);
+    blob_store_close(store);
+    return e;
+}

@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Builds the state of the metadata that a restore asks for (rewind.h). To learn what going back in time
+ * undoes, it also builds the newest state, and compares the two. */
+#include "src/jobs/backup/continuous/rewind.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/backup.h"
+
+#define NEWEST INT64_MAX
+enum { UNDONE_NAMED = 1000 };
+
+static bool counts(const struct rewind *r, const char *cluster)
+{
+    return r->of_this_cluster || !is_this_cluster(r->job, cluster);
+}
+
+/* --- choosing --- */
+
+/* Returns the newest base that is not later than `until_ms`, or NULL. */
+static struct backup_entry *base_until(const struct rewind *r, int64_t until_ms)
+{
+    struct backup_entry *found = NULL;
+
+    for (struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++)
+        if (b->line && counts(r, b->cluster) && batch_id_time(b->history.batch_id) <= until_ms &&
+            (!found || base_is_before(found, b)))
+            found = b;
+    return found;
+}
+
+/* Returns the first base of a line after `line`, or NULL. */
+static const struct backup_entry *base_after_line(const struct rewind *r, unsigned line)
+{
+    for (const struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++)
+        if (b->line > line && counts(r, b->cluster))
+            return b;
+    return NULL;
+}
+
+static enum err choose_by_time(struct rewind *r, struct why *why)
+{
+    const struct backup_entry *first = base_after_line(r, 0);
+    char time[32];
+
+    r->backup = base_until(r, r->until_ms);
+    if (r->backup)
+        return OK;
+    if (!first)
+        return fail(why, ERR_NOT_FOUND,
+                    "this storage has no continuous backup: name a backup instead of a time");
+    return fail(why, ERR_NOT_FOUND, "the continuous backup begins at %s: choose that time or a later one",
+                clock_rfc3339_ms(batch_id_time(first->history.batch_id), time));
+}
+
+/* A plain backup can be newer than the whole log, for example because shipping was turned off. */
+static enum err log_ends_before(const struct rewind *r, const struct backup_entry *base,
+                                const struct backup_entry *plain, bool *ret, struct why *why)
+{
+    struct piece_name end = { .last = base->history.index,
+                              .first_ms = batch_id_time(base->history.batch_id) };
+    struct line line = line_of_base(base);
+    struct blob_list pieces = { .count = 0 };
+    enum err e = r->keys ? pieces_list(r->job, r->store, &line, end.last, &pieces, why) : OK;
+
+    if (pieces.count)
+        piece_name_read(pieces.entries[pieces.count - 1].name, &end);
+    blob_list_free(&pieces);
+    if (strcmp(plain->cluster, base->cluster) == 0)
+        *ret = (uint64_t)json_integer_value(json_object_get(plain->manifest, "applied")) > end.last;
+    else
+        *ret = json_integer_value(json_object_get(plain->manifest, "named_ms")) > end.first_ms;
+    return e;
+}
+
+static bool is_usable(const struct rewind *r, const struct backup_entry *b)
+{
+    return counts(r, b->cluster) && (!r->keys || backup_key_is_in(b, r->keys));
+}
+
+/* Clusters may share a storage, so the key tells whose state is wanted. */
+static enum err choose_newest(struct rewind *r, struct why *why)
+{
+    struct backup_entry *base = base_until(r, NEWEST);
+    enum err e = catalog_choose(&r->catalog, NULL, &r->backup, why);
+
+    if (!base)
+        return e;
+    bool takes_plain = e == OK && is_usable(r, r->backup);
+    e = OK;
+    if (takes_plain && (is_usable(r, base) || strcmp(base->cluster, r->backup->cluster) == 0))
+        e = log_ends_before(r, base, r->backup, &takes_plain, why);
+    if (!takes_plain)
+        r->backup = base;
+    return e;
+}
+
+static enum err choose_by_name(struct rewind *r, const char *name, struct why *why)
+{
+    enum err e = catalog_choose(&r->catalog, name, &r->backup, why);
+
+    if (e == OK && r->until_ms != NEWEST &&
+        (!r->backup->line || batch_id_time(r->backup->history.batch_id) > r->until_ms))
+        return fail(why, ERR_BAD_REQUEST,
+                    "backup %s is no base from before that time: leave out its name or the time", name);
+    return e;
+}
+
+enum err rewind_choose(struct rewind *r, struct why *why)
+{
+    const char *name = json_string_at(r->job->args, "backup"), *time = json_string_at(r->job->args, "time");
+    enum err e = catalog_load(r->job, r->store, &r->catalog, why);
+
+    r->until_ms = time ? rfc3339_ms(time) : NEWEST;
+    e = e ? e : lines_load(r->job, r->store, &r->lines, why);
+    if (e)
+        return e;
+    if (name)
+        return choose_by_name(r, name, why);
+    return time ? choose_by_time(r, why) : choose_newest(r, why);
+}
+
+/* --- replaying --- */
+
+/* The walk has reached the end of its line, which is too early if the next one begins before the wanted
+ * time. */
+static enum err next_line_check(const struct rewind *r, const struct walk *w, struct why *why)
+{
+    char folder[64];
+
+    for (const struct line *l = r->lines.all; l < r->lines.all + r->lines.count; l++)
+        if (l->number > w->base->line && counts(r, l->cluster) && l->begun_ms <= w->until_ms)
+            return fail(why, ERR_NOT_FOUND, "the log goes on in '%s' after a gap, which needs a later base",
+                        line_folder(l, folder));
+    return OK;
+}
+
+/* The file has the base already. */
+static enum err log_replay(struct rewind *r, const struct backup_entry *base, int64_t until_ms,
+                           const char *path, struct walk *ret, struct why *why)
+{
+    *ret = (struct walk){ .job = r->job,
+                          .store = r->store,
+                          .catalog = &r->catalog,
+                          .base = base,
+                          .keys = r->keys,
+                          .until_ms = until_ms,
+                          .replay = replay_open(path) };
+    enum err e = walk_line(ret, why);
+    replay_close(ret->replay);
+    if (ret->key)
+        r->key_id = ret->key->id;
+    return e || ret->has_later ? e : next_line_check(r, ret, why);
+}
+
+static bool is_fault_of_log(enum err e)
+{
+    return err_is_loss(e) || e == ERR_FORBIDDEN || e == ERR_NOT_IMPLEMENTED;
+}
+
+static void note_time(struct job *j, const char *name, int64_t ms)
+{
+    char time[32];
+
+    json_object_set_new(j->progress, name, json_string(clock_rfc3339_ms(ms, time)));
+}
+
+/* A fault ends the restore, unless the operator has asked for exactly the time up to which the log is
+ * whole. */
+static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_newest, struct why *why)
+{
+    const struct backup_entry *next = base_after_line(r, r->backup->line);
+    struct why cause = { "" };
+    struct walk w;
+    char time[32];
+    enum err e = log_replay(r, r->backup, r->until_ms, path, &w, &cause);
+    int64_t reached_ms = batch_id_time(w.at.batch_id);
+
+    if (e && !is_fault_of_log(e))
+        return fail(why, e, "%s", why_text(&cause, e));
+    if (e && reached_ms != r->until_ms)
+        return fail(why, e, "%s. Nothing was changed; `--time %s` restores all before it", cause.text,
+                    clock_rfc3339_ms(reached_ms, time));
+    note_time(r->job, "reached", reached_ms);
+    job_note(r->job, "entry", (int64_t)w.at.index);
+    job_note(r->job, "entries", (int64_t)w.entries);
+    if (next && !w.has_later)
+        note_time(r->job, "gap_until", batch_id_time(next->history.batch_id));
+    *ret_is_newest = e == OK && !w.has_later && !next;
+    return OK;
+}
+
+/* --- what going back undoes --- */
+
+static enum err restrictions_carry(struct job *j, const char *path, const char *newest_path, struct why *why)
+{
+    bool applies = !json_is_false(json_object_get(j->args, "reapply"));
+    json_t *all = json_array(), *named = json_array(), *text;
+    size_t i;
+    enum err e = meta_restrictions_carry(path, newest_path, applies, clock_wall_ms(), all, why);
+
+    json_array_foreach (all, i, text) {
+        log_info("jobs", "restore: after the restored time: %s", json_string_value(text));
+        if (i < UNDONE_NAMED)
+            json_array_append(named, text);
+    }
+    job_note(j, "undone_count", (int64_t)json_array_size(all));
+    json_object_set_new(j->progress, "undone", named);
+    json_object_set_new(j->progress, "reapplied", json_boolean(applies));
+    json_decref(all);
+    return e;
+}
+
+/* Going back is the way around a damaged log, so such damage is a loss here, and no reason to stop. */
+static enum err compare_with_newest(struct rewind *r, const struct backup_entry *base, const char *path,
+                                    struct why *why)
+{
+    const char *newest_path = arena_printf(&r->job->arena, "%s.newest", path);
+    struct walk w;
+    enum err e = backup_metadata(r->job, r->store, base, newest_path, why);
+    bool has_base = e == OK;
+
+    if (has_base)
+        e = log_replay(r, base, NEWEST, newest_path, &w, why);
+    if (is_fault_of_log(e)) {
+        job_lose(r->job, "the latest revocations and blocks (%s)", why->text);
+        e = OK;
+    }
+    if (e == OK && has_base)
+        e = restrictions_carry(r->job, path, newest_path, why);
+    unlink(newest_path);
+    return e;
+}
+
+/* A plain backup that was named goes back in time too, if its cluster has shipped later entries. */
+static enum err plain_is_newest(struct rewind *r, struct backup_entry *base, bool *ret, struct why *why)
+{
+    struct backup_entry *plain = r->backup;
+    enum err e = OK;
+    json_int_t named_ms = json_integer_value(json_object_get(plain->manifest, "named_ms"));
+
+    note_time(r->job, "reached", named_ms ? named_ms : rfc3339_ms(json_string_at(plain->manifest, "made")));
+    if (base && r->keys && strcmp(base->cluster, plain->cluster) == 0)
+        e = log_ends_before(r, base, plain, ret, why);
+    return e;
+}
+
+enum err rewind_build(struct rewind *r, const char *path, struct why *why)
+{
+    struct backup_entry *newest = base_until(r, NEWEST);
+    bool is_newest = true;
+    enum err e = backup_metadata(r->job, r->store, r->backup, path, why);
+
+    r->key_id = json_get_text(r->backup->manifest, "key");
+    if (err_is_loss(e) && r->backup->line) {
+        struct why cause = *why;
+        return fail(why, e, "%s: name an older base, from which the log is then replayed", cause.text);
+    }
+    if (e)
+        return e;
+    if (!r->backup->line) {
+        e = plain_is_newest(r, newest, &is_newest, why);
+    } else if (r->keys) {
+        e = wanted_replay(r, path, &is_newest, why);
+    } else {
+        note_time(r->job, "reached", batch_id_time(r->backup->history.batch_id));
+        job_lose(r->job, "the changes after %s, because only cluster.key opens the log", r->backup->name);
+    }
+    if (e || is_newest || !newest)
+        return e;
+    /* An operator names an older base if a newer one is damaged. */
+    if (json_string_at(r->job->args, "backup") && r->backup->line == newest->line)
+        newest = r->backup;
+    return compare_with_newest(r, newest, path, why);
+}
+
+void rewind_release(struct rewind *r)
+{
+    catalog_release(&r->catalog);
+    free(r->lines.all);
+}

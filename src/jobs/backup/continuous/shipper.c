@@ -1,0 +1,415 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Ships the log while this node leads. Once a second:
+ *
+ *   find the end of the stored log, or begin a new line (only at first, and after a gap)
+ *   → store what the outbox has → order a base if one is due → report to the members and the collector
+ *
+ * An idle round asks the storage nothing. */
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/gen.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/setting.h"
+#include "pantera/registry.h"
+#include "src/jobs/backup/continuous/log.h"
+
+enum {
+    ROUND_MS = 1000,
+    PAUSE_STEP_MS = 50,
+    FOREIGN_LOOK_EVERY_MS = 10000,
+    BASE_EVERY_MS_MOST = 24 * 3600 * 1000,
+    BASE_RETRY_MS_MOST = 15 * 60 * 1000,
+    BOOKKEEPING_BYTES_MOST = MIB(1),
+    TAIL_PIECES_TRIED = 4,
+};
+
+struct shipper {
+    struct job *job;
+    const char *storage;
+    struct blob_store *store;
+    uint64_t store_generation;
+    bool has_line, is_foreign;
+    struct line line;
+    struct meta_history shipped;
+
+    struct meta_history base; /* The index of the line's newest base is 0 until there is one. */
+    int64_t oldest_base_ms;
+    int64_t base_job_ended_ms; /* The catalog is read again when another job `base` has ended. */
+    uint64_t changed_index;    /* The last piece with more than bookkeeping ends here. */
+    uint64_t base_retry_ms, base_not_before_ms;
+};
+
+static atomic_bool stopping;
+
+/* --- the settings --- */
+
+int64_t shipping_period_ms(const struct worker *w)
+{
+    const json_t *saved = json_object_get(setting_now(w->reader, "backup"), "period");
+
+    return json_is_integer(saved) ? json_integer_value(saved) : (int64_t)w->config->backup_period_ms;
+}
+
+const char *shipping_storage(const struct worker *w)
+{
+    const char *saved = json_string_at(setting_now(w->reader, "backup"), "storage");
+
+    return saved ? saved : w->config->backup_storage;
+}
+
+/* --- finding the place to go on --- */
+
+/* Opens the store again after a change of any storage, because its credentials may be new. */
+static enum err store_refresh(struct shipper *s, struct why *why)
+{
+    uint64_t generation = gen_get(GEN_REPO, 0);
+    struct line newest;
+
+    if (s->store && generation == s->store_generation)
+        return OK;
+    blob_store_close(s->store);
+    s->store = NULL;
+    enum err e = registry_store_open(&s->job->worker, s->storage, &s->store, why);
+    if (e == OK && s->has_line) { /* The storage may be another place now. */
+        e = line_newest(s->job, s->store, &newest, why);
+        s->has_line = e == OK && line_is_ours(s->job, &newest) && newest.number == s->line.number;
+    }
+    s->store_generation = generation;
+    return e;
+}
+
+static enum err bases_read(struct shipper *s, struct why *why)
+{
+    struct catalog c;
+    enum err e = catalog_load(s->job, s->store, &c, why);
+
+    if (e == OK) {
+        s->base.index = 0;
+        s->oldest_base_ms = 0;
+    }
+    for (const struct backup_entry *b = c.entries; e == OK && b < c.entries + c.count; b++) {
+        if (!b->line || !b->complete)
+            continue;
+        if (!s->oldest_base_ms)
+            s->oldest_base_ms = batch_id_time(b->history.batch_id);
+        if (b->line == s->line.number && b->history.index > s->base.index)
+            s->base = b->history;
+    }
+    catalog_release(&c);
+    return e;
+}
+
+static void continue_if_possible(struct shipper *s, const struct meta_history *from)
+{
+    s->has_line = outbox_continues(s->job->worker.cluster, from);
+    if (s->has_line)
+        s->shipped = *from;
+}
+
+static enum err continue_after_piece(struct shipper *s, const struct blob_entry *listed, struct why *why)
+{
+    struct piece_reader piece;
+    struct log_entry entry;
+    struct buf bytes;
+    char key[96];
+
+    buf_init(&bytes, PIECE_BYTES_MOST);
+    enum err e =
+        store_read(s->job, s->store, piece_key(&s->line, listed->name, key), listed->size, &bytes, why);
+    if (e == OK && piece_open(key, cluster_seal_key(s->job->worker.cluster), &bytes, &piece, why) == OK) {
+        while (piece_next(&piece, &entry))
+            continue;
+        continue_if_possible(s, &piece.at);
+    }
+    buf_free(&bytes);
+    return err_is_loss(e) || e == ERR_TOO_BIG ? OK : e;
+}
+
+/* The last piece may be half written, so this also tries those before it. */
+static enum err continue_from_index(struct shipper *s, uint64_t index, struct why *why)
+{
+    struct blob_list pieces;
+    enum err e = pieces_list(s->job, s->store, &s->line, index, &pieces, why);
+
+    for (size_t back = 1; e == OK && !s->has_line && back <= pieces.count && back <= TAIL_PIECES_TRIED;
+         back++)
+        e = continue_after_piece(s, &pieces.entries[pieces.count - back], why);
+    if (e == OK && !index && !pieces.count && s->base.index)
+        continue_if_possible(s, &s->base);
+    blob_list_free(&pieces);
+    return e;
+}
+
+/* A line can have very many pieces, so the listing begins near its end if anything tells where that is. */
+static enum err line_continue(struct shipper *s, struct why *why)
+{
+    struct shipping_report last;
+    enum err e = bases_read(s, why);
+
+    outbox_status(s->job->worker.cluster, &last);
+    e = e ? e : continue_from_index(s, last.index ? last.index : s->base.index, why);
+    if (e == OK && !s->has_line)
+        e = continue_from_index(s, 0, why);
+    s->changed_index = s->shipped.index;
+    return e;
+}
+
+static enum err line_begin(struct shipper *s, struct why *why)
+{
+    struct cluster *cluster = s->job->worker.cluster;
+    struct meta_history head;
+
+    if (!cluster_is_leader(cluster) || !cluster_current(cluster) || stopping)
+        return fail(why, ERR_NOT_LEADER, "this node no longer leads");
+    if (line_is_ours(s->job, &s->line))
+        log_warn(
+            "jobs",
+            "continuous backup: the stored log cannot be continued, so it has a gap until the next base");
+    outbox_head(cluster, &head);
+    s->line = (struct line){ .number = s->line.number + 1,
+                             .recoveries = cluster_recoveries(cluster),
+                             .after = head.index,
+                             .begun_ms = clock_wall_ms() };
+    snprintf(s->line.cluster, sizeof s->line.cluster, "%.8s", cluster_name(cluster));
+    enum err e = bases_read(s, why);
+    e = e ? e : line_announce(s->job, s->store, &s->line, why);
+    s->has_line = e == OK;
+    if (s->has_line)
+        s->shipped = head;
+    return e;
+}
+
+static enum err owner_check(struct shipper *s, struct why *why)
+{
+    enum err e = line_newest(s->job, s->store, &s->line, why);
+
+    s->is_foreign = e == OK && line_refuse_foreign(s->job, s->storage, &s->line, why) != OK;
+    return s->is_foreign ? ERR_CONFLICT : e;
+}
+
+static enum err line_find(struct shipper *s, struct why *why)
+{
+    enum err e = owner_check(s, why);
+
+    if (e == OK && line_is_ours(s->job, &s->line))
+        e = line_continue(s, why);
+    return e || s->has_line ? e : line_begin(s, why);
+}
+
+/* --- a round --- */
+
+static enum err ship(struct shipper *s, bool is_last, struct why *why)
+{
+    struct shipment shipment;
+    enum err e = OK;
+
+    s->has_line = outbox_lend(s->job->worker.cluster, &s->shipped, PIECE_BYTES, &shipment);
+    bool is_due = shipment.is_urgent || is_last || shipment.bytes > BOOKKEEPING_BYTES_MOST ||
+                  s->shipped.index < s->base.index;
+    if (shipment.count && is_due)
+        e = piece_put(s->job, s->store, &s->line, &shipment, &s->shipped, why);
+    if (shipment.is_urgent)
+        s->changed_index = s->shipped.index;
+    shipment_release(&shipment);
+    return e;
+}
+
+static bool base_is_due(const struct shipper *s)
+{
+    int64_t age_ms = clock_wall_ms() - batch_id_time(s->base.batch_id);
+    bool is_old = age_ms > shipping_period_ms(&s->job->worker) || age_ms > BASE_EVERY_MS_MOST ||
+                  age_ms < -BASE_EVERY_MS_MOST;
+
+    return !s->base.index || (is_old && s->changed_index > s->base.index);
+}
+
+static bool base_job_runs(const struct shipper *s)
+{
+    struct job_row row;
+    struct arena a;
+
+    arena_init(&a);
+    bool runs = job_active(s->job->worker.reader, &a, "base", &row) == OK;
+    arena_release(&a);
+    return runs;
+}
+
+/* A base copies the whole replica, so the pause before the next attempt doubles with each failure. */
+static enum err base_tend(struct shipper *s, struct why *why)
+{
+    bool runs = base_job_runs(s);
+    struct job_outcome last;
+
+    job_outcome(s->job->worker.reader, "base", &last);
+    if (last.ended_ms != s->base_job_ended_ms) {
+        enum err e = bases_read(s, why);
+        if (e)
+            return e;
+        s->base_job_ended_ms = last.ended_ms;
+        s->base_retry_ms = last.failed ? 2 * s->base_retry_ms + ROUND_MS : 0;
+        if (s->base_retry_ms > BASE_RETRY_MS_MOST)
+            s->base_retry_ms = BASE_RETRY_MS_MOST;
+        s->base_not_before_ms = clock_mono_ms() + s->base_retry_ms;
+        if (last.failed) /* The storage may have lost the line, or have a successor's. */
+            s->has_line = false;
+    }
+    enum err e = OK;
+    if (!runs && (last.failed || base_is_due(s)) && clock_mono_ms() >= s->base_not_before_ms)
+        e = base_order(s->job, s->storage, why);
+    if (e == OK && last.failed)
+        e = fail(why, ERR_IO, "the last job `base` failed: `pantera job list` leads to the reason");
+    return e;
+}
+
+static enum err round_run(struct shipper *s, struct why *why)
+{
+    enum err e = store_refresh(s, why);
+
+    if (e == OK && !s->has_line)
+        e = line_find(s, why);
+    e = e ? e : ship(s, false, why);
+    return e || !s->has_line ? e : base_tend(s, why);
+}
+
+/* --- reporting --- */
+
+static enum shipping_state state_of(const struct shipper *s, enum err e)
+{
+    if (s->is_foreign)
+        return SHIPPING_FOREIGN_LOG;
+    if (e)
+        return SHIPPING_FAILING;
+    return s->has_line && s->base.index ? SHIPPING_WORKS : SHIPPING_STARTING;
+}
+
+/* The newest state in the storage needs the objects that later entries have freed, however old it is. */
+static void collector_tell(const struct shipper *s)
+{
+    int64_t keep_ms = period_begin_ms(&s->job->worker);
+    struct shipping_report now;
+
+    outbox_status(s->job->worker.cluster, &now);
+    if (now.unsafe_since_ms && now.unsafe_since_ms < keep_ms)
+        keep_ms = now.unsafe_since_ms;
+    registry_gc_keep_since(now.state == SHIPPING_WORKS ? keep_ms : GC_KEEP_ALL);
+}
+
+static void report(const struct shipper *s, enum err e, const struct why *why)
+{
+    const struct worker *w = &s->job->worker;
+    int64_t period_ms = shipping_period_ms(w), begin_ms = clock_wall_ms() - period_ms;
+    struct shipping_report last, now = { .state = state_of(s, e) };
+
+    outbox_status(w->cluster, &last);
+    now.index = s->has_line ? s->shipped.index : last.index;
+    if (period_ms && (!s->has_line || !s->base.index))
+        now.unsafe_since_ms = last.unsafe_since_ms ? last.unsafe_since_ms : clock_wall_ms();
+    if (s->oldest_base_ms)
+        now.earliest_ms = s->oldest_base_ms > begin_ms ? s->oldest_base_ms : begin_ms;
+    if (e)
+        fail(&now.problem, e, "%s", why_text(why, e));
+    if (e && now.state != last.state)
+        log_error("jobs", "continuous backup: %s", now.problem.text);
+    outbox_report(w->cluster, &now);
+    collector_tell(s);
+}
+
+/* --- the thread --- */
+
+static bool goes_on(const struct shipper *s, bool is_on)
+{
+    const struct worker *w = &s->job->worker;
+
+    return !stopping && cluster_is_leader(w->cluster) && (shipping_period_ms(w) > 0) == is_on &&
+           strcmp(shipping_storage(w), s->storage) == 0;
+}
+
+static void pause_until(const struct shipper *s, bool is_on, uint64_t until_ms)
+{
+    while (goes_on(s, is_on) && clock_mono_ms() < until_ms)
+        job_pause(s->job, PAUSE_STEP_MS);
+}
+
+static void ship_while_leading(struct shipper *s, struct why *why)
+{
+    struct shipping_report last;
+    enum err e = OK;
+
+    outbox_status(s->job->worker.cluster, &last);
+    if (last.state == SHIPPING_OFF) /* The lag must grow even if the storage never answers. */
+        report(s, OK, why);
+    while (goes_on(s, true)) {
+        bool had_line = s->has_line;
+        uint64_t begun_ms = clock_mono_ms();
+        e = round_run(s, why);
+        if (goes_on(s, true))
+            report(s, e, why);
+        pause_until(s, true,
+                    (had_line ? begun_ms : clock_mono_ms()) +
+                        (s->is_foreign ? FOREIGN_LOOK_EVERY_MS : ROUND_MS));
+    }
+    if (e == OK && s->has_line && ship(s, true, why) != OK)
+        log_warn("jobs", "continuous backup: the last entries are left to the next leader: %s", why->text);
+}
+
+/* The first cluster may have had the setting in its metadata, so a new one looks for a log without it too. */
+static void warn_while_foreign(struct shipper *s, struct why *why)
+{
+    while (goes_on(s, false) && store_refresh(s, why) == OK && owner_check(s, why) != OK && s->is_foreign) {
+        report(s, ERR_CONFLICT, why);
+        pause_until(s, false, clock_mono_ms() + FOREIGN_LOOK_EVERY_MS);
+    }
+}
+
+enum err job_ship(struct job *j, struct why *why)
+{
+    struct shipper s = { .job = j, .storage = arena_strdup(&j->arena, shipping_storage(&j->worker)) };
+
+    if (shipping_period_ms(&j->worker))
+        ship_while_leading(&s, why);
+    else
+        warn_while_foreign(&s, why);
+    blob_store_close(s.store);
+    return OK;
+}
+
+bool shipping_tick(struct worker *w, bool runs)
+{
+    static bool has_looked;
+    bool is_on = shipping_period_ms(w) > 0;
+    struct shipping_report now = { .state = SHIPPING_OFF }, last;
+    struct why used;
+
+    if (!cluster_current(w->cluster))
+        return false;
+    outbox_want(w->cluster, is_on);
+    if (runs)
+        return false;
+    bool can_ship = meta_reader_schema(w->reader) >= V0_4;
+    registry_gc_keep_since(is_on && can_ship ? GC_KEEP_ALL : GC_KEEP_NOTHING);
+    if (is_on && !can_ship) {
+        now.state = SHIPPING_FAILING;
+        fail(&now.problem, ERR_UNAVAILABLE, "nothing is shipped until the upgrade to 0.4.0 is finalized");
+        outbox_report(w->cluster, &now);
+        return false;
+    }
+    if (stopping || !cluster_is_leader(w->cluster))
+        return false;
+    if (is_on)
+        return true;
+    outbox_status(w->cluster, &last);
+    outbox_report(w->cluster, &now);
+    bool looks = last.state == SHIPPING_FOREIGN_LOG || (!has_looked && meta_unused(w->reader, &used) == OK);
+    has_looked = true;
+    return looks;
+}
+
+void shipping_stop(void)
+{
+    stopping = true;
+}

@@ -1,0 +1,264 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The continuous backup: shipping, restoring to the newest state and to a time, damage, and foreign logs."""
+import os
+import re
+import time
+
+import pytest
+
+from backup_site import QUICK_GC, Site, objects, spoil
+from backups import put_storage
+from npm_clients import Home
+from pantera import figure_of, wait_until
+from shipping import moment, shipping_status, wait_shipped, wait_state
+
+
+class Bucket:
+    """A folder and a key file, which outlive the nodes that use them."""
+
+    def __init__(self, make_node, folder):
+        self.make_node, self.folder, self.path = make_node, folder, folder / "bucket"
+        self.storage = {"type": "fs", "path": str(self.path), "shared": True}
+        (folder / "key").write_text(f"0123abcd {os.urandom(32).hex()}\n")
+        self.config = {**QUICK_GC, "storage": self.storage, "backup": {"period": "1h"},
+                       "secrets": {"key_file": str(folder / "key")}}
+
+    def site(self, **config):
+        return Site(self.make_node(config=self.config | config), self.folder / "backups")
+
+    def shipping_site(self, **config):
+        site = self.site(**config)
+        wait_shipped(site.admin)
+        return site
+
+    def pieces(self):
+        return sorted(self.path.glob("backups/log/*/*"))
+
+    def lines(self):
+        return sorted(self.path.glob("backups/log/*.line"))
+
+    def bases(self):
+        return sorted(self.path.glob("backups/*-base-*.json"))
+
+    def write(self, site, name):
+        """Returns the piece with the new file."""
+        site.admin.put(f"/files/{name}", name.encode())
+        wait_shipped(site.admin)
+        return self.pieces()[-1]
+
+
+@pytest.fixture(name="place")
+def _place(make_node, tmp_path):
+    return Bucket(make_node, tmp_path)
+
+
+def restore(site, *words, storage="default", code=0):
+    cli = site.cli()
+    said = cli("backup", "restore", storage, *words, code=code)
+    site.sign_in()
+    return said + cli.err
+
+
+def present(site, *names):
+    return [name for name in names if site.admin.repo("GET", f"/files/{name}").body == name.encode()]
+
+
+def test_the_bucket_and_the_key_bring_everything_back(place):
+    first = place.shipping_site()
+    assert b"private-name" not in place.write(first, "private-name").read_bytes()
+    first.node.kill()
+    before = set(place.path.rglob("*"))
+
+    new = place.site()
+    advice = "pantera backup restore default --keep-storages"
+    wait_state(new.admin, "foreign_log")
+    assert advice in new.cli()("backup", "status")
+    assert advice in new.job("/check", delete_surplus=True)["message"]
+    assert advice in restore(new, code=1)
+    assert set(place.path.rglob("*")) == before
+
+    assert "reached the state of 20" in restore(new, "--keep-storages")
+    assert present(new, "private-name")
+    wait_shipped(new.admin)
+    assert len(place.lines()) == 2
+    first.node.start()
+    wait_state(first.node.admin(), "foreign_log")
+
+
+def test_npm_installs_from_a_deleted_repository_of_the_moment_before(place, tmp_path):
+    def npm_home(site, name):
+        url = f"http://127.0.0.1:{site.node.port}/libs"
+        return Home(tmp_path / name, url, site.admin.authorization.split()[1])
+
+    first = place.shipping_site()
+    first.put_repository("libs", "npm")
+    home = npm_home(first, "publisher")
+    home.npm("publish", cwd=home.package("left", "1.0.0"))
+    before = moment()
+    first.admin.must("DELETE", "/repositories/libs")
+    wait_until("garbage", lambda: figure_of(first.admin, "pantera_store_garbage_objects"))
+    place.write(first, "later")
+    assert "reached the state" in restore(first, "--time", before, "--dry-run")
+    assert "begins at" in restore(first, "--time", "2020-01-01", "--dry-run", code=1)
+    assert "in the past" in restore(first, "--time", "2100-01-01", "--dry-run", code=1)
+
+    copy = place.site(storage={"type": "fs", "path": str(tmp_path / "own")})
+    wait_shipped(copy.admin)
+    put_storage(copy.admin, "first", place.storage)
+    restore(copy, "--time", before, storage="first")
+    home = npm_home(copy, "user")
+    project = home.project(dependencies={"left": "*"})
+    home.npm("install", cwd=project)
+    assert home.has(project, "left") == "1.0.0"
+    assert not present(copy, "later") and present(first, "later")
+    assert len(place.lines()) == 1
+
+
+def halve(path):
+    os.truncate(path, path.stat().st_size // 2)
+
+
+@pytest.mark.parametrize("harm", [
+    os.unlink, *(pytest.param(h, marks=pytest.mark.long) for h in (spoil, halve))])
+def test_a_bad_piece_is_named_and_never_skipped(place, harm):
+    first = place.shipping_site()
+    _, piece, _ = (place.write(first, name) for name in "abc")
+    first.node.kill()
+    harm(piece)
+    name = f"to {int(piece.name.split('-')[0])}" if harm is os.unlink else piece.name
+
+    new = place.site()
+    said = restore(new, "--keep-storages", code=1)
+    assert name in said and not present(new, *"abc")
+    said = restore(new, "--keep-storages", "--time", re.search(r"--time (\S+)`", said)[1], code=1)
+    assert "the latest revocations" in said and present(new, *"abc") == ["a"]
+
+
+def test_the_period_decides_what_is_kept(place):
+    site = place.shipping_site()
+    piece, (base,) = place.write(site, "old"), place.bases()
+    site.admin.repo("DELETE", "/files/old")
+    for name in "ab":
+        place.write(site, name)
+    assert objects(place.path, b"old")
+    site.cli()("settings", "set", "backup", "period=1s")
+    wait_until("the collector", lambda: not objects(place.path, b"old"))
+    wait_until("pruning", lambda: place.write(site, moment()) and not piece.exists() and not base.exists())
+    assert site.admin.api("PUT", "/settings/backup", {"storage": "nowhere"}).status == 400
+
+
+def test_restarts_and_new_leaders_continue_the_line(place, make_cluster):
+    cluster = make_cluster(place.storage, place.config)
+    wait_shipped(cluster.leader().admin())
+    for name in "ab":
+        leader = cluster.leader()
+        leader.admin().put(f"/files/{name}", name.encode())
+        leader.kill()
+        leader.start()
+    for node in cluster.nodes:
+        wait_shipped(node.admin())
+    for node in cluster.nodes:
+        node.kill()
+    assert len(place.lines()) == 1
+    new = place.site()
+    restore(new, "--keep-storages")
+    assert present(new, *"ab") == ["a", "b"]
+
+
+@pytest.mark.long
+def test_an_idle_node_writes_nothing_and_a_busy_one_once_a_second(place):
+    site = place.shipping_site()
+    before, begun = len(place.pieces()), time.monotonic()
+    while time.monotonic() < begun + 4:
+        site.admin.put(f"/files/{moment()}", b"x")
+    wait_shipped(site.admin)
+    assert len(place.pieces()) - before <= time.monotonic() - begun + 2
+    time.sleep(15)
+    pieces = place.pieces()
+    time.sleep(70)  # The node notes its disk and its requests in each minute.
+    assert place.pieces() == pieces
+
+
+@pytest.mark.long
+def test_a_failing_storage_stops_the_collector_but_no_write(place):
+    site = place.shipping_site(backup={"period": "1s"})
+    place.write(site, "old")
+    log, away = place.path / "backups/log", place.path / "away"
+    site.node.pause()
+    log.rename(away)
+    log.touch()
+    site.node.resume()
+    site.admin.repo("DELETE", "/files/old")
+    site.admin.put("/files/new", b"new")
+    assert wait_state(site.admin, "failing")["problem"]
+    wait_until("a long lag", lambda: figure_of(site.admin, "pantera_backup_lag_seconds") > 4)
+    assert objects(place.path, b"old")
+    site.node.kill()
+    log.unlink()
+    away.rename(log)
+    site.node.start()
+    site.sign_in()
+    wait_shipped(site.admin)
+    wait_until("the collector", lambda: not objects(place.path, b"old"))
+    assert [line.name[:6] for line in place.lines()] == ["000001"]
+
+
+@pytest.mark.long
+def test_half_a_last_piece_is_shipped_again(place):
+    site = place.shipping_site()
+    _, piece = (place.write(site, name) for name in "ab")
+    site.node.kill()
+    halve(piece)
+    site.node.start()
+    site.sign_in()
+    wait_shipped(site.admin)
+    site.admin.put("/files/c", b"c")
+    site.node.stop()  # A node that stops on purpose ships the rest.
+    new = place.site()
+    restore(new, "--keep-storages")
+    assert present(new, *"abc") == ["a", "b", "c"]
+
+
+@pytest.mark.long
+def test_a_verification_finds_damage_and_orders_a_base(place):
+    site = place.shipping_site()
+    piece = place.write(site, "a")
+    site.job("/backups", storage="default", metadata_only=True, keep=1)
+    assert site.job("/backups/verify", storage="default")["state"] == "done"
+    spoil(piece)
+    assert piece.name in site.job("/backups/verify", storage="default")["message"]
+    wait_until("a new base", lambda: len(place.bases()) == 2)
+    place.write(site, "b")
+    site.node.kill()
+    new = place.site()
+    restore(new, "--keep-storages")
+    assert present(new, *"ab") == ["a", "b"]
+
+
+@pytest.mark.long
+def test_a_gap_is_reported_and_a_wrong_moment_can_be_corrected(place):
+    site = place.shipping_site()
+    place.write(site, "a")
+    site.admin.must("PUT", "/settings/backup", {"period": 0})
+    wait_state(site.admin, "off")
+    site.admin.put("/files/b", b"b")
+    in_gap = moment()
+    time.sleep(1)
+    site.admin.must("PUT", "/settings/backup", {"period": "1h"})
+    place.write(site, "c")
+    after_gap = moment()
+    site.node.kill()
+
+    second = place.site(backup={"period": "0s"})
+    wait_state(second.admin, "foreign_log")
+    assert "the log has nothing between" in restore(second, "--keep-storages", "--time", in_gap)
+    assert present(second, *"abc") == ["a"]
+    second.admin.must("PUT", "/settings/backup", {"period": "1h"})
+    wait_shipped(second.admin)
+    second.node.kill()
+
+    third = place.site()
+    restore(third, "--keep-storages", "--time", after_gap)
+    assert present(third, *"abc") == ["a", "b", "c"]
+    wait_shipped(third.admin)
+    assert shipping_status(third.admin)["earliest"] < in_gap
