@@ -125,8 +125,7 @@ static const struct example {
       "an access token of 'ann' was revoked", REVOKED, "a,g1", NULL },
     { "UPDATE signing_key SET kid = 'k2'", "the key that signs tokens was replaced",
       "SELECT group_concat(kid) FROM signing_key", "k2", NULL },
-    { "UPDATE repo_key SET id = 'K2'",
-      "the signing key K1 of 'libs' was deleted; rebuild its indexes to sign them anew",
+    { "UPDATE repo_key SET id = 'K2'", "the signing key K1 of 'libs' was deleted",
       "SELECT group_concat(id) FROM repo_key", "K2", NULL },
     /* webhooks and settings */
     { "DELETE FROM webhook", "the webhook 'hook' was deleted", "SELECT id FROM webhook", "", A_WEBHOOK },
