@@ -103,7 +103,8 @@ def make_repositories(admin):
 # One statement for many rows, because the full-text index writes a segment for each statement.
 INSERT = """
 INSERT INTO blob (id, store, sha256, key, size, refs, created_ms)
-    SELECT {blob} + rowid, 'default', randomblob(32), 'blobs/00/' || lower(hex(randomblob(16))), 1000, 1,
+    SELECT {blob} + rowid, 'default', randomblob(32),
+           printf('blobs/%02x/%02x', rowid % 256, rowid % 256) || lower(hex(randomblob(15))), 1000, 1,
            {now} FROM new;
 INSERT INTO artifact (doc, repo_id, path, blob_id, size, created_ms, modified_ms, owner, name, version)
     SELECT {doc} + rowid, (SELECT id FROM repository r WHERE r.name = repo), path, {blob} + rowid, 1000,
