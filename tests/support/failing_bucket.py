@@ -8,12 +8,6 @@ from slow_bucket import BucketHandler, SlowBucket
 
 
 class FailingHandler(BucketHandler):
-    def do_GET(self):
-        if "list-type" in self.target()[1]:  # enough for a first backup
-            self.answer(200, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
-        else:
-            super().do_GET()
-
     def parse_request(self):
         if not super().parse_request():
             return False

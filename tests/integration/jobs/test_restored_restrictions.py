@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Going back in time keeps later revocations and blocks. test_restrictions.c has the single rules."""
+import base64
+import contextlib
+import hashlib
+
+import pytest
+
+from backup_site import Site
+from drivers import FORMATS
+from pantera import PASSWORD, Client, Node, wait_until
+from people import Person, new_token, totp
+from shipping import moment, wait_shipped
+
+NEW_PASSWORD = "Another-Password-2!"
+BAD_DIGEST = "sha256:" + hashlib.sha256(b"bad").hexdigest()
+UNDONE = ["user 'deleted' was deleted", "user 'disabled' was disabled",
+          "the password of 'robbed' was changed",
+          "all tokens and sessions of 'robbed' were ended", "the role 'team' lost rights",
+          "the token 't' of 'dev' was revoked", "a session of 'dev' was ended",
+          f"digest {BAD_DIGEST} was blocked: malware"]
+
+
+def start_shipping(site):
+    site.admin.must("PUT", "/settings/backup", {"period": "1h", "storage": "backups"})
+    wait_shipped(site.admin)
+
+
+def sign_out(client):
+    (session,) = client.must("GET", "/auth/sessions")["sessions"]
+    client.must("DELETE", f"/auth/sessions/{session['id']}")
+
+
+class Incident:
+    """After `time`, people lose access, a file is blocked, and a repository is deleted by mistake."""
+
+    def __init__(self, site):
+        self.site, admin, node = site, site.admin, site.node
+        admin.put_repo("libs")
+        admin.put("/libs/good", b"good")
+        admin.put("/libs/bad", b"bad")
+        admin.put_role("team", {"libs": ["read", "write"]})
+        for name in ("dev", "deleted", "disabled", "robbed"):
+            admin.put_user(name, roles=["team"])
+        session = Client(node).login("dev")
+        self.kept, (token, token_id) = Client(node, token=new_token(session)[0]), new_token(session)
+        self.ended = {name: Client(node, name, PASSWORD) for name in ("deleted", "disabled", "robbed")}
+        self.ended |= {"token": Client(node, token=token), "session": session,
+                       "session of robbed": Client(node).login("robbed")}
+        start_shipping(site)
+        self.time = moment()
+
+        later_token, later_id = new_token(session)
+        self.later_token = Client(node, token=later_token)
+        for revoked in (token_id, later_id):
+            session.must("DELETE", f"/auth/tokens/{revoked}")
+        sign_out(session)
+        self.ended["later session"] = Client(node).login("dev")
+        sign_out(self.ended["later session"])
+        admin.must("DELETE", "/users/deleted")
+        admin.must("POST", "/users/disabled/disable")
+        admin.put_user("robbed", NEW_PASSWORD, ["team"])
+        admin.put_role("team", {"libs": ["read"], "files": ["write"]})
+        admin.must("POST", "/blocks", {"digest": BAD_DIGEST, "reason": "malware"})
+        admin.must("DELETE", "/repositories/libs")
+        wait_shipped(admin)
+
+    def statuses(self, node):
+        return {name: client.at(node).repo("GET", "/libs/good").status for name, client in self.ended.items()}
+
+
+@pytest.fixture(scope="module", name="incident")
+def incident_fixture(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("incident")
+    node = Node(str(folder / "node"))
+    with contextlib.ExitStack() as stack:
+        stack.callback(node.kill)
+        yield Incident(Site(node.start(), folder / "backups"))
+
+
+def go_back(new, first, time, *options):
+    """The sentences that the command lists."""
+    key_file = first.backups.parent / "saved.key"
+    key_file.write_text(first.key(), encoding="ascii")
+    out = new.cli()("backup", "restore", "backups", "--time", time, "--key-file", str(key_file), *options)
+    return [line.strip() for line in out.splitlines() if line.startswith("  ")]
+
+
+def test_restrictions_are_listed_and_applied_again(incident, make_node):
+    new = Site(make_node(), incident.site.backups)
+    assert go_back(new, incident.site, incident.time, "--dry-run") == UNDONE
+    assert new.admin.api("GET", "/repositories/libs").status == 404
+
+    assert go_back(new, incident.site, incident.time) == UNDONE
+    assert incident.statuses(new.node) == dict.fromkeys(incident.ended, 401)
+    incident.later_token.at(new.node).get("/libs/good", 401)
+    Client(new.node, "robbed", NEW_PASSWORD).get("/libs/good")
+    dev = incident.kept.at(new.node)
+    assert dev.get("/libs/good").body == b"good"
+    dev.get("/libs/bad", 403)
+    assert dev.repo("PUT", "/libs/new", b"new").status == 403
+    assert dev.repo("PUT", "/files/new", b"new").status == 404  # the later grant is undone
+
+
+def test_the_operator_can_decline(incident, make_node):
+    new = Site(make_node(), incident.site.backups)
+    assert go_back(new, incident.site, incident.time, "--no-reapply") == UNDONE
+    assert incident.statuses(new.node) == dict.fromkeys(incident.ended, 200)
+    incident.later_token.at(new.node).get("/libs/good", 401)
+    incident.kept.at(new.node).get("/libs/bad")
+    incident.kept.at(new.node).put("/libs/new", b"new")
+
+
+@pytest.mark.long
+def test_secrets_that_a_later_key_has_sealed_are_usable(make_node, tmp_path):
+    first = Site(make_node(), tmp_path / "backups")
+    (deb,) = [kind for kind in FORMATS if kind.name == "deb"]
+    keys = "/repositories/apt/signing-keys"
+    first.put_repository("apt", "deb")
+    assert deb.publish(first.admin, "apt", deb.packages[0], "1.0.0", "content").status < 300
+    first.admin.put_user("careful")
+    start_shipping(first)
+    time, old_session = moment(), first.admin
+    (old_key,) = first.admin.must("GET", keys)["items"]
+
+    first.admin.must("POST", "/cluster/rotate-key")
+    person = Person(first.admin, [first.node] * 2, "careful")
+    new_key = first.admin.must("POST", keys, {})["fingerprint"]
+    first.admin.must("DELETE", f"{keys}/{old_key['fingerprint']}")
+    first.admin.must("POST", "/auth/signing-key", {"end_tokens": True})
+    first.sign_in()
+    wait_shipped(first.admin)
+
+    new = Site(make_node(), first.backups)
+    assert "the key that signs tokens was replaced" in go_back(new, first, time)
+    assert old_session.at(new.node).api("GET", "/auth/me").status == 401
+    assert person.sign_in(new.node).status == 401
+    assert person.sign_in(new.node, totp(person.secret, person.step)).status == 401
+    assert person.sign_in(new.node, person.code()).status == 200
+    new.sign_in()
+
+    def signature():
+        armored = new.admin.get("/apt/dists/stable/Release.gpg").body
+        return base64.b64decode(armored.split(b"\n\n")[1].split(b"\n=")[0])
+
+    wait_until("a signature of the new key", lambda: bytes.fromhex(new_key) in signature())
