@@ -43,6 +43,9 @@ bool deletions_held(struct meta_reader *r);
  * of one cluster's replica. Carried secrets may be sealed with any key that the newest copy uses. */
 enum err meta_restrictions_carry(const char *path, const char *newest_path, bool applies, int64_t now_ms,
                                  json_t *undone, struct why *why);
+/* True if `newest_path` comes from a restore to a time before the state of `path`. Then it cannot tell what
+ * became of the rows that were made in between. */
+bool meta_copies_have_forked(const char *path, const char *newest_path);
 /* meta_restrictions_carry needs grants_are_lost (pantera/auth/loss.h). Set it before the cluster starts. */
 typedef bool meta_rights_lost(const json_t *before, const json_t *after);
 void meta_set_rights_lost(meta_rights_lost *judge);

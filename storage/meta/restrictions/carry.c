@@ -4,17 +4,18 @@
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/format.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/restrictions/rights.h"
 
-enum { STATEMENTS_MOST = 5 };
+enum { STATEMENTS_MOST = 5, NO_FORK = -1 };
 
 static const struct restriction_rule {
     const char *table, *find, *apply[STATEMENTS_MOST];
     meta_op *operation;
     int schema;
-    bool can_lock_out;
+    bool can_lock_out, across_forks;
 } rules[] = {
 #define RULE(name, ...) { .table = name, __VA_ARGS__ },
 #define NO_RULE(reason, ...)
@@ -131,6 +132,34 @@ static void sql_now_ms(sqlite3_context *context, int count, sqlite3_value **valu
     sqlite3_result_int64(context, txn_now(sqlite3_user_data(context)));
 }
 
+static void sql_fork_ms(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    const int64_t *fork_ms = sqlite3_user_data(context);
+
+    if (*fork_ms != NO_FORK)
+        sqlite3_result_int64(context, *fork_ms);
+}
+
+static void sql_stores_signatures(sqlite3_context *context, int count, sqlite3_value **values)
+{
+    const char *type = (const char *)sqlite3_value_text(values[0]);
+    const struct meta_format *format = type_rules(type);
+    bool is_hosted = !type[type_format_length(type)];
+
+    sqlite3_result_int(context, is_hosted && format && format->whole_indexes);
+}
+
+/* The time of the last audit row that both copies have, if the restored copy has later ones. */
+static int64_t fork_time(struct txn *t)
+{
+    struct sql *q = sql_txn(t, "SELECT o.time_ms, o.seq < (SELECT max(seq) FROM audit) FROM audit o "
+                               "CROSS JOIN newest.audit n USING (seq, hash) ORDER BY o.seq DESC LIMIT 1");
+    int64_t fork_ms = sql_row(q) && sql_int(q, 1) ? sql_int(q, 0) : NO_FORK;
+
+    sql_end(q);
+    return fork_ms;
+}
+
 static enum err copies_open(struct txn *t, const char *path, const char *newest_path, struct why *why)
 {
     struct arena *a = txn_arena(t);
@@ -144,6 +173,8 @@ static enum err copies_open(struct txn *t, const char *path, const char *newest_
         return comparison_failed(db, "opening", why);
     connection_exec(db, "PRAGMA temp_store = MEMORY");
     check(sqlite3_create_function(db, "now_ms", 0, SQLITE_UTF8, t, sql_now_ms, NULL, NULL) == SQLITE_OK);
+    check(sqlite3_create_function(db, "stores_signatures", 1, SQLITE_UTF8, NULL, sql_stores_signatures, NULL,
+                                  NULL) == SQLITE_OK);
     rights_functions_add(db);
     return OK;
 }
@@ -162,14 +193,17 @@ static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct 
 {
     sqlite3 *db = t->connection->db;
     int schema = common_schema(t);
+    int64_t fork_ms = fork_time(t);
     enum err e = OK;
 
     if (schema < V0_2) /* the first release with backups */
         return fail(why, ERR_NOT_IMPLEMENTED, "schema %d is too old for a comparison with the newest state",
                     schema);
+    check(sqlite3_create_function(db, "fork_ms", 0, SQLITE_UTF8, &fork_ms, sql_fork_ms, NULL, NULL) ==
+          SQLITE_OK);
     connection_exec(db, "BEGIN");
     for (size_t i = 0; e == OK && i < sizeof rules / sizeof *rules; i++)
-        if (rules[i].schema <= schema)
+        if (rules[i].schema <= schema && (fork_ms == NO_FORK || rules[i].across_forks))
             e = rule_carry(t, &rules[i], undone, why);
     if (e != OK || !applies)
         return e; /* closing the connection rolls back */
@@ -192,4 +226,16 @@ enum err meta_restrictions_carry(const char *path, const char *newest_path, bool
     arena_release(&t.arena);
     connection_close(&c);
     return e;
+}
+
+bool meta_copies_have_forked(const char *path, const char *newest_path)
+{
+    struct connection c = { .db = NULL };
+    struct txn t = { .connection = &c };
+
+    arena_init(&t.arena);
+    bool have_forked = copies_open(&t, path, newest_path, NULL) == OK && fork_time(&t) != NO_FORK;
+    arena_release(&t.arena);
+    connection_close(&c);
+    return have_forked;
 }

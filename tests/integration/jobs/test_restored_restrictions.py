@@ -144,3 +144,35 @@ def test_secrets_that_a_later_key_has_sealed_are_usable(make_node, tmp_path):
         return base64.b64decode(armored.split(b"\n\n")[1].split(b"\n=")[0])
 
     wait_until("a signature of the new key", lambda: bytes.fromhex(new_key) in signature())
+
+
+@pytest.mark.long
+def test_what_a_too_early_restore_has_lost_is_not_taken_for_revoked(make_node, tmp_path):
+    first = Site(make_node(), tmp_path / "backups")
+    first.admin.put_user("old", roles=["reader"])
+    start_shipping(first)
+    too_early = moment()
+    for name in ("hired", "fired"):
+        first.admin.put_user(name, roles=["reader"])
+    token = new_token(first.admin)[0]
+    first.admin.put("/files/a", b"a")
+    right = moment()
+    first.admin.must("DELETE", "/users/fired")
+    wait_shipped(first.admin)
+    first.node.kill()
+
+    second = Site(make_node(), first.backups)
+    go_back(second, first, too_early, "--keep-storages")
+    second.sign_in()
+    second.admin.must("DELETE", "/users/old")
+    second.admin.must("DELETE", "/roles/developer")
+    wait_shipped(second.admin)
+    second.node.kill()
+
+    third = Site(make_node(), first.backups)
+    assert [text.partition(";")[0] for text in go_back(third, first, right, "--keep-storages")] == [
+        "user 'old' was deleted", "after an earlier restore, the audit log had role.delete of 'developer'",
+        "user 'fired' was deleted"]
+    Client(third.node, token=token).get("/files/a")
+    for name, status in {"hired": 200, "fired": 401, "old": 401}.items():
+        Client(third.node, name, PASSWORD).get("/files/a", status)

@@ -61,7 +61,7 @@ static const struct example {
       "SELECT count(*) FROM token", "0", NULL },
     { "UPDATE user SET enabled = 0, epoch_ms = 3 WHERE name = 'ann'", "user 'ann' was disabled", REVOKED,
       "ci,old,r1", NULL },
-    { "UPDATE user SET password = 'b', email = 'b@x', epoch_ms = 3 WHERE name = 'ann'",
+    { "UPDATE user SET password = 'b', version = 2, email = 'b@x', epoch_ms = 3 WHERE name = 'ann'",
       "the password of 'ann' was changed|the mail address of 'ann' was changed|all tokens and sessions of "
       "'ann' were ended",
       "SELECT password || email || epoch_ms FROM user WHERE name = 'ann'", "bb@x3", NULL },
@@ -166,6 +166,10 @@ static const struct example {
       "x was reported as a threat", "SELECT reporter FROM threat_report JOIN indicator ON id = indicator",
       "ann", NULL },
     /* all that goes with a repository */
+    { "DELETE FROM repository WHERE id = 1; INSERT INTO audit VALUES (1, 2, '', '', '', 'project.member', "
+      "'', 'libs/ann', NULL, NULL, '', '')",
+      "before its repository was deleted, the audit log had project.member of 'libs/ann'" ONLY_LISTED,
+      REVOKED, "", NULL },
     { "DELETE FROM repository WHERE id = 1; DELETE FROM repo_key; DELETE FROM cooldown_exemption; DELETE "
       "FROM cooldown_decision;"
       "DELETE FROM role WHERE name GLOB 'project/*'; DELETE FROM user_role WHERE role GLOB 'project/*';"

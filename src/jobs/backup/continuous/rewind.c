@@ -198,43 +198,80 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
 
 /* --- what going back undoes --- */
 
-static enum err restrictions_carry(struct job *j, const char *path, const char *newest_path, struct why *why)
-{
-    bool applies = !json_is_false(json_object_get(j->args, "reapply"));
-    json_t *all = json_array(), *named = json_array(), *text;
-    size_t i;
-    enum err e = meta_restrictions_carry(path, newest_path, applies, clock_wall_ms(), all, why);
+struct comparison {
+    const char *path;
+    json_t *undone;
+    bool applies, has_forked;
+};
 
-    json_array_foreach (all, i, text) {
+/* Two comparisons can find the same. */
+static void undone_report(struct job *j, const struct comparison *c)
+{
+    json_t *named = json_array(), *seen = json_in(&j->arena, json_object()), *text;
+    size_t i;
+
+    json_array_foreach (c->undone, i, text) {
+        if (json_object_get(seen, json_string_value(text)))
+            continue;
+        json_object_set(seen, json_string_value(text), json_true());
         log_info("jobs", "restore: after the restored time: %s", json_string_value(text));
-        if (i < UNDONE_NAMED)
+        if (json_array_size(named) < UNDONE_NAMED)
             json_array_append(named, text);
     }
-    job_note(j, "undone_count", (int64_t)json_array_size(all));
+    job_note(j, "undone_count", (int64_t)json_object_size(seen));
     json_object_set_new(j->progress, "undone", named);
-    json_object_set_new(j->progress, "reapplied", json_boolean(applies));
-    json_decref(all);
-    return e;
+    json_object_set_new(j->progress, "reapplied", json_boolean(c->applies));
 }
 
 /* Going back is the way around a damaged log, so such damage is a loss here, and no reason to stop. */
-static enum err compare_with_newest(struct rewind *r, const struct backup_entry *base, const char *path,
-                                    struct why *why)
+static enum err compare_with_time(struct rewind *r, int64_t until_ms, struct comparison *c, struct why *why)
 {
-    const char *newest_path = arena_printf(&r->job->arena, "%s.newest", path);
+    const char *later_path = arena_printf(&r->job->arena, "%s.newest", c->path);
+    const struct backup_entry *base = base_until(r, until_ms);
     struct walk w;
-    enum err e = backup_metadata(r->job, r->store, base, newest_path, why);
-    bool has_base = e == OK;
 
+    /* An operator names an older base if a newer one is damaged. */
+    if (!base || (json_string_at(r->job->args, "backup") && r->backup->line == base->line))
+        base = r->backup;
+    enum err e = backup_metadata(r->job, r->store, base, later_path, why);
+    bool has_base = e == OK;
     if (has_base)
-        e = log_replay(r, base, NEWEST, newest_path, &w, why);
+        e = log_replay(r, base, until_ms, later_path, &w, why);
     if (is_fault_of_log(e)) {
         job_lose(r->job, "the latest revocations and blocks (%s)", why->text);
         e = OK;
     }
-    if (e == OK && has_base)
-        e = restrictions_carry(r->job, path, newest_path, why);
-    unlink(newest_path);
+    if (e == OK && has_base) {
+        c->has_forked = meta_copies_have_forked(c->path, later_path);
+        e = meta_restrictions_carry(c->path, later_path, c->applies, clock_wall_ms(), c->undone, why);
+    }
+    unlink(later_path);
+    return e;
+}
+
+/* Returns the first line of the cluster that followed that of the chosen base, or NULL. */
+static const struct line *successor_line(const struct rewind *r)
+{
+    for (const struct line *l = r->lines.all; r->backup->line && l < r->lines.all + r->lines.count; l++)
+        if (l->number > r->backup->line && strcmp(l->cluster, r->backup->cluster) != 0)
+            return l;
+    return NULL;
+}
+
+/* If the successor went back even further, only the first cluster's last state has all its revocations. */
+static enum err compare_with_newest(struct rewind *r, const char *path, struct why *why)
+{
+    const struct line *successor = successor_line(r);
+    struct comparison c = { .path = path,
+                            .undone = json_in(&r->job->arena, json_array()),
+                            .applies = !json_is_false(json_object_get(r->job->args, "reapply")) };
+    enum err e = compare_with_time(r, NEWEST, &c, why);
+    const char *newest_key_id = r->key_id;
+
+    if (e == OK && c.has_forked && successor)
+        e = compare_with_time(r, successor->begun_ms - 1, &c, why);
+    r->key_id = newest_key_id;
+    undone_report(r->job, &c);
     return e;
 }
 
@@ -274,10 +311,7 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
     }
     if (e || is_newest || !newest)
         return e;
-    /* An operator names an older base if a newer one is damaged. */
-    if (json_string_at(r->job->args, "backup") && r->backup->line == newest->line)
-        newest = r->backup;
-    return compare_with_newest(r, newest, path, why);
+    return compare_with_newest(r, path, why);
 }
 
 void rewind_release(struct rewind *r)
