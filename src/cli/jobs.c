@@ -65,12 +65,13 @@ static void notes_show(const json_t *progress)
 }
 
 /* A command that fails prints nothing on standard output. */
-static void result_line(const json_t *progress, const char *text)
+static void result_line(const json_t *progress, char *text)
 {
+    cli_tame(text);
     if (json_object_get(progress, "lost"))
         cli_say("%s", text);
     else
-        cli_print_line(text);
+        puts(text);
 }
 
 /* Shows which time a restore has reached, and what going back undoes. */
