@@ -29,16 +29,12 @@ const ago = new Intl.RelativeTimeFormat(locale, {numeric: 'auto'});
 
 export const dateTime = (text) => moment.format(new Date(text));
 
+const TIME_UNITS = Object.entries({day: 86400, hour: 3600, minute: 60});
+
 // "now", "3 hours ago" within a week, else the day; also for times to come.
 export function when(text) {
   const seconds = (new Date(text) - Date.now()) / 1000;
-  const [unit, length] =
-      [
-        ['day', 86400],
-        ['hour', 3600],
-        ['minute', 60],
-      ].find(([, l]) => Math.abs(seconds) >= l) ??
-      ['second', Infinity];
+  const [unit, length] = TIME_UNITS.find(([, l]) => Math.abs(seconds) >= l) ?? ['second', Infinity];
   return Math.abs(seconds) > 7 * 86400 ? day.format(new Date(text)) :
                                          ago.format(Math.round(seconds / length), unit);
 }
@@ -55,6 +51,13 @@ export function size(bytes) {
         maximumSignificantDigits: 3,
       })
       .format(bytes);
+}
+
+// "0.4 sec", "7 days": in the largest unit that fits.
+export function duration(seconds) {
+  const [unit, length] = TIME_UNITS.find(([, l]) => seconds >= l) ?? ['second', 1];
+  return new Intl.NumberFormat(locale, {style: 'unit', unit, maximumFractionDigits: 1})
+      .format(seconds / length);
 }
 
 export const number = (value) => new Intl.NumberFormat(locale).format(value);

@@ -4,10 +4,11 @@
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
-import {size, t, when} from '../../texts.js';
+import {duration, size, t, when} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {card, emptyState} from '../../ui/parts.js';
 import {recentMatches} from '../affected/matches.js';
+import {continuousTone} from '../system/continuous.js';
 import {liveStorages} from '../system/live.js';
 import {readMetrics} from '../system/metrics.js';
 import {obstacleText} from '../system/upgrade.js';
@@ -46,11 +47,25 @@ function suspendedRules(all, reader) {
                                                   }));
 }
 
+/** @type {(status: Json) => Problem[]} */
+function continuousBackup(status) {
+  const tone = continuousTone(status);
+  if (tone !== 'bad' && tone !== 'warn') return [];
+  return [{
+    tone,
+    icon: 'archive',
+    title: t('attention.continuous'),
+    text: status.problem ?? t('attention.continuous.why', {lag: duration(status.lag_seconds)}),
+    href: '/console/system/backups',
+  }];
+}
+
 /** @type {(metrics: Metrics) => Problem[]} */
 function backups(metrics) {
   const last = Math.max(...['backup', 'metadata_backup'].map(
       (kind) => metrics.value('job_last_success_timestamp_seconds', {kind})));
   if (last && daysUntil(last) > -BACKUP_DAYS) return [];
+  if (!last && metrics.value('backup_state', {state: 'shipping'})) return [];
   return [{
     tone: 'warn',
     icon: 'archive',
@@ -146,8 +161,11 @@ async function failingComparison() {
   }];
 }
 
-/** @type {(all: Json[], stats: Json, reader: Reader) => Promise<{count: number, card: HTMLElement}>} */
-export async function attention(all, stats, reader) {
+/**
+ * @type {(all: Json[], stats: Json, continuous: Json, reader: Reader) =>
+ *     Promise<{count: number, card: HTMLElement}>}
+ */
+export async function attention(all, stats, continuous, reader) {
   const operator = reader.may('api_admin_permissions', 'admin');
   const [metrics, status, unsafeBackups, directory, matches] = await Promise.all([
     operator && readMetrics(reader), operator && get('/cluster'), operator ? backupsBesideFiles(all) : [],
@@ -156,8 +174,8 @@ export async function attention(all, stats, reader) {
   ]);
   const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
-    ...matches, ...directory, ...upstreams(all), ...suspendedRules(all, reader),
-    ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
+    ...(continuous ? continuousBackup(continuous) : []), ...matches, ...directory, ...upstreams(all),
+    ...suspendedRules(all, reader), ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];
   const items = problems.map(

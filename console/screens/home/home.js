@@ -9,6 +9,7 @@ import {formatBadge} from '../../ui/formats.js';
 import {icon} from '../../ui/icons.js';
 import {card, figure, grid, linkButton, progressBar} from '../../ui/parts.js';
 import {allRepositories, mayCreate, quickstartButton} from '../repositories/overview.js';
+import {continuousFigure, continuousStatus} from '../system/continuous.js';
 
 import {attention} from './attention.js';
 
@@ -52,8 +53,8 @@ function firstSteps(all, reader) {
   return card({title: t('first steps'), lead}, items.length > 0 && h('ol', {class: 'rows steps'}, items));
 }
 
-/** @type {(stats: Json, data: Json[], reader: Reader) => HTMLElement} */
-function figures(stats, data, reader) {
+/** @type {(stats: Json, data: Json[], continuous: Json, reader: Reader) => HTMLElement} */
+function figures(stats, data, continuous, reader) {
   const hits = sum(data, 'cache_hits');
   const misses = sum(data, 'cache_misses');
   const blocked = sum(data, 'blocked');
@@ -85,7 +86,8 @@ function figures(stats, data, reader) {
         value: number(blocked),
         href: reader.may('api_cooldown_permissions', 'read') && '/console/policy',
         note: t('blocked downloads.note', {n: number(stats.blocked_count)})
-      }));
+      }),
+      continuous && continuous.state !== 'off' && continuousFigure(continuous));
 }
 
 /** @type {(data: Json[], week: boolean) => HTMLElement} */
@@ -127,12 +129,16 @@ function largest(top) {
 /** @type {ScreenMaker} */
 export async function home(_, query, reader) {
   const week = query.get('period') === '7d';
-  const [stats, {data}, all] = await Promise.all([
+  const [stats, {data}, all, continuous] = await Promise.all([
     get('/dashboard/stats'),
     get(`/dashboard/traffic?period=${week ? '7d' : '24h'}`),
     allRepositories(reader),
+    continuousStatus(reader),
   ]);
-  const problems = await attention(all, stats, reader);
+  const problems = await attention(all, stats, continuous, reader);
+  // The first steps would make repositories, and a restore refuses a cluster that has any.
+  if (!stats.artifact_count && continuous?.state === 'foreign_log')
+    return screen({title: t('home')}, problems.card);
   if (!stats.artifact_count)
     return screen({title: t('home')}, firstSteps(all, reader), problems.count > 0 && problems.card);
   return screen(
@@ -141,5 +147,6 @@ export async function home(_, query, reader) {
         lead: t(week ? 'about week' : 'about day'),
         actions: mayCreate(reader) && quickstartButton(true)
       },
-      figures(stats, data, reader), chart(data, week), grid(problems.card, largest(stats.top_repos)));
+      figures(stats, data, continuous, reader), chart(data, week),
+      grid(problems.card, largest(stats.top_repos)));
 }

@@ -10,6 +10,7 @@ import {card, emptyState, linkButton, notice} from '../../ui/parts.js';
 import {sortableTable} from '../../ui/table.js';
 import {allRepositories} from '../repositories/overview.js';
 
+import {continuousCard, continuousStatus} from './continuous.js';
 import {jobList} from './jobs.js';
 import {liveStorages} from './live.js';
 
@@ -17,11 +18,15 @@ import {liveStorages} from './live.js';
 const address = (storage) => `/console/system/backups?${new URLSearchParams({storage})}`;
 
 /** @param {Json} job */
-const concernsBackups = (job) => ['backup', 'verify', 'restore'].includes(job.kind);
+const concernsBackups = (job) => ['backup', 'base', 'verify', 'restore'].includes(job.kind);
 
 /** @type {(storage: string, reader: Reader) => import('../../ui/table.js').Column[]} */
 const columns = (storage, reader) =>
-    [{title: t('made'), sort: (b) => b.made ?? '', cell: (b) => (b.made ? dateTime(b.made) : b.name)},
+    [{
+      title: t('made'),
+      sort: (b) => b.made ?? '',
+      cell: (b) => [b.made ? dateTime(b.made) : b.name, b.base && [' ', tag(t('backup.base'), 'info')]]
+    },
      {title: t('field.name'), minor: true, cell: (b) => h('code', null, b.name)},
      {
        title: t('backup.content'),
@@ -78,8 +83,8 @@ const restoreCard = (storage) => card(
 
 /** @type {ScreenMaker} */
 export async function backups(_, query, reader) {
-  const [storages, jobs, live] =
-      await Promise.all([get('/storages'), get('/jobs'), allRepositories(reader).then(liveStorages)]);
+  const [storages, jobs, live, continuous] = await Promise.all(
+      [get('/storages'), get('/jobs'), allRepositories(reader).then(liveStorages), continuousStatus(reader)]);
   /** @type {string[]} */
   const names = storages.map((/** @type {Json} */ s) => s.name);
   const wanted = query.get('storage') ?? jobs.items.find(concernsBackups)?.options?.storage;
@@ -110,6 +115,7 @@ export async function backups(_, query, reader) {
         lead: t('about backups'),
         actions: action(t('new backup'), () => newBackup(names, live, storage, reader), {kind: 'first'})
       },
+      continuous && continuousCard(continuous),
       names.length > 1 &&
           tabs(t('storages'), ...names.map((name) => [name, address(name), name === storage])),
       h('div', {class: 'spaced'}, live.includes(storage) && notice('warn', t('backup.live', {name: storage})),

@@ -19,6 +19,7 @@ const TONES = {
 /** @type {Record<string, string>} */
 const ICONS = {
   backup: 'archive',
+  base: 'archive',
   verify: 'shield',
   restore: 'refresh',
   check: 'check',

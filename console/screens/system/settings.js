@@ -20,14 +20,21 @@ const SECTIONS = {
   },
   http_server: {request_timeout: 'text', idle_timeout: 'text'},
   advisories: {sources: 'list', interval: 'text'},
+  backup: {period: 'text', storage: 'text'},
   downloads: {keep_days: 'number', max_rows: 'number', addresses: 'switch'},
   logging: {level: 'word', access: 'switch'},
   metrics: {endpoint: 'text', enabled: 'switch'},
 };
+const DAY_SECONDS = 86400;
 const LEVELS = ['debug', 'info', 'warn', 'error'];
 
-/** The server writes a duration as "PT60S", and also reads "60s". @param {Json} value */
-const readable = (value) => (typeof value === 'string' ? value.replace(/^PT(\d+)S$/, '$1s') : value);
+/** The server writes a duration as "PT60S", and also reads "60s" and "7d". @param {Json} value */
+function readable(value) {
+  const match = /^PT(\d+)S$/.exec(value);
+  if (!match) return value;
+  const seconds = Number(match[1]);
+  return seconds && seconds % DAY_SECONDS === 0 ? `${seconds / DAY_SECONDS}d` : `${seconds}s`;
+}
 
 /**
  * The keys that nobody has changed keep following each node's configuration.
