@@ -100,12 +100,19 @@ monitoring:
   interval: "30s"
   # Labels by which your Prometheus selects monitors and rules.
   labels: {}
+clusterKey:
+  # A secret whose key `cluster.key` has the keys that seal secrets and backups. Keep a copy outside Kubernetes. Default: the nodes make a key, which is only on their volumes.
+  existingSecret: ""
 backup:
+  # Turns continuous backup on: how far back a restore can go, for example `7d`. Set `clusterKey.existingSecret` too.
+  period: ""
+  # Name of the Pantera storage for the continuous backup. Default: the one of the artifacts.
+  continuousStorage: ""
   # When a CronJob backs the cluster up, for example `0 3 * * *`. Without it there is no CronJob.
   schedule: ""
-  # Name of the Pantera storage for the backups.
+  # Name of the Pantera storage for the CronJob's backups.
   storage: "backups"
-  # Number of backups that stay.
+  # Number of the CronJob's backups that stay.
   keep: 14
 configuration:
   # Repositories, roles and the rest, as `pantera config export` writes them. A job applies them after each installation, upgrade and rollback. As a text (`--set-file`), Helm changes no value in it.

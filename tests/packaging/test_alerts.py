@@ -11,7 +11,14 @@ from pantera import ROOT
 RULES = pathlib.Path(ROOT, "helm/pantera/files/alerts.yaml")
 # Samples for two hours, one each minute, in promtool's notation.
 ZERO, ONE, RISING, ENDS, ONCE = "0x120", "1x120", "0+1x120", "1x60 stale", "0x110 1x9"
+SHIPPING, FAILING, FOREIGN = (f'pantera_backup_state state="{state}"'
+                              for state in ("shipping", "failing", "foreign_log"))
+# A metric's name, and after a space its own labels.
 HEALTHY = {
+    SHIPPING: "1x117 0 0 0",
+    FAILING: "0x117 1 1 1",
+    FOREIGN: ZERO,
+    "pantera_backup_lag_seconds": "1x117 60 120 180",
     "up": ONE,
     "pantera_build_info": ONE,
     "pantera_cluster_members": "3x120",
@@ -45,6 +52,9 @@ CASES = {
     "damaged": ([HEALTHY | {"pantera_replica_damaged": ONE}], ["ReplicaDamaged"]),
     "disputed": ([HEALTHY | {"pantera_replica_disputed": ONE}], ["ReplicasDiffer"]),
     "replaced": ([HEALTHY | {"pantera_replica_replaced_timestamp_seconds": ONE}], ["ReplicaReplaced"]),
+    "lags": ([HEALTHY, HEALTHY | {"pantera_backup_lag_seconds": "90x120"}], ["BackupLags"]),
+    "backup-fails": ([HEALTHY | {FAILING: ONE}], ["BackupFails"]),
+    "foreign-log": ([HEALTHY | {FOREIGN: ONE}], ["BackupForeignLog"]),
     "key-file": ([HEALTHY | {"pantera_cluster_key_file_incomplete": ONE}], ["KeyFileIncomplete"]),
     "idle": ([HEALTHY | {"pantera_replica_compared_rows_total": ONE}], ["ReplicasNotCompared"]),
 }
@@ -54,7 +64,9 @@ def assert_firing(folder, cases, interval, at):
     given, firing = [], []
     for job, (nodes, alerts) in cases.items():
         for n, node in enumerate(nodes):
-            given += [{"series": f'{m}{{job="{job}",instance="{n}"}}', "values": v} for m, v in node.items()]
+            for metric, values in node.items():
+                name, _, labels = metric.partition(" ")
+                given.append({"series": f'{name}{{job="{job}",instance="{n}",{labels}}}', "values": values})
         firing += [{"labels": f'{{alertname="Pantera{name}",job="{job}"}}', "value": 1} for name in alerts]
     query = {"expr": 'group by (alertname, job) (ALERTS{alertstate="firing"})', "eval_time": at}
     test = {"interval": interval, "input_series": given, "promql_expr_test": [query]}
@@ -73,7 +85,10 @@ def test_failures_raise_their_alerts(tmp_path):
 def test_times_are_judged_after_days(tmp_path):
     node = {"pantera_cluster_members": "3x120", "pantera_replica_replaced_timestamp_seconds": ONE}
     compared = "pantera_replica_compared_timestamp_seconds"
+    no_backup = {'pantera_job_last_success_timestamp_seconds kind="backup"': ZERO}
     cases = {
+        "no-backup": ([no_backup | {SHIPPING: ZERO}], ["BackupMissing"]),
+        "only-continuous": ([no_backup | {SHIPPING: ONE}], []),
         "old": ([node | {compared: ONE}], ["ComparisonOld"]),
         "new-leader": ([node | {compared: ONE}, node | {compared: "0+86400x120"}], []),
     }

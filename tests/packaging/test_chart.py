@@ -70,6 +70,9 @@ def test_lint_of_the_program():
     (["replicas=2", *S3], "replicas"),
     (["storag.bucket=x"], "storag"),
     ([], "storage.bucket"),
+    (["backup.period=week", *S3], "period"),
+    (["backup.period=7d", "image.tag=0.3.0", *S3], "need Pantera 0.4.0"),
+    (["clusterKey.existingSecret=keys", "image.tag=0.3.0", *S3], "need Pantera 0.4.0"),
     (["storage.type=fs"], "ReadWriteMany"),
     (["certificates.source=cert-manager", *S3], "certificates.issuer"),
     (["storage.accessKeyId=x", *S3], "storage.secretAccessKey")])
@@ -180,7 +183,8 @@ def test_no_fixed_user(render):
 def test_values_of_an_older_chart(render):
     """--reuse-values leaves the newer values out. The pods must keep their user, or lose their files."""
     newer = ["fullnameOverride", "affinity", "podSecurityContext", "securityContext", "jobs", "test",
-             "image.digest", "httpRoute.timeouts", "httpRoute.backendAuthority"]
+             "image.digest", "httpRoute.timeouts", "httpRoute.backendAuthority", "clusterKey",
+             "backup.period", "backup.continuousStorage"]
     old, new = pods(render(*BACKUP, *(f"{key}=null" for key in newer))), pods(render(*BACKUP))
     assert old[0] == new[0] and secrets_in(old[1]) == secrets_in(new[1])
 
@@ -191,6 +195,22 @@ def test_upgrade_hold(render, value, holds):
     """After --reuse-values from 0.3.0, `upgrade` is missing."""
     variables = pods(render(value, *BACKUP))[0]["containers"][0]["env"]
     assert ({"name": "PANTERA_NODE_UPGRADE_HOLD", "value": "true"} in variables) == holds
+
+
+@pytest.mark.parametrize("values, storage", [([], "default"), (["backup.continuousStorage=far"], "far")])
+def test_continuous_backup(render, values, storage):
+    """Release 0.3.0 refuses these settings, so neither the defaults nor the shared file have them."""
+    plain = render(*BACKUP)
+    objects = render(*BACKUP, "backup.period=7d", "clusterKey.existingSecret=keys", *values)
+    assert settings(objects) == settings(plain)
+    pod, before = pods(objects)[0], pods(plain)[0]["containers"][0]["env"]
+    container, = pod["containers"]
+    assert {v["name"]: v["value"] for v in container["env"] if v not in before} == {
+        "PANTERA_BACKUP_PERIOD": "7d", "PANTERA_BACKUP_STORAGE": storage,
+        "PANTERA_SECRETS_KEY_FILE": "/etc/pantera/keys/cluster.key"}
+    assert not [v for v in before if v["name"].startswith(("PANTERA_BACKUP", "PANTERA_SECRETS"))]
+    assert {"name": "cluster-key", "mountPath": "/etc/pantera/keys"} in container["volumeMounts"]
+    assert [v["secret"]["secretName"] for v in pod["volumes"] if v["name"] == "cluster-key"] == ["keys"]
 
 
 def test_placement(render):

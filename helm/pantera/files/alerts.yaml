@@ -171,11 +171,32 @@ groups:
         annotations:
           summary: "the last complete backup is {{ $value | humanizeDuration }} old"
       - alert: PanteraBackupMissing
-        expr: max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"}) == 0
+        expr: >-
+          max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"}) == 0
+          unless on (job) pantera_backup_state{state="shipping"} == 1
         for: 2d
         labels: {severity: warning}
         annotations:
           summary: "this cluster has never made a complete backup"
+      - alert: PanteraBackupLags
+        expr: max by (job) (pantera_backup_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the continuous backup lacks the changes of the last {{ $value | humanizeDuration }}"
+      - alert: PanteraBackupFails
+        expr: max by (job) (pantera_backup_state{state="failing"}) == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "the continuous backup fails"
+          description: "`pantera backup status` says why."
+      - alert: PanteraBackupForeignLog
+        expr: max by (job) (pantera_backup_state{state="foreign_log"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the storage has the continuous backup of another cluster, so this one is not backed up"
+          description: "If the volumes were lost, restore before anybody uses this cluster: `pantera backup status` says how."
       - alert: PanteraKeyFileIncomplete
         expr: pantera_cluster_key_file_incomplete == 1
         for: 5m

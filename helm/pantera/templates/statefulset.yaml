@@ -1,5 +1,9 @@
 {{- $name := include "pantera.name" . }}
 {{- $scheme := empty .Values.tls.existingSecret | ternary "HTTP" "HTTPS" }}
+{{- $clusterKey := (.Values.clusterKey).existingSecret }}
+{{- if and (or $clusterKey (.Values.backup).period) (not .Values.image.digest) (regexMatch "^v?0\\.[1-3]\\.0" (toString .Values.image.tag)) }}
+{{- fail "backup.period and clusterKey.existingSecret need Pantera 0.4.0: leave them out for this image.tag, or use `helm rollback`" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -67,6 +71,14 @@ spec:
             {{- if (.Values.upgrade).hold }}
             - {name: PANTERA_NODE_UPGRADE_HOLD, value: "true"}
             {{- end }}
+            {{- /* Not in pantera.yml: a pod of 0.3.0 that starts during the upgrade reads the new file, and would refuse them. */}}
+            {{- with (.Values.backup).period }}
+            - {name: PANTERA_BACKUP_PERIOD, value: {{ quote . }}}
+            - {name: PANTERA_BACKUP_STORAGE, value: {{ $.Values.backup.continuousStorage | default "default" | quote }}}
+            {{- end }}
+            {{- if $clusterKey }}
+            - {name: PANTERA_SECRETS_KEY_FILE, value: /etc/pantera/keys/cluster.key}
+            {{- end }}
             {{- with include "pantera.keySecret" . }}
             - name: PANTERA_STORAGE_CREDENTIALS_ACCESSKEYID
               valueFrom: {secretKeyRef: {name: {{ . }}, key: accessKeyId}}
@@ -102,6 +114,9 @@ spec:
             - {name: configuration, mountPath: /etc/pantera/pantera.yml, subPath: pantera.yml}
             - {name: nodes, mountPath: /etc/pantera/nodes}
             - {name: tmp, mountPath: /tmp}
+            {{- if $clusterKey }}
+            - {name: cluster-key, mountPath: /etc/pantera/keys} # without subPath, so that a new key arrives
+            {{- end }}
             {{- if .Values.tls.existingSecret }}
             - {name: tls, mountPath: /etc/pantera/tls}
             {{- end }}
@@ -116,6 +131,13 @@ spec:
           secret: {secretName: {{ include "pantera.certificateSecret" . }}, defaultMode: {{ include "pantera.secretMode" $ }}}
         - name: tmp
           emptyDir: {}
+        {{- with $clusterKey }}
+        - name: cluster-key
+          secret:
+            secretName: {{ . }}
+            items: [{key: cluster.key, path: cluster.key}]
+            defaultMode: {{ include "pantera.secretMode" $ }}
+        {{- end }}
         {{- with .Values.tls.existingSecret }}
         - name: tls
           secret: {secretName: {{ . }}, defaultMode: {{ include "pantera.secretMode" $ }}}
