@@ -18,7 +18,8 @@ S3_KIND = os.environ.get("PANTERA_TEST_S3_SERVER", "strict")
 
 
 @pytest.fixture(scope="session")
-def registry():
+def values_file():
+    """Values for an installation, once Kubernetes has the image and the S3 server runs."""
     if not os.path.exists(f"{STATE}/kubeconfig"):
         call(f"{K8S}/cluster", "up")
     try:
@@ -35,8 +36,13 @@ def registry():
                   "resources": {"requests": {"cpu": "50m", "memory": "64Mi"}}}
         with open(f"{STATE}/values.json", "w", encoding="utf-8") as f:
             json.dump(values, f)
-        yield Registry(f"{STATE}/values.json")
+        yield f"{STATE}/values.json"
     finally:
         if os.environ.get("PANTERA_K8S_KEEP") != "1":
             call(f"{ROOT}/scripts/s3-server", S3_KIND, "stop", f"{STATE}/s3", check=False)
             call(f"{K8S}/cluster", "down")
+
+
+@pytest.fixture(scope="session")
+def registry(values_file):
+    return Registry(values_file)

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The bucket and the operator's files bring a registry back. The commands are read from the manual."""
+import collections
+import json
+import re
+import subprocess
+import textwrap
+import time
+from pathlib import Path
+
+import yaml
+
+from kubernetes_site import K8S, NAME, STATE, call, kubectl, run, wait_until
+from tools import ROOT
+
+NAMESPACE = "lost"
+MAY_LOSE_SECONDS = 5
+WRITES = 600
+
+
+def manual(heading, language="sh"):
+    """The blocks of code in a section."""
+    text = Path(ROOT, "docs/operate/kubernetes.md").read_text(encoding="utf-8")
+    section = text.split(f"\n### {heading}\n")[1].split("\n#")[0]
+    return [textwrap.dedent(block) for block in re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)]
+
+
+def read_writes(text):
+    return [json.loads(line) for line in text.splitlines()]
+
+
+class Operator:
+    """Has a folder outside Kubernetes, and a shell whose kubectl and helm use NAMESPACE."""
+
+    def __init__(self, folder, values):
+        self.folder = folder
+        (folder / "values.yaml").write_text(yaml.safe_dump(values))
+        (folder / "helm").symlink_to(f"{ROOT}/helm")
+        (folder / "kubeconfig").write_bytes(Path(STATE, "kubeconfig").read_bytes())
+        self.shell(f"kubectl config set-context --current --namespace {NAMESPACE}")
+
+    def shell(self, *blocks, check=True):
+        return run("env", "-C", str(self.folder), "KUBECONFIG=kubeconfig", "bash", "-eo", "pipefail", "-c",
+                   "\n".join(blocks), check=check)
+
+    def wait_for_state(self, state):
+        command = f"kubectl exec {NAME}-1 -- pantera backup status --json"
+        wait_until(state, lambda: json.loads(self.shell(command, check=False) or "{}").get("state") == state)
+
+    def writes_command(self, mode):
+        address = self.shell(f"kubectl get service {NAME} -o jsonpath={{.spec.clusterIP}}")
+        account = json.dumps({"name": "admin", "pass": (self.folder / "password").read_text()})
+        answer = run("curl", "-sSf", f"http://{address}:8086/api/v1/auth/token", "-d", account)
+        return ["python3", f"{K8S}/writes.py", mode, address, json.loads(answer)["token"]]
+
+    def freeze_under_load(self):
+        """Returns the time. A frozen node ships nothing more, whereas a killed one would be restarted."""
+        ids = self.shell("kubectl get pods -l apps.kubernetes.io/pod-index "
+                         "-o jsonpath={.items[*].status.containerStatuses[0].containerID}")
+        containers = ids.replace("containerd://", "").split()
+        assert len(containers) == 3
+        path = self.folder / "writes"
+        command = [f"{K8S}/cluster", "run", *self.writes_command("write")]
+        with path.open("w") as out, subprocess.Popen(command, stdin=subprocess.PIPE, stdout=out):
+            wait_until("enough writes", lambda: path.read_text().count("\n") > WRITES)
+            call(f"{K8S}/cluster", "freeze", *containers)
+            return time.time()
+
+    def assert_writes_are_back(self, lost_at):
+        writes = read_writes((self.folder / "writes").read_text())
+        missing = read_writes(self.shell(" ".join(self.writes_command("check")) + " < writes"))
+        due = [write for write in writes if write["time"] < lost_at - MAY_LOSE_SECONDS]
+        kinds = collections.Counter(write["kind"] for write in due)
+        oldest = max((lost_at - write["time"] for write in missing), default=0)
+        print(f"\nFIGURE {len(writes)} writes, due: {dict(kinds)}; {len(missing)} are missing, "
+              f"the oldest from {oldest:.2f} s before the loss", flush=True)
+        assert set(kinds) == {"file", "token", "revocation"}
+        assert [write for write in missing if write in due] == []
+
+
+def test_the_manual_brings_everything_back(values_file, tmp_path):
+    """First the namespace is lost. After a rotation of the key, the restored registry loses its volumes."""
+    values = json.loads(Path(values_file).read_text(encoding="utf-8"))
+    values["storage"]["prefix"] = f"lost-{time.time_ns()}"
+    values["configuration"] = {"document": {"repositories": {"builds": {"type": "file"}}}}
+    operator = Operator(tmp_path, values | yaml.safe_load(manual("Continuous backup", "yaml")[0]))
+    install, *restore = manual("After losing all volumes")
+    change_secret, rotate = manual("Rotating the key")
+    kubectl("create", "namespace", NAMESPACE)
+    print(operator.shell(*manual("Continuous backup")))
+    operator.wait_for_state("shipping")
+
+    lost_at = operator.freeze_under_load()
+    operator.shell(f"kubectl delete statefulset {NAME} --cascade=orphan",
+                   "kubectl delete pods --all --grace-period=1")
+    kubectl("delete", "namespace", NAMESPACE)
+    kubectl("create", "namespace", NAMESPACE)
+    print(operator.shell(install, *restore))
+    operator.assert_writes_are_back(lost_at)
+
+    operator.wait_for_state("shipping")
+    operator.shell(change_secret)
+    new_key = (tmp_path / "cluster.key").read_text().split()[0]
+    wait_until("the rotation", lambda: new_key in operator.shell(rotate, check=False))
+    lost_at = operator.freeze_under_load()
+    operator.shell("kubectl delete pvc --all --wait=false", "kubectl delete pods --all --grace-period=1")
+    operator.wait_for_state("foreign_log")
+    print(operator.shell(*restore))
+    operator.assert_writes_are_back(lost_at)
+    kubectl("delete", "namespace", NAMESPACE)
