@@ -90,6 +90,43 @@ def test_a_running_node_notices_changes_of_the_file(make_node, tmp_path):
     wait_incomplete(admin, 0)
 
 
+def wait_shipped(admin):
+    def is_shipped():
+        status = admin.must("GET", "/backups/continuous")
+        return status["state"] == "shipping" and status["lag_seconds"] == 0
+    wait_until("all changes are shipped", is_shipped)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("same_file", [True, False])
+def test_restore_after_a_rotation(make_node, tmp_path, same_file):
+    """The base has the retired key, which must not seal again."""
+    path, saved = tmp_path / "keys", tmp_path / "saved"
+    storage = {"type": "fs", "path": str(tmp_path / "store")}
+    config = setting(path) | {"storage": storage, "backup": {"period": "1d"}}
+    path.write_text(LINE)
+    first = make_node(config)
+    admin, rotated = first.admin(), new_key() + LINE
+    wait_shipped(admin)
+    path.write_text(rotated)
+    admin.must("POST", "/cluster/rotate-key")
+    admin.put("/files/late", b"late")
+    wait_shipped(admin)
+    first.kill()
+
+    options = []
+    if not same_file:
+        options = ["--key-file", str(path.rename(saved))]
+        path.write_text(new_key())
+    second = make_node(config)
+    cli = Cli(tmp_path / "home", f"http://127.0.0.1:{second.api_port}").login()
+    cli("backup", "restore", "default", "--keep-storages", *options)
+    admin = second.admin()
+    assert admin.repo("GET", "/files/late").body == b"late"
+    assert own_keys(second) == rotated
+    wait_incomplete(admin, int(not same_file))
+
+
 BAD_FILES = {
     "missing": (None, "No such file"),
     "empty": ("\n", "is empty"),
