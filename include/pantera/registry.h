@@ -97,6 +97,9 @@ struct registry_as {
 MUST_USE bool registry_get_as(struct http_request *req, const struct repo *repo, const char *path,
                               const struct registry_as *as, registry_fail_cb *failed);
 
+/* For an error that ends by itself at that time (RFC 9110 §10.2.3). */
+void retry_after_set(struct http_request *req, int64_t until_ms);
+
 /* Checks the policy for a file that is requested by its path alone and not through its format.
  * FORBIDDEN: the file belongs to a blocked version; `why` has the reason. Check the lease
  * afterwards (registry_get does). */
@@ -163,6 +166,10 @@ struct registry_place {
 };
 unsigned registry_places(struct registry *r, struct arena *a, const struct repo *repo,
                          const struct digest_values *d, unsigned limit, struct registry_place *ret);
+
+/* Returns the path of a file of `package` in `repo` that has these bytes, or NULL. It can be a hidden one. */
+const char *registry_twin(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                          const unsigned char sha256[32]);
 
 /* Decides whether a repository may serve a version to clients, for indexes and for files. In
  * this order: a person's decision, a block by a list, an exemption, the version's age under the

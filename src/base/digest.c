@@ -18,7 +18,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 
-enum { KINDS = 6, NONCE = 12, TAG = 16 };
+enum { KINDS = 7, GIT_BLOB_INDEX = 6, NONCE = 12, TAG = 16 };
 
 struct digester {
     EVP_MD_CTX *contexts[KINDS];
@@ -28,7 +28,8 @@ static const EVP_MD *algorithm(unsigned index)
 {
     switch (index) {
     case 0: return EVP_sha256();
-    case 1: return EVP_sha1();
+    case 1:
+    case GIT_BLOB_INDEX: return EVP_sha1();
     case 2: return EVP_md5();
     case 3: return EVP_sha512();
     case 4: return EVP_sha224();
@@ -47,6 +48,18 @@ struct digester *digester_new(unsigned kinds)
             if (!d->contexts[i] || !EVP_DigestInit_ex(d->contexts[i], algorithm(i), NULL))
                 log_fatal("base", "libcrypto has no digest %u", i);
         }
+    return d;
+}
+
+struct digester *digester_new_sized(unsigned kinds, int64_t size)
+{
+    struct digester *d = digester_new(kinds);
+
+    if (kinds & DIGEST_GIT_BLOB) {
+        char head[32];
+        int length = snprintf(head, sizeof head, "blob %lld", (long long)(size < 0 ? 0 : size));
+        check(EVP_DigestUpdate(d->contexts[GIT_BLOB_INDEX], head, (size_t)length + 1) == 1);
+    }
     return d;
 }
 
@@ -78,8 +91,8 @@ void digester_sha256_so_far(const struct digester *d, unsigned char ret[32])
 
 void digester_final(struct digester *d, struct digest_values *ret)
 {
-    unsigned char *const out[KINDS] = { ret->sha256, ret->sha1,   ret->md5,
-                                        ret->sha512, ret->sha224, ret->sha384 };
+    unsigned char *const out[KINDS] = { ret->sha256, ret->sha1,   ret->md5,     ret->sha512,
+                                        ret->sha224, ret->sha384, ret->git_blob };
     ret->kinds = 0;
     for (unsigned i = 0; i < KINDS; i++)
         if (d->contexts[i]) {

@@ -106,7 +106,7 @@ char *input_line(struct input *in)
 
 void input_digest(struct input *in, size_t size, unsigned kinds, struct digest_values *ret)
 {
-    struct digester *d = digester_new(kinds);
+    struct digester *d = digester_new_sized(kinds, (int64_t)size);
 
     while (size && input_need(in, 1)) {
         size_t unread = (size_t)(in->end - in->at), piece = unread < size ? unread : size;

@@ -211,8 +211,6 @@ struct get_otherwise {
 bool get_or_otherwise(struct http_request *req, const struct repo *repo, const char *path,
                       const struct registry_as *as, const struct get_otherwise *otherwise,
                       registry_fail_cb *failed);
-/* For an error that ends by itself at that time (RFC 9110 §10.2.3): get.c. */
-void retry_after_set(struct http_request *req, int64_t until_ms);
 /* A GET without range or conditional headers: get.c. */
 bool request_is_plain(const struct http_request *req);
 

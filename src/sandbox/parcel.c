@@ -51,9 +51,13 @@ void parcel_digests(struct parcel *p, struct digest_values *d)
         unsigned char *bytes;
         size_t size;
     } all[] = {
-        { DIGEST_SHA256, d->sha256, sizeof d->sha256 }, { DIGEST_SHA1, d->sha1, sizeof d->sha1 },
-        { DIGEST_MD5, d->md5, sizeof d->md5 },          { DIGEST_SHA512, d->sha512, sizeof d->sha512 },
-        { DIGEST_SHA224, d->sha224, sizeof d->sha224 }, { DIGEST_SHA384, d->sha384, sizeof d->sha384 },
+        { DIGEST_SHA256, d->sha256, sizeof d->sha256 },
+        { DIGEST_SHA1, d->sha1, sizeof d->sha1 },
+        { DIGEST_MD5, d->md5, sizeof d->md5 },
+        { DIGEST_SHA512, d->sha512, sizeof d->sha512 },
+        { DIGEST_SHA224, d->sha224, sizeof d->sha224 },
+        { DIGEST_SHA384, d->sha384, sizeof d->sha384 },
+        { DIGEST_GIT_BLOB, d->git_blob, sizeof d->git_blob },
     };
 
     PARCEL_BELOW(p, d->kinds, 1u << (sizeof all / sizeof *all));

@@ -363,7 +363,7 @@ enum err fs_put_begin(struct blob_store *s, struct blob_put *p, const char *key,
     f->put = p;
     f->fd = -1;
     f->expected = expected;
-    f->digester = digester_new(digest_kinds);
+    f->digester = digester_new_sized(digest_kinds, expected);
     p->impl = f;
     return OK;
 }

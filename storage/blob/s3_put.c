@@ -688,7 +688,7 @@ enum err s3_put_begin(struct blob_store *store, struct blob_put *p, const char *
     snprintf(u->key, sizeof u->key, "%s", key);
     u->expected = expected;
     u->spool.fd = -1;
-    u->whole = digester_new(digest_kinds | DIGEST_SHA256);
+    u->whole = digester_new_sized(digest_kinds | DIGEST_SHA256, expected);
     buf_init(&u->xml, XML_BYTES);
     p->impl = u;
     return OK;

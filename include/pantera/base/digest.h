@@ -17,13 +17,15 @@ enum digest_kind {
     DIGEST_SHA1 = 2,
     DIGEST_MD5 = 4,
     DIGEST_SHA512 = 8,
-    DIGEST_SHA224 = 16, /* this and the next verify downloads, and are never stored */
-    DIGEST_SHA384 = 32
+    DIGEST_SHA224 = 16, /* this and the following verify downloads, and are never stored */
+    DIGEST_SHA384 = 32,
+    DIGEST_GIT_BLOB = 64, /* git's id of a file: the SHA-1 of "blob SIZE", a NUL and the bytes */
+    DIGESTS_STORED = DIGEST_SHA256 | DIGEST_SHA1 | DIGEST_MD5 | DIGEST_SHA512
 };
 
 struct digest_values {
     unsigned kinds; /* which of them are set */
-    unsigned char sha256[32], sha1[20], md5[16], sha512[64], sha224[28], sha384[48];
+    unsigned char sha256[32], sha1[20], md5[16], sha512[64], sha224[28], sha384[48], git_blob[20];
 };
 
 /* True if a kind that both have differs. */
@@ -33,6 +35,9 @@ struct digest_values digests_of_sha256(const char *hex);
 
 struct digester;
 struct digester *digester_new(unsigned kinds);
+/* DIGEST_GIT_BLOB needs this form, because its input begins with the size. An unknown size, -1, counts as
+ * 0. */
+struct digester *digester_new_sized(unsigned kinds, int64_t size);
 void digester_free(struct digester *d); /* NULL is fine */
 void digester_update(struct digester *d, const void *data, size_t size);
 /* The SHA-256 of the bytes so far; more may follow. The digester must have that kind. */

@@ -377,6 +377,9 @@ struct file_want {
     const char *content_type;      /* of the answer; NULL: as stored */
     unsigned digest_kinds;         /* to compute when the file is stored */
     struct digest_values expected; /* from the file's name (OCI digests) */
+    /* Instead of `index`, if the format has read it already. A proxy then takes the bytes from another
+     * version of the package that has them, and does not fetch them again. */
+    const struct file_facts *facts;
     /* The index with the file's URL or release date. It is read if the file is not cached, or if
      * the policy needs the date and it is not known. NULL: there is none; the date is upstream's
      * Last-Modified. */

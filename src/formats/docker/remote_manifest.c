@@ -403,11 +403,7 @@ static bool judge(struct ask *q, const json_t *facts)
 
 static void refuse(struct ask *q)
 {
-    int64_t left = q->until_ms - clock_wall_ms();
-
-    if (q->until_ms && left > 0) /* RFC 9110 §10.2.3 */
-        http_set_header(q->call->req, "Retry-After",
-                        arena_printf(&q->call->req->arena, "%lld", (long long)(left + 999) / 1000));
+    retry_after_set(q->call->req, q->until_ms);
     manifest_failed(q->call->req, q->err ? q->err : ERR_NOT_FOUND, &q->why);
 }
 

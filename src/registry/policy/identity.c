@@ -75,7 +75,7 @@ static void learning_end(struct learning *l, enum err e, const struct why *why)
 static bool same_bytes(const struct artifact_row *row, const struct file_facts *facts)
 {
     struct digest_values comparable = facts->digests;
-    unsigned storable = facts->digests.kinds & ~(unsigned)(DIGEST_SHA224 | DIGEST_SHA384);
+    unsigned storable = facts->digests.kinds & DIGESTS_STORED;
     struct why why;
 
     comparable.kinds &= row->digests.kinds;

@@ -489,6 +489,8 @@ static void on_head(struct upstream_request *r)
         ask_enter(f, ASK_ACCEPTED);
         return;
     }
+    if (length < 0 && f->facts.digests.kinds & DIGEST_GIT_BLOB) /* that digest begins with the size */
+        length = f->facts.size;
     f->stage =
         stage_new(f->worker, repo, f->next_page ? -1 : length, limit,
                   f->order.kinds | f->order.expected.kinds | f->facts.digests.kinds | f->announced.kinds);

@@ -356,6 +356,8 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
         return false;
     if (index_failed(s) || ((c->asked || !want->named_by_index) && serve_blocked(s, proxy)))
         return false;
+    if (serve_twin(s, proxy))
+        return true;
     if (has_later_members(s))
         patience_begin(s);
     /* A flight would read the index too, but in a cluster it begins with a write. */
@@ -410,6 +412,16 @@ void serve_members(struct serve *s)
 
 /* --- entrance --- */
 
+/* The format has read the index, so no member is asked for it. */
+static void facts_take(struct serve *s, const struct file_facts *facts)
+{
+    struct file_facts copy = file_facts_copy(&s->req->arena, facts);
+
+    s->want.facts = arena_memdup(&s->req->arena, &copy, sizeof copy);
+    for (unsigned i = 0; i < s->members.count; i++)
+        s->candidates[i] = (struct candidate){ .asked = true, .facts = s->want.facts };
+}
+
 static struct serve *serve_new(struct http_request *req, const struct repo *repo,
                                const struct file_want *want, registry_fail_cb *failed)
 {
@@ -439,6 +451,8 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
     members_of(s->worker->registry, a, repo, package, want->owns, &s->members);
     members_explain(req, repo, &s->members, package);
     s->candidates = arena_alloc(a, (s->members.count + 1) * sizeof *s->candidates);
+    if (want->facts)
+        facts_take(s, want->facts);
     s->round = want->expected.kinds ? ROUND_STORED : ROUND_IN_ORDER;
     /* A file that the format reads itself (`here`) decides about the answer, so it must be fetched. */
     s->peeks = req->explanation && !want->here;

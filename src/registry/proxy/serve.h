@@ -15,13 +15,14 @@ struct question {        /* to the index or the store of the current member */
     void (*resume)(struct serve *s);
 };
 
-struct candidate {  /* what the download has learned about one member */
-    bool looked;    /* its stored file was looked for */
-    bool withheld;  /* its copy was refused, so its upstream is not asked either */
-    bool deferred;  /* its index lacks the file, so it answers only if no other member does */
-    bool refreshed; /* upstream was asked whether its copy has changed */
-    bool asked;     /* its index has given the rest */
-    enum err err;   /* NOT_FOUND: no index names the file */
+struct candidate {    /* what the download has learned about one member */
+    bool looked;      /* its stored file was looked for */
+    bool withheld;    /* its copy was refused, so its upstream is not asked either */
+    bool deferred;    /* its index lacks the file, so it answers only if no other member does */
+    bool refreshed;   /* upstream was asked whether its copy has changed */
+    bool twin_sought; /* its other versions were searched for the same bytes */
+    bool asked;       /* its index has given the rest */
+    enum err err;     /* NOT_FOUND: no index names the file */
     const char *why;
     const struct file_facts *facts; /* NULL after an error */
 };
@@ -94,6 +95,9 @@ void serve_note_unlisted(const struct serve *s);
 /* --- serve_stored.c --- */
 bool serve_stored(struct serve *s, const struct repo *member); /* true: it answers, or goes on later */
 void serve_landed(struct serve *s);                            /* a flight has stored the file */
+
+/* --- serve_twin.c --- */
+bool serve_twin(struct serve *s, const struct repo *proxy); /* true: the download goes on later */
 
 /* --- serve_flight.c --- */
 void serve_join(struct serve *s, const struct repo *proxy);

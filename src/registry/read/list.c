@@ -180,6 +180,14 @@ void registry_list_all(struct worker *w, const struct repo *repo, const char *fo
     loop_post(&w->loop, &l->task);
 }
 
+const char *registry_twin(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
+                          const unsigned char sha256[32])
+{
+    const char *store = repo_entry_of(repo)->store;
+
+    return store ? artifact_twin(r->worker->reader, a, store, repo->id, package, sha256) : NULL;
+}
+
 unsigned registry_places(struct registry *r, struct arena *a, const struct repo *repo,
                          const struct digest_values *d, unsigned limit, struct registry_place *ret)
 {

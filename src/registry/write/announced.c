@@ -161,5 +161,7 @@ enum err announced_compare(const struct digest_values *announced, const struct d
         e = digest_compare("SHA-224", announced->sha224, got->sha224, 28, why);
     if (!e && announced->kinds & DIGEST_SHA384)
         e = digest_compare("SHA-384", announced->sha384, got->sha384, 48, why);
+    if (!e && announced->kinds & DIGEST_GIT_BLOB)
+        e = digest_compare("git id", announced->git_blob, got->git_blob, 20, why);
     return e;
 }

@@ -46,6 +46,9 @@ struct artifact_place {
 };
 unsigned artifact_places(struct meta_reader *r, struct arena *a, const char *store,
                          const struct digest_values *d, unsigned limit, struct artifact_place *ret);
+/* Returns one such path among the files of a package, or NULL. */
+const char *artifact_twin(struct meta_reader *r, struct arena *a, const char *store, int64_t repo_id,
+                          const char *package, const unsigned char sha256[32]);
 
 /* A hosted repository remembers the names of packages and folders whose last file was deleted,
  * so that groups still do not ask upstream for them. `package` is spelled as package_key does.
