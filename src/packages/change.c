@@ -6,8 +6,7 @@
 #include "pantera/packages/model.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
-
-enum { DELETED_AT_ONCE = COMMIT_ITEMS / 2 };
+#include "src/packages/publish/publication.h"
 
 /* --- states --- */
 
@@ -63,10 +62,13 @@ static bool removal_covers(const struct package_removal *r, const char *path)
     return strcmp(path, r->path) == 0 || (r->tree && strncmp(path, r->path, n) == 0 && path[n] == '/');
 }
 
-/* Does the deletion include the release's first file? Then the release goes, with all its files. A release
- * without files goes with the folder that it would have. */
+/* Does the deletion include a file that the release needs? Then the release goes, with all its files. A
+ * release without files goes with the folder that it would have. */
 static bool is_deleted(struct arena *a, const struct package_removal *r, const struct release *release)
 {
+    for (unsigned i = 1; r->edit.model->needs_all_files && i < release->file_count; i++)
+        if (removal_covers(r, release->files[i].path))
+            return true;
     if (release->file_count)
         return removal_covers(r, release->files[0].path);
     return r->tree && removal_covers(r, arena_printf(a, "%s/%s", r->edit.package, release->version));
@@ -86,11 +88,11 @@ enum err releases_remove(const struct releases_edit *edit, struct releases *all,
         const struct release *release = &before.list[i];
         if (!is_deleted(all->arena, r, release)) {
             releases_add(all, release);
-        } else if (deleted && deleted + release->file_count > DELETED_AT_ONCE) {
+        } else if (deleted && deleted + release->file_count > BATCH_FILES) {
             releases_add(all, release);
             u->again = true;
         } else {
-            for (unsigned f = 0; f < release->file_count && deleted < DELETED_AT_ONCE; f++, deleted++)
+            for (unsigned f = 0; f < release->file_count; f++, deleted++)
                 upload_delete(u, arena_strdup(&u->arena, release->files[f].path), true);
         }
     }

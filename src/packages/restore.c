@@ -70,7 +70,8 @@ static void tag_offer(const struct package_restoring *r, json_t *tags, const cha
 {
     const char *now = json_get_text(tags, tag);
 
-    if (!*now || (r->copied_version && r->rules->version_compare(version, now) > 0))
+    if (!*now ||
+        (r->copied_version && r->rules->version_compare && r->rules->version_compare(version, now) > 0))
         json_object_set_new(tags, tag, json_string(version));
 }
 

@@ -37,6 +37,7 @@ struct package_model { /* static const */
     enum err (*read)(struct releases *all, const char *data, size_t size, struct why *why);
     /* Some releases can come from another document. An empty result deletes the document. */
     enum err (*write)(const struct releases *all, struct buf *ret);
+    bool needs_all_files; /* a release goes with any of its files, and not only with the first */
 
     /* --- states; all optional --- */
     bool can_yank;

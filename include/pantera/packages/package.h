@@ -157,6 +157,7 @@ struct upload {
     const char *omitted;  /* of an import: what was left out and why, or NULL */
     void *format;         /* the format's own data for its other functions */
     bool already;         /* the repository has all of it, so nothing is stored */
+    bool needless;        /* package_document.change has found nothing new: success, without any file */
     bool again;           /* one commit is not enough: package_document.change runs again afterwards */
 };
 /* u->format, which becomes a zeroed struct of that size if it is NULL. */
@@ -178,6 +179,11 @@ void upload_adopt(struct upload *u, const char *name, const char *from, int64_t 
 /* For formats with a layout of their own: stores a file at any path. Borrows the strings. Equal bytes are
  * stored once, so a file can have several names. */
 void upload_put(struct upload *u, const struct upload_file *file);
+/* These two are for package_document.change, if the document decides about files. They borrow the strings.
+ * upload_link gives the new `path` the bytes of the stored file `from`; its effect ends if `change` runs
+ * again. upload_rename changes the path of a file from upload_put. */
+void upload_link(struct upload *u, const char *path, const char *from, const unsigned char sha256[32]);
+void upload_rename(struct upload *u, const char *path, const char *new_path);
 /* Deletes a file in the same commit. `may_miss` false: NOT_FOUND if it does not exist. */
 void upload_delete(struct upload *u, const char *path, bool may_miss);
 /* For publish.compare, whose decision can depend on other files: if such a file has changed when the upload

@@ -121,6 +121,17 @@ static void failure_note(struct run *r, const char *what, enum err e, const stru
     r->failed++;
 }
 
+static bool file_exists(const struct run *r, const char *path)
+{
+    struct artifact_row row;
+    struct arena a;
+
+    arena_init(&a);
+    bool exists = artifact_get(r->job->worker.reader, &a, r->rules->repo_id, path, &row) == OK;
+    arena_release(&a);
+    return exists;
+}
+
 /* The first file takes the others of its release along, if the format has an index of releases. */
 static void delete_version(struct run *r, const struct verdict *v)
 {
@@ -134,6 +145,8 @@ static void delete_version(struct run *r, const struct verdict *v)
     if (!e)
         e = parts_release(r->job, r->rules, v->package, v->facts.path, &why);
     for (unsigned i = 0; i < v->file_count && !e; i++) {
+        if (i > 0 && !file_exists(r, v->files[i]->path)) /* each deletion reads the package's document */
+            continue;
         e = delete_file(r->job, r->rules, v->files[i]->path, &why);
         e = e == ERR_NOT_FOUND ? OK : e;
     }

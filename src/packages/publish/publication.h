@@ -16,6 +16,11 @@ struct named { /* a name that the commit gives to bytes */
     const char *from;    /* of upload_adopt: a path that has the bytes; else NULL */
 };
 
+struct linked { /* by package_document.change */
+    const char *path, *from;
+    unsigned char sha256[32];
+};
+
 struct deleted {
     const char *path;
     bool may_miss;
@@ -25,6 +30,15 @@ struct deleted {
 struct expected {              /* by `compare` */
     const char *path, *sha256; /* hex; NULL: any bytes */
     bool exists, taken;        /* taken: the upload deletes it */
+};
+
+enum { BATCH_FILES = 500 };
+struct batches {
+    bool is_due;      /* files must be written before the document can change */
+    json_t *written;  /* {path: the SHA-256 of a link, or ""} that no document names yet; or NULL */
+    json_t *writing;  /* the same for the batch that is under way */
+    unsigned deleted; /* how many of publication.deleted are done */
+    commit_cb *done;
 };
 
 struct publication {
@@ -45,9 +59,12 @@ struct publication {
     struct stage *file;
     struct work work;
     struct named *names;
+    struct linked *links;
     struct deleted *deleted;
     struct expected *expected;
-    unsigned name_count, deleted_count, expected_count, tries;
+    unsigned name_count, link_count, deleted_count, expected_count, tries;
+    unsigned stored_count; /* of the names that STORE has dealt with */
+    struct batches batches;
     bool taking;             /* one of `expected` is taken */
     const char *queued;      /* the package whose entries in the indexes of the repository must change */
     const char *if_match;    /* of a DELETE, until its first commit; or NULL */
@@ -72,7 +89,21 @@ stage_look_fn publication_inspect; /* `arg` is the publication */
 /* inspect.c: runs publish.inspect in the sandbox. On a pool thread. */
 enum err inspect_run(struct publication *p, int fd, struct why *why);
 
+/* batches.c; `done` gets the publication */
+bool batches_needed(struct publication *p); /* the files that are not written yet fill a batch */
+bool batches_wrote(const struct publication *p, const char *path,
+                   const unsigned char *sha256); /* NULL: any */
+void batches_write(struct publication *p, commit_cb *done);
+void batches_drop_stale_links(struct publication *p); /* deletes those that `change` no longer asks for */
+void batches_expect(const struct publication *p,
+                    struct commit *c); /* fails it if they were deleted meanwhile */
+void batches_delete(struct publication *p, commit_cb *done);
+/* True: it deletes the written files, and then ends the publication with `e`. */
+bool batches_undo(struct publication *p, enum err e, const struct why *why);
+
 /* store.c */
+void named_add(struct publication *p, struct commit *c, const struct named *n);
+void linked_add(struct publication *p, struct commit *c, const struct linked *link);
 void publication_choose_document(struct publication *p); /* the list of releases, unless it has another */
 void compare_enter(struct publication *p);
 void store_enter(struct publication *p);

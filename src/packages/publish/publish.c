@@ -71,6 +71,25 @@ void upload_put(struct upload *u, const struct upload_file *file)
     name_add(p, &n);
 }
 
+void upload_link(struct upload *u, const char *path, const char *from, const unsigned char sha256[32])
+{
+    struct publication *p = container_of(u, struct publication, upload);
+    struct linked link = { .path = path, .from = from };
+
+    memcpy(link.sha256, sha256, sizeof link.sha256);
+    p->links = arena_grow(&u->arena, p->links, p->link_count, sizeof link);
+    p->links[p->link_count++] = link;
+}
+
+void upload_rename(struct upload *u, const char *path, const char *new_path)
+{
+    struct publication *p = container_of(u, struct publication, upload);
+
+    for (unsigned i = 0; i < p->name_count; i++)
+        if (strcmp(p->names[i].file.path, path) == 0)
+            p->names[i].file.path = new_path;
+}
+
 void upload_delete(struct upload *u, const char *path, bool may_miss)
 {
     struct publication *p = container_of(u, struct publication, upload);
@@ -214,6 +233,8 @@ void publication_end(struct publication *p, enum err e, const struct why *why)
 {
     struct why text = why ? *why : (struct why){ "" };
 
+    if (batches_undo(p, e, &text))
+        return;
     if (p->imported) {
         p->imported->already = p->imported->already || p->upload.already;
         if (p->upload.omitted)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Compares a publication with what the repository has, and commits the rest: the
- * document and all files in one operation.
+ * document and all files in one operation, unless they are very many (batches.c).
  *
  * Our replica can be behind the leader, so the commit repeats the conditions under which COMPARE decided. If
  * one of them does not hold, because another upload came first, COMPARE decides again. */
@@ -117,6 +117,9 @@ static enum err file_compare(struct publication *p, const struct repo *repo, str
     const struct upload_file *f = &n->file;
 
     n->held = !registry_stat(p->worker->registry, &p->upload.arena, repo, f->path, &stat);
+    /* Another large upload may have written the file ahead, and takes it back if it fails. */
+    if (n->held && p->name_count > BATCH_FILES && f->rule == FILE_FINAL && !batches_wrote(p, f->path, NULL))
+        return fail(why, ERR_CONFLICT, "'%.200s' already exists", f->path);
     if (!n->held || memcmp(stat.digests.sha256, n->sha256, 32) == 0 || f->rule == FILE_KEEP)
         return OK;
     n->held = false;
@@ -200,7 +203,7 @@ void compare_enter(struct publication *p)
     if (!repo)
         return;
     u->already = false;
-    p->expected_count = 0;
+    p->expected_count = p->stored_count = 0;
     p->taking = false;
     publication_choose_document(p);
     e = reach_check(p);
@@ -257,9 +260,11 @@ void store_enter(struct publication *p)
 {
     struct named *n = NULL;
 
-    for (unsigned i = 0; i < p->name_count && !n; i++)
-        if (p->names[i].file.data && !p->names[i].held && !p->names[i].stage && !twin_of(p, &p->names[i]))
-            n = &p->names[i];
+    while (!n && p->stored_count < p->name_count) {
+        struct named *next = &p->names[p->stored_count++];
+        if (next->file.data && !next->held && !next->stage && !twin_of(p, next))
+            n = next;
+    }
     if (!n) {
         publication_enter(p, COMMIT);
         return;
@@ -278,15 +283,18 @@ static enum err document_apply(void *arg, const char *data, size_t size, struct 
     struct publication *p = arg;
 
     p->deleted_count = p->deleted_before;
+    p->link_count = 0;
     p->upload.again = false;
     for (unsigned i = 0; i < p->upload.part_count; i++) /* registry_update only knows the stored text */
         budget_add_input(p->upload.parts[i].size);
     enum err e = p->document->change(&p->upload, data, size, ret, why);
     p->upload.already = e == ERR_AGAIN;
-    return e;
+    batches_drop_stale_links(p);
+    p->batches.is_due = e == OK && !p->upload.needless && batches_needed(p);
+    return p->upload.needless || p->batches.is_due ? ERR_CANCELED : e;
 }
 
-static void file_add(struct publication *p, struct commit *c, const struct named *n)
+void named_add(struct publication *p, struct commit *c, const struct named *n)
 {
     const struct upload_file *f = &n->file;
     const struct named *twin = twin_of(p, n);
@@ -308,6 +316,37 @@ static void file_add(struct publication *p, struct commit *c, const struct named
         commit_put(c, f->path, f->data ? n->stage : p->file, &what);
 }
 
+void linked_add(struct publication *p, struct commit *c, const struct linked *link)
+{
+    const struct repo *repo = repo_ref_get(p->worker->registry, &p->repo);
+    const struct commit_what what = { .name = p->upload.package,
+                                      .version = p->upload.release.version,
+                                      .if_absent = true };
+
+    if (batches_wrote(p, link->path, NULL)) /* with other bytes, which a write policy would not let change */
+        commit_delete(c, link->path, NULL, true);
+    if (repo)
+        commit_link(c, link->path, repo, link->from, link->sha256, &what);
+}
+
+/* Of the deletions that package_document.change has added, the last ones may wait for batches_delete. */
+static void deletions_add(struct publication *p, struct commit *c)
+{
+    unsigned count = p->deleted_count;
+
+    while (count > p->deleted_before + BATCH_FILES && p->deleted[count - 1].may_miss &&
+           !p->deleted[count - 1].restored)
+        count--;
+    for (unsigned i = 0; i < count; i++) {
+        const struct deleted *file = &p->deleted[i];
+        if (!file->restored)
+            commit_delete(c, file->path, NULL, file->may_miss);
+        else if (!batches_wrote(p, file->path, NULL))
+            commit_restore(c, file->path);
+    }
+    p->batches.deleted = count;
+}
+
 static void files_add(void *arg, struct commit *c)
 {
     struct publication *p = arg;
@@ -315,15 +354,16 @@ static void files_add(void *arg, struct commit *c)
     if (p->imported)
         commit_imported(c, p->imported, NULL, NULL, NULL);
     commit_origin(c, p->origin);
+    batches_expect(p, c);
     for (unsigned i = 0; i < p->name_count; i++) {
-        file_add(p, c, &p->names[i]);
+        if (!batches_wrote(p, p->names[i].file.path, NULL))
+            named_add(p, c, &p->names[i]);
         p->upload.already = p->upload.already && p->names[i].held;
     }
-    for (unsigned i = 0; i < p->deleted_count; i++)
-        if (p->deleted[i].restored)
-            commit_restore(c, p->deleted[i].path);
-        else
-            commit_delete(c, p->deleted[i].path, NULL, p->deleted[i].may_miss);
+    for (unsigned i = 0; i < p->link_count; i++)
+        if (!batches_wrote(p, p->links[i].path, p->links[i].sha256))
+            linked_add(p, c, &p->links[i]);
+    deletions_add(p, c);
     commit_if_match(c, p->if_match);
     for (unsigned i = 0; i < p->expected_count; i++)
         expected_add(c, &p->expected[i]);
@@ -331,15 +371,10 @@ static void files_add(void *arg, struct commit *c)
         commit_queue(c, p->queued);
 }
 
-static void on_committed(enum err e, const struct why *why, void *arg)
+static void on_attempt_ended(enum err e, const struct why *why, void *arg)
 {
     struct publication *p = arg;
 
-    for (unsigned i = 0; !e && i < p->name_count; i++)
-        if (!p->names[i].held && !p->names[i].from) /* the commit took the stage */
-            *(p->names[i].file.data ? &p->names[i].stage : &p->file) = NULL;
-    if (e == OK)
-        p->if_match = NULL;
     if (e == ERR_PRECONDITION && p->if_match) {
         publication_end(p, e, why);
     } else if ((e == ERR_PRECONDITION && ++p->tries < TRIES) || (!e && p->upload.again)) {
@@ -349,6 +384,38 @@ static void on_committed(enum err e, const struct why *why, void *arg)
         publication_enter(p, INDEX);
     } else {
         publication_end(p, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);
+    }
+}
+
+static void on_batches_written(enum err e, const struct why *why, void *arg)
+{
+    struct publication *p = arg;
+
+    p->deleted_count = p->deleted_before;
+    if (e == OK)
+        commit_enter(p);
+    else
+        on_attempt_ended(e, why, p);
+}
+
+static void on_committed(enum err e, const struct why *why, void *arg)
+{
+    struct publication *p = arg;
+
+    if (p->upload.needless) {
+        publication_end(p, cluster_current(p->worker->cluster) ? OK : ERR_NOT_CURRENT, NULL);
+    } else if (p->batches.is_due) {
+        p->batches.is_due = false;
+        batches_write(p, on_batches_written);
+    } else if (e != OK) {
+        on_attempt_ended(e, why, p);
+    } else {
+        for (unsigned i = 0; i < p->name_count; i++)
+            if (!p->names[i].held && !p->names[i].from) /* the commit took the stage */
+                *(p->names[i].file.data ? &p->names[i].stage : &p->file) = NULL;
+        p->if_match = NULL;
+        p->batches.written = NULL;
+        batches_delete(p, on_attempt_ended);
     }
 }
 
