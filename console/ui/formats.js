@@ -25,6 +25,10 @@ const FORMATS = {
   gradle: ['Gradle', '#115e67', 'M4 19h16V5h-5.3v4.7H9.3v4.6H4z'],
   helm: ['Helm', '#27359c', `${circle(12, 12, 5.5)}M12 3.5v17M4.6 7.8l14.8 8.4M4.6 16.2l14.8-8.4`],
   hexpm: ['Hex', '#7e3bb5', `M8 5h8l4 7-4 7H8l-4-7z${circle(12, 12, 2.2)}`],
+  huggingface: [
+    'Hugging Face', '#a16207',
+    `${circle(6, 12, 2)}${circle(18, 6, 2)}${circle(18, 18, 2)}M8 11l8-4M8 13l8 4M18 8v8`
+  ],
   maven: ['Maven', '#c2410c', 'M5 20 14.5 9.5M8 16.5C6.5 9 12 4.5 19.5 4.5c0 7.5-4 13-11.5 12z'],
   npm: ['npm', '#cb2d2d', 'M7 18V7M7 11c1.5-5 10-5.5 10 .5V18'],
   nuget: ['NuGet', '#1d4f91', `${circle(14.5, 14.5, 5)}${circle(6.5, 6.5, 2)}M14.5 14.5h.1`],

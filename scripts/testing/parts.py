@@ -19,7 +19,7 @@ LOGS = ROOT / "build/test"
 CORES = len(os.sched_getaffinity(0))
 DEFAULT_SEEDS = 50
 TOOLS = [("s3-server", "moto", "install", "."), ("python-clients",),
-         *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda")),
+         *(("python-clients", name) for name in ("linters", "helm-sdk", "conan", "conda", "huggingface")),
          *(("npm-install", name) for name in ("linters", "console", "nuget", "pnpm", "verdaccio"))]
 
 

@@ -46,6 +46,7 @@ REPOSITORY_VALUES = {
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],
     "origin": "Acme", "label": "Acme",
+    "refuse_files": ["*.pkl"], "share_gated": True, "share_private": True,
 }
 REMOTE_VALUES = {"auth_host": "localhost", "refuses_unknown": True, "aws": True}
 RULE_VALUES = {"match": "*", "older_than": "90d", "unused_for": "30d", "keep_versions": 5}

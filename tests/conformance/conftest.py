@@ -20,6 +20,17 @@ def pytest_itemcollected(item):
         item.add_marker(pytest.mark.long)
 
 
+def needs_upgraded_cluster(item):
+    """A cluster with a node of the last release refuses a new format, as tests/compat shows."""
+    is_mixed = (condition_of(item) or "").startswith("mixed")
+    return is_mixed and not getattr(item.callspec.params.get("kind"), "is_released", True)
+
+
+def pytest_collection_modifyitems(config, items):
+    config.hook.pytest_deselected(items=[item for item in items if needs_upgraded_cluster(item)])
+    items[:] = [item for item in items if not needs_upgraded_cluster(item)]
+
+
 @pytest.fixture(autouse=True)
 def watched_nodes(request):
     if condition_of(request.node) is None:

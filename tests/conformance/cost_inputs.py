@@ -23,6 +23,7 @@ from gem_kit import gem
 from go_kit import module_zip
 from helm_kit import chart
 from hexpm_kit import package as hex_package
+from huggingface_kit import commit_body
 from npm_kit import document, tgz
 from nuget_kit import nupkg
 from oci import OCI_MANIFEST
@@ -82,6 +83,20 @@ def cargo_upload(version, manifest, sent=()):
     package = f'[package]\nname = "lib"\nversion = "{version}"\n'
     data = crate("lib", version, {"Cargo.toml": package + manifest})
     return "PUT", "/r/api/v1/crates/new", frames("lib", version, data, deps=list(sent)), {}
+
+
+def huggingface_upload(version, count):
+    """Each request makes a model of its own, because a commit also has the files of its parent."""
+    body = commit_body(dict.fromkeys(map(str, range(count)), b"x"))
+    return "POST", f"/r/api/models/acme/lib-{version}/commit/main", body, {}
+
+
+def huggingface_tree(n):
+    model, commit = "api/models/acme/lib", SUM[:40]
+    tree = [{"type": "file", "path": f"data/{i}/file", "size": 1, "oid": commit} for i in range(n)]
+    files = {f"{model}/revision/{commit}": text({"sha": commit, "downloads": n}),
+             f"{model}/tree/{commit}?recursive=true&expand=false": text(tree)}
+    return files, f"/r/{model}/revision/{commit}"
 
 
 def conan_upload(version, info):
@@ -324,6 +339,11 @@ INPUTS = {
         index=lambda n: hexpm_index(hexpm_releases(n)),
         too_large=lambda: hexpm_upload("1.0.0", " " * MIB + "[]"),
         index_limit=16, dense=lambda: gzip.compress(protobuf(1, protobuf(4, b"x") * MIB))),
+    "huggingface": Inputs(
+        upload=lambda v, n: huggingface_upload(v, n // 5),
+        index=huggingface_tree,
+        too_large=lambda: huggingface_upload("1.0.0", 10001),
+        index_limit=64, dense=empty_objects),
     "maven": MAVEN,
     "npm": Inputs(
         upload=lambda v, n: npm_upload(v, dependencies={f"d{i}": "1" for i in range(n)}),

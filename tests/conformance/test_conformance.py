@@ -336,8 +336,8 @@ def test_a_group_does_not_ask_upstream_for_denied_names(place, kind):
             assert kind.download(place.admin, group, there, "1.0.0").status == status, (package, denied)
 
 
-# The test packages of maven and gradle have no POM.
-WITHOUT_DEPENDENCIES = {"docker", "file", "gradle", "maven"}
+# The test packages of maven and gradle have no POM, and the models have no card.
+WITHOUT_DEPENDENCIES = {"docker", "file", "gradle", "huggingface", "maven"}
 
 
 def pages(place, repo, version):
@@ -360,7 +360,7 @@ def test_packages_have_a_page(place, kind):
         for version in ("1.0.0", "1.1.0"):
             published(place, kind, repo, package, version)
             for _ in place.nodes:
-                shown = list(pages(place, group, version))
+                shown = list(pages(place, group, kind.spelled(version)))
                 assert len(shown) == count, (package, shown)
                 for page in shown:
                     release, = page["versions"]

@@ -83,6 +83,7 @@ dependencies:
 - {{name: dep, type: ':runtime', requirement: {{requirements: [['>=', {{version: '2.1'}}]]}}}}
 - {{name: rake, type: ':development', requirement: {{requirements: [['>=', {{version: '0'}}]]}}}}
 """
+CARD = b"---\nlicense: MIT\nbase_model: [Acme/Dep]\n---\n# Lib\n"
 CARGO = (
     '[package]\nname = "lib"\nversion = "1.0.0"\ndescription = "Pads texts"\n'
     f'license = "MIT"\nhomepage = "{HOME}"\n'
@@ -139,6 +140,7 @@ SAMPLES = {
     "hexpm": Sample(
         "lib", d.hex_package("lib", "1.0.0", requirements=HEX), {"dep": "~> 2.1"}, ("license", "homepage")
     ),
+    "huggingface": Sample("acme/lib", CARD, {"acme/dep": ""}, ("license",)),
     "maven": MAVEN,
     "npm": Sample("lib", d.tgz("lib", "1.0.0", dependencies={"dep": "^2.1"}, **MANIFEST), {"dep": "^2.1"}),
     "nuget": Sample("lib", d.nupkg("lib", "1.0.0", more=NUSPEC), {"dep": "2.1"}, ("license", "homepage")),
@@ -171,6 +173,9 @@ def publish(kind, client, repo, sample):
     if kind.name == "conan":
         for name, data in ("conanfile.py", sample.data), ("conanmanifest.txt", b"1"):
             published = client.repo("PUT", kind.url(repo, sample.package, "1.0.0", name), data)
+    elif kind.name == "huggingface":
+        body = d.commit_body({"README.md": sample.data})
+        published = client.repo("POST", f"{d.api_path(repo, sample.package)}/commit/main", body)
     elif sample.file:
         published = client.repo("PUT", f"/{repo}/{sample.file}", sample.data)
     else:
@@ -291,11 +296,12 @@ def with_versions(site, kind, *versions):
 
 @pytest.mark.parametrize("kind", [kind for kind in d.FORMATS if kind.has_versions], ids=str)
 def test_page_list_and_search_agree_on_the_latest_and_a_version_can_be_deleted(site, kind):
-    # Versions of docker and conan have no order, and npm's client moves the tag "latest" to each upload.
-    ordered = kind.name not in ("docker", "conan", "npm")
+    # Tags, revisions and commits have no order, and npm's client moves the tag "latest" to each upload.
+    ordered = kind.name not in ("docker", "conan", "huggingface", "npm")
     repo, package = with_versions(site, kind, *(("1.10.0", "1.9.0") if ordered else ("1.9.0", "1.10.0")))
     shown = page(site.admin, repo, package).json()
-    assert "1.10.0" in shown["latest"] and shown["title"] == package and "delete" in shown["actions"]
+    assert kind.spelled("1.10.0") in shown["latest"]
+    assert shown["title"] == package and "delete" in shown["actions"]
     [listed] = site.admin.must("GET", f"/repositories/{repo}/packages")["items"]
     [found] = site.admin.must("GET", f"/search/packages?q={kind.word(package)}&repo={repo}")["items"]
     assert (
@@ -304,7 +310,7 @@ def test_page_list_and_search_agree_on_the_latest_and_a_version_can_be_deleted(s
 
     assert page(site.admin, repo, package, "DELETE", version=shown["latest"]).status == 204
     assert page(site.admin, repo, package, "DELETE", version=shown["latest"]).status == 404
-    assert "1.9.0" in page(site.admin, repo, package).json()["latest"]
+    assert kind.spelled("1.9.0") in page(site.admin, repo, package).json()["latest"]
     assert kind.download(site.admin, repo, package, "1.10.0").status == 404
     assert kind.download(site.admin, repo, package, "1.9.0").status == 200
     wait_until("the index has one version", lambda: kind.versions(site.admin, repo, package) == {"1.9.0"})

@@ -30,6 +30,7 @@ NAMES = {
     "gradle": ("com.{}:lib", "com.team:*"),
     "helm": ("{}-lib", "team-*"),
     "hexpm": ("{}_lib", "Team_*"),
+    "huggingface": ("{}/Lib", "Team/*"),
     "maven": ("com.{}:lib", "com/team/**"),
     "npm": ("@{}/lib", "@team/*"),
     "nuget": ("{}.Lib", "TEAM.*"),
@@ -460,7 +461,7 @@ def test_a_reader_of_a_group_gets_what_all_members_have(site, kind):
             assert member.encode() not in joined.body
     hits = site.admin.must("GET", f"/search?q=repo:{group}")["items"]
     assert {hit["repo_name"] for hit in hits} == {group}
-    assert any("1.1.0" in hit["artifact_path"] for hit in hits)
+    assert any(kind.spelled("1.1.0") in hit["artifact_path"] for hit in hits)
     for path in (hit["artifact_path"] for hit in hits):
         answers = [s.api("GET", what, repo=group, path=path)
                    for what in ("artifact", "artifact/download", "properties")]

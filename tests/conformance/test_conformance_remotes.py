@@ -7,7 +7,7 @@ from drivers import FORMATS
 DEFAULT_CONDITION = "one node"
 every_format = pytest.mark.parametrize("kind", FORMATS, ids=str)
 # Their protocols have no index with a fixed name, and the hosted repository lacks the well-known package.
-UNVERIFIED = {"go", "maven", "gradle"}
+UNVERIFIED = {"go", "maven", "gradle", "huggingface"}
 # What people add to the right address, or leave out of it.
 SURPLUS = {"cargo": "/config.json", "nuget": "/index.json", "php": "/packages.json", "helm": "/index.yaml",
            "docker": "/v2/", "rpm": "/repodata/repomd.xml", "conda": "/noarch", "pakx": "/api/v1",

@@ -12,7 +12,7 @@ from pantera import PASSWORD, Client, Node
 from stand_ins import BOTH
 
 KINDS = {kind.name: kind for kind in FORMATS}
-API_WORDS = {"php": "composer", "gem": "gems", "hexpm": "hex"} | {
+API_WORDS = {"php": "composer", "gem": "gems", "hexpm": "hex", "huggingface": "huggingfaceml"} | {
     name: name for name in ("cargo", "conan", "conda", "go", "helm", "npm", "nuget", "pypi", "terraform")
 }
 

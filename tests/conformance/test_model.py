@@ -103,6 +103,16 @@ class World:
     # --- the model ---
 
     def members(self, group):
+        asked = self.asked_members(group)
+        if self.kind.name == "huggingface":  # a model comes from one member
+            return [member for member in asked if member.builds][:1]
+        return asked
+
+    def passed_over(self, group):
+        """huggingface.md: pages and searches also show what these members have stored."""
+        return [member for member in self.asked_members(group) if member not in self.members(group)]
+
+    def asked_members(self, group):
         if group == self.listed:
             return [self.proxies[0], self.hosted, self.proxies[1]]
         return [self.hosted] if self.is_ours else self.proxies[::-1]
@@ -157,7 +167,7 @@ class World:
         assert response.status < 300, response
         if member.relay:
             member.removed.add(version)
-            if not self.kind.index_has_digests or self.kind.name in (*MAVEN, "terraform"):
+            if not self.kind.index_has_digests or self.kind.name in (*MAVEN, "terraform", "huggingface"):
                 self.evict(member)  # no index tells the proxy that its copy is outdated
 
     def fetch(self, member, version):
@@ -251,6 +261,8 @@ def digests_text(world, group, version):
         return admin.repo("GET", f"/{group}/v1/{world.package}/{version}/download/linux/amd64").body
     if kind.name == "docker":
         return world.download(group, version).headers["Docker-Content-Digest"].encode()
+    if kind.name == "huggingface":
+        return admin.repo("GET", f"/{group}/api/models/{world.package}/tree/{kind.spelled(version)}").body
     if kind.name == "rpm":
         return repodata(admin, group, "")["primary"]
     if kind.name == "deb":
@@ -266,7 +278,9 @@ def has_digest(text, build):
 
 
 def plain(version):
-    """Without go's "v" and rpm's release."""
+    """Without go's "v" and rpm's release. The id of a commit has the version's bytes."""
+    if re.fullmatch("[0-9a-f]{40}", version):
+        return bytes.fromhex(version).decode().strip()
     return re.sub(r"^v|-1$", "", version)
 
 
@@ -337,6 +351,8 @@ def check_page(world, group, version, page):
             (winner.name, None)
         ], ("page", page)
     elif world.holders(group, version) and not dropped:
+        others = [member.name for member in world.passed_over(group)]
+        shown = [item for item in shown if item.get("repository", page["repository"]) not in others]
         assert all("blocked" in item for item in shown), ("page", page)
 
 
@@ -348,8 +364,9 @@ def check_latest(world, group):
         latest = plain(items[0].get("latest", "")) if items else ""
         served = [version for version in VERSIONS if world.winner(group, version)]
         copies = [v for member in world.members(group) for v in member.removed if v not in world.blocks]
+        copies += [v for m in world.passed_over(group) for v in (*m.builds, *m.removed)]
         assert latest in ("", *served, *copies), (path, items)
-        if served and world.kind.name not in ("conan", "docker"):  # their versions have no order
+        if served and world.kind.name not in ("conan", "docker", "huggingface"):  # they have no order
             assert latest >= served[-1], (path, items)
 
 

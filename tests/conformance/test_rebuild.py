@@ -314,6 +314,14 @@ def test_a_package_whose_files_and_index_are_lost_can_be_deleted(site):
 
 # --- what the drivers do not publish ---
 
+def test_a_lost_file_of_a_model_comes_back_with_an_import(site):
+    kind, package = KINDS["huggingface"], "acme/lost"
+    repo, data = site.filled(kind, [package]), kind.archive(site.admin, package, "1.0.0")
+    assert site.harm(lose, repo, kind.file(package, "1.0.0"), hidden=False)
+    assert kind.publish_file(site.admin, repo, package, "1.0.0", data).status < 300
+    assert kind.download(site.admin, repo, package, "1.0.0").body == data
+
+
 def test_deb_packages_stay_in_their_suites(site, tmp_path):
     repo = site.repository(KINDS["deb"])
     uploads = [("?suite=stable", small_deb("lib", "1")), ("?suite=testing", small_deb("lib", "1")),

@@ -30,7 +30,7 @@ from xml_dialects import POM_DIALECTS
 
 DEFAULT_CONDITION = "one node"
 KINDS = {kind.name: kind for kind in FORMATS}
-UNORDERED = ("conan", "docker", "file")  # their versions have no order
+UNORDERED = ("conan", "docker", "file", "huggingface")  # their versions have no order
 EVERYTHING_OLD = [{"older_than": "5d"}]
 
 
@@ -194,7 +194,7 @@ def test_age_alone_spares_only_the_latest_version(site, name):
     site.create(name, retention=EVERYTHING_OLD)
     with site.long_ago():
         site.publish("1.0.0", "1.1.0")
-    named = name not in UNORDERED
+    named = name not in UNORDERED or name == "huggingface"  # the branch points to its newest commit
     assert len(site.spared()) == named
     site.run()
     if name == "file":
@@ -596,6 +596,18 @@ def test_the_page_of_a_package_says_that_it_is_cut(site):
 
 
 # --- incomplete versions ---
+
+def test_a_large_file_that_no_commit_of_a_model_names_expires(site):
+    def upload(data):
+        site.send("PUT", f"acme/lib.git/info/lfs/objects/sha256/{hashlib.sha256(data).hexdigest()}", data)
+
+    site.create("huggingface")
+    with site.long_ago():
+        upload(b"abandoned")
+    upload(b"new")
+    site.publish("1.0.0")
+    assert site.select("SELECT size FROM artifact WHERE path LIKE '.uploads/%'") == [(len(b"new"),)]
+
 
 def test_conan_revisions_without_a_manifest_do_not_count(site):
     site.create("conan", retention=[{"keep_versions": 2}])

@@ -9,7 +9,7 @@ from urllib.parse import quote, urlencode
 
 import pytest
 
-from drivers import FORMATS
+from drivers import FORMATS, Huggingface
 from pantera import wait_until
 
 DEFAULT_CONDITION = "one node"
@@ -60,6 +60,9 @@ SPELLINGS = {
     "helm": Spelling("lib-2x", "lib-2x ", "v3.0.0-rc.1", "lib-2x:3.0.0-rc.1+b7", NODE_RANGES),
     "hexpm": Spelling(
         "lib_2x", "Lib_2x", "3.0.0-rc.1", "Lib_2x == 3.0.0-rc.1+b7", ("~> 1.2", ">= 1.2.0 and < 2.0.0")
+    ),
+    "huggingface": Spelling(
+        "datasets/Acme/Lib", "datasets/ACME/lib", "3", f"datasets/acme/LIB@{Huggingface().spelled('3')}"
     ),
     "maven": MAVEN,
     "npm": Spelling("@scope/lib", " @scope/lib ", "3.0.0-rc.1", "@scope/lib@v3.0.0-rc.1+b7", NODE_RANGES),

@@ -119,6 +119,8 @@ def is_dated(whole, path):
 
 
 def compare_head(whole, head, path):
+    if head.status == 200 and b"upstream's bytes are not what they should be" in whole.body:
+        return  # a HEAD that fetches no bytes cannot find them wrong
     assert head.status == whole.status, ("HEAD", path, head, whole)
     if whole.status == 200 and not is_dated(whole, path):
         for name in ("Content-Type", "Content-Length", "ETag", "Docker-Content-Digest"):

@@ -665,6 +665,7 @@ EXAMPLES = {
     ),
     "file.file_sign": Example(query="signed-url=GET"),
     "gem.key_ask": lambda s: Example(headers=with_basic(s)),
+    "huggingface.hub_lfs_batch": Example({"operation": "upload", "objects": [{"oid": "0" * 64, "size": 1}]}),
     "npm.npm_sign_in": sign_in("name", "password"),
     "npm.npm_sign_out": npm_sign_out,
     "npm.npm_tokens_post": lambda s: Example({"password": s.password}),

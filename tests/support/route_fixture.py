@@ -11,6 +11,7 @@ from route_world import World
 # Routes about packages are in the code of their formats. These hand out signed URLs, which are credentials.
 SIGNING = [
     Route("file", "POST", "/:repository/dir/f", "file.file_sign"),
+    Route("huggingface", "POST", "/:repository/a/b.git/info/lfs/objects/batch", "huggingface.hub_lfs_batch"),
     Route("pakx", "GET", "/:repository/api/v1/packages/team/:package/:version", "pakx.version_get"),
     Route(
         "terraform",

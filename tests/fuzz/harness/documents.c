@@ -68,6 +68,15 @@ static enum err parts_read(struct reading r, const struct document *d, struct do
     return OK;
 }
 
+static enum err prepared_read(struct reading r, struct document d, struct document_source *ret)
+{
+    *ret = (struct document_source){ 0 };
+    d.kind = d.kind->prepared;
+    d.variant = NULL;
+    enum err e = document_read(r, &d, ret);
+    return e == OK ? derive(r, &d, ret) : e;
+}
+
 static void dates_read(struct reading r, const struct document *d, struct document_source *s)
 {
     struct document_date *dates = arena_alloc(r.arena, DOCUMENT_DATES * sizeof *dates);
@@ -83,6 +92,8 @@ static void dates_read(struct reading r, const struct document *d, struct docume
 
 static enum err document_read(struct reading r, const struct document *d, struct document_source *ret)
 {
+    if (d->kind->prepared)
+        return prepared_read(r, *d, ret);
     const struct document_kind *kind = d->kind;
     const char *path = !r.proxied && kind->hosted ? kind->hosted(r.arena, d->path, d->package) : d->path;
     const struct packed *file = path ? node_find(path, r.proxied) : NULL;

@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "pantera/registry/usage.h"
 #include "pantera/base/work.h"
 #include "pantera/sign.h"
 #include "pantera/meta/advisories/advisory.h"
@@ -92,6 +93,12 @@ STAND_IN(unsigned, registry_places, struct registry *r, struct arena *a, const s
          const struct digest_values *d, unsigned limit, struct registry_place *ret)
 {
     return 0;
+}
+
+STAND_IN(const char *, registry_twin, struct registry *r, struct arena *a, const struct repo *repo,
+         const char *package, const unsigned char sha256[32])
+{
+    return NULL;
 }
 
 /* --- the HTTP server and the pool --- */
@@ -197,6 +204,17 @@ STAND_IN(const struct repo **, registry_members, struct registry *r, struct aren
     const struct repo *list[] = { kind != REPO_LOCAL ? repo : NULL, NULL };
 
     return arena_memdup(a, list, sizeof list);
+}
+
+STAND_IN(const struct group *, registry_group, const struct repo *repo)
+{
+    static const struct group without_members;
+
+    return &without_members;
+}
+
+STAND_IN(void, usage_blocked, const struct http_request *req, const struct repo *repo)
+{
 }
 
 STAND_IN(const char *, registry_name_rules, struct registry *r, struct arena *a, const struct repo *repo)

@@ -34,7 +34,8 @@ READING_A_FORMAT = """cargo.login_page hexpm.user_get file.file_sign pakx.versio
     terraform.module_download nexus_repositories_get nexus_browse artifactory_repositories_get
     artifactory_storage_get nexus_components_list nexus_components_get nexus_assets_list nexus_assets_get
     nexus_search_download"""
-NAMING_THE_USER = "conan.authenticate conan.credentials_check npm.npm_whoami pakx.pakx_whoami"
+NAMING_THE_USER = """conan.authenticate conan.credentials_check npm.npm_whoami pakx.pakx_whoami
+    huggingface.hub_whoami"""
 READING_THE_API = """repositories_list repositories_get deleted_get retention_get artifacts_tree
     artifacts_get artifacts_pull artifacts_setup artifacts_download artifacts_download_token packages_list
     search_packages_get properties_show

@@ -34,7 +34,7 @@ def user_with(admin, name, permissions):
 
 def test_files_alone_configure_every_client_of_every_type(admin):
     types = sorted(admin.must("GET", "/repository-types")["types"], key=len)  # members come first
-    assert len(types) >= 19 * 3
+    assert len(types) >= 20 * 3
     for kind in types:
         members = {"members": ["a-" + kind.removesuffix("-group")]} if kind.endswith("-group") else {}
         create(admin, f"a-{kind}", kind, **members)

@@ -154,7 +154,8 @@ def test_every_client_of_the_table_is_tried():
 
 WITHOUT_GZIP = {"helm", "conda", "micromamba"}  # helm does not ask for it, and the others read .zst files
 NEWEST = {"maven": "RELEASE", "gradle": "1.+", "conan": "[~1]", "go": "latest"}  # so they need an index
-INDEX_READERS = [client for client, habits in HABITS.items() if habits.format not in NOT_TEXT | {"docker"}]
+UNREAD = NOT_TEXT | {"docker", "huggingface"}  # the clients of these two read no list of versions
+INDEX_READERS = [client for client, habits in HABITS.items() if habits.format not in UNREAD]
 
 
 @pytest.mark.long

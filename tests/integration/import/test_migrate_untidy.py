@@ -142,7 +142,7 @@ def test_no_format_lacks_a_layout(pantera, artifactory):
     shown = pantera("migrate", "artifactory", artifactory.url, "--source-user", "admin")
     copied = {entry["repo"]["type"] for entry in pantera.plan()["repositories"] if entry["copy"]}
     assert copied == {*LAYOUTS["artifactory"], "docker"}
-    assert re.findall(r"content of repository any-(\w+)", shown) == ["conan", "terraform"]
+    assert re.findall(r"content of repository any-(\w+)", shown) == ["conan", "terraform", "huggingface"]
 
 
 @pytest.mark.parametrize("server", LAYOUTS)

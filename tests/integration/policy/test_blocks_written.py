@@ -87,6 +87,7 @@ FOREIGN_NAMES = {
     "gradle": "log4j/log4j@1.2.17",
     "helm": "nginx-1.3.0.tgz charts/nginx-1.3.0.tgz nginx-1.3.0",
     "hexpm": "plug-1.3.0.tar plug/1.3.0",
+    "huggingface": "acme/bert/resolve/main hub.example/acme/bert acme/bert/model.safetensors",
     "maven": "log4j/log4j@1.2.17 log4j@1.2.17 log4j:1.2.17 log4j-1.2.17.jar log4j/log4j/1.2.17",
     "npm": "pad-1.3.0.tgz pad/-/pad-1.3.0.tgz pad/1.3.0 scope/pad pad-1.3.0",
     "nuget": "Some.Lib.13.0.1.nupkg Some.Lib.13.0.1 Some.Lib/13.0.1",

@@ -471,6 +471,24 @@ class Conan(Habits):
         w.run("conan create . --no-remote")
 
 
+class Hf(Habits):
+    format, proof = "huggingface", ".cache/huggingface/hub/models--acme--{}/snapshots/*/config.json"
+
+    def name(self, package):
+        return f"acme/{package}"
+
+    def prepare(self, w):
+        link(w, script("python-clients", "huggingface") + "/hf")
+        w.env |= {"HF_HUB_DISABLE_TELEMETRY": "1", "HF_HUB_DISABLE_UPDATE_CHECK": "1"}
+
+    def package(self, w, package):
+        w.write("config.json", "{}")
+
+    def project(self, w):
+        """The user's profile loads the file, as the text advises."""
+        w.env["BASH_ENV"] = str(next(w.home.glob(".config/huggingface/*.sh")))
+
+
 class Rebar3(Habits):
     format, proof, has_page = "hexpm", "project/_build/default/lib/{}", False
     schemes = ("http", "http")

@@ -21,6 +21,7 @@ from gem_kit import gem
 from go_kit import escape, module_zip
 from helm_kit import chart
 from hexpm_kit import package as hex_package, releases as hex_releases
+from huggingface_kit import api_path, commit_body
 from nuget_kit import nupkg
 from npm_kit import document, tgz
 from pakx_kit import SKILL, bundle
@@ -58,6 +59,7 @@ class Format:
     reads_names = True     # it lists the members of the archive that holds the publisher's files
     has_file_names = True  # URLs of files end in a name
     index_is_catalog = False  # one index lists all packages
+    is_released = True     # the last release has the format
     catalogs = ()          # paths that clients read even in the empty repository {hosted}
 
     def __str__(self):
@@ -101,9 +103,13 @@ class Format:
         """The package's name in lists of an administrator."""
         return package
 
+    def spelled(self, version):
+        """What stands for a version of the tests, if the format's versions cannot look like that."""
+        return version
+
     def blocked(self, package, version):
         """A version as a block names it."""
-        return {"format": self.name, "package": self.named(package), "versions": version}
+        return {"format": self.name, "package": self.named(package), "versions": self.spelled(version)}
 
     def word(self, package):
         """What people type to find the package."""
@@ -655,6 +661,36 @@ class Hexpm(Format):
 
     def download(self, client, repo, package, version):
         return client.repo("GET", f"/{repo}/tarballs/{package}-{version}.tar")
+
+
+class Huggingface(Format):
+    """A version is a commit on `main`, whose id has the version's bytes."""
+    name, is_released = "huggingface", False
+    packages = ("acme/lib", "Some-One/a.b_C", "datasets/acme/tree")
+    reads_uploads, reads_names = False, False
+
+    def spelled(self, version):
+        return version.encode().ljust(20).hex()
+
+    def file(self, package, version):
+        return f"{package.lower()}/{self.spelled(version)}/model.bin"
+
+    def archive(self, client, package, version):
+        return f"{package} {version} x".encode()
+
+    def requests(self, client, repo, package, version, content="x"):
+        files = {"model.bin": f"{package} {version} {content}".encode()}
+        body = commit_body(files, commitOid=self.spelled(version))
+        return [("POST", f"{api_path(repo, package)}/commit/main", body, {})]
+
+    def index(self, client, repo, package):
+        return client.repo("GET", f"{api_path(repo, package.lower())}/commits/main")
+
+    def parse(self, body):
+        return {bytes.fromhex(commit["id"]).decode().strip() for commit in json.loads(body)}
+
+    def download(self, client, repo, package, version):
+        return client.repo("GET", f"/{repo}/{package}/resolve/{self.spelled(version)}/model.bin")
 
 
 class Gradle(Maven):

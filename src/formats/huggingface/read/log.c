@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Lists the commits of a revision without those that the policy refuses, and the branches and tags of a
+ * model. */
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "src/formats/huggingface/history.h"
+#include "src/formats/huggingface/read/read.h"
+
+/* --- commits --- */
+
+struct commit_log {
+    const struct policy_view *policy;
+    struct document_answer *answer;
+    json_t *commits;
+};
+
+static bool log_allows(struct commit_log *log, const char *id, int64_t time_ms)
+{
+    if (!log->policy)
+        return true;
+    struct policy_verdict_of verdict = policy_judge(log->policy, id, time_ms, NULL);
+    int64_t *valid_until_ms = &log->answer->valid_until_ms;
+    if (!verdict.allowed && verdict.until_ms && (!*valid_until_ms || verdict.until_ms < *valid_until_ms))
+        *valid_until_ms = verdict.until_ms;
+    return verdict.allowed;
+}
+
+/* `texts` has the title and the message. */
+static void log_add(struct commit_log *log, const char *id, int64_t time_ms, const char *author,
+                    const json_t *texts)
+{
+    char time[32];
+
+    if (!hub_is_git_id(id) || !log_allows(log, id, time_ms))
+        return;
+    json_t *authors = *author ? json_pack("[{s:s}]", "user", author) : json_array();
+    json_array_append_new(log->commits,
+                          json_pack("{s:s, s:s, s:s, s:s, s:o}", "id", id, "date",
+                                    clock_rfc3339_ms(time_ms, time), "title", json_get_text(texts, "title"),
+                                    "message", json_get_text(texts, "message"), "authors", authors));
+}
+
+static void upstream_commit_add(const json_t *item, void *log)
+{
+    const char *author = json_get_text(json_array_get(json_object_get(item, "authors"), 0), "user");
+
+    log_add(log, json_get_text(item, "id"), rfc3339_ms(json_string_at(item, "date")), author, item);
+}
+
+static enum err log_read(struct commit_log *log, const struct document_request *q,
+                         const struct document_source *s, struct why *why)
+{
+    struct history h;
+
+    log->policy = s->policy;
+    log->commits = json_in(q->arena, json_array());
+    if (s->proxied)
+        return hub_pages_read(s, upstream_commit_add, log, why);
+    enum err e = history_read(&h, q->arena, s->data, s->size, why);
+    for (const struct hub_commit **at = history_log(&h, history_find(&h, hub_document_revision(q))); *at;
+         at++) {
+        const struct hub_commit *commit = *at;
+        log_add(log, commit->release.version, commit->release.released_ms,
+                json_get_text(commit->entry, "author"), commit->entry);
+    }
+    return e;
+}
+
+static enum err commits_compose(const struct document_request *q, const struct document_source *sources,
+                                unsigned count, struct buf *ret, struct document_answer *answer,
+                                struct why *why)
+{
+    struct commit_log log = { .answer = answer };
+    enum err e = log_read(&log, q, sources, why);
+
+    return e == OK ? document_json(json_incref(log.commits), ret, answer) : e;
+}
+
+static void commits_send(const struct hub_found *found)
+{
+    static const struct document_kind kind = { HUB_DOCUMENT("huggingface-commits"),
+                                               .compose = commits_compose };
+    struct hub_call *call = found->call;
+    struct document d = hub_document(call->arena, &kind, &call->at.model, "commits", call->at.revision);
+
+    d.paged = true;
+    d.forever = false;
+    if (found->commit)
+        registry_document(call->req, found->member, &d, hub_fail_download);
+    else
+        hub_fail(call->req, "RevisionNotFound", ERR_NOT_FOUND,
+                 &(struct why){ "the model has no such revision" });
+}
+
+void hub_commits(struct hub_call *call, const struct repo *repo)
+{
+    hub_find_model(call, repo, commits_send);
+}
+
+/* The commit that creates a model has no content. A refusal tells users more than an empty snapshot. */
+static enum err allowed_compose(const struct document_request *q, const struct document_source *sources,
+                                unsigned count, struct buf *ret, struct document_answer *answer,
+                                struct why *why)
+{
+    struct commit_log log = { .answer = answer };
+    enum err e = log_read(&log, q, sources, why);
+    const json_t *newest = json_array_get(log.commits, 0);
+    bool is_first =
+        json_array_size(log.commits) == 1 && strcmp(json_get_text(newest, "title"), HUB_FIRST_TITLE) == 0;
+
+    return e == OK ? buf_puts(ret, is_first ? "" : json_get_text(newest, "id")) : e;
+}
+
+struct document hub_allowed_document(struct arena *a, const struct hub_model *model, const char *head)
+{
+    static const struct document_kind kind = { HUB_DOCUMENT("huggingface-allowed"),
+                                               .compose = allowed_compose };
+    struct document d = hub_document(a, &kind, model, "commits", head);
+
+    d.paged = true;
+    return d;
+}
+
+/* --- branches and tags --- */
+
+static const struct {
+    const char *name, *prefix;
+} ref_lists[] = { { "branches", REF_BRANCH },
+                  { "tags", REF_TAG },
+                  { "converts", "refs/convert/" },
+                  { "pullRequests", REF_PULL } };
+enum { REF_LISTS = sizeof ref_lists / sizeof *ref_lists };
+
+/* Gives the refs in the form of history.refs. */
+static enum err upstream_refs_read(struct arena *a, const struct document_source *s, json_t **ret,
+                                   struct why *why)
+{
+    const json_t *lists = json_in(a, json_read_foreign(s->data, s->size, 0, NULL)), *item;
+    size_t k;
+
+    if (!json_is_array(json_object_get(lists, "branches")))
+        return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' has not sent a list of branches", s->repo);
+    *ret = json_in(a, json_object());
+    for (size_t i = 0; i < REF_LISTS; i++)
+        json_array_foreach (json_object_get(lists, ref_lists[i].name), k, item)
+            if (hub_revision_valid(json_get_text(item, "ref")) &&
+                hub_is_git_id(json_get_text(item, "targetCommit")))
+                json_object_set(*ret, json_get_text(item, "ref"), json_object_get(item, "targetCommit"));
+    return OK;
+}
+
+static json_t *refs_with_prefix(json_t *refs, const char *prefix)
+{
+    json_t *list = json_array(), *id;
+    const char *ref;
+
+    json_object_foreach (refs, ref, id)
+        if (hub_after(ref, prefix))
+            json_array_append_new(list, json_pack("{s:s, s:s, s:O}", "name", hub_after(ref, prefix), "ref",
+                                                  ref, "targetCommit", id));
+    return list;
+}
+
+static enum err refs_compose(const struct document_request *q, const struct document_source *sources,
+                             unsigned count, struct buf *ret, struct document_answer *answer, struct why *why)
+{
+    struct history h = { 0 };
+    enum err e = sources->proxied ? upstream_refs_read(q->arena, sources, &h.refs, why)
+                                  : history_read(&h, q->arena, sources->data, sources->size, why);
+
+    if (e != OK)
+        return e;
+    json_t *lists = json_object();
+    for (size_t i = 0; i < REF_LISTS; i++)
+        json_object_set_new(lists, ref_lists[i].name, refs_with_prefix(h.refs, ref_lists[i].prefix));
+    return document_json(lists, ret, answer);
+}
+
+static void refs_send(const struct hub_found *found)
+{
+    static const struct document_kind kind = { HUB_DOCUMENT("huggingface-refs"), .compose = refs_compose };
+    struct hub_call *call = found->call;
+    struct document d = hub_document(call->arena, &kind, &call->at.model, "refs", "all");
+
+    d.url_path = arena_printf(call->arena, "%s/refs?include_prs=1", call->at.model.api);
+    registry_document(call->req, found->member, &d, hub_fail_download);
+}
+
+void hub_refs(struct hub_call *call, const struct repo *repo)
+{
+    hub_find_model(call, repo, refs_send);
+}

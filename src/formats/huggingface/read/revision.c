@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Names and reads upstream's documents, and finds the commit for which a revision stands. */
+#include <ctype.h>
+#include <string.h>
+
+#include "pantera/base/budget.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/text.h"
+#include "src/formats/huggingface/history.h"
+#include "src/formats/huggingface/read/read.h"
+
+/* A cached document has its revision as its file name, with this character for slashes. Git forbids it. */
+#define SLASH_IN_NAME "~"
+
+struct document hub_document(struct arena *a, const struct document_kind *kind, const struct hub_model *model,
+                             const char *verb, const char *revision)
+{
+    return (struct document){
+        .kind = kind,
+        .package = model->package,
+        .path = arena_printf(a, ".index/%s/@%s/%s", model->package, verb,
+                             text_replace(a, revision, "/", SLASH_IN_NAME)),
+        .url_path = arena_printf(a, "%s/%s/%s", model->api, verb, percent_encode(a, revision, false)),
+        .accept = "application/json",
+        .forever = hub_is_git_id(revision),
+    };
+}
+
+const char *hub_document_revision(const struct document_request *q)
+{
+    return text_replace(q->arena, path_file_name(q->path), SLASH_IN_NAME, "/");
+}
+
+enum err hub_info_read(struct arena *a, const struct document_source *s, const char *revision, json_t **ret,
+                       struct why *why)
+{
+    *ret = json_in(a, json_read_foreign(s->data, s->size, 0, NULL));
+    const char *commit = json_get_text(*ret, "sha");
+
+    if (!hub_is_git_id(commit) || (hub_is_git_id(revision) && strcmp(commit, revision) != 0))
+        return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' does not name the commit of '%.100s'",
+                    s->repo, revision);
+    return OK;
+}
+
+/* The source has the pages one after the other, each an array. */
+enum err hub_pages_read(const struct document_source *s, void (*each)(const json_t *item, void *arg),
+                        void *arg, struct why *why)
+{
+    size_t at = 0;
+
+    do {
+        json_error_t end;
+        json_t *page = json_read(s->data + at, s->size - at, JSON_DISABLE_EOF_CHECK, &end);
+        bool is_list = json_is_array(page);
+        for (size_t i = 0; i < json_array_size(page) && !budget_spent(); i++)
+            each(json_array_get(page, i), arg);
+        json_decref(page);
+        if (!is_list)
+            return fail(why, ERR_UPSTREAM, "the upstream of '%.60s' has not sent a JSON list", s->repo);
+        at += (size_t)end.position;
+        while (at < s->size && isspace((unsigned char)s->data[at]))
+            at++;
+    } while (at < s->size);
+    return OK;
+}
+
+static enum err upstream_revision_read(const struct document_request *q, const struct document_source *s,
+                                       json_t *facts, struct why *why)
+{
+    json_t *info;
+    enum err e = hub_info_read(q->arena, s, hub_document_revision(q), &info, why);
+    bool is_gated =
+        json_flag_at(info, "gated") || *json_get_text(info, "gated"); /* It is "auto" or "manual". */
+    json_int_t released_ms = rfc3339_ms(json_string_at(info, "lastModified"));
+
+    json_object_update_new(facts, json_pack("{s:s, s:s, s:I, s:b, s:b}", "id", json_get_text(info, "id"),
+                                            "commit", json_get_text(info, "sha"), "released_ms", released_ms,
+                                            "gated", is_gated, "private", json_flag_at(info, "private")));
+    return e;
+}
+
+static enum err hosted_revision_read(const struct document_request *q, const struct document_source *s,
+                                     json_t *facts, struct why *why)
+{
+    struct history h;
+    enum err e = history_read(&h, q->arena, s->data, s->size, why);
+    const struct hub_commit *commit = history_find(&h, hub_document_revision(q));
+
+    if (commit)
+        json_object_update_new(facts, json_pack("{s:s, s:I}", "commit", commit->release.version,
+                                                "released_ms", (json_int_t)commit->release.released_ms));
+    return e;
+}
+
+static enum err revision_compose(const struct document_request *q, const struct document_source *sources,
+                                 unsigned count, struct buf *ret, struct document_answer *answer,
+                                 struct why *why)
+{
+    json_t *facts = json_in(q->arena, json_pack("{s:s}", "member", sources->repo));
+    enum err e = sources->proxied ? upstream_revision_read(q, sources, facts, why)
+                                  : hosted_revision_read(q, sources, facts, why);
+
+    return e == OK ? document_json(json_incref(facts), ret, answer) : e;
+}
+
+const struct document_kind hub_revision_kind = { HUB_DOCUMENT("huggingface-revision"),
+                                                 .compose = revision_compose };

@@ -1,0 +1,97 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Creates and deletes the branches and tags of a hosted model. */
+#include <string.h>
+
+#include "pantera/base/json.h"
+#include "src/formats/huggingface/write/write.h"
+
+struct ref_change {
+    const char *name, *ref;
+    const char *target; /* The new ref points to this revision. NULL deletes the ref. */
+};
+
+static enum err ref_apply(struct history *h, struct upload *u, struct why *why)
+{
+    const struct ref_change *change = u->format;
+    struct hub_commit *commit = history_find(h, change->target ? change->target : change->ref);
+
+    if (!commit)
+        return fail(why, ERR_NOT_FOUND, "the model has no revision '%.200s'",
+                    change->target ? change->target : change->ref);
+    if (!change->target)
+        history_remove_ref(h, change->ref);
+    else if (history_find(h, change->name))
+        return fail(why, ERR_CONFLICT, "a branch or tag '%.200s' exists already", change->name);
+    else
+        history_add_ref(commit, change->ref);
+    return OK;
+}
+
+static enum err refs_change(struct upload *u, const char *data, size_t size, struct buf *ret, struct why *why)
+{
+    return history_change(u, data, size, ref_apply, ret, why);
+}
+
+static void on_ref_changed(struct http_request *req, enum err e, const struct why *why)
+{
+    if (e == OK)
+        reply_done(req, 200, json_object());
+    else if (e == ERR_NOT_FOUND)
+        hub_fail(req, "RevisionNotFound", e, why);
+    else
+        reply_fail(req, e, why);
+}
+
+static void ref_change_run(struct hub_call *call, const struct repo *repo, const char *prefix,
+                           const char *name, const char *target)
+{
+    static const struct package_document document = { HISTORY_TYPE, RELEASES_LIMIT, refs_change };
+
+    if (repository_kind(repo) != REPO_LOCAL) {
+        reply_fail_text(call->req, ERR_BAD_REQUEST, "a proxy has the branches and tags of its upstream");
+        return;
+    }
+    if (!hub_revision_valid(name) || hub_is_git_id(name) || hub_after(name, "refs/")) {
+        reply_fail_text(
+            call->req, ERR_BAD_REQUEST,
+            "a branch or tag needs a name that git accepts, and that is neither a commit nor below refs/");
+        return;
+    }
+    struct upload *u = package_change(call->req, repo, on_ref_changed);
+    struct ref_change *change = upload_format(u, sizeof *change);
+    change->name = arena_strdup(&u->arena, name);
+    change->ref = arena_printf(&u->arena, "%s%s", prefix, name);
+    change->target = arena_strdup_or_null(&u->arena, target);
+    u->package = arena_strdup(&u->arena, call->at.model.package);
+    u->document = releases_path(&u->arena, u->package);
+    package_change_run(u, &document);
+}
+
+void hub_branch_create(struct hub_call *call, const struct repo *repo)
+{
+    const char *start = json_string_at(call->json, "startingPoint");
+
+    ref_change_run(call, repo, REF_BRANCH, call->at.revision, start ? start : HUB_MAIN);
+}
+
+void hub_branch_delete(struct hub_call *call, const struct repo *repo)
+{
+    const char *pull_request = hub_after(call->at.revision, REF_PULL);
+
+    if (pull_request)
+        ref_change_run(call, repo, REF_PULL, pull_request, NULL);
+    else if (strcmp(call->at.revision, HUB_MAIN) == 0)
+        reply_fail_text(call->req, ERR_BAD_REQUEST, "the branch '" HUB_MAIN "' cannot be deleted");
+    else
+        ref_change_run(call, repo, REF_BRANCH, call->at.revision, NULL);
+}
+
+void hub_tag_create(struct hub_call *call, const struct repo *repo)
+{
+    ref_change_run(call, repo, REF_TAG, json_get_text(call->json, "tag"), call->at.revision);
+}
+
+void hub_tag_delete(struct hub_call *call, const struct repo *repo)
+{
+    ref_change_run(call, repo, REF_TAG, call->at.revision, NULL);
+}

@@ -1,0 +1,154 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What proxies and groups of models check, keep and hide."""
+
+import re
+
+import pytest
+
+from drivers import Huggingface
+from huggingface_kit import UPSTREAM_SECRET, commit_body, git_id, sha256
+
+KIND = Huggingface()
+FILES = {"config.json": b"{}", "chunked.txt": b"no length", "weights/model.bin": b"w" * 2000}
+WEEK = {"duration": "P7D"}
+
+
+def proxy_of(place, hub, **keys):
+    return place.proxy_of(KIND, [{"url": hub.url, "token": UPSTREAM_SECRET}], **keys)
+
+
+def group_of(place, *members, **keys):
+    return place.repository(KIND, "-group", members=members, **keys)
+
+
+def get(place, repo, path, revision="main", method="GET"):
+    return place.admin.repo(method, f"/{repo}/acme/lib/resolve/{revision}/{path}")
+
+
+def api(place, repo, path):
+    return place.admin.repo("GET", f"/{repo}/api/models/acme/lib/{path}")
+
+
+def settle(place, repo):
+    """A download ends before its row is stored. A listing waits for the rows of its node."""
+    for client in place.admin.clients:
+        client.must("GET", f"/repositories/{repo}/tree")
+
+
+def test_a_head_comes_from_the_tree(place, hub):
+    commit, proxy = hub.commit(FILES, ref="refs/pr/1"), proxy_of(place, hub)
+    for path, digest in (("config.json", git_id), ("weights/model.bin", sha256)):
+        head = get(place, proxy, path, "refs%2Fpr%2F1", "HEAD").headers
+        assert (head["X-Repo-Commit"], head["X-Linked-Etag"]) == (commit, f'"{digest(FILES[path])}"')
+        assert head["Content-Length"] == str(len(FILES[path]))
+    for revision, code in ((commit, "EntryNotFound"), ("v9", "RevisionNotFound"), ("main", "RepoNotFound")):
+        assert get(place, proxy, "weights", revision, "HEAD").headers["X-Error-Code"] == code
+    assert not [path for _, path, _ in hub.log if "/resolve/" in path]
+
+
+@pytest.mark.parametrize("path", FILES)
+def test_wrong_bytes_of_the_right_size_are_refused(place, hub, path):
+    hub.commit(FILES)
+    proxy, hub.spoil = proxy_of(place, hub), lambda data: bytes(len(data))
+    assert get(place, proxy, path).status == 502
+    hub.spoil = lambda data: data
+    assert get(place, proxy, path).body == FILES[path]
+
+
+def test_equal_files_are_fetched_once_and_outlast_upstream(place, hub):
+    proxy = proxy_of(place, hub)
+    changed = FILES | {"config.json": b"[]", "renamed.bin": FILES["weights/model.bin"], "empty": b""}
+    for files in (FILES, changed):
+        commit = hub.commit(files)
+        assert {path: get(place, proxy, path).body for path in files} == files
+        settle(place, proxy)
+    assert hub.sent == [*FILES, "config.json", "empty"]
+    hub.close()
+    for repo, revision in ((proxy, "main"), (group_of(place, proxy), commit)):
+        assert {path: get(place, repo, path, revision).body for path in changed} == changed
+    block = place.admin.must("POST", "/blocks", {"upstream": hub.url, "reason": "taken over"})
+    stored = f"/repositories/{proxy}/artifact/download?path=acme/lib/{commit}/renamed.bin"
+    assert place.admin.api("GET", stored).status == 403
+    place.admin.must("DELETE", f"/blocks/{block['id']}")
+
+
+def test_a_long_tree_has_our_own_pages_and_nothing_of_upstream(place, hub):
+    files = FILES | {f"data/{number}": b"x" for number in range(2500)}
+    hub.commit(files | {"../outside": b"x", "line\nfeed": b"x"})
+    group = group_of(place, proxy_of(place, hub))
+    pages = [api(place, group, "tree/main?recursive=True")]
+    while link := pages[-1].headers["Link"]:
+        pages.append(place.admin.repo("GET", re.match(rf"<http://[^/]+(/{group}/.*)>", link)[1]))
+    assert [len(page.json()) for page in pages] == [1000, 1000, 505]
+    assert [entry["path"] for page in pages for entry in page.json()] == sorted([*files, "data", "weights"])
+    assert len(api(place, group, "tree/main").json()) == 4
+    others = [api(place, group, path) for path in ("revision/main", "refs", "commits/main")]
+    for answer in (*pages, *others, get(place, group, "weights/model.bin")):
+        assert answer.status == 200
+        assert not re.search(f"(?i)xet|{UPSTREAM_SECRET}|{hub.url}", f"{answer.headers}{answer.body}")
+
+
+def test_an_incomplete_tree_is_neither_served_nor_kept(place, hub):
+    commit, proxy = hub.commit(FILES), proxy_of(place, hub)
+    tree = f"api/models/acme/lib/tree/{commit}?recursive=true&expand=false"
+    hub.faults[tree] = lambda request: request.answer(200, b"[]")
+    assert get(place, proxy, "config.json").status == 502
+    hub.faults.clear()
+    assert get(place, proxy, "config.json").status == 200
+
+
+def test_only_main_falls_back_to_an_older_commit(place, hub):
+    hub.commit({}, title="initial commit")
+    old, young = hub.commit({"a": b"old"}, days=10), hub.commit({"a": b"young"}, days=1)
+    hub.refs["v2"] = young
+    proxy = proxy_of(place, hub, cooldown=WEEK)
+    got = get(place, proxy, "a")
+    assert (got.body, got.headers["X-Repo-Commit"]) == (b"old", old) and young in got.headers["X-HF-Warning"]
+    stricter = proxy_of(place, hub, cooldown={"duration": "P30D"})
+    for repo, revision in ((proxy, young), (proxy, "v2"), (stricter, "main")):
+        refused = get(place, repo, "a", revision, "HEAD")
+        assert refused.status == 403 and "TOO_YOUNG" in refused.headers["X-Error-Message"]
+    place.admin.must("POST", f"/repositories/{proxy}/cooldown/unblock", {"artifact": f"acme/lib@{young}"})
+    assert get(place, proxy, "a").body == b"young"
+
+
+@pytest.mark.parametrize(("fact", "value"), [("gated", "manual"), ("private", True)])
+def test_a_restricted_model_needs_the_operators_word(place, hub, fact, value):
+    commit, hub.facts = hub.commit(FILES), {fact: value}
+    proxy = proxy_of(place, hub, share_gated=fact != "gated", share_private=fact != "private")
+    answers = [api(place, proxy, path) for path in ("", f"tree/{commit}", "refs", "commits/main")]
+    for refused in (*answers, get(place, group_of(place, proxy), "config.json", commit)):
+        assert refused.status == 403 and f"share_{fact}" in refused.json()["error"]
+    assert get(place, proxy_of(place, hub, **{f"share_{fact}": True}), "config.json").status == 200
+
+
+def test_an_old_name_escapes_no_rule(place, hub):
+    hub.commit(FILES)
+    hub.facts, proxy = {"id": "Acme/Renamed"}, proxy_of(place, hub)
+    path = "/{}/old/resolve/main/config.json"
+    assert place.admin.repo("GET", path.format(proxy)).status == 200
+    group = group_of(place, proxy, deny_upstream=["acme/*"])
+    assert place.admin.repo("GET", path.format(group)).status == 404
+    place.admin.must("POST", "/blocks", {"package": "pkg:huggingface/acme/renamed", "reason": "bad"})
+    assert place.admin.repo("GET", path.format(proxy)).status == 403
+
+
+def test_each_repository_on_the_way_can_refuse_files(place, hub):
+    commit, refuse = hub.commit(FILES), {"refuse_files": ["*.BIN"]}
+    strict, lax = proxy_of(place, hub, **refuse), proxy_of(place, hub)
+    inner = group_of(place, lax, **refuse)
+    assert get(place, group_of(place, lax, strict), "weights/model.bin").status == 200
+    for repo in (strict, group_of(place, strict, lax), inner, group_of(place, inner)):
+        assert get(place, repo, "weights/model.bin").status == 403
+        assert place.admin.repo("GET", f"/{repo}/acme/lib/{commit}/weights/model.bin").status == 403
+        for listing in (api(place, repo, "revision/main"), api(place, repo, "tree/main?recursive=1")):
+            assert b"config.json" in listing.body and b"model.bin" not in listing.body
+
+
+def test_a_group_takes_a_model_from_one_member(place, hub):
+    theirs, hosted = hub.commit(FILES), place.repository(KIND)
+    group = group_of(place, place.proxy(KIND, hosted), proxy_of(place, hub))
+    assert get(place, group, "config.json", theirs).status == 200
+    place.admin.repo("POST", f"/{hosted}/api/models/acme/lib/commit/main", commit_body({"a": b"first"}))
+    assert get(place, group, "a").body == b"first"
+    assert [get(place, group, "config.json", revision).status for revision in ("main", theirs)] == [404, 404]
