@@ -365,6 +365,19 @@ void settings_merge(struct http_request *req, const char *name, json_t *patch)
                 settings_saved);
 }
 
+/* A shorter period deletes backups. So it needs their permission, and a number of days must not pass as one
+ * of milliseconds. */
+static enum err backup_section_check(const struct http_request *req, const json_t *patch, struct why *why)
+{
+    json_int_t period_ms = json_integer_value(json_object_get(patch, "period"));
+
+    if (json_object_size(patch) && !may(req->principal, PERM_ADMIN))
+        return fail(why, ERR_FORBIDDEN, "the section 'backup' needs api_admin_permissions:admin");
+    if (period_ms > 0 && period_ms < 1000)
+        return fail(why, ERR_BAD_REQUEST, "'backup.period' needs a unit, like 7d; 0 turns it off");
+    return OK;
+}
+
 static void section_unknown(struct http_request *req, const char *section)
 {
     static const char *const elsewhere[][2] = {
@@ -397,6 +410,8 @@ void settings_section_put(struct http_request *req)
     json_t *patch = json_object(), *now = json_in(&req->arena, section_json(worker_of(req), section));
     enum err e =
         section_check(worker_of(req), section, settings_unless_shown(req->call->body, now), patch, &why);
+    if (e == OK && strcmp(section, "backup") == 0)
+        e = backup_section_check(req, patch, &why);
     if (e) {
         json_decref(patch);
         reply_refuse(req, e, &why);

@@ -165,7 +165,8 @@ bool outbox_lend(struct cluster *c, const struct meta_history *from, size_t most
     for (struct kept *k = o->first; continues && k && k->entry.index <= confirmed; k = k->next) {
         if (k->entry.index <= from->index)
             continue;
-        ret->is_urgent |= k->is_urgent;
+        if (k->is_urgent)
+            ret->urgent_index = k->entry.index;
         if (ret->bytes > most_bytes)
             continue;
         atomic_fetch_add(&k->references, 1);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Storage aliases, global ones and those of one repository. Responses show secrets
  * masked; a client that sends a masked value back keeps the stored secret. */
+#include "pantera/jobs/backups.h"
 #include "pantera/meta/repositories/alias.h"
 
 #include <stdio.h>
@@ -126,6 +127,12 @@ static void put(struct http_request *req, int64_t repo_id, const char *name)
 
 static void delete (struct http_request *req, int64_t repo_id, const char *name)
 {
+    const struct worker *w = worker_of(req);
+
+    if (!repo_id && shipping_period_ms(w) && strcmp(shipping_storage(w), name) == 0) {
+        reply_fail_text(req, ERR_CONFLICT, "Cannot delete alias '%s': the continuous backup uses it", name);
+        return;
+    }
     api_propose(req, "alias.delete", json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo_id, "name", name),
                 api_done_200);
 }

@@ -25,6 +25,7 @@ def write_rate(cluster, clients, ships):
     admin.must("PUT", "/settings/backup", {"period": "1d" if ships else 0})
     wait_state(admin, "shipping" if ships else "off")
     script = role_script(admin.authorization.removeprefix("Bearer "), [leader.api_port])
+    wrk(leader.api_port, clients, script=script, seconds=1)  # A base empties the WAL, which must grow again.
 
     def run():
         result = wrk(leader.api_port, clients, script=script)

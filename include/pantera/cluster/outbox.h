@@ -22,7 +22,7 @@ bool outbox_continues(struct cluster *c, const struct meta_history *from);
 struct shipment {
     struct log_entry **entries;
     size_t count, bytes;
-    bool is_urgent; /* The outbox has an entry that is more than bookkeeping. */
+    uint64_t urgent_index; /* This is the outbox's last entry that is more than bookkeeping, or 0. */
 };
 /* Lends the entries after `from` that a majority has applied, until they exceed `most_bytes`. Returns false,
  * and lends nothing, unless outbox_continues. */

@@ -177,12 +177,26 @@ static enum err verify_continuous(struct job *j, struct blob_store *s, const str
 {
     const char *storage = json_get_text(j->args, "storage");
     enum err e = verify(j, s, base, why);
+    bool base_is_bad = job_lost(j) > 0, log_is_bad = false;
 
-    e = e ? e : log_verify(j, s, c, why);
-    if (e == OK && job_lost(j) && is_this_cluster(j, base->cluster) && shipping_period_ms(&j->worker) &&
-        strcmp(shipping_storage(&j->worker), storage) == 0)
+    if (e == OK && !backup_key_is_in(base, cluster_seal_key(j->worker.cluster)))
+        return fail(why, ERR_FORBIDDEN,
+                    "this cluster lacks the key of the log: name a backup, or read the log with `pantera "
+                    "backup restore %.50s --dry-run --key-file FILE`",
+                    storage);
+    e = e ? e : log_verify(j, s, c, &log_is_bad, why);
+    if (e == OK && (base_is_bad || log_is_bad) && is_this_cluster(j, base->cluster) &&
+        shipping_period_ms(&j->worker) && strcmp(shipping_storage(&j->worker), storage) == 0)
         e = base_order(j, storage, why);
     return e;
+}
+
+static bool has_own_backup(const struct job *j, const struct catalog *c)
+{
+    for (size_t i = 0; i < c->count; i++)
+        if (is_this_cluster(j, c->entries[i].cluster))
+            return true;
+    return false;
 }
 
 /* Without a name, this reads the newest base with the log, and the newest other backup. */
@@ -194,6 +208,9 @@ static enum err verify_chosen(struct job *j, struct blob_store *s, const struct 
     for (size_t i = 0; !name && i < c->count; i++)
         if (c->entries[i].is_base)
             base = &c->entries[i];
+    /* Another cluster that shares the storage verifies its own backups, and not the neighbour's log. */
+    if (base && !backup_key_is_in(base, cluster_seal_key(j->worker.cluster)) && has_own_backup(j, c))
+        base = NULL;
     enum err e = base ? verify_continuous(j, s, c, base, why) : OK;
     if (e)
         return e;

@@ -2,6 +2,7 @@
 """The continuous backup: shipping, restoring to the newest state and to a time, damage, and foreign logs."""
 import os
 import re
+import shutil
 import time
 
 import pytest
@@ -9,7 +10,7 @@ import pytest
 from backup_site import QUICK_GC, Site, objects, spoil
 from backups import put_storage
 from npm_clients import Home
-from pantera import figure_of, wait_until
+from pantera import PASSWORD, Client, figure_of, wait_until
 from shipping import moment, shipping_status, wait_shipped, wait_state
 
 
@@ -173,7 +174,8 @@ def test_an_idle_node_writes_nothing_and_a_busy_one_once_a_second(place):
         site.admin.put(f"/files/{moment()}", b"x")
     wait_shipped(site.admin)
     assert len(place.pieces()) - before <= time.monotonic() - begun + 2
-    time.sleep(15)
+    site.admin.must("PUT", "/settings/backup", {"period": "3s"})
+    time.sleep(20)
     pieces = place.pieces()
     time.sleep(70)  # The node notes its disk and its requests in each minute.
     assert place.pieces() == pieces
@@ -262,3 +264,39 @@ def test_a_gap_is_reported_and_a_wrong_moment_can_be_corrected(place):
     assert present(third, *"abc") == ["a", "b", "c"]
     wait_shipped(third.admin)
     assert shipping_status(third.admin)["earliest"] < in_gap
+
+
+def test_slips_do_not_end_the_backup(place):
+    site = place.site(backup={"period": "1h", "storage": "backups"})
+    site.admin.put_role("settings", {"api_role_permissions": ["update"]})
+    site.admin.put_user("sam", roles=["settings"])
+    sam = Client(site.node, "sam", PASSWORD)
+    sam.must("PUT", "/settings/logging", {"level": "info"})
+    assert sam.api("PUT", "/settings/backup", {"period": 0}).status == 403
+    assert site.admin.api("PUT", "/settings/backup", {"period": 7}).status == 400
+    assert site.admin.api("DELETE", "/storages/backups").status == 409
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("folder", ["backups", "backups/log"])
+def test_a_backup_that_vanishes_begins_again(place, folder):
+    site = place.shipping_site()
+    place.write(site, "a")
+    shutil.rmtree(place.path / folder)
+    site.job("/backups/verify", storage="default")
+    wait_until("a new line", place.lines)
+    place.write(site, "b")
+    site.node.kill()
+    stranger = place.site(secrets={})
+    assert "lacks the key" in stranger.job("/backups/verify", storage="default")["message"]
+    new = place.site()
+    restore(new, "--keep-storages")
+    assert present(new, *"ab") == ["a", "b"]
+
+
+@pytest.mark.long
+def test_a_restore_says_that_shipping_was_turned_off(place):
+    site = place.shipping_site()
+    site.admin.must("PUT", "/settings/backup", {"period": 0})
+    wait_state(site.admin, "off")
+    assert "was turned off" in restore(site, "--dry-run", code=1)

@@ -113,6 +113,6 @@ enum err line_refuse_foreign(struct job *j, const char *storage, const struct li
     return fail(
         why, ERR_CONFLICT,
         "the storage has the log of cluster %s, which this one leaves alone. If that cluster is gone, run "
-        "`pantera backup restore %.50s --keep-storages`; otherwise use another storage",
+        "`pantera backup restore %.50s --keep-storages` with its key; otherwise use another storage",
         newest->cluster, storage);
 }

@@ -108,7 +108,9 @@ bool shipping_tick(struct worker *w, bool runs);
 job_fn job_ship;
 
 /* --- log_verify.c --- */
-/* Reads all lines from their oldest bases on, and gives each fault to job_lose. */
-enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, struct why *why);
+/* Reads all lines from their oldest bases on, and gives each fault to job_lose. Sets *ret_needs_base if one
+ * comes after the newest base. */
+enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, bool *ret_needs_base,
+                    struct why *why);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Verifies the shipped log: from each base, the pieces must lead to the next one, and from the last one to
  * the end of the line. */
+#include "pantera/base/clock.h"
 #include "src/jobs/backup/continuous/log.h"
 
 enum { SHIPPER_CATCHES_UP_MS = 2000 };
@@ -29,8 +30,11 @@ static enum err walk_again(struct walk *w, struct why *why)
     return e;
 }
 
-enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, struct why *why)
+enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c, bool *ret_needs_base,
+                    struct why *why)
 {
+    char time[32];
+
     for (const struct backup_entry *b = c->entries; b < c->entries + c->count; b++) {
         struct walk w = { .job = j,
                           .store = s,
@@ -38,14 +42,16 @@ enum err log_verify(struct job *j, struct blob_store *s, const struct catalog *c
                           .base = b,
                           .keys = cluster_seal_key(j->worker.cluster),
                           .until_ms = next_base_ms(c, b) };
-        if (!b->line || !backup_key_is_in(b, w.keys))
+        if (!b->line)
             continue;
         enum err e = walk_line(&w, why);
         if (err_is_loss(e))
             e = walk_again(&w, why);
         job_add(j, "entries", (int64_t)w.entries);
+        *ret_needs_base = e != OK;
         if (err_is_loss(e) || e == ERR_FORBIDDEN)
-            job_lose(j, "the log (%s)", why->text);
+            job_lose(j, "the log from %s until the next base (%s)",
+                     clock_rfc3339(batch_id_time(w.at.batch_id), time), why->text);
         else if (e)
             return e;
     }

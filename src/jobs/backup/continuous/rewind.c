@@ -12,6 +12,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/backup.h"
+#include "pantera/meta/setting.h"
 
 #define NEWEST INT64_MAX
 enum { UNDONE_NAMED = 1000 };
@@ -55,8 +56,9 @@ static enum err choose_by_time(struct rewind *r, struct why *why)
     if (!first)
         return fail(why, ERR_NOT_FOUND,
                     "this storage has no continuous backup: name a backup instead of a time");
-    return fail(why, ERR_NOT_FOUND, "the continuous backup begins at %s: choose that time or a later one",
-                clock_rfc3339_ms(batch_id_time(first->history.batch_id), time));
+    return fail(
+        why, ERR_NOT_FOUND, "the continuous backup begins at %s: choose that time or a later one, not %s",
+        clock_rfc3339_ms(batch_id_time(first->history.batch_id), time), json_get_text(r->job->args, "time"));
 }
 
 /* A plain backup can be newer than the whole log, for example because shipping was turned off. */
@@ -171,6 +173,18 @@ static void note_time(struct job *j, const char *name, int64_t ms)
     json_object_set_new(j->progress, name, json_string(clock_rfc3339_ms(ms, time)));
 }
 
+/* The last entry of a log may be the one that turned shipping off, and the cluster has run on without it. */
+static bool shipping_was_turned_off(const char *path)
+{
+    struct meta_reader *state = meta_frozen_open(path);
+    json_t *setting = setting_get(state, "backup"), *period = json_object_get(setting, "period");
+    bool is_off = json_is_integer(period) && json_integer_value(period) == 0;
+
+    json_decref(setting);
+    meta_reader_close(state);
+    return is_off;
+}
+
 /* A fault ends the restore, unless the operator has asked for exactly the time up to which the log is
  * whole. */
 static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_newest, struct why *why)
@@ -193,6 +207,9 @@ static enum err wanted_replay(struct rewind *r, const char *path, bool *ret_is_n
     if (next && !w.has_later)
         note_time(r->job, "gap_until", batch_id_time(next->history.batch_id));
     *ret_is_newest = e == OK && !w.has_later && !next;
+    if (*ret_is_newest && shipping_was_turned_off(path))
+        job_lose(r->job, "all changes and revocations after %s, when the continuous backup was turned off",
+                 clock_rfc3339(reached_ms, time));
     return OK;
 }
 
@@ -295,7 +312,7 @@ enum err rewind_build(struct rewind *r, const char *path, struct why *why)
     enum err e = backup_metadata(r->job, r->store, r->backup, path, why);
 
     r->key_id = json_get_text(r->backup->manifest, "key");
-    if (err_is_loss(e) && r->backup->line) {
+    if (err_is_loss(e) && r->backup->line && r->backup != base_after_line(r, 0)) {
         struct why cause = *why;
         return fail(why, e, "%s: name an older base, from which the log is then replayed", cause.text);
     }

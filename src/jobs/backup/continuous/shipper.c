@@ -21,6 +21,7 @@
 enum {
     ROUND_MS = 1000,
     PAUSE_STEP_MS = 50,
+    REVIEW_EVERY_MS = 60000,
     FOREIGN_LOOK_EVERY_MS = 10000,
     BASE_EVERY_MS_MOST = 24 * 3600 * 1000,
     BASE_RETRY_MS_MOST = 15 * 60 * 1000,
@@ -36,11 +37,15 @@ struct shipper {
     bool has_line, is_foreign;
     struct line line;
     struct meta_history shipped;
+    /* The shipper last looked at the storage at this time and entry, and after this job `verify`. */
+    uint64_t reviewed_ms, reviewed_index;
+    int64_t verify_ended_ms;
 
     struct meta_history base; /* The index of the line's newest base is 0 until there is one. */
     int64_t oldest_base_ms;
+    unsigned highest_line;     /* A base can outlive the announcement of its line. */
     int64_t base_job_ended_ms; /* The catalog is read again when another job `base` has ended. */
-    uint64_t changed_index;    /* The last piece with more than bookkeeping ends here. */
+    uint64_t changed_index;    /* This is the last entry that is more than bookkeeping. */
     uint64_t base_retry_ms, base_not_before_ms;
 };
 
@@ -68,19 +73,14 @@ const char *shipping_storage(const struct worker *w)
 static enum err store_refresh(struct shipper *s, struct why *why)
 {
     uint64_t generation = gen_get(GEN_REPO, 0);
-    struct line newest;
 
     if (s->store && generation == s->store_generation)
         return OK;
     blob_store_close(s->store);
     s->store = NULL;
-    enum err e = registry_store_open(&s->job->worker, s->storage, &s->store, why);
-    if (e == OK && s->has_line) { /* The storage may be another place now. */
-        e = line_newest(s->job, s->store, &newest, why);
-        s->has_line = e == OK && line_is_ours(s->job, &newest) && newest.number == s->line.number;
-    }
     s->store_generation = generation;
-    return e;
+    s->reviewed_ms = 0; /* The storage may be another place now. */
+    return registry_store_open(&s->job->worker, s->storage, &s->store, why);
 }
 
 static enum err bases_read(struct shipper *s, struct why *why)
@@ -93,6 +93,8 @@ static enum err bases_read(struct shipper *s, struct why *why)
         s->oldest_base_ms = 0;
     }
     for (const struct backup_entry *b = c.entries; e == OK && b < c.entries + c.count; b++) {
+        if (b->line > s->highest_line)
+            s->highest_line = b->line;
         if (!b->line || !b->complete)
             continue;
         if (!s->oldest_base_ms)
@@ -155,7 +157,8 @@ static enum err line_continue(struct shipper *s, struct why *why)
     e = e ? e : continue_from_index(s, last.index ? last.index : s->base.index, why);
     if (e == OK && !s->has_line)
         e = continue_from_index(s, 0, why);
-    s->changed_index = s->shipped.index;
+    if (!s->changed_index)
+        s->changed_index = s->shipped.index;
     return e;
 }
 
@@ -170,13 +173,16 @@ static enum err line_begin(struct shipper *s, struct why *why)
         log_warn(
             "jobs",
             "continuous backup: the stored log cannot be continued, so it has a gap until the next base");
+    if (s->line.number > s->highest_line)
+        s->highest_line = s->line.number;
+    enum err e = bases_read(s, why);
+    s->base.index = 0;
     outbox_head(cluster, &head);
-    s->line = (struct line){ .number = s->line.number + 1,
+    s->line = (struct line){ .number = s->highest_line + 1,
                              .recoveries = cluster_recoveries(cluster),
                              .after = head.index,
                              .begun_ms = clock_wall_ms() };
     snprintf(s->line.cluster, sizeof s->line.cluster, "%.8s", cluster_name(cluster));
-    enum err e = bases_read(s, why);
     e = e ? e : line_announce(s->job, s->store, &s->line, why);
     s->has_line = e == OK;
     if (s->has_line)
@@ -209,12 +215,12 @@ static enum err ship(struct shipper *s, bool is_last, struct why *why)
     enum err e = OK;
 
     s->has_line = outbox_lend(s->job->worker.cluster, &s->shipped, PIECE_BYTES, &shipment);
-    bool is_due = shipment.is_urgent || is_last || shipment.bytes > BOOKKEEPING_BYTES_MOST ||
+    bool is_due = shipment.urgent_index || is_last || shipment.bytes > BOOKKEEPING_BYTES_MOST ||
                   s->shipped.index < s->base.index;
     if (shipment.count && is_due)
         e = piece_put(s->job, s->store, &s->line, &shipment, &s->shipped, why);
-    if (shipment.is_urgent)
-        s->changed_index = s->shipped.index;
+    if (shipment.urgent_index)
+        s->changed_index = shipment.urgent_index;
     shipment_release(&shipment);
     return e;
 }
@@ -255,8 +261,8 @@ static enum err base_tend(struct shipper *s, struct why *why)
         if (s->base_retry_ms > BASE_RETRY_MS_MOST)
             s->base_retry_ms = BASE_RETRY_MS_MOST;
         s->base_not_before_ms = clock_mono_ms() + s->base_retry_ms;
-        if (last.failed) /* The storage may have lost the line, or have a successor's. */
-            s->has_line = false;
+        if (last.failed)
+            s->reviewed_ms = 0;
     }
     enum err e = OK;
     if (!runs && (last.failed || base_is_due(s)) && clock_mono_ms() >= s->base_not_before_ms)
@@ -266,10 +272,34 @@ static enum err base_tend(struct shipper *s, struct why *why)
     return e;
 }
 
+/* A rule of the bucket may have deleted the backup, or a successor may have taken it over. */
+static enum err line_review(struct shipper *s, struct why *why)
+{
+    struct job_outcome verified;
+    struct line newest;
+
+    job_outcome(s->job->worker.reader, "verify", &verified);
+    bool is_stale =
+        s->shipped.index != s->reviewed_index && clock_mono_ms() - s->reviewed_ms > REVIEW_EVERY_MS;
+    if (s->reviewed_ms && !is_stale && verified.ended_ms == s->verify_ended_ms)
+        return OK;
+    enum err e = line_newest(s->job, s->store, &newest, why);
+    e = e ? e : bases_read(s, why);
+    if (e)
+        return e;
+    s->has_line = line_is_ours(s->job, &newest) && newest.number == s->line.number;
+    s->reviewed_ms = clock_mono_ms();
+    s->reviewed_index = s->shipped.index;
+    s->verify_ended_ms = verified.ended_ms;
+    return OK;
+}
+
 static enum err round_run(struct shipper *s, struct why *why)
 {
     enum err e = store_refresh(s, why);
 
+    if (e == OK && s->has_line)
+        e = line_review(s, why);
     if (e == OK && !s->has_line)
         e = line_find(s, why);
     e = e ? e : ship(s, false, why);
