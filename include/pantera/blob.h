@@ -197,6 +197,9 @@ bool blob_has_test(const json_t *config); /* only stores of the kind s3 have one
 /* Writes, reads, lists and deletes a small object, without retries. Calls on_done once. */
 void blob_test(struct blob_store *s, struct blob_test *t, void (*on_done)(struct blob_test *t));
 
+/* Returns the lifetime of the link that answers a download of this size, or 0 if the node sends the bytes. */
+enum { BLOB_REDIRECT_BYTES_LEAST = 1 << 20 };
+unsigned blob_redirect_seconds(const struct blob_store *s, int64_t size);
 /* A signed URL that is valid for `seconds`, to redirect a client to the store. Anyone who has
  * the URL can read the object. ERR_NOT_IMPLEMENTED for fs. ERR_AGAIN: the store's credentials
  * are still being fetched, so the caller must stream the object itself. */

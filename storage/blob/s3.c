@@ -11,6 +11,8 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 
+enum { LINK_SECONDS = 60, LINK_SECONDS_MOST = 3600 };
+
 /* --- configuration --- */
 
 static const struct blob_config_key s3_keys[] = {
@@ -19,7 +21,10 @@ static const struct blob_config_key s3_keys[] = {
     { "path-style", JSON_TRUE, false, V0_1 },   { "prefix", JSON_STRING, false, V0_1 },
     { "ca-file", JSON_STRING, false, V0_1 },    { "credentials", JSON_OBJECT, false, V0_1 },
     { "multipart", JSON_OBJECT, false, V0_1 },  { "http", JSON_OBJECT, false, V0_1 },
-    { "encryption", JSON_OBJECT, false, V0_3 }, { 0 },
+    { "encryption", JSON_OBJECT, false, V0_3 }, { "redirect", JSON_OBJECT, false, V0_4 },
+    { 0 },
+}, redirect_keys[] = {
+    { "min-size", JSON_INTEGER, true, V0_4 },   { "seconds", JSON_INTEGER, false, V0_4 }, { 0 },
 }, encryption_keys[] = {
     { "type", JSON_STRING, true, V0_3 },        { "kms-key-id", JSON_STRING, false, V0_3 },
     { "bucket-key", JSON_TRUE, false, V0_3 },   { 0 },
@@ -119,6 +124,20 @@ static enum err check_encryption(const json_t *encryption, struct why *why)
     return OK;
 }
 
+static enum err check_redirect(const json_t *redirect, struct why *why)
+{
+    const json_t *seconds = json_object_get(redirect, "seconds");
+    enum err e = blob_config_check(redirect, "redirect.", redirect_keys, why);
+    if (e != OK)
+        return e;
+    if (json_integer_value(json_object_get(redirect, "min-size")) < BLOB_REDIRECT_BYTES_LEAST)
+        return fail(why, ERR_BAD_REQUEST, "storage: redirect.min-size: expected at least %d bytes",
+                    BLOB_REDIRECT_BYTES_LEAST);
+    if (seconds && (json_integer_value(seconds) < 1 || json_integer_value(seconds) > LINK_SECONDS_MOST))
+        return fail(why, ERR_BAD_REQUEST, "storage: redirect.seconds: expected 1 to %d", LINK_SECONDS_MOST);
+    return OK;
+}
+
 static enum err s3_judge(const json_t *config, bool clustered, struct why *why)
 {
     enum err e = blob_config_check(config, "", s3_keys, why);
@@ -128,6 +147,8 @@ static enum err s3_judge(const json_t *config, bool clustered, struct why *why)
         e = check_endpoint(config, why);
     if (e == OK && json_object_get(config, "encryption"))
         e = check_encryption(json_object_get(config, "encryption"), why);
+    if (e == OK && json_object_get(config, "redirect"))
+        e = check_redirect(json_object_get(config, "redirect"), why);
     if (e == OK)
         e = credentials_check(json_object_get(config, "credentials"), why);
     return e == OK ? check_numbers(config, why) : e;
@@ -139,6 +160,7 @@ static void s3_needs(const json_t *config, struct version_need *need)
     blob_config_needs(json_object_get(config, "encryption"), encryption_keys, need);
     blob_config_needs(json_object_get(config, "multipart"), multipart_keys, need);
     blob_config_needs(json_object_get(config, "http"), http_keys, need);
+    blob_config_needs(json_object_get(config, "redirect"), redirect_keys, need);
     credentials_needs(json_object_get(config, "credentials"), need);
 }
 
@@ -241,7 +263,7 @@ static void open_cache(struct s3_store *s, const struct blob_store_options *o)
 static enum err s3_open(const struct blob_store_options *o, const json_t *config, struct blob_store **ret,
                         struct why *why)
 {
-    const json_t *http = json_object_get(config, "http");
+    const json_t *http = json_object_get(config, "http"), *redirect = json_object_get(config, "redirect");
     struct s3_store *s = calloc(1, sizeof *s);
     check(o->client != NULL);
     if (!s)
@@ -261,6 +283,8 @@ static enum err s3_open(const struct blob_store_options *o, const json_t *config
     s->stall_ms = number_of(http, "stall-timeout", S3_STALL_MS);
     s->retry_ms = number_of(http, "retry-timeout", S3_RETRY_MS);
     s->base.down_after_ms = s->retry_ms / 4;
+    s->base.redirect_bytes = json_integer_value(json_object_get(redirect, "min-size"));
+    s->base.redirect_seconds = redirect ? number_of(redirect, "seconds", LINK_SECONDS) : 0;
     s->fails_fast = o->fails_fast;
     set_place(s, config);
     set_encryption(s, json_object_get(config, "encryption"));

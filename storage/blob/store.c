@@ -320,6 +320,11 @@ void blob_test_warn(struct blob_test *t, const char *fmt, ...)
     va_end(args);
 }
 
+unsigned blob_redirect_seconds(const struct blob_store *s, int64_t size)
+{
+    return size >= s->redirect_bytes ? s->redirect_seconds : 0;
+}
+
 enum err blob_presign(struct blob_store *s, const char *key, unsigned seconds, struct arena *arena,
                       char **ret_url)
 {

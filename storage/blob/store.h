@@ -47,6 +47,10 @@ struct blob_store {
     struct loop *loop;
     struct blob_figures *figures;
     unsigned down_after_ms; /* for blob_is_down; 0: never */
+    /* Downloads of this size or more get a link that lives so long. Both are 0 unless the operator wants
+     * that. */
+    int64_t redirect_bytes;
+    unsigned redirect_seconds;
 };
 
 /* Call it once, after put_finish and before a good on_finished. The put may be aborted when it returns. */

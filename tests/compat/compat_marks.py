@@ -164,6 +164,8 @@ def written(address):
         ("setting", ["password min_length"], "PUT", "/settings/password", {"min_length": 9}),
         ("stored setting", ["old_server"], "PUT", "/old-server", {"url": url, "period": "1d"}),
         ("storage key", ["encryption", *encryption], "PUT", "/storages/s3", s3 | {"encryption": encryption}),
+        ("storage key", ["redirect", "min-size", "seconds"], "PUT", "/storages/s3",
+         s3 | {"redirect": {"min-size": 1 << 30, "seconds": 30}}),
         ("storage key", ["sign-parts"], "PUT", "/storages/s3", s3 | {"multipart": {"sign-parts": True}}),
         ("credentials", ["container"], "PUT", "/storages/s3", s3 | {"credentials": {"type": "container"}}),
         ("provider key", ["userinfo"], "POST", "/auth-providers", {"type": "oidc", "config": oidc}),

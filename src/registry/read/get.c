@@ -4,7 +4,8 @@
  *   row (warm, or read) → lease → conditions → ranges → bytes
  *
  * A HEAD asks the store whether the object exists, so that it does not succeed where a GET would
- * fail. If the store does not answer, a good copy in the cache is enough.
+ * fail. If the store does not answer, a good copy in the cache is enough. A redirect asks too,
+ * and in doubt the node sends the file itself.
  * The store gives a file (for sendfile) or pieces of memory. A plain GET of a warm local
  * object takes the fast path: a prepared response head and an open descriptor.
  *
@@ -23,6 +24,7 @@
 #include "pantera/registry/usage.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/internal.h"
+#include "src/registry/read/redirect.h"
 
 struct get {
     struct http_request *req;
@@ -45,7 +47,7 @@ struct get {
     const char *content_range;      /* or NULL */
     int64_t copy_of;                /* the proxy's id, if this is a proxy's copy; or 0 */
     struct get_otherwise otherwise; /* `lost` may be NULL */
-    bool begun;
+    bool begun, redirects;
     char etag[ENTRY_ETAG_BYTES], boundary[33];
     char part_head[256];
 };
@@ -327,6 +329,15 @@ static bool get_plan(struct get *g, const char *range)
     return true;
 }
 
+static void get_send(struct get *g)
+{
+    entry_open(g->registry, g->entry);
+    g->fd = g->entry->fd; /* open as long as we hold the entry */
+    if (g->fd < 0 && g->copy_of)
+        reading_begin(g->registry->downloads, &g->reading, g->entry);
+    get_part(g);
+}
+
 struct promise { /* outlives the request */
     struct blob_check check;
     struct http_request *req;
@@ -340,8 +351,10 @@ static void on_promise(struct blob_check *check, enum err e, const struct why *w
     struct promise *p = check->arg;
     struct get *g = p->get;
 
-    store_unref(p->registry, p->store);
-    if (p->req && e == ERR_STORE_DOWN) {
+    if (p->req && g->redirects) {
+        if (e != OK || !redirect_reply(g->req, p->store->blobs, &g->entry->row))
+            get_send(g);
+    } else if (p->req && e == ERR_STORE_DOWN) {
         g->ranges[0].first =
             g->ranges[0].last; /* can the last byte be had, from the cache or with retries? */
         get_bytes(g);
@@ -351,10 +364,11 @@ static void on_promise(struct blob_check *check, enum err e, const struct why *w
         get_begin(g);
         http_reply_end(g->req);
     }
+    store_unref(p->registry, p->store);
     tether_free(p);
 }
 
-static void get_head(struct get *g)
+static void get_promise(struct get *g)
 {
     struct promise *p = tether_new(sizeof *p);
     const struct artifact_row *row = &g->entry->row;
@@ -396,24 +410,23 @@ static void get_full(struct get *g)
         http_reply_end(req);
         return;
     }
-    if (req->method == HTTP_M_HEAD && !entry->unstored) {
-        get_head(g);
-        return;
-    }
-    entry_open(g->registry, g->entry);
-    g->fd = entry->fd; /* open as long as we hold the entry */
-    if (g->fd < 0 && g->copy_of)
-        reading_begin(g->registry->downloads, &g->reading, entry);
-    get_part(g);
+    if (g->redirects || (req->method == HTTP_M_HEAD && !entry->unstored))
+        get_promise(g);
+    else
+        get_send(g);
 }
 
 /* --- entrance --- */
 
+bool request_is_conditional(const struct http_request *req)
+{
+    return http_header(req, "if-none-match") || http_header(req, "if-modified-since") ||
+           http_header(req, "if-match") || http_header(req, "if-unmodified-since");
+}
+
 bool request_is_plain(const struct http_request *req)
 {
-    return req->method == HTTP_M_GET && !http_header(req, "range") && !http_header(req, "if-none-match") &&
-           !http_header(req, "if-modified-since") && !http_header(req, "if-match") &&
-           !http_header(req, "if-unmodified-since");
+    return req->method == HTTP_M_GET && !http_header(req, "range") && !request_is_conditional(req);
 }
 
 void retry_after_set(struct http_request *req, int64_t until_ms)
@@ -534,10 +547,12 @@ bool get_or_otherwise(struct http_request *req, const struct repo *repo, const c
         return false;
     if (!blocked)
         get_count(req, repo, entry);
-    if (!blocked && !as && get_prepared(req, entry))
+    bool redirects = !blocked && !(as && as->disposition) && redirect_is_wanted(req, entry);
+    if (!blocked && !as && !redirects && get_prepared(req, entry))
         return true;
 
     struct get *g = get_new(req, repo, entry, as, failed);
+    g->redirects = redirects;
     if (otherwise)
         g->otherwise = *otherwise;
     if (is_descriptor) {

@@ -458,7 +458,8 @@ class Php(Format):
         return f"{package}/{version}/{package.split('/')[1]}-{version}.zip"
 
     def requests(self, client, repo, package, version, content="x"):
-        return [("PUT", f"/{repo}/lib.zip", composer_package(package, version, type=content), {})]
+        archive = composer_package(package, version, type=content[:100_000], filler=content[100_000:])
+        return [("PUT", f"/{repo}/lib.zip", archive, {})]
 
     def index(self, client, repo, package):
         self.package = package

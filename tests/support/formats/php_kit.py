@@ -9,7 +9,7 @@ import zipfile
 NAME = "acme/lib"
 
 
-def package(name, version=None, folder="", **keys):
+def package(name, version=None, folder="", filler="", **keys):
     """An archive with a class whose constant V is the version, the same bytes each time."""
     space = name.title().replace("/", "\\").replace("-", "")
     composer = {"name": name, "description": "A demonstration", **keys,
@@ -21,6 +21,8 @@ def package(name, version=None, folder="", **keys):
         for path, text in (("composer.json", json.dumps(composer)),
                            ("src/A.php", f"<?php namespace {space}; class A {{ const V = '{version}'; }}")):
             z.writestr(zipfile.ZipInfo(folder + path), text)
+        if filler:
+            z.writestr(zipfile.ZipInfo(folder + "filler"), filler)
     return b.getvalue()
 
 
