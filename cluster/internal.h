@@ -16,6 +16,7 @@
 #include "pantera/base/loop.h"
 #include "pantera/cluster.h"
 #include "pantera/cluster/key.h"
+#include "pantera/cluster/peer_stream.h"
 #include "pantera/http/tls.h"
 #include "pantera/meta.h"
 
@@ -54,6 +55,7 @@ enum frame_type {
     FRAME_DIGEST,
     FRAME_VERDICT, /* leader → member: what to do about its replica (damage.c) */
     FRAME_SHIPPED, /* leader → member: how far the continuous backup has come (outbox.c) */
+    FRAME_STREAM,  /* As the first frame, it turns the connection into a stream (peer_stream.c). */
 };
 
 struct key_list {
@@ -149,6 +151,14 @@ struct forward { /* our operation, which the leader runs */
     uint64_t index;
 };
 
+/* Streams to a peer go to this address. All threads share it, under the lock in peer_stream.c. */
+struct stream_route {
+    int node; /* It is 0 while the link to the peer is down. */
+    struct sockaddr_storage address;
+    socklen_t size;
+    unsigned handshakes;
+};
+
 struct batch; /* batch.c */
 
 struct cluster {
@@ -174,6 +184,8 @@ struct cluster {
     int64_t set_aside_ms; /* constant after the start */
     struct histogram commit_times;
     struct outbox *outbox;
+    struct stream_route stream_routes[MOST_MEMBERS];
+    peer_stream_accept_cb *_Atomic stream_accept;
 
     /* state of this node */
     char cluster_id[37];
@@ -323,6 +335,14 @@ size_t peer_queued(struct cluster *c, int id); /* bytes not yet taken by the soc
 void link_flush_all(struct cluster *c);
 void link_close_all(struct cluster *c);
 void link_greet_all(struct cluster *c); /* sends our HELLO again because it has changed */
+/* The connection breaks when bytes or probes have not been acknowledged for `gone_ms`. */
+void link_socket_tune(int fd, unsigned gone_ms);
+
+/* peer_stream.c */
+void stream_route_set(struct cluster *c, const struct peer *p, int fd); /* It takes -1 for a closed link. */
+/* This reads the beginning of FRAME_STREAM. The result is the member that it names, or 0 to refuse it. */
+int stream_sender(struct cluster *c, struct cursor *frame);
+void stream_accepted(struct cluster *c, int fd, struct tls *tls, struct cursor request);
 
 /* dispatch.c: handles a frame from the peer `id`, which its certificate proves. false: the frame is
  * malformed, close the connection. */

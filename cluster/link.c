@@ -20,6 +20,7 @@
 enum {
     REDIAL_MS = 150,
     HANDSHAKE_MS = 2000,
+    GONE_MS = 2000,
     READ_PIECE = 64 << 10,
     MOST_STRANGERS = 64,          /* accepted connections that have not sent a HELLO yet */
     REPEAT_US = 3600 * 1000000ll, /* a warning that is still true is logged again after an hour */
@@ -96,6 +97,7 @@ static void link_close(struct link *l, const char *reason)
             peer->greeted = false;
     } else if (was_open) {
         peer->up = false;
+        stream_route_set(c, peer, -1);
     } else {
         l->failures++;
         peer_try_elsewhere(peer);
@@ -277,6 +279,33 @@ static bool hello_received(struct link *l, const void *data, size_t size)
            hello_accept(l->cluster, l->peer, &h);
 }
 
+/* A member wants a stream, so the connection leaves this thread. */
+static bool stream_received(struct link *l, struct cursor frame)
+{
+    int id = stream_sender(l->cluster, &frame);
+    if (!id || !is_certified(l, id))
+        return false;
+    int fd = l->fd;
+    struct tls *tls = l->tls;
+    struct buf in = l->in; /* The frame points into it. */
+    buf_init(&l->in, 0);
+    l->fd = -1;
+    l->tls = NULL;
+    link_close(l, "it has become a stream");
+    stream_accepted(l->cluster, fd, tls, frame);
+    buf_free(&in);
+    return true;
+}
+
+static bool link_frame(struct link *l, enum frame_type type, const void *data, size_t size)
+{
+    if (type == FRAME_HELLO)
+        return hello_received(l, data, size);
+    if (l->peer)
+        return frame_received(l->cluster, l->peer->id, type, data, size);
+    return type == FRAME_STREAM && stream_received(l, cursor_of(data, size));
+}
+
 /* Handles all complete frames in `in` and removes them. False: a frame is malformed. */
 static bool parse_frames(struct link *l)
 {
@@ -290,10 +319,7 @@ static bool parse_frames(struct link *l)
         if (l->in.length - at < 4 + size)
             break;
         const char *payload = l->in.data + at + 5;
-        bool good = !l->peer && type != FRAME_HELLO ? false
-                    : type == FRAME_HELLO           ? hello_received(l, payload, size - 1)
-                                          : frame_received(l->cluster, l->peer->id, type, payload, size - 1);
-        if (!good)
+        if (!link_frame(l, type, payload, size - 1))
             return false;
         at += 4 + size;
     }
@@ -361,6 +387,7 @@ static void open_link(struct link *l)
     l->wants_write = false;
     if (l->dialled) {
         l->peer->up = true;
+        stream_route_set(l->cluster, l->peer, l->fd);
         greet(l);
     }
     watch(l);
@@ -381,17 +408,21 @@ static void handshake(struct link *l)
     }
 }
 
-static void begin_handshake(struct link *l)
+void link_socket_tune(int fd, unsigned gone_ms)
 {
     int one = 1;
-    setsockopt(l->fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
     /* Nodes that found a cluster say nothing to each other after HELLO. So probe a silent connection
      * every second: a machine that has lost its power does not close it. */
-    setsockopt(l->fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one);
-    setsockopt(l->fd, IPPROTO_TCP, TCP_KEEPIDLE, &one, sizeof one);
-    setsockopt(l->fd, IPPROTO_TCP, TCP_KEEPINTVL, &one, sizeof one);
-    unsigned user_timeout = 2000; /* ms until unacknowledged bytes or probes mean that the peer is gone */
-    setsockopt(l->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &user_timeout, sizeof user_timeout);
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof one);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &one, sizeof one);
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &one, sizeof one);
+    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &gone_ms, sizeof gone_ms);
+}
+
+static void begin_handshake(struct link *l)
+{
+    link_socket_tune(l->fd, GONE_MS);
     struct cluster *c = l->cluster;
     l->tls = tls_new(l->dialled ? c->tls_client : c->tls_server, l->fd, NULL);
     l->state = LINK_HANDSHAKE;

@@ -88,6 +88,7 @@ struct upstream_request {
     /* on_head and on_data get every final answer, not only 2xx; challenges and redirects are still
      * followed */
     bool any_status;
+    bool continues;        /* It follows a broken answer, which the breaker has counted already. */
     bool takes_no_content; /* 204 is OK too */
     /* Judges the request's URL and each redirect before it is asked; may be NULL. An error ends the request
      * as REFUSED, with that error. */

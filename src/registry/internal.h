@@ -76,6 +76,8 @@ struct registry {
     struct gc *gc;
     struct flight *flights; /* those that this worker runs */
     uv_timer_t *flight_timer;
+    struct disk *scratch_disk;
+    struct relay_sender *relay_senders;
     struct source *refreshes; /* of expired indexes; no request owns them */
     struct policy_cache *policies;
     uint64_t all_upstreams;        /* block.c: no upstream is blocked while GEN_BLOCK is this */

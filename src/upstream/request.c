@@ -110,7 +110,7 @@ static void judge(struct upstream_private *p, bool good, const char *why)
     p->judged = true;
     if (good)
         standing_good(p->standing);
-    else
+    else if (!p->request->continues || p->probe || p->retry_after_ms)
         standing_bad(p->standing, p->retry_after_ms, p->outcome == UPSTREAM_TOO_MANY, why);
 }
 

@@ -320,6 +320,17 @@ struct blob_cache *blob_cache_open(const char *folder, uint64_t most_bytes)
     return c;
 }
 
+uint64_t blob_cache_used(const char *folder)
+{
+    uint64_t bytes = 0;
+    pthread_mutex_lock(&all_lock);
+    for (struct blob_cache *c = all; c; c = c->next)
+        if (strcmp(c->folder, folder) == 0)
+            bytes = blob_cache_bytes(c);
+    pthread_mutex_unlock(&all_lock);
+    return bytes;
+}
+
 struct blob_cache *blob_cache_hold(const char *folder, uint64_t most_bytes)
 {
     return access(folder, F_OK) == 0 ? blob_cache_open(folder, most_bytes) : NULL;

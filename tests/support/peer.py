@@ -6,7 +6,7 @@ import socket
 import ssl
 import struct
 
-HELLO, FORWARD, JOIN, FETCH, FETCH_DATA = 1, 7, 9, 11, 12
+HELLO, FORWARD, JOIN, FETCH, FETCH_DATA, STREAM = 1, 7, 9, 11, 12, 24
 
 
 def blob(data):
@@ -15,15 +15,17 @@ def blob(data):
 
 
 class Peer:
-    """A connection from node `number` to the peer port of `node`; it has said hello."""
+    """A connection from node `number` to the peer port of `node`; with a cluster id it says hello."""
 
-    def __init__(self, cluster, number, node, cluster_id):
+    def __init__(self, cluster, number, node, cluster_id=None):
         certs = os.path.join(cluster.dir, "certs")
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname = False
         context.load_verify_locations(f"{certs}/ca.pem")
         context.load_cert_chain(f"{certs}/node-{number}.pem", f"{certs}/node-{number}.key")
         self.socket = context.wrap_socket(socket.create_connection(("127.0.0.1", node.peer_port), 5))
+        if cluster_id is None:
+            return
         self.send(HELLO, struct.pack("<IIB", 1, number, 1) + blob(cluster_id) + struct.pack("<I", 99) +
                   blob(f"127.0.0.1:{cluster.node(number).peer_port}"))
 

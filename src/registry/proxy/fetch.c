@@ -4,23 +4,14 @@
  *   - One does not have the file, or fails before a client has got a byte: ask the next one.
  *   - None has the file: NOT_FOUND, which is remembered.
  *   - None sent the file, and one failed: its error, because that remote may have the file.
+ *   - One breaks off within a large file: ask it for the rest (reconnect.c).
  *
- * Bytes go into a stage, which digests and stores them. Those of files also go into an unlinked
- * scratch file, which followers read. Upstream pauses while the buffer of either is full.
- * If the store fails, the scratch file becomes an unstored copy (unstored.h). */
-#include <ctype.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
+ * intake.c takes the bytes. */
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
-#include "pantera/base/spool.h"
 #include "pantera/base/state.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
@@ -28,19 +19,22 @@
 #include "src/registry/index/source.h"
 #include "src/registry/proxy/flying.h"
 
-#define SCRATCH_FULL KIB(256)
 #define HEAD_TEXT_MOST 1024
 
-#define OR_END(states) ((states) | STATE_TO(ASK_CANCELED) | STATE_TO(ASK_IDLE))
+#define OR_END(states) ((states) | STATE_TO(ASK_CHANGED) | STATE_TO(ASK_CANCELED) | STATE_TO(ASK_IDLE))
 static const struct state ask_states[] = {
     [ASK_IDLE] = { "idle", STATE_TO(ASK_HEAD) },
-    [ASK_HEAD] = { "head", OR_END(STATE_TO(ASK_ACCEPTED) | STATE_TO(ASK_REFUSED)) },
+    [ASK_HEAD] = { "head", OR_END(STATE_TO(ASK_ACCEPTED) | STATE_TO(ASK_REFUSED) | STATE_TO(ASK_PEEKED) |
+                                  STATE_TO(ASK_UNFIT)) },
     [ASK_ACCEPTED] = { "accepted", OR_END(STATE_TO(ASK_BODY) | STATE_TO(ASK_WEB_PAGE)) },
     [ASK_BODY] = { "body", OR_END(STATE_TO(ASK_PAUSED)) },
     [ASK_PAUSED] = { "paused", OR_END(STATE_TO(ASK_BODY)) },
     [ASK_REFUSED] = { "refused", STATE_TO(ASK_IDLE) },
     [ASK_WEB_PAGE] = { "web page", STATE_TO(ASK_IDLE) },
-    [ASK_CANCELED] = { "canceled", STATE_TO(ASK_IDLE) },
+    [ASK_PEEKED] = { "peeked", STATE_TO(ASK_IDLE) },
+    [ASK_UNFIT] = { "unfit", STATE_TO(ASK_IDLE) },
+    [ASK_CHANGED] = { "changed", STATE_TO(ASK_IDLE) },
+    [ASK_CANCELED] = { "canceled", STATE_TO(ASK_CHANGED) | STATE_TO(ASK_IDLE) },
 };
 
 static void ask_enter(struct flight *f, enum ask_state next)
@@ -53,177 +47,10 @@ static bool is_accepted(enum ask_state ask)
     return ask == ASK_ACCEPTED || ask == ASK_BODY || ask == ASK_PAUSED;
 }
 
-/* --- the scratch file: on the pool --- */
-
-void scratch_unref(struct scratch *s)
+void flight_ask_resume(struct flight *f)
 {
-    if (!s || --s->refs > 0)
-        return;
-    if (s->fd >= 0)
-        close(s->fd);
-    free(s->folder);
-    free(s->memory);
-    free(s);
-}
-
-/* A missing cache folder is an error of the server: ENOENT must not become NOT_FOUND. */
-static void scratch_fail(struct scratch_job *j, const char *text)
-{
-    enum err e = err_from_errno(errno);
-
-    j->err = fail(&j->why, e == ERR_NO_SPACE ? e : ERR_IO, "%s", text);
-}
-
-static int scratch_open(struct scratch_job *j)
-{
-    struct scratch *s = j->file;
-    int fd = spool_file_open(s->folder);
-
-    if (fd < 0)
-        scratch_fail(j, "no scratch file can be made in the cache folder");
-    s->fd = fd;
-    return fd;
-}
-
-static void scratch_run(struct work *work)
-{
-    struct scratch_job *j = container_of(work, struct scratch_job, work);
-    int fd = j->file->fd;
-
-    if (fd < 0 && (fd = scratch_open(j)) < 0)
-        return;
-    for (size_t done = 0; done < j->size;) {
-        ssize_t n = pwrite(fd, j->data + done, j->size - done, j->offset + (int64_t)done);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n <= 0) {
-            scratch_fail(j, "the scratch file can't be written");
-            return;
-        }
-        done += (size_t)n;
-    }
-}
-
-static void change_written(struct flight *f, void *arg)
-{
-    int64_t length = f->view.length;
-
-    (void)arg;
-    f->view.fd = f->scratch->fd; /* open while the flight lives */
-    /* The last byte waits until the digests are verified, so no client takes a damaged file for
-     * complete. */
-    f->view.visible = length >= 0 && f->scratched >= length ? length - 1 : f->scratched;
-    if (f->view.visible < 0)
-        f->view.visible = 0;
-}
-
-static void on_scratched(struct work *work)
-{
-    struct scratch_job *j = container_of(work, struct scratch_job, work);
-    struct flight *f = j->flight;
-
-    if (f) { /* otherwise it has ended */
-        f->job = NULL;
-        f->scratched += (int64_t)j->size;
-        if (j->err) {
-            flight_end(f, j->err, &j->why);
-        } else {
-            flight_changed(f, change_written, NULL);
-            flight_pump(f);
-        }
-    }
-    scratch_unref(j->file);
-    free(j->data);
-    free(j);
-}
-
-static void scratch_submit(struct flight *f)
-{
-    struct scratch_job *j = calloc(1, sizeof *j);
-
-    check(j != NULL);
-    *j = (struct scratch_job){
-        .flight = f, .file = f->scratch, .data = f->fill, .size = f->fill_size, .offset = f->scratched
-    };
-    f->scratch->refs++;
-    f->job = j;
-    f->fill = NULL;
-    f->fill_size = f->fill_capacity = 0;
-    work_submit(&j->work, &f->worker->loop, scratch_run, on_scratched);
-}
-
-static void scratch_add(struct flight *f, const void *data, size_t size)
-{
-    if (f->fill_size + size > f->fill_capacity) {
-        size_t capacity = f->fill_capacity ? f->fill_capacity : KIB(16);
-        while (capacity < f->fill_size + size)
-            capacity *= 2;
-        f->fill = realloc(f->fill, capacity);
-        check(f->fill != NULL);
-        f->fill_capacity = capacity;
-    }
-    memcpy(f->fill + f->fill_size, data, size);
-    f->fill_size += size;
-}
-
-/* --- bytes --- */
-
-static bool has_room(const struct flight *f)
-{
-    return f->room && f->fill_size < SCRATCH_FULL;
-}
-
-/* A scratch file costs more than everything else that a small file needs. So the bytes stay in memory until
- * the file turns out to be large or slow. */
-static bool stays_in_memory(const struct flight *f)
-{
-    return !f->scratched && !f->view.slow && f->view.length < (int64_t)SCRATCH_FULL &&
-           f->fill_size < SCRATCH_FULL;
-}
-
-static void scratch_keep(struct flight *f)
-{
-    f->scratch->memory = f->fill;
-    f->scratched = (int64_t)f->fill_size;
-    f->fill = NULL;
-    f->fill_size = f->fill_capacity = 0;
-}
-
-void flight_pump(struct flight *f)
-{
-    if (f->scratch && !f->job && f->fill_size) {
-        if (!stays_in_memory(f))
-            scratch_submit(f);
-        else if (f->state != FLIGHT_FETCH)
-            scratch_keep(f);
-    }
-    if (f->ask == ASK_PAUSED && has_room(f)) {
-        ask_enter(f, ASK_BODY);
-        upstream_resume(&f->request);
-    }
-    if (f->job || f->fill_size)
-        return;
-    if (f->state == FLIGHT_RECEIVED)
-        flight_enter(f, FLIGHT_SEAL);
-    if (f->state == FLIGHT_SEAL)
-        flight_release_early(f);
-    else if (f->state == FLIGHT_STAGED)
-        flight_land(f);
-}
-
-static void on_digested(struct stage *s, void *arg)
-{
-    (void)s;
-    flight_pump(arg);
-}
-
-static void on_room(struct stage *s, void *arg)
-{
-    struct flight *f = arg;
-
-    (void)s;
-    f->room = true;
-    flight_pump(f);
+    ask_enter(f, ASK_BODY);
+    upstream_resume(&f->request);
 }
 
 static void ask_cancel(struct flight *f, enum ask_state reason)
@@ -232,83 +59,36 @@ static void ask_cancel(struct flight *f, enum ask_state reason)
     upstream_cancel(&f->request);
 }
 
-/* A broken stage enforces no limits any more. */
-static enum err unstored_admit(const struct flight *f, size_t more, struct why *why)
-{
-    int64_t size = f->scratched + (int64_t)(f->fill_size + more + (f->job ? f->job->size : 0));
-
-    if (f->stage->limit >= 0 && size > f->stage->limit)
-        return fail(why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes",
-                    (long long)f->stage->limit);
-    if (cluster_disk(f->worker->cluster) != DISK_OK)
-        return fail(why, ERR_STORE_DOWN, "the storage fails, and this node has no room for the file");
-    return OK;
-}
-
 static bool on_data(struct upstream_request *r, const void *data, size_t size)
 {
     struct flight *f = r->arg;
 
     if (!f || !is_accepted(f->ask) || flight_bodiless(f))
         return true;
-    if (f->ask == ASK_ACCEPTED && web_page_is_suspected(f) && web_page_begins(f->order.path, data, size)) {
+    if (f->ask == ASK_ACCEPTED && !f->reconnect.active && web_page_is_suspected(f) &&
+        web_page_begins(f->order.path, data, size)) {
         ask_cancel(f, ASK_WEB_PAGE);
         return true;
     }
     if (f->ask != ASK_BODY)
         ask_enter(f, ASK_BODY);
-    if (!has_room(f)) {
+    if (!intake_has_room(f)) {
         ask_enter(f, ASK_PAUSED);
         return false;
     }
-    f->room = stage_write(f->stage, data, size, on_room, f);
-    if (flight_is_unstored(f)) {
-        struct why why;
-        enum err e = unstored_admit(f, size, &why);
-        if (e) {
-            flight_end(f, e, &why);
-            return true;
-        }
-    } else if (stage_err(f->stage)) {
+    struct why why;
+    enum err e = intake_add(f, data, size, &why);
+    if (e) {
+        flight_end(f, e, &why);
+        return true;
+    }
+    if (stage_err(f->stage) && !flight_is_unstored(f)) {
         ask_cancel(f, ASK_CANCELED);
         return true;
     }
-    if (f->scratch)
-        scratch_add(f, data, size);
     figure_add(flight_repo(f), FIGURE_BYTES, size);
     flight_pump(f);
     return true;
-}
-
-/* Drops the bytes of one remote, unless a client has already got some. *arg: whether they were
- * dropped. */
-static void change_anew(struct flight *f, void *arg)
-{
-    bool *done = arg;
-
-    *done = !f->begun;
-    if (f->begun)
-        return;
-    scratch_unref(f->scratch);
-    f->scratch = NULL;
-    f->view.fd = -1;
-    f->view.visible = 0;
-    f->view.length = -1;
-}
-
-static void bytes_drop(struct flight *f)
-{
-    stage_drop(f->stage);
-    f->stage = NULL;
-    if (f->job)
-        f->job->flight = NULL;
-    f->job = NULL;
-    free(f->fill);
-    f->fill = NULL;
-    f->fill_size = f->fill_capacity = 0;
-    f->scratched = 0;
-    f->page = 0;
-    f->next_page = NULL;
 }
 
 void flight_stop(struct flight *f)
@@ -316,7 +96,7 @@ void flight_stop(struct flight *f)
     f->request.arg = NULL;
     if (f->ask == ASK_HEAD || is_accepted(f->ask))
         ask_cancel(f, ASK_CANCELED);
-    bytes_drop(f);
+    intake_drop(f);
 }
 
 /* --- one remote's answer --- */
@@ -353,15 +133,29 @@ static void announced_read(struct flight *f)
         d->kinds |= DIGEST_SHA256;
 }
 
+struct shown_head {
+    int64_t length;
+    const struct digest_values *wanted;
+};
+
 static void change_head(struct flight *f, void *arg)
 {
-    (void)arg;
-    f->view.length = f->request.length;
+    const struct shown_head *head = arg;
+
+    f->view.length = head->length;
+    f->view.has_digest = head->wanted->kinds != 0;
+    f->view.has_sha256 = head->wanted->kinds & DIGEST_SHA256;
+    memcpy(f->view.sha256, head->wanted->sha256, sizeof f->view.sha256);
     f->view.content_type = f->content_type;
     f->view.answered = true;
     f->view.modified_ms = 0;
     if (f->last_modified)
         (void)clock_parse_http_date(f->last_modified, &f->view.modified_ms);
+}
+
+void flight_show_head(struct flight *f, int64_t length, const struct digest_values *wanted)
+{
+    flight_changed(f, change_head, &(struct shown_head){ length, wanted });
 }
 
 /* Finds the next page. Drops ETag and Last-Modified if there is one: they are only about the first
@@ -392,36 +186,6 @@ static void head_keep(struct flight *f, struct upstream_request *r)
         (void)clock_parse_http_date(f->last_modified, &f->released_ms);
 }
 
-static void scratch_begin(struct flight *f)
-{
-    f->scratch = calloc(1, sizeof *f->scratch);
-    check(f->scratch != NULL);
-    f->scratch->refs = 1;
-    f->scratch->fd = -1;
-    f->scratch->folder = strdup(f->worker->config->cache_dir);
-    check(f->scratch->folder != NULL);
-}
-
-/* `text`: what the answer has instead of a body, or NULL. */
-static void bytes_begin(struct flight *f, const char *text)
-{
-    bool resumes = f->request.status == 206;
-
-    if (f->skips_store)
-        stage_break(f->stage, ERR_STORE_DOWN, NULL);
-    if (!f->order.document || f->skips_store || (f->stage->store && blob_is_down(f->stage->store->blobs)))
-        scratch_begin(f);
-    f->room =
-        text ? stage_write(f->stage, text, strlen(text), on_room, f) : !resumes || resume_write(f, on_room);
-    if (f->scratch && text && *text)
-        scratch_add(f, text, strlen(text));
-    else if (f->scratch && resumes)
-        scratch_add(f, f->before, f->before_size - 1);
-    ask_enter(f, ASK_ACCEPTED);
-    flight_changed(f, change_head, NULL);
-    flight_pump(f);
-}
-
 static enum err may_ask(struct upstream_request *r, const char *url, struct why *why)
 {
     struct flight *f = r->arg;
@@ -435,17 +199,64 @@ static enum err may_ask(struct upstream_request *r, const char *url, struct why 
     return e;
 }
 
+static void ask_refuse(struct flight *f, enum err e, const struct why *why)
+{
+    f->worst = e;
+    f->worst_why = *why;
+    ask_cancel(f, ASK_REFUSED);
+}
+
+static void head_accept(struct flight *f, int64_t length, const char *text)
+{
+    struct digest_values wanted = flight_wanted_digests(f);
+    const struct repo *repo = flight_repo(f);
+
+    if (!repo) {
+        ask_refuse(f, ERR_NOT_FOUND, &(struct why){ "the repository does not exist any more" });
+    } else if (f->order.peek) {
+        flight_show_head(f, f->facts.size > 0 ? f->facts.size : length, &wanted);
+        if (f->bodily)
+            ask_cancel(f, ASK_PEEKED);
+        else
+            ask_enter(f, ASK_ACCEPTED);
+    } else {
+        intake_stage(f, repo, f->next_page ? -1 : length);
+        intake_begin(f, text);
+        reconnect_note_head(f);
+        ask_enter(f, ASK_ACCEPTED);
+        flight_show_head(f, f->request.length, &wanted);
+        flight_pump(f);
+    }
+}
+
+static void head_of_rest(struct flight *f)
+{
+    struct why why = { "" };
+    enum err e = upstream_judge(f->worker->registry, f->repo.id, f->request.url, &why);
+    enum ask_state verdict = reconnect_head(f);
+
+    if (e)
+        ask_refuse(f, e, &why);
+    else if (verdict == ASK_ACCEPTED)
+        ask_enter(f, verdict);
+    else
+        ask_cancel(f, verdict);
+}
+
 static void on_head(struct upstream_request *r)
 {
     struct flight *f = r->arg;
-    const struct repo *repo = f ? flight_repo(f) : NULL;
     struct why why = { "" };
     enum err e = OK;
     const char *text = NULL; /* instead of a body */
-    int64_t limit, length = r->length;
+    int64_t length = r->length;
 
     if (!f || f->ask != ASK_HEAD)
         return;
+    if (f->reconnect.active) {
+        head_of_rest(f);
+        return;
+    }
     if (f->page) {
         page_note(f);
         ask_enter(f, ASK_ACCEPTED);
@@ -461,58 +272,24 @@ static void on_head(struct upstream_request *r)
         page_note(f);
         f->announced.kinds = f->next_page ? 0 : f->announced.kinds;
     }
-    if (!repo)
-        e = fail(&why, ERR_NOT_FOUND, "the repository does not exist any more");
-    if (!e)
-        e = upstream_judge(f->worker->registry, f->repo.id, r->url, &why); /* a block may be new */
+    e = upstream_judge(f->worker->registry, f->repo.id, r->url, &why); /* a block may be new */
     if (!e)
         e = digests_judge(f->worker->registry, f->repo.id, &f->announced, &why);
     if (!e && !f->order.document && !f->facts.released_ms)
         e = flight_judge(f, f->released_ms, &why);
-    limit = f->order.limit ? (int64_t)f->order.limit : (int64_t)f->worker->config->max_download;
-    limit = limit ? limit : -1;
     if (!e && r->status == 206)
         e = resume_head(f, &length, &why);
     if (r->status == 204 && f->order.body_header && (text = upstream_header(r, f->order.body_header)))
         length = (int64_t)strlen(text);
     if (!e && !length && !f->order.document && !flight_bodiless(f) && web_page_is_suspected(f))
         e = fail(&why, ERR_UPSTREAM, "upstream sent an empty web page instead of '%.150s'", f->order.path);
-    if (!e && limit >= 0 && length > limit)
-        e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes", (long long)limit);
-    if (e) {
-        f->worst = e;
-        f->worst_why = why;
-        ask_cancel(f, ASK_REFUSED);
-        return;
-    }
-    if (f->order.peek) {
-        ask_enter(f, ASK_ACCEPTED);
-        return;
-    }
-    if (length < 0 && f->facts.digests.kinds & DIGEST_GIT_BLOB) /* that digest begins with the size */
-        length = f->facts.size;
-    f->stage =
-        stage_new(f->worker, repo, f->next_page ? -1 : length, limit,
-                  f->order.kinds | f->order.expected.kinds | f->facts.digests.kinds | f->announced.kinds);
-    bytes_begin(f, text);
-}
-
-static void on_staged(struct stage *s, enum err e, const struct why *why, void *arg)
-{
-    struct flight *f = arg;
-
-    (void)s;
-    if (e && e != ERR_STORE_DOWN) {
-        flight_end(f, e == ERR_TOO_BIG ? ERR_UPSTREAM : e, why); /* not the client's fault */
-        return;
-    }
-    flight_enter(f, FLIGHT_STAGED);
-    if (e && !f->scratch) { /* only the store has got the bytes of this document */
-        f->skips_store = true;
-        flight_restart(f);
-        return;
-    }
-    flight_pump(f);
+    if (!e && intake_limit(f) >= 0 && length > intake_limit(f))
+        e = fail(&why, ERR_UPSTREAM, "upstream's answer is larger than %lld bytes%s",
+                 (long long)intake_limit(f), f->order.limit ? "" : " (meta.http_client.max_download)");
+    if (e)
+        ask_refuse(f, e, &why);
+    else
+        head_accept(f, length, text);
 }
 
 static void change_until(struct flight *f, void *arg)
@@ -539,13 +316,9 @@ static void note_worst(struct flight *f, enum err e, const struct why *why)
 
 void flight_again(struct flight *f, enum err e, const struct why *why)
 {
-    bool done;
-
     if (e)
         note_worst(f, e, why);
-    bytes_drop(f);
-    flight_changed(f, change_anew, &done);
-    if (!done) {
+    if (!intake_forget(f)) {
         log_warn("registry", "upstream of '%s' broke off in '%s': %s", f->repo.name, f->order.path,
                  why_text(why, e));
         flight_end(f, e ? e : ERR_UPSTREAM, why);
@@ -558,11 +331,29 @@ void flight_again(struct flight *f, enum err e, const struct why *why)
 
 void flight_restart(struct flight *f)
 {
-    bool done;
-
-    bytes_drop(f);
-    flight_changed(f, change_anew, &done);
+    intake_drop(f);
+    (void)intake_forget(f);
     flight_next(f);
+}
+
+void flight_wrong(struct flight *f, const struct why *why)
+{
+    if (!intake_forget(f) && !f->view.good)
+        wrong_bytes_note(f->worker, f->repo.id, f->order.path);
+    flight_again(f, ERR_UPSTREAM, why);
+}
+
+void flight_differs(struct flight *f)
+{
+    if (f->ask == ASK_IDLE) {
+        flight_wrong(f, &(struct why){ "upstream's file has changed during the download" });
+        return;
+    }
+    intake_drop(f);
+    if (is_accepted(f->ask))
+        ask_cancel(f, ASK_CHANGED);
+    else
+        ask_enter(f, ASK_CHANGED); /* A failed stage has canceled the request already. */
 }
 
 /* Registries count a GET of a manifest as a pull, but not a HEAD. So a cached document whose digest upstream
@@ -586,6 +377,44 @@ static bool announces_cached(struct flight *f)
            memcmp(row.digests.sha256, f->announced.sha256, sizeof row.digests.sha256) == 0;
 }
 
+/* This says whether the answer to a HEAD leaves open what a GET would get. */
+static bool needs_get(const struct flight *f, bool good)
+{
+    const struct upstream_request *r = &f->request;
+
+    if (f->comparing)
+        return good || head_is_refused(r);
+    if (!flight_bodiless(f) || f->bodily)
+        return false;
+    if (f->order.sizes) /* Some servers have no route for HEAD, and a wrong 404 would be remembered. */
+        return r->status >= 400 && r->status <= 501 && r->status != 429;
+    return r->status == 405 || r->status == 501;
+}
+
+/* This says whether the file now ends elsewhere than an earlier answer has shown. */
+static bool has_other_length(const struct flight *f)
+{
+    if (f->reconnect.active && f->view.length >= 0 && f->position > f->view.length)
+        return true;
+    return f->request.status != 206 && f->position < f->received;
+}
+
+static void ask_failed(struct flight *f)
+{
+    const struct upstream_request *r = &f->request;
+    int64_t until_ms = clock_wall_ms() + r->retry_after_ms;
+    struct why why = r->why;
+    enum err e = r->err ? r->err : ERR_UPSTREAM;
+
+    if ((r->outcome == UPSTREAM_FAILED || r->outcome == UPSTREAM_TOO_MANY) && reconnect_later(f))
+        return;
+    if (r->outcome == UPSTREAM_NOT_FOUND)
+        e = f->page || f->reconnect.active ? ERR_UPSTREAM : OK;
+    if (r->err == ERR_UNAVAILABLE && r->retry_after_ms > 0 && !f->some_failed)
+        flight_changed(f, change_until, &until_ms);
+    flight_again(f, e, &why);
+}
+
 static void on_done(struct upstream_request *r)
 {
     struct flight *f = r->arg;
@@ -599,6 +428,10 @@ static void on_done(struct upstream_request *r)
         flight_unref(owner);
         return;
     }
+    if (was == ASK_PEEKED) {
+        r->outcome = UPSTREAM_OK;
+        r->err = OK;
+    }
     figure_add(flight_repo(f), FIGURE_OUTCOMES + (unsigned)r->outcome, 1);
     usage_upstream_done(flight_repo(f), r);
     if (was == ASK_REFUSED) {
@@ -608,15 +441,20 @@ static void on_done(struct upstream_request *r)
             f, fail(&why, ERR_UPSTREAM, "upstream sent a web page instead of '%.150s'", f->order.path), &why);
     } else if (was == ASK_CANCELED) {
         flight_enter(f, FLIGHT_SEAL);
-        stage_finish(f->stage, on_staged, f); /* on_staged gets the error */
+        intake_finish(f); /* It reports the stage's error. */
+    } else if (was == ASK_CHANGED || (f->reconnect.active && r->status == 416) ||
+               (good && has_other_length(f))) {
+        flight_differs(f);
+    } else if (was == ASK_UNFIT || (good && f->reconnect.active && f->position < f->view.length)) {
+        if (!reconnect_later(f))
+            flight_again(f, fail(&why, ERR_UPSTREAM, "upstream does not send the rest of the file"), &why);
     } else if (good && f->order.date) {
         flight_dated(f);
-    } else if (good && f->order.peek) {
+    } else if (was == ASK_PEEKED || (good && f->order.peek)) {
         flight_end(f, OK, NULL);
     } else if (good && f->comparing && announces_cached(f)) {
         flight_unchanged(f);
-    } else if (f->comparing ? good || head_is_refused(r)
-                            : flight_bodiless(f) && !f->bodily && (r->status == 405 || r->status == 501)) {
+    } else if (needs_get(f, good)) {
         f->bodily = true;
         flight_next(f); /* the same remote, with GET */
     } else if (good && f->next_page) {
@@ -624,19 +462,11 @@ static void on_done(struct upstream_request *r)
         flight_next(f);
     } else if (good) {
         flight_enter(f, FLIGHT_RECEIVED);
-        f->stage->on_digested = on_digested;
-        stage_finish(f->stage, on_staged, f);
         flight_pump(f);
     } else if (r->outcome == UPSTREAM_NOT_MODIFIED && f->known) {
         flight_unchanged(f);
     } else if (r->status != 416 || !resume_not(f)) {
-        int64_t until_ms = clock_wall_ms() + r->retry_after_ms;
-        enum err e = r->outcome != UPSTREAM_NOT_FOUND ? r->err ? r->err : ERR_UPSTREAM
-                     : f->page                        ? ERR_UPSTREAM
-                                                      : OK;
-        if (r->err == ERR_UNAVAILABLE && r->retry_after_ms > 0 && !f->some_failed)
-            flight_changed(f, change_until, &until_ms);
-        flight_again(f, e, &why);
+        ask_failed(f);
     }
     flight_unref(owner);
 }
@@ -669,12 +499,14 @@ static void flight_none(struct flight *f)
 {
     struct why why;
 
+    if (f->reconnect.active)
+        note_worst(f, fail(&why, ERR_UPSTREAM, "the remote was removed during the download"), &why);
     if (f->some_failed) {
         flight_changed(f, change_concealed, NULL);
         flight_end(f, f->worst, &f->worst_why);
         return;
     }
-    if (!f->order.peek && !f->order.unreachable)
+    if ((!f->order.peek || f->order.sizes) && !f->order.unreachable)
         missing_note(f->repo.id, f->order.path, f->ttl_ms, f->missing_stamp);
     flight_end(f, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path), &why);
 }
@@ -729,12 +561,16 @@ void flight_next(struct flight *f)
         return;
     }
     const struct upstream_remote *remote = &rules->remotes[f->remote];
+    if (f->reconnect.active && strcmp(f->remote_url, remote->url) != 0)
+        f->reconnect.validator = NULL;
     f->remote_url = arena_strdup(&f->arena, remote->url);
     f->comparing = may_compare(f);
     if (f->order.accept)
         headers[n++] = arena_printf(&f->arena, "Accept: %s", f->order.accept);
     headers[n++] = wants_gzip(f) ? "Accept-Encoding: gzip" : "Accept-Encoding: identity";
-    if (!f->page)
+    if (f->reconnect.active)
+        reconnect_headers(f, headers, &n);
+    else if (!f->page)
         conditions_add(f, headers, &n);
     f->request = (struct upstream_request){
         .remote = remote,
@@ -742,6 +578,7 @@ void flight_next(struct flight *f)
         .headers = headers,
         .method = flight_bodiless(f) && !f->bodily ? "HEAD" : NULL,
         .takes_no_content = f->order.body_header != NULL,
+        .continues = f->reconnect.active,
         .may_ask = may_ask,
         .on_head = on_head,
         .on_data = on_data,
@@ -755,11 +592,7 @@ void flight_next(struct flight *f)
         e = upstream_submit(f->worker->upstream, &f->request, &why);
     if (e) {
         ask_enter(f, ASK_IDLE);
-        note_worst(f, e, &why);
-        if (f->page)
-            bytes_drop(f);
-        f->remote++;
-        flight_next(f);
+        flight_again(f, e, &why);
         return;
     }
     flight_ref(f);
@@ -779,7 +612,11 @@ void flight_fetch(struct flight *f)
     if (f->order.urls && f->order.urls->err && f->order.urls->err != ERR_NOT_FOUND)
         note_worst(f, f->order.urls->err, &f->order.urls->why);
     f->remote = f->facts.url && repo ? index_remote(f, &repo_entry_of(repo)->rules) : 0;
-    if (f->known && f->order.resumed)
+    if (f->order.sizes && f->facts.size > 0 && f->facts.size < LARGE_FILE_BYTES)
+        flight_end(f, OK, NULL); /* The file will be fetched anyway. */
+    else if (f->received)
+        reconnect_take_over(f);
+    else if (f->known && f->order.resumed)
         flight_resume(f);
     else
         flight_next(f);

@@ -7,7 +7,10 @@
  *     ↓ │ the claim changed,        └──wrong bytes: another remote──┘          any → OVER
  *   WAIT  or time passed
  *     ├──the artifact is there──→ OVER                      a single node needs no claim
- *     └──it takes too long──→ LOCATE, without a claim
+ *     └──nothing is relayed for too long──→ LOCATE, without a claim
+ *
+ * In CLAIM and WAIT the flight reads the file from the node that has the claim (relay.h). A flight that has a
+ * part of the file, from that node or from a broken answer, reaches FETCH through BROKEN (reconnect.c).
  *
  * A claim is a row that expires (fetch.claim). Its node renews it during the fetch, and the
  * operation that stores the result ends it. A restart of the node drops it. A waiting flight
@@ -24,7 +27,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/upstream.h"
 #include "src/registry/index/source.h"
-#include "src/registry/proxy/flying.h"
+#include "src/registry/proxy/relay.h"
 
 enum {
     BUCKETS = 1024,
@@ -33,6 +36,7 @@ enum {
     CLAIM_RENEW_MS = 2000,
     CLAIM_RETRY_MS = 1000,
     SLOW_MS = 200,
+    PULSE_MS = 1000,
     PATIENCE_MS = 8000
 };
 
@@ -52,11 +56,15 @@ static void init(void)
 static const struct state flight_states[] = {
     [FLIGHT_CLAIM] = { "claim", OR_OVER(STATE_TO(FLIGHT_WAIT) | STATE_TO(FLIGHT_LOCATE)) },
     [FLIGHT_WAIT] = { "wait", OR_OVER(STATE_TO(FLIGHT_CLAIM) | STATE_TO(FLIGHT_LOCATE)) },
-    [FLIGHT_LOCATE] = { "locate", OR_OVER(STATE_TO(FLIGHT_FETCH)) },
-    [FLIGHT_FETCH] = { "fetch", OR_OVER(STATE_TO(FLIGHT_FETCH) | STATE_TO(FLIGHT_RECEIVED) |
-                                        STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_COMMIT)) },
-    [FLIGHT_RECEIVED] = { "received", OR_OVER(STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_STAGED)) },
-    [FLIGHT_SEAL] = { "seal", OR_OVER(STATE_TO(FLIGHT_STAGED)) },
+    [FLIGHT_LOCATE] = { "locate", OR_OVER(STATE_TO(FLIGHT_FETCH) | STATE_TO(FLIGHT_BROKEN) |
+                                          STATE_TO(FLIGHT_RECEIVED)) },
+    [FLIGHT_FETCH] = { "fetch",
+                       OR_OVER(STATE_TO(FLIGHT_FETCH) | STATE_TO(FLIGHT_RECEIVED) | STATE_TO(FLIGHT_BROKEN) |
+                               STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_COMMIT)) },
+    [FLIGHT_BROKEN] = { "broken", OR_OVER(STATE_TO(FLIGHT_FETCH)) },
+    [FLIGHT_RECEIVED] = { "received",
+                          OR_OVER(STATE_TO(FLIGHT_FETCH) | STATE_TO(FLIGHT_SEAL) | STATE_TO(FLIGHT_STAGED)) },
+    [FLIGHT_SEAL] = { "seal", OR_OVER(STATE_TO(FLIGHT_FETCH) | STATE_TO(FLIGHT_STAGED)) },
     [FLIGHT_STAGED] = { "staged", OR_OVER(STATE_TO(FLIGHT_COMMIT) | STATE_TO(FLIGHT_FETCH)) },
     [FLIGHT_COMMIT] = { "commit", OR_OVER(0) },
     [FLIGHT_OVER] = { "over", 0 },
@@ -167,6 +175,23 @@ bool flight_commits(struct follower *f, struct flight_view *ret)
     return good;
 }
 
+bool flight_has_begun(struct flight *f)
+{
+    uv_mutex_lock(&lock);
+    bool begun = f->begun;
+    uv_mutex_unlock(&lock);
+    return begun;
+}
+
+/* The caller holds the lock. */
+static void follower_add(struct flight *flight, struct follower *f)
+{
+    flight->refs++;
+    f->flight = flight;
+    f->next = flight->followers;
+    flight->followers = f;
+}
+
 void flight_leave(struct follower *f)
 {
     struct flight *flight = f->flight;
@@ -247,6 +272,23 @@ static bool is_there(struct flight *f)
     return there;
 }
 
+/* Another node has stored the file. Clients that have got relayed bytes need the rest in the same way. */
+static void wait_stored(struct flight *f)
+{
+    f->relay.is_stored = true;
+    if (f->view.good || intake_forget(f))
+        flight_end(f, OK, NULL);
+}
+
+/* This node fetches the file, or what it lacks of it. */
+static void wait_end(struct flight *f)
+{
+    relay_close(f);
+    if (!f->received && f->view.answered)
+        (void)intake_forget(f);
+    flight_locate(f);
+}
+
 static void on_claim(struct proposal *p)
 {
     struct flight *f = container_of(p, struct flight, claim);
@@ -258,16 +300,16 @@ static void on_claim(struct proposal *p)
         release_claim(f);
     } else if (f->state != FLIGHT_CLAIM) {
         /* a renewal: the fetch goes on even if it was refused */
-    } else if (p->err) {
+    } else if (p->err && !f->received) {
         flight_end(f, p->err, &p->why);
     } else if (!granted) {
         flight_enter(f, FLIGHT_WAIT);
+    } else if (is_there(f)) { /* While we waited for the claim, another node has stored the file. */
+        release_claim(f);
+        flight_enter(f, FLIGHT_WAIT);
+        wait_stored(f);
     } else {
-        /* While we waited for the claim, another node may have stored the file. */
-        if (is_there(f))
-            flight_end(f, OK, NULL);
-        else
-            flight_locate(f);
+        wait_end(f);
     }
     flight_unref(f);
 }
@@ -289,17 +331,32 @@ static void claim_ask(struct flight *f)
     cluster_propose(f->worker->cluster, &f->claim);
 }
 
+/* A node that has begun to relay the file is trusted as long as it renews its claim. */
+static bool wait_is_hopeless(const struct flight *f, uint64_t now)
+{
+    bool is_trusted = !f->relay.is_stored && (f->relay.has_head || f->relay.only_waits || f->view.good);
+
+    if (f->relay.is_stored && !f->relay.stream)
+        return true;
+    return !is_trusted && scratch_is_written(f) && now >= f->relay.progress_ms + PATIENCE_MS;
+}
+
 static void wait_look(struct flight *f, uint64_t now)
 {
     uint64_t hash = gen_artifact_hash(f->repo.id, f->order.path);
 
-    if (gen_get(GEN_ARTIFACT, hash) != f->artifact_stamp && is_there(f)) {
-        flight_end(f, OK, NULL);
-    } else if (now - f->begun_ms >= PATIENCE_MS) { /* clients give up after so long without a byte */
-        flight_locate(f);
-    } else if (gen_get(GEN_CLAIM, hash) != f->claim_stamp || now - f->tried_ms >= CLAIM_RETRY_MS) {
-        flight_enter(f, FLIGHT_CLAIM);
-        claim_ask(f);
+    if (f->relay.is_stored || (gen_get(GEN_ARTIFACT, hash) != f->artifact_stamp && is_there(f)))
+        wait_stored(f);
+    if (f->state == FLIGHT_OVER)
+        return;
+    if (wait_is_hopeless(f, now)) {
+        wait_end(f);
+    } else if (!f->relay.is_stored) {
+        relay_connect(f, now);
+        if (gen_get(GEN_CLAIM, hash) != f->claim_stamp || now - f->tried_ms >= CLAIM_RETRY_MS) {
+            flight_enter(f, FLIGHT_CLAIM);
+            claim_ask(f);
+        }
     }
 }
 
@@ -309,6 +366,27 @@ static void change_slow(struct flight *f, void *arg)
     f->view.slow = true;
 }
 
+/* The pulse wakes the followers of a slow flight, also while no bytes arrive. */
+static void flight_tick(struct flight *f, uint64_t now)
+{
+    bool pulses = now >= f->pulse_ms;
+
+    if (pulses) {
+        f->pulse_ms = now + PULSE_MS;
+        flight_judge_again(f);
+        flight_changed(f, change_slow, NULL);
+    }
+    /* Bytes may wait in memory, or for room on the volume. */
+    if (f->full_since_ms || (pulses && (f->state == FLIGHT_FETCH || flight_is_waiting(f))))
+        flight_pump(f);
+    if (f->state == FLIGHT_BROKEN)
+        reconnect_tick(f, now);
+    if (f->state == FLIGHT_WAIT)
+        wait_look(f, now);
+    else if (f->claim_state == CLAIM_HELD && now - f->tried_ms >= CLAIM_RENEW_MS)
+        claim_ask(f);
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct registry *r = timer->data;
@@ -316,15 +394,9 @@ static void on_tick(uv_timer_t *timer)
 
     for (struct flight *f = r->flights, *next; f; f = next) {
         next = f->mine_next;
-        if (!f->view.slow && now - f->begun_ms >= SLOW_MS) { /* no lock: only this thread writes it */
-            flight_changed(f, change_slow, NULL);
-            if (f->state == FLIGHT_FETCH)
-                flight_pump(f); /* clients get the bytes that wait in memory */
-        }
-        if (f->state == FLIGHT_WAIT)
-            wait_look(f, now);
-        else if (f->claim_state == CLAIM_HELD && now - f->tried_ms >= CLAIM_RENEW_MS)
-            claim_ask(f);
+        flight_ref(f);
+        flight_tick(f, now);
+        flight_unref(f);
     }
     if (!r->flights)
         uv_timer_stop(timer);
@@ -373,7 +445,8 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     f->view.fd = -1;
     f->view.length = -1;
     f->refs = 2; /* of registry->flights and of the `begin` task */
-    f->begun_ms = clock_mono_ms();
+    f->relay.progress_ms = clock_mono_ms();
+    f->pulse_ms = f->relay.progress_ms + SLOW_MS;
     f->missing_stamp = missing_stamp(f->repo.id);
     random_hex(f->token, 16);
     figure_add(repo, FIGURE_MISS, !o->background);
@@ -413,7 +486,7 @@ void flight_join(struct worker *w, const struct repo *repo, const struct flight_
     f->home = &w->loop;
     uv_mutex_lock(&lock);
     for (flight = *place; flight; flight = flight->next)
-        if (flight->repo.id == repo->id && flight->order.peek == o->peek &&
+        if (flight->repo.id == repo->id && flight->order.peek == o->peek && flight->order.sizes == o->sizes &&
             flight->order.unreachable == o->unreachable && strcmp(flight->order.path, o->path) == 0)
             break;
     if (!flight) {
@@ -423,11 +496,8 @@ void flight_join(struct worker *w, const struct repo *repo, const struct flight_
         *place = flight;
         flying++;
     }
-    flight->refs++;
-    f->flight = flight;
     f->late = flight->view.good;
-    f->next = flight->followers;
-    flight->followers = f;
+    follower_add(flight, f);
     if (!fresh)
         wake_all(flight);
     uv_mutex_unlock(&lock);
@@ -446,6 +516,8 @@ void flights_start(struct registry *r)
     check(r->flight_timer != NULL);
     check(uv_timer_init(&r->worker->loop.uv, r->flight_timer) == 0);
     r->flight_timer->data = r;
+    r->scratch_disk = disk_watch("cache", r->worker->config->cache_dir);
+    peer_streams_accept(r->worker->cluster, relay_accept);
 }
 
 static void on_closed(uv_handle_t *handle)
@@ -458,19 +530,43 @@ void flights_stop(struct registry *r)
     struct why why;
 
     fail(&why, ERR_UNAVAILABLE, "this node is stopping");
+    relay_senders_stop(r);
     while (r->flights)
         flight_end(r->flights, ERR_UNAVAILABLE, &why);
+    disk_unwatch(r->scratch_disk);
     uv_close((uv_handle_t *)r->flight_timer, on_closed);
+}
+
+/* The caller holds the lock. */
+static struct flight *running_find(int64_t repo_id, const char *path)
+{
+    struct flight *f = *place_of(repo_id, path);
+
+    while (f && (f->repo.id != repo_id || f->order.peek || strcmp(f->order.path, path) != 0))
+        f = f->next;
+    return f;
 }
 
 bool flight_is_running(int64_t repo_id, const char *path)
 {
     uv_mutex_lock(&lock);
-    const struct flight *f = *place_of(repo_id, path);
-    while (f && (f->repo.id != repo_id || strcmp(f->order.path, path) != 0))
-        f = f->next;
+    bool runs = running_find(repo_id, path) != NULL;
     uv_mutex_unlock(&lock);
-    return f != NULL;
+    return runs;
+}
+
+bool flight_follow_running(int64_t repo_id, const char *path, struct follower *follower)
+{
+    uv_mutex_lock(&lock);
+    struct flight *f = running_find(repo_id, path);
+    bool follows = f && !f->order.document;
+    if (follows) {
+        follower->home = &f->worker->loop;
+        follower_add(f, follower);
+        wake_all(f);
+    }
+    uv_mutex_unlock(&lock);
+    return follows;
 }
 
 unsigned flights_count(void)

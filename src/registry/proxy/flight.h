@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A flight fetches one path from upstream, once for all requests.
  * What:      a process has at most one flight for a (repository, path). Later requests follow it.
- *            A claim (meta/artifacts/upstream.h) makes other nodes wait until the fetch has ended.
+ *            A claim (meta/artifacts/upstream.h) makes other nodes read the file from this one.
  * Not here:  what happens to the bytes afterwards (serve.c, document.c).
  * Threads:   the worker that begins a flight runs it on its loop. Followers may be on any loop;
  *            flight_look copies the state for them under a lock.
@@ -14,6 +14,9 @@
 
 #include "pantera/registry/document.h"
 #include "src/registry/internal.h"
+
+/* A smaller file arrives so soon that HEAD, ranges and conditions can wait for its stored copy. */
+enum { LARGE_FILE_BYTES = 1 << 20 };
 
 /* Where each remote of a proxy has a document. */
 struct remote_urls {
@@ -30,6 +33,7 @@ struct flight_order {
     bool refresh;    /* the same for a file that changes */
     bool date;       /* fetch only Last-Modified; `path` names the row that keeps it */
     bool peek;       /* only find out whether upstream has the file and the policy allows it; store nothing */
+    bool sizes;      /* The peek answers a client's HEAD, so it counts like a download for the policy. */
     bool background; /* no client waits for it, so it is not a miss of the cache */
     bool unreachable; /* the path has a copy, but its store fails: fetch an unstored one (unstored.h) */
     bool paged;       /* the document may have several pages */
@@ -66,7 +70,9 @@ struct flight_view {
     int fd;
     const char *memory;       /* instead of the scratch file, when good; or NULL */
     int64_t length, visible;  /* length -1: not known before the end */
-    unsigned char sha256[32]; /* when good */
+    unsigned char sha256[32]; /* Before the bytes are good, this is the digest that they must have. */
+    bool has_sha256;
+    bool has_digest;          /* The bytes will be compared with a digest of some kind. */
     bool slow;                /* takes long: begin the reply with the first bytes */
     const char *content_type; /* NULL: none was given */
     int64_t modified_ms;      /* upstream's Last-Modified, or 0 */
@@ -98,7 +104,7 @@ void flights_start(struct registry *r);
 void flights_stop(struct registry *r);
 void refreshes_stop(struct registry *r); /* index/source.c; before flights_stop */
 unsigned flights_count(void);
-bool flight_is_running(int64_t repo_id, const char *path); /* in this process */
+bool flight_is_running(int64_t repo_id, const char *path); /* It counts this process, without peeks. */
 
 /* A copy can be evicted between its fetch and its use. A request then fetches it again, but not forever. */
 enum { FETCHES_MOST = 3 };
@@ -113,6 +119,11 @@ static inline bool head_is_refused(const struct upstream_request *r)
 {
     return r->status == 400 || r->status == 403 || r->status == 405 || r->status == 501;
 }
+
+/* --- wrong_bytes.c --- */
+void wrong_bytes_note(struct worker *w, int64_t repo_id, const char *path);
+/* If clients have lately got wrong bytes of the file, this removes the request's Range header. */
+void wrong_bytes_forbid_range(struct http_request *req, int64_t repo_id, const char *path);
 
 /* --- paths that upstream does not have: missing.c; shared by the process --- */
 bool missing_known(int64_t repo_id, const char *path);

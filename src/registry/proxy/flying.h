@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The inside of a flight, for flight.c, fetch.c, resume.c, land.c, pending.c and locate.c. */
+/* The inside of a flight, for the files of this folder. */
 #ifndef REGISTRY_FLYING_H
 #define REGISTRY_FLYING_H
 
@@ -11,9 +11,10 @@
  * flight_enter, ask_enter and claim_enter change them, each by a table of the allowed moves (state.h). */
 enum flight_state {
     FLIGHT_CLAIM,    /* waits on fetch.claim */
-    FLIGHT_WAIT,     /* another node fetches */
+    FLIGHT_WAIT,     /* Another node fetches, and may relay the bytes. */
     FLIGHT_LOCATE,   /* waits on the index */
     FLIGHT_FETCH,    /* upstream answers, bytes go into a stage and a scratch file */
+    FLIGHT_BROKEN,   /* A part of the file is here, and upstream will be asked for the rest. */
     FLIGHT_RECEIVED, /* upstream has sent everything; waits on both */
     FLIGHT_SEAL,     /* waits on the stage */
     FLIGHT_STAGED,   /* waits on the scratch file */
@@ -29,12 +30,15 @@ enum ask_state {
     ASK_PAUSED,   /* the stage or the scratch file has no room */
     ASK_REFUSED,  /* ends, because policy or a limit forbids it; `worst` has the reason */
     ASK_WEB_PAGE, /* ends, because upstream sends a web page instead of the file */
+    ASK_PEEKED,   /* It ends, because the headers were all that was needed. */
+    ASK_UNFIT,    /* It ends, because nothing proves that the part belongs to the bytes that are here. */
+    ASK_CHANGED,  /* It ends, because upstream now has another file. */
     ASK_CANCELED, /* ends, because the stage has failed or the flight is over */
 };
 
 enum claim_state { CLAIM_NONE, CLAIM_ASKED, CLAIM_HELD, CLAIM_RENEWING };
 
-/* A write to the scratch file on the pool. It may outlive the flight. */
+/* A job reads or writes the scratch file on the pool. It may outlive the flight. */
 struct scratch_job {
     struct work work;
     struct flight *flight; /* NULL: it has ended */
@@ -42,6 +46,9 @@ struct scratch_job {
     char *data;
     size_t size;
     int64_t offset;
+    size_t overlap; /* So many bytes are in the file already, and are compared instead of written. */
+    bool digests;
+    void *arg;
     enum err err;
     struct why why;
 };
@@ -52,6 +59,31 @@ struct scratch {
     _Atomic int fd;
     char *folder;
     char *memory; /* all bytes; or NULL */
+    bool is_large;
+    struct digester *digester; /* It digests relayed bytes, which pass no stage. */
+};
+
+/* This is the state of reconnect.c. */
+struct reconnect {
+    bool active;           /* The current request asks for the rest of the file. */
+    bool avoids_ranges;    /* Upstream compresses the file, or has sent a wrong range. */
+    const char *validator; /* It suits If-Range and holds for all bytes that are here, or is NULL. */
+    unsigned attempts, fruitless, rereads;
+    int64_t received; /* So many bytes were here at the last break. */
+    uint64_t due_ms;
+};
+
+/* This is the state of relay_receive.c. */
+struct relay {
+    struct peer_stream *stream;
+    int node;
+    int64_t offset; /* The stream began there. */
+    uint64_t dialled_ms, progress_ms;
+    bool has_head;   /* The current stream has described the file. */
+    bool only_waits; /* One of the two nodes has no room for a scratch file. */
+    bool is_stored;  /* The other node has stored the file, but clients here still need its rest. */
+    bool has_end;
+    unsigned char sha256[32];
 };
 
 /* An entry of the list in pending.c. */
@@ -77,8 +109,11 @@ struct flight {
     struct repo_ref repo;
     int64_t ttl_ms; /* how long a 404 is remembered */
     struct flight_order order;
-    struct document index;       /* order.index, copied */
-    uint64_t begun_ms, tried_ms; /* tried_ms: the last fetch.claim */
+    struct document index; /* order.index, copied */
+    uint64_t tried_ms;     /* the last fetch.claim */
+    uint64_t pulse_ms, policy_stamp;
+    struct relay relay;
+    struct reconnect reconnect;
     /* the claim */
     enum claim_state claim_state;
     char token[33];
@@ -106,14 +141,19 @@ struct flight {
     char *before; /* the cached copy of a document that grows: ask only for the rest; or NULL */
     size_t before_size;
     /* the bytes */
+    int64_t received, position; /* The position of an answer is lower while it repeats received bytes. */
     struct stage *stage;
+    bool refills; /* The stage was begun late, so it gets its bytes from the scratch file. */
+    struct scratch_job *refill_job;
     bool room;        /* in the stage */
     bool skips_store; /* the store has failed already, so the bytes only go into the scratch file */
     struct scratch *scratch;
     struct scratch_job *job;
     char *fill;
     size_t fill_size, fill_capacity;
-    int64_t scratched;
+    int64_t fill_offset, scratched;
+    int64_t promised;       /* The scratch file will need so many more bytes of its volume. */
+    uint64_t full_since_ms; /* It is 0 while the volume has room. */
     struct pending pending; /* from view.good until the end */
 };
 
@@ -123,14 +163,44 @@ void flight_claim_ended(struct flight *f); /* an operation has ended the claim, 
 void flight_ref(struct flight *f);         /* one for each pending callback */
 void flight_unref(struct flight *f);
 void flight_changed(struct flight *f, void (*change)(struct flight *f, void *arg), void *arg);
+/* This lets `follower` follow a running fetch on that fetch's own loop. Any thread may call it. */
+bool flight_follow_running(int64_t repo_id, const char *path, struct follower *follower);
+bool flight_has_begun(struct flight *f);
 /* Ends the flight. Followers see `e`; OK: the result is stored, or is an unstored copy. */
 void flight_end(struct flight *f, enum err e, const struct why *why);
 const struct repo *flight_repo(struct flight *f); /* NULL: deleted meanwhile */
 
-/* fetch.c */
+/* scratch.c */
 void scratch_unref(struct scratch *s); /* NULL is fine */
-void flight_pump(struct flight *f);    /* moves the bytes on as far as possible now */
-void flight_fetch(struct flight *f);   /* begins with the first remote */
+bool scratch_fits(const struct flight *f, int64_t length);
+void scratch_begin(struct flight *f, int64_t length);
+bool scratch_has_room(const struct flight *f);
+void scratch_add(struct flight *f, const void *data, size_t size);
+bool scratch_pump(struct flight *f); /* The result is false if the flight has ended. */
+void scratch_stop(struct flight *f);
+/* This reads the next piece on the pool. `done` gets the job's work, and calls scratch_job_free. */
+struct scratch_job *scratch_read(struct flight *f, int64_t offset, int64_t end, void (*done)(struct work *));
+void scratch_job_free(struct scratch_job *j);
+
+/* intake.c */
+int64_t intake_limit(const struct flight *f); /* It is -1 if there is none. */
+void intake_stage(struct flight *f, const struct repo *repo, int64_t length);
+void intake_begin(struct flight *f, const char *text); /* `text` stands in for the body, or is NULL. */
+bool intake_has_room(const struct flight *f);
+enum err intake_add(struct flight *f, const char *data, size_t size, struct why *why);
+void intake_finish(struct flight *f);
+void intake_drop(struct flight *f);
+/* This drops the bytes unless a client has got some, and says whether it did. */
+bool intake_forget(struct flight *f);
+void flight_pump(struct flight *f); /* moves the bytes on as far as possible now */
+
+/* fetch.c */
+void flight_ask_resume(struct flight *f);
+void flight_differs(struct flight *f); /* Upstream's file is not the one whose beginning is here. */
+/* This is flight_again for bytes that are known to be wrong. */
+void flight_wrong(struct flight *f, const struct why *why);
+void flight_show_head(struct flight *f, int64_t length, const struct digest_values *wanted);
+void flight_fetch(struct flight *f); /* begins with the first remote */
 /* The remote failed with `e`, or does not have the file (OK). Tries the next one, but ends the
  * flight if a client has already got bytes. */
 void flight_again(struct flight *f, enum err e, const struct why *why);
@@ -143,7 +213,20 @@ enum err resume_head(struct flight *f, int64_t *ret_length, struct why *why); /*
 bool resume_write(struct flight *f, void (*on_room)(struct stage *s, void *arg));
 /* After an error: asks the same remote for the whole document. False: it was asked for that. */
 bool resume_not(struct flight *f);
+/* reconnect.c */
+void reconnect_note_head(struct flight *f); /* Call it for the first answer. */
+void reconnect_compare_validator(struct flight *f, const char *validator);
+/* The answer has ended before the file. The result is false if the flight must give up this remote. */
+bool reconnect_later(struct flight *f);
+void reconnect_take_over(struct flight *f); /* The bytes that are here came from another node. */
+void reconnect_tick(struct flight *f, uint64_t now_ms);
+void reconnect_headers(struct flight *f, const char **headers, unsigned *count);
+enum ask_state reconnect_head(struct flight *f); /* The result is ASK_ACCEPTED, ASK_UNFIT or ASK_CHANGED. */
 /* land.c */
+/* This returns the kinds of all digests that the bytes must have, but only the value of the SHA-256. */
+struct digest_values flight_wanted_digests(struct flight *f);
+/* The clients may have the last byte. With `early`, the bytes are not durable yet. */
+void flight_release(struct flight *f, const unsigned char sha256[32], bool early);
 void flight_land(struct flight *f); /* the stage and the scratch file are complete */
 /* The scratch file is complete, but the stage is not durable yet. Lets the clients finish if the digests are
  * known and right: a copy that is lost can be fetched again. */
@@ -172,6 +255,18 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
 struct file_facts file_facts_copy(struct arena *a, const struct file_facts *facts);
 /* FORBIDDEN: the policy blocks the flight's version. */
 enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why);
+/* After a change of the policy, new clients can only follow a flight that has been judged again. */
+void flight_judge_again(struct flight *f);
+
+static inline bool flight_is_waiting(const struct flight *f)
+{
+    return f->state == FLIGHT_CLAIM || f->state == FLIGHT_WAIT;
+}
+
+static inline bool scratch_is_written(const struct flight *f)
+{
+    return !f->job && !f->fill_size;
+}
 
 static inline bool flight_has_claim(const struct flight *f)
 {

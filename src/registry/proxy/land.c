@@ -27,21 +27,19 @@ static json_t *upstream_args(const struct flight *f)
 
 static void change_good(struct flight *f, void *arg)
 {
-    (void)arg;
-    f->view.good = true;
-    memcpy(f->view.sha256, stage_digests(f->stage)->sha256, 32);
+    f->view.good = f->view.has_sha256 = true;
+    memcpy(f->view.sha256, *(const unsigned char **)arg, 32);
     f->view.memory = f->scratch ? f->scratch->memory : NULL;
     if (view_has_bytes(&f->view))
         f->view.visible = f->view.length = f->scratched;
 }
 
-/* Lets the clients have the last byte. `early`: the bytes are not durable yet. */
-static void land_release(struct flight *f, bool early)
+void flight_release(struct flight *f, const unsigned char sha256[32], bool early)
 {
     if (f->view.good) /* no lock: only this thread writes it */
         return;
     if (!f->scratched || pending_add(&f->pending, f->scratched, early))
-        flight_changed(f, change_good, NULL);
+        flight_changed(f, change_good, &sha256);
 }
 
 static void on_landed(struct proposal *p)
@@ -77,6 +75,23 @@ static void land_propose(struct flight *f, const char *op, json_t *args)
     cluster_propose(f->worker->cluster, &f->end);
 }
 
+struct digest_values flight_wanted_digests(struct flight *f)
+{
+    const struct repo *repo = f->order.document ? NULL : flight_repo(f);
+    struct digest_values accepted =
+        repo ? registry_accepted(repo, f->order.path) : (struct digest_values){ 0 };
+    const struct digest_values *by_rank[] = { &f->announced, &f->facts.digests, &accepted,
+                                              &f->order.expected };
+    struct digest_values wanted = { 0 };
+
+    for (size_t i = 0; i < sizeof by_rank / sizeof *by_rank; i++) {
+        wanted.kinds |= by_rank[i]->kinds;
+        if (by_rank[i]->kinds & DIGEST_SHA256)
+            memcpy(wanted.sha256, by_rank[i]->sha256, sizeof wanted.sha256);
+    }
+    return wanted;
+}
+
 static enum err land_compare(struct flight *f, const struct digest_values *got, struct why *why)
 {
     const struct repo *repo = f->order.document ? NULL : flight_repo(f);
@@ -88,9 +103,9 @@ static enum err land_compare(struct flight *f, const struct digest_values *got, 
         return announced_compare(&accepted, got, why);
     if (!e)
         e = announced_compare(&f->facts.digests, got, why);
-    if (!e && f->facts.size > 0 && f->facts.size != f->scratched)
+    if (!e && f->facts.size > 0 && f->facts.size != f->received)
         e = fail(why, ERR_DIGEST_MISMATCH, "the index says %lld bytes, but %lld came",
-                 (long long)f->facts.size, (long long)f->scratched);
+                 (long long)f->facts.size, (long long)f->received);
     return e ? e : announced_compare(&f->announced, got, why);
 }
 
@@ -102,7 +117,7 @@ static void land_wrong(struct flight *f, const struct why *why)
     log_warn("registry", "upstream of '%s' gave wrong bytes for '%s': %s", f->repo.name, f->order.path,
              why->text);
     fail(&text, ERR_UPSTREAM, "upstream's bytes are not what they should be: %s", why->text);
-    flight_again(f, ERR_UPSTREAM, &text);
+    flight_wrong(f, &text);
 }
 
 /* False: the bytes are wrong or blocked, and the flight has gone on without them. */
@@ -123,7 +138,7 @@ static bool land_accept(struct flight *f)
         flight_end(f, e, &why);
         return false;
     }
-    land_release(f, false);
+    flight_release(f, digests.sha256, false);
     return true;
 }
 
@@ -243,7 +258,7 @@ void flight_release_early(struct flight *f)
 
     if (f->scratched && digests->kinds && !land_compare(f, digests, &why) &&
         !digests_judge(f->worker->registry, f->repo.id, digests, &why))
-        land_release(f, true);
+        flight_release(f, digests->sha256, true);
 }
 
 /* --- without new bytes --- */

@@ -24,29 +24,45 @@ static void change_judged(struct flight *f, void *arg)
     f->view.judged = *(const uint64_t *)arg;
 }
 
+static uint64_t policy_stamp_now(struct flight *f, const struct repo *repo)
+{
+    if (!repo || !f->order.package || !f->order.version)
+        return 0;
+    struct policy_view *v = policy_view_get(f->worker->registry, repo, f->order.package);
+    uint64_t stamp = policy_view_stamp(v);
+    policy_view_release(v);
+    return stamp;
+}
+
 enum err flight_judge(struct flight *f, int64_t released_ms, struct why *why)
 {
     const struct repo *repo = flight_repo(f);
-    struct policy_view *v;
+    bool record = !f->order.peek || f->order.sizes;
     int64_t until_ms = 0;
-    uint64_t stamp;
     enum err e = OK;
 
+    f->policy_stamp = policy_stamp_now(f, repo); /* before judging */
     if (repo && f->order.package && f->order.version) {
-        v = policy_view_get(f->worker->registry, repo, f->order.package);
-        stamp = policy_view_stamp(v); /* before judging */
-        policy_view_release(v);
-        flight_changed(f, change_judged, &stamp);
         const struct policy_download download = { f->order.path, f->order.package, f->order.version,
-                                                  released_ms, .record = !f->order.peek };
+                                                  released_ms, .record = record };
         e = policy_enforce(f->worker, repo, &download, why, &until_ms);
     }
     if (!e && repo && f->order.unnamed)
         e = policy_enforce_unnamed(f->worker, repo, f->order.path, f->order.package, f->order.version,
-                                   released_ms, !f->order.peek, why, &until_ms);
+                                   released_ms, record, why, &until_ms);
     if (e)
         flight_changed(f, change_until, &until_ms);
+    else if (f->policy_stamp)
+        flight_changed(f, change_judged, &f->policy_stamp);
     return e;
+}
+
+void flight_judge_again(struct flight *f)
+{
+    struct why why;
+
+    if (f->received && f->policy_stamp && f->policy_stamp != policy_stamp_now(f, flight_repo(f)))
+        (void)flight_judge(f, f->released_ms, &why);
 }
 
 /* --- asking an index --- */

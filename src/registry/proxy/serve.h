@@ -21,6 +21,7 @@ struct candidate {    /* what the download has learned about one member */
     bool deferred;    /* its index lacks the file, so it answers only if no other member does */
     bool refreshed;   /* upstream was asked whether its copy has changed */
     bool twin_sought; /* its other versions were searched for the same bytes */
+    bool sized;       /* Upstream was asked for the length, and that did not answer the HEAD. */
     bool asked;       /* its index has given the rest */
     enum err err;     /* NOT_FOUND: no index names the file */
     const char *why;
@@ -62,7 +63,13 @@ struct serve { /* the request's memory */
     /* what was sent */
     bool begun, sending, ended;
     bool peeks; /* an explanation, which only asks whether upstream has the file */
-    int64_t sent, sending_size;
+    bool sizes; /* The flight only asks for the headers that answer a HEAD. */
+    bool
+        /* Nothing could prove the bytes wrong, so a range need not wait for the file's end. */
+        ends_unverified;
+    int64_t offset, end,
+        sending_size; /* The reply ends before `end`, which is INT64_MAX for the whole file. */
+    uint64_t sent_ms;
 };
 
 /* The current member. NULL: it was deleted. */

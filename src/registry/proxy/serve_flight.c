@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sends a file from upstream while it is stored: each request reads the growing scratch file at the pace of
- * its client. The last byte is held back until the digests are verified. */
+ * its client. The last byte of a reply is held back until the digests are verified. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/policy/block.h"
 #include "pantera/registry/download_recorder.h"
 #include "pantera/reply/explain.h"
 #include "src/registry/policy/policy_view.h"
 #include "src/registry/proxy/serve.h"
 
 #define BEGIN_LEAST KIB(32) /* begin a reply when so many bytes are here */
-#define HEAD_LEAST MIB(1)   /* a HEAD does not wait for the end of such large files */
+enum { RESERVE_BYTES = 2048, SILENCE_MOST_MS = 2000 };
 
 struct chase { /* links a flight to the request; flight_leave frees it */
     struct follower follower;
@@ -48,11 +50,26 @@ static void on_sent(struct http_request *req, void *arg)
 
     (void)req;
     s->sending = false;
-    s->sent += s->sending_size;
+    s->offset += s->sending_size;
     if (s->chase) {
         flight_look(&s->chase->follower, &v);
         serve_pump(s, &v);
     }
+}
+
+/* This returns the offset up to which the client may have bytes now. Of a large file it keeps a reserve, and
+ * gives it away byte by byte while there is nothing else to send. So the client's time-out does not end a
+ * download that waits for a new connection, for another node, or for the digests. */
+static int64_t sendable_end(const struct serve *s, const struct flight_view *v)
+{
+    if (v->visible >= s->end && (v->good || s->ends_unverified))
+        return s->end;
+    int64_t end = v->visible < s->end ? v->visible : s->end - 1;
+    if (v->good || (v->length < LARGE_FILE_BYTES && v->visible < LARGE_FILE_BYTES))
+        return end;
+    if (end - RESERVE_BYTES > s->offset)
+        return end - RESERVE_BYTES;
+    return s->offset + (s->offset < end && clock_mono_ms() - s->sent_ms >= SILENCE_MOST_MS);
 }
 
 /* The descriptor and the memory stay valid, because we follow the flight until the request ends. */
@@ -60,19 +77,21 @@ static void serve_pump(struct serve *s, const struct flight_view *v)
 {
     if (s->sending || s->ended)
         return;
-    if (v->over && v->err && !v->good) {
-        s->ended = true;
-        http_reply_abort(s->req);
-    } else if (v->visible > s->sent) {
-        s->sending = true;
-        s->sending_size = v->visible - s->sent;
-        if (v->memory)
-            http_reply_write(s->req, v->memory + s->sent, (size_t)s->sending_size, on_sent, s);
-        else
-            http_reply_file(s->req, v->fd, s->sent, s->sending_size, on_sent, s);
-    } else if (v->good && s->sent == v->length) {
+    int64_t end = sendable_end(s, v);
+    if (s->offset == s->end || (v->good && s->offset == v->length)) {
         s->ended = true;
         http_reply_end(s->req);
+    } else if (v->over && !v->good) {
+        s->ended = true;
+        http_reply_abort(s->req);
+    } else if (end > s->offset) {
+        s->sending = true;
+        s->sending_size = end - s->offset;
+        s->sent_ms = clock_mono_ms();
+        if (v->memory)
+            http_reply_write(s->req, v->memory + s->offset, (size_t)s->sending_size, on_sent, s);
+        else
+            http_reply_file(s->req, v->fd, s->offset, s->sending_size, on_sent, s);
     }
 }
 
@@ -87,20 +106,91 @@ static void serve_count(const struct serve *s)
         download_recorder_note(s->req, proxy, s->want.path, s->want.package, s->want.version);
 }
 
-static void serve_begin(struct serve *s, const struct flight_view *v)
+/* A plan is the reply that the request's conditions and range ask for. */
+struct reply_plan {
+    int status; /* It is 0 if only the stored file can answer. */
+    struct http_range range;
+    char sha256[65], etag[67];
+};
+
+static bool conditions_are_decidable(const struct http_request *req, const struct flight_view *v)
+{
+    if (!v->has_sha256 && (http_header(req, "if-match") || http_header(req, "if-none-match")))
+        return false;
+    return v->modified_ms > 0 || !http_header(req, "if-unmodified-since");
+}
+
+static struct reply_plan reply_plan_of(const struct serve *s, const struct flight_view *v)
+{
+    struct reply_plan plan = { 0 };
+    struct http_range ranges[LIMIT_RANGES];
+    const char *range = http_header(s->req, "range");
+    bool is_plain = request_is_plain(s->req);
+
+    if (wants_here(&s->want, v->length) || (!is_plain && v->length < LARGE_FILE_BYTES))
+        return plan;
+    hex_encode(v->sha256, sizeof v->sha256, plan.sha256);
+    snprintf(plan.etag, sizeof plan.etag, "\"%s\"", plan.sha256);
+    if (is_plain || !conditions_are_decidable(s->req, v)) {
+        plan.status = is_plain || s->req->method == HTTP_M_HEAD ? 200 : 0;
+        return plan;
+    }
+    plan.status = http_conditions(s->req, v->has_sha256 ? plan.etag : NULL, v->modified_ms, &range);
+    if (plan.status)
+        return plan;
+    int count = http_ranges(range, v->length, ranges);
+    if (count == 1) {
+        plan.status = 206;
+        plan.range = ranges[0];
+    } else if (count <= 0) {
+        plan.status = count < 0 ? 416 : 200;
+    }
+    return plan;
+}
+
+static bool plan_has_body(const struct serve *s, const struct reply_plan *plan)
+{
+    return s->req->method != HTTP_M_HEAD && (plan->status == 200 || plan->status == 206);
+}
+
+static void serve_begin(struct serve *s, const struct flight_view *v, const struct reply_plan *plan)
 {
     const char *type = s->want.content_type ? s->want.content_type : v->content_type;
-    char hex[65], date[32];
+    int64_t length = v->length;
+    struct http_range range;
+    char date[32];
 
     s->begun = true;
+    s->ended = !plan_has_body(s, plan);
+    s->end = INT64_MAX;
+    if (plan->status == 206 || plan->status == 416) /* This sets Content-Range. */
+        (void)http_range_choose(s->req, http_header(s->req, "range"), v->length, &range);
+    if (plan->status >= 400) {
+        s->failed(s->req, plan->status == 416 ? ERR_RANGE : ERR_PRECONDITION, NULL);
+        return;
+    }
+    if (plan->status == 206) {
+        s->offset = plan->range.first;
+        s->end = plan->range.last + 1;
+        s->ends_unverified = !v->has_digest && !blocks_exist(s->worker->reader, BLOCK_DIGEST);
+        length = s->end - s->offset;
+    }
+    http_set_header(s->req, "Accept-Ranges", "bytes");
     if (v->modified_ms > 0)
         http_set_header(s->req, "Last-Modified", clock_http_date(http_modified(v->modified_ms), date));
-    if (v->good || s->want.expected.kinds & DIGEST_SHA256) {
-        hex_encode(v->good ? v->sha256 : s->want.expected.sha256, 32, hex);
-        http_set_header(s->req, "ETag", arena_printf(&s->req->arena, "\"%s\"", hex));
-        http_set_header(s->req, "X-Checksum-Sha256", hex);
+    if (v->has_sha256) {
+        http_set_header(s->req, "ETag", plan->etag);
+        http_set_header(s->req, "X-Checksum-Sha256", plan->sha256);
     }
-    http_reply_begin(s->req, 200, type ? type : content_type_of_name(s->want.path), v->length);
+    if (plan->status == 304) {
+        http_reply(s->req, 304, NULL, NULL, 0);
+        return;
+    }
+    http_reply_begin(s->req, plan->status, type ? type : content_type_of_name(s->want.path), length);
+    if (s->ended)
+        http_reply_end(s->req);
+    else
+        serve_pump(s, v);
 }
 
 /* A member that may only lack the file counts as one that lacks it. Clients such as go and Gradle
@@ -145,10 +235,42 @@ static bool judged_now(const struct serve *s, const struct flight_view *v)
     return same;
 }
 
-static bool worth_beginning(const struct serve *s, const struct flight_view *v)
+/* A range that lies ahead gets no headers yet, so that a failure can still have its status. */
+static bool worth_beginning(const struct flight_view *v, int64_t first)
 {
-    return view_has_bytes(v) && !wants_here(&s->want, v->length) && request_is_plain(s->req) &&
-           (v->good || v->visible >= (int64_t)BEGIN_LEAST || (v->slow && v->visible > 0));
+    return view_has_bytes(v) &&
+           (v->good || v->visible - first >= (int64_t)BEGIN_LEAST || (v->slow && v->visible > first));
+}
+
+/* This begins the reply if the flight has got far enough, and says whether it did. */
+static bool serve_try_begin(struct serve *s, struct flight_view *v)
+{
+    struct reply_plan plan = reply_plan_of(s, v);
+    bool has_body = plan_has_body(s, &plan);
+
+    if (!plan.status || (has_body && !worth_beginning(v, plan.range.first)) || !judged_now(s, v))
+        return false;
+    if (has_body) {
+        if (!flight_commits(&s->chase->follower, v))
+            return false;
+        wrong_bytes_forbid_range(s->req, s->members.list[s->at].id, s->want.path);
+        plan = reply_plan_of(s, v); /* Another remote may have answered meanwhile. */
+        if (!plan.status)
+            return false;
+        serve_count(s);
+    }
+    serve_begin(s, v, &plan);
+    return true;
+}
+
+/* A small file, or one of unknown length, is fetched for a HEAD, which then has all headers of a GET. */
+static void serve_sized(struct serve *s, struct flight_view *v)
+{
+    if (serve_try_begin(s, v))
+        return;
+    s->candidates[s->at].sized = true;
+    chase_end(s);
+    serve_members(s);
 }
 
 /* Upstream has the file, and the policy allows it: a real request would get it now. */
@@ -167,17 +289,17 @@ static void on_wake(struct follower *f)
 
     flight_look(f, &v);
     bool may_stream = !v.over || (v.err && v.good); /* also good bytes that were not stored */
-    if (s->peeks) {
+    if (s->begun) {
+        serve_pump(s, &v);
+    } else if (s->peeks || s->sizes) {
         if (v.over && v.err)
             serve_failed(s, &v);
+        else if (v.over && s->sizes)
+            serve_sized(s, &v);
         else if (v.over)
             serve_found(s);
-    } else if (s->begun) {
-        serve_pump(s, &v);
-    } else if (may_stream && worth_beginning(s, &v) && judged_now(s, &v) && flight_commits(f, &v)) {
-        serve_count(s);
-        serve_begin(s, &v);
-        serve_pump(s, &v);
+    } else if (may_stream && serve_try_begin(s, &v)) {
+        return;
     } else if (may_stream && v.over && v.err && f->late) { /* not stored, so it needs its own flight */
         chase_end(s);
         serve_members(s);
@@ -186,12 +308,14 @@ static void on_wake(struct follower *f)
             serve_failed(s, &v);
         else
             serve_landed(s);
-    } else if (s->req->method == HTTP_M_HEAD && !wants_here(&s->want, v.length) &&
-               v.length >= (int64_t)HEAD_LEAST && judged_now(s, &v)) {
-        serve_begin(s, &v);
-        s->ended = true;
-        http_reply_end(s->req);
     }
+}
+
+static bool needs_only_size(const struct serve *s, const struct repo *repo)
+{
+    return s->req->method == HTTP_M_HEAD && !s->peeks && !s->refreshing && !s->unreachable &&
+           !s->candidates[s->at].sized && !wants_here(&s->want, INT64_MAX) &&
+           !flight_is_running(repo->id, s->want.path);
 }
 
 void serve_join(struct serve *s, const struct repo *repo)
@@ -199,6 +323,7 @@ void serve_join(struct serve *s, const struct repo *repo)
     static const struct file_facts unknown;
     const struct candidate *c = &s->candidates[s->at];
     bool unnamed = s->want.named_by_index && c->err;
+    s->sizes = needs_only_size(s, repo);
     struct flight_order o = {
         .path = s->want.path,
         .url_path = s->want.url_path,
@@ -216,10 +341,13 @@ void serve_join(struct serve *s, const struct repo *repo)
         .facts = unnamed ? &unknown : c->facts,
         .unnamed = unnamed,
         .refresh = s->refreshing,
-        .peek = s->peeks,
+        .peek = s->peeks || s->sizes,
+        .sizes = s->sizes,
+        .background = c->sized, /* The miss has been counted. */
         .unreachable = s->unreachable,
     };
 
+    wrong_bytes_forbid_range(s->req, repo->id, s->want.path);
     s->chase = calloc(1, sizeof *s->chase);
     check(s->chase != NULL);
     s->chase->serve = s;

@@ -262,6 +262,8 @@ static bool stored_send(struct serve *s, const struct repo *member, int64_t size
     bool proxy = repository_kind(member) == REPO_PROXY, sent;
     struct visit *saving = proxy && !fetched ? saving_begin(s->req, member) : NULL;
 
+    if (proxy)
+        wrong_bytes_forbid_range(s->req, member->id, s->want.path);
     if (wants_here(&s->want, size))
         sent = s->want.here(s->req, member);
     else

@@ -32,6 +32,17 @@ enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_i
     return found ? OK : ERR_NOT_FOUND;
 }
 
+int fetch_claim_node(struct meta_reader *r, int64_t repo_id, const char *path, int64_t after_ms)
+{
+    struct sql *q =
+        sql_read(r, "SELECT node FROM fetch_claim WHERE repo_id = ? AND path = ? AND until_ms > ?");
+
+    sql_bind(q, "isi", repo_id, path, after_ms);
+    int node = sql_row(q) ? (int)sql_int(q, 0) : 0;
+    sql_end(q);
+    return node;
+}
+
 bool upstream_rows_ready(struct meta_reader *r)
 {
     return reader_has(r, "upstream_purge");

@@ -64,14 +64,14 @@ def test_cold_once_then_warm(make_node, up):
     up.files["head"] = os.urandom(3000)
     assert admin.repo("HEAD", "/mirror/head").headers["Content-Length"] == "3000"
     assert admin.get("/mirror/head").body == up.files["head"]
-    assert up.count("cold") == up.count("head") == 1
+    assert up.count("cold") == 1 and [m for m, path, _ in up.log if path == "head"] == ["HEAD", "GET"]
     assert admin.repo("PUT", "/mirror/x", b"x").status == 405
-    assert figure_of(admin, 'pantera_proxy_upstream_requests_total{repo="mirror",result="ok"}') == 7
+    assert figure_of(admin, 'pantera_proxy_upstream_requests_total{repo="mirror",result="ok"}') == 8
     assert figure_of(admin, 'pantera_proxy_cache_total{repo="mirror",result="miss"}') == 7
     # dropped by hand: fetched anew
     assert admin.repo("DELETE", "/mirror/head").status == 204
     assert admin.get("/mirror/head").body == up.files["head"]
-    assert up.count("head") == 2
+    assert up.count("head") == 3
 
 
 def test_many_clients_on_three_nodes_ask_upstream_once(cluster, up):

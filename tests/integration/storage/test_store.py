@@ -131,7 +131,7 @@ def test_a_proxy_fetches_a_missing_copy_again(make_node, up):
         r = admin.repo(method, f"/{name}/x")
         assert r.status == 200 and r.body in (b"", up.files["x"]), r
         assert admin.get("/mirror/x").body == up.files["x"]
-        assert up.count("x") == n + 2
+        assert sum(asked == "GET" for asked, _, _ in up.log) == n + 2
 
 
 def leave(path, mebibytes):

@@ -26,6 +26,8 @@ struct upstream_row {
 /* NOT_FOUND. */
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret);
+/* The result is the node whose claim lasts beyond `after_ms`, or 0. */
+int fetch_claim_node(struct meta_reader *r, int64_t repo_id, const char *path, int64_t after_ms);
 /* False while a cluster is being upgraded from a version without these tables. */
 bool upstream_rows_ready(struct meta_reader *r);
 

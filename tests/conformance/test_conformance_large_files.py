@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""In every format, a large file is fetched once and not for HEAD, and all nodes send it while it arrives."""
+import hashlib
+import random
+
+import pytest
+
+from conditions import OldLeader
+from drivers import FORMATS
+from large_files import MIB, Download, LargeFile
+from relays import Relay
+
+CONTENT = random.Random(1).randbytes(MIB + MIB // 4).hex()
+
+
+class LargeRelay(Relay):
+    """A LargeFile answers for the package's file."""
+
+    def __init__(self, place, data):
+        super().__init__(place)
+        self.file = LargeFile(data, MIB // 2)
+
+    def relay(self, request):
+        if self.ask(request).body == self.file.data:
+            self.file(request)
+        else:
+            super().relay(request)
+
+
+class Heading:
+    """This client asks with HEAD first, and does not get a large file."""
+
+    def __init__(self, client):
+        self.client, self.path = client, None
+
+    def repo(self, method, path, body=None, headers=None):
+        self.path, head = path, self.client.repo("HEAD", path, None, headers)
+        is_large = int(head.headers.get("Content-Length", 0)) >= MIB
+        return head if is_large else self.client.repo(method, path, body, headers)
+
+
+def content_of(kind):
+    """A smaller blob could be a manifest, which a proxy must read before it answers."""
+    return CONTENT * 2 if kind.name == "docker" else CONTENT
+
+
+def download_large(kind, client, repo, package):
+    if kind.name != "docker":
+        return kind.download(client, repo, package, "1.0.0")
+    digest = hashlib.sha256(content_of(kind).encode()).hexdigest()
+    return client.repo("GET", f"/v2/{repo}/{package}/blobs/sha256:{digest}")
+
+
+@pytest.mark.parametrize("kind", FORMATS, ids=str)
+def test_a_large_file_is_sent_while_one_fetch_brings_it(place, kind):
+    hosted, package = place.repository(kind), kind.packages[0]
+    published = kind.publish(place.admin, hosted, package, "1.0.0", content_of(kind))
+    assert published.status < 300, published
+    data = download_large(kind, place.admin, hosted, package).body
+    relay, name = LargeRelay(place, data), kind.proxied(hosted, package)
+    try:
+        group = place.repository(kind, "-group", members=[place.proxy_of(kind, [relay.remote(kind, hosted)])])
+        if kind.has_index:
+            kind.versions(place.admin, group, name)
+        old_ids = {trait.old_id for trait in place.traits if isinstance(trait, OldLeader)}
+        clients = [client for client in place.admin.clients if client.node.id not in old_ids]
+        heading = Heading(clients[0])
+        assert download_large(kind, heading, group, name).headers["Content-Length"] == str(len(data))
+        assert not relay.file.starts
+        wholes = [Download(client, heading.path) for client in clients]
+        parts = [Download(client, heading.path, {"Range": "bytes=1000-"}) for client in clients]
+        for download in wholes + parts:
+            download.read(MIB // 4)
+        relay.file.cut()
+        assert all(d.finish() == data for d in wholes) and all(d.finish() == data[1000:] for d in parts)
+        assert [start > 0 for start in relay.file.starts] == [False, True]
+    finally:
+        relay.close()
