@@ -61,7 +61,11 @@ static enum err read_keys(struct restore *r, struct why *why)
     for (; own && r->key_count < CLUSTER_KEYS_MOST; own = own->next)
         r->keys[r->key_count++] = *own;
     while (text && r->key_count < CLUSTER_KEYS_MOST && seal_key_read(text, &r->keys[r->key_count])) {
-        r->key_count++;
+        const char *id = r->keys[r->key_count].id;
+        if (!r->key_count ||
+            !seal_key_find(r->keys, id, strlen(id))) /* Operators join files, so lines may repeat. */
+            r->key_count++;
+        keys_chain(r);
         text = strchr(text + 1, '\n');
     }
     keys_chain(r);

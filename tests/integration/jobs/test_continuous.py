@@ -78,7 +78,10 @@ def test_the_bucket_and_the_key_bring_everything_back(place):
     assert advice in restore(new, code=1)
     assert set(place.path.rglob("*")) == before
 
-    assert "reached the state of 20" in restore(new, "--keep-storages")
+    joined = place.folder / "joined.key"
+    joined.write_text(f"{first.key()}\r\n" * 2)
+    assert "reached the state of 20" in restore(new, "--keep-storages", "--key-file", str(joined))
+    assert new.key() == first.key()
     assert present(new, "private-name")
     wait_shipped(new.admin)
     assert len(place.lines()) == 2
