@@ -22,7 +22,7 @@ struct key_file {
     struct key_list keys;
     enum err err;
     struct why why;
-    uint64_t due_us;                 /* of the next read; 0: at once, and the last result is outdated */
+    uint64_t due_us;                 /* The next read is due then; 0 marks the last result as outdated. */
     const struct key_list *compared; /* the node's keys at the last comparison */
     struct why warning;              /* the last one in the log; empty while the file is complete */
 };

@@ -443,8 +443,8 @@ static void look(uv_timer_t *timer)
 
 /* --- requests --- */
 
-/* Where the client stopped; -1: it names no place. An id far in the future is from a history that this
- * cluster does not have, so everything since the last restore is new to that client. */
+/* Returns where the client stopped, or -1 if it names no place. An id far in the future is from a history
+ * that this cluster does not have, so everything since the last restore is new to that client. */
 static int64_t place_of(struct http_request *req)
 {
     const char *text = http_header(req, "last-event-id");

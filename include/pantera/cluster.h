@@ -36,7 +36,7 @@ struct cluster_options {
     const struct cluster_peer *peers; /* the first members, including this node */
     unsigned peer_count;
     const char *cert_file, *key_file, *ca_file;
-    const char *seal_key_file; /* has the keys for a new cluster and for rotations; NULL: they are random */
+    const char *seal_key_file; /* New keys come from this file; without one they are random. */
     unsigned election_ms, heartbeat_ms, lease_ms, lease_renew_ms; /* 0: 500, 40, 500, 100 */
     bool upgrade_hold; /* the schema changes only after the operator has finalized the upgrade */
     /* Notes the version that the content of a change needs, by the tables of the layers above: keys of

@@ -28,7 +28,7 @@ enum err backup_make(struct job *j, const struct line *line, struct why *why);
 /* --- backup_read.c --- */
 /* Waits for catalog_read. Release the catalog always. */
 enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why);
-/* The backup with that name; NULL: the newest one that is no base. Fails if its manifest is unusable. */
+/* Gives the named backup, or else the newest one that is no base. Fails if its manifest is unusable. */
 enum err catalog_choose(const struct catalog *c, const char *name, struct backup_entry **ret,
                         struct why *why);
 /* `cluster` is the short id in the name of a backup or a line. */
