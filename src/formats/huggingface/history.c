@@ -119,6 +119,23 @@ struct hub_commit *history_find(const struct history *h, const char *revision)
     return NULL;
 }
 
+const struct hub_commit *history_resolve(const struct history *h, const char *revision)
+{
+    enum { SHORT_ID_LEAST = 7 };
+    const struct hub_commit *found = history_find(h, revision);
+
+    if (found || strlen(revision) < SHORT_ID_LEAST)
+        return found;
+    for (unsigned i = 0; i < h->count; i++) {
+        if (!hub_after(h->commits[i]->release.version, revision))
+            continue;
+        if (found)
+            return NULL;
+        found = h->commits[i];
+    }
+    return found;
+}
+
 static bool is_on_branch(const struct hub_commit *commit, const char *branch)
 {
     return strcmp(json_get_text(commit->entry, "branch"), branch) == 0 ||

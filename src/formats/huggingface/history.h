@@ -45,6 +45,8 @@ enum err history_too_many_files(struct why *why);
 
 /* Finds a commit by its id, a branch, a tag or a full ref. Returns NULL if there is none. */
 struct hub_commit *history_find(const struct history *h, const char *revision);
+/* Does the same for reads, which may also give the first seven or more digits of exactly one id. */
+const struct hub_commit *history_resolve(const struct history *h, const char *revision);
 /* Returns the commit and its ancestors, the newest first. The list ends with NULL. */
 const struct hub_commit **history_log(const struct history *h, const struct hub_commit *newest);
 /* Adds a commit without files to the main branch. */

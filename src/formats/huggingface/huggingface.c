@@ -104,10 +104,23 @@ static void huggingface_handle(struct http_request *req, const struct repo *repo
         if (route->methods & req->method)
             routed->route = route;
     }
+    bool is_read = routed->route && routed->route->action == REPO_READ;
     if (count)
-        format_dispatch(req, repo, path, verbs, reply_fail);
+        format_dispatch(req, repo, path, verbs, is_read ? hub_fail_download : reply_fail);
     else
         reply_fail_text(req, ERR_NOT_FOUND, "'%.200s' not found", path);
+}
+
+/* The target does not identify the client, because other formats also have paths with "/resolve/". */
+static void huggingface_refused(struct http_request *req, enum err e)
+{
+    const char *agent = http_header(req, "user-agent");
+
+    if (!agent || !strstr(agent, "hf_hub/"))
+        return;
+    req->error_form = hub_error;
+    if (e == ERR_NOT_FOUND) /* Without the code, the client blames the connection. */
+        http_set_header(req, "X-Error-Code", "RepoNotFound");
 }
 
 /* `hf auth login` saves the token under its displayName. */
@@ -149,6 +162,7 @@ const struct format huggingface_format = {
     .rules.version_valid = hub_is_git_id,
     .encoded_slashes = true,
     .error = hub_error,
+    .refused = huggingface_refused,
     .handle = huggingface_handle,
     .account_routes = account_routes,
     .fields = huggingface_fields,

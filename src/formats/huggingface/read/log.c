@@ -59,7 +59,7 @@ static enum err log_read(struct commit_log *log, const struct document_request *
     if (s->proxied)
         return hub_pages_read(s, upstream_commit_add, log, why);
     enum err e = history_read(&h, q->arena, s->data, s->size, why);
-    for (const struct hub_commit **at = history_log(&h, history_find(&h, hub_document_revision(q))); *at;
+    for (const struct hub_commit **at = history_log(&h, history_resolve(&h, hub_document_revision(q))); *at;
          at++) {
         const struct hub_commit *commit = *at;
         log_add(log, commit->release.version, commit->release.released_ms,

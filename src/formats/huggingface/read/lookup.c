@@ -3,8 +3,7 @@
  *
  *   member     A group takes the first member that has the model, whatever the revision is.
  *   revision   The revision becomes a commit, which the policy judges. A model that upstream has renamed
- * begins
- *              again under its present name, so that an old name escapes no rule.
+ *              begins again under its present name, so that an old name escapes no rule.
  *   fall back  If the head of `main` is refused, the newest allowed commit becomes the revision.
  *   snapshot   The files of the commit are read. */
 #include <string.h>
@@ -22,7 +21,8 @@ struct lookup { /* It lives in the request's memory. */
     struct hub_found found;
     struct hub_call *call;
     hub_found_cb *then;
-    bool needs_commit, was_renamed;
+    bool needs_commit;
+    const char *old_package; /* The client asked for this name. It is NULL unless the model was renamed. */
     const char *revision;
     struct document document; /* This one is being read, and `step` gets it. */
     lookup_step *step;
@@ -134,6 +134,19 @@ static void on_allowed_commit(struct lookup *l, const char *data, size_t size)
 
 /* --- revision --- */
 
+/* The commit has no date here, because the cooldown judges it under the present name. */
+static bool old_name_is_blocked(struct lookup *l)
+{
+    const struct policy_named commit = { .package = l->old_package,
+                                         .version = l->found.commit,
+                                         .released_ms = -1 };
+
+    if (!l->old_package)
+        return false;
+    return registry_judge(worker_of(l->call->req), l->found.member, &commit, &l->refusal,
+                          &l->refused_until_ms) == ERR_FORBIDDEN;
+}
+
 static void commit_judge(struct lookup *l)
 {
     struct hub_call *call = l->call;
@@ -142,6 +155,10 @@ static void commit_judge(struct lookup *l)
                                          .version = l->found.commit,
                                          .released_ms = l->found.released_ms };
 
+    if (old_name_is_blocked(l)) {
+        lookup_refuse(l);
+        return;
+    }
     if (registry_judge(worker_of(call->req), l->found.member, &commit, &l->refusal, &l->refused_until_ms) ==
         OK)
         lookup_read(l, hub_document(call->arena, &snapshot_kind, model, "revision", commit.version),
@@ -174,12 +191,12 @@ static bool rename_follow(struct lookup *l, const json_t *facts)
 {
     struct hub_model *model = &l->call->at.model, present;
 
-    if (l->was_renamed ||
+    if (l->old_package ||
         !hub_model_read(l->call->arena, model->is_dataset, json_get_text(facts, "id"), &present) ||
         strcmp(present.package, model->package) == 0)
         return false;
+    l->old_package = model->package;
     *model = present;
-    l->was_renamed = true;
     return true;
 }
 

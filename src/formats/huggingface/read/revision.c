@@ -86,7 +86,7 @@ static enum err hosted_revision_read(const struct document_request *q, const str
 {
     struct history h;
     enum err e = history_read(&h, q->arena, s->data, s->size, why);
-    const struct hub_commit *commit = history_find(&h, hub_document_revision(q));
+    const struct hub_commit *commit = history_resolve(&h, hub_document_revision(q));
 
     if (commit)
         json_object_update_new(facts, json_pack("{s:s, s:I}", "commit", commit->release.version,

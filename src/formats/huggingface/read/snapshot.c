@@ -124,8 +124,9 @@ static enum err upstream_files_add(struct snapshot_builder *b, const struct docu
                                    struct why *why)
 {
     /* Libraries choose their code by these facts, which the hub takes from the model's own files. */
-    static const char *const kept[] = { "author",   "pipeline_tag",     "library_name", "tags",  "config",
-                                        "cardData", "transformersInfo", "safetensors",  "gated", "private" };
+    static const char *const kept[] = { "author", "pipeline_tag", "library_name",     "tags",
+                                        "config", "cardData",     "transformersInfo", "safetensors",
+                                        "gguf",   "gated",        "private" };
     json_t *info;
     enum err e = hub_info_read(b->arena, s, b->commit, &info, why);
 

@@ -49,6 +49,36 @@ def test_a_snapshot_is_uploaded_and_downloaded(place, hf, folder, repo_type):
         assert hf(repo).snapshot("Acme/Lib", "--repo-type", repo_type) == FILES
 
 
+WITHOUT_RIGHTS = """
+import os
+def error_of(function, *arguments, **keywords):
+    try:
+        function(*arguments, **keywords)
+    except Exception as raised:
+        return f"{type(raised).__name__}: {raised}"
+    return ""
+
+card = dict(path_or_fileobj=b"# A model", path_in_repo="README.md", repo_id="acme/lib")
+file, writer = ("acme/lib", "README.md"), os.environ["WRITER"]
+upload_file(**card, token=writer)
+assert "Invalid or expired token" in error_of(upload_file, **card, token="wrong")
+assert "Invalid or expired token" in error_of(hf_hub_download, *file, token="wrong")
+assert "no permission" in error_of(hf_hub_download, *file, token=writer)
+for repo in (os.environ["HIDDEN"], "missing"):
+    endpoint = os.path.dirname(os.environ["HF_ENDPOINT"]) + "/" + repo
+    print(error_of(hf_hub_download, *file, token=writer, endpoint=endpoint))
+"""
+
+
+@every_client
+def test_the_client_shows_what_is_wrong_with_its_token(place, hf):
+    hosted, hidden = place.repository(KIND), place.repository(KIND)
+    limited = {"label": "writer", "repositories": {hosted: ["write"]}}
+    token = place.admin.must("POST", "/auth/token/generate", limited)["token"]
+    said = hf(hosted, WRITER=token, HIDDEN=hidden).python(WITHOUT_RIGHTS)
+    assert said.count("RepositoryNotFoundError") == 2
+
+
 LIFE_OF_A_MODEL = """
 def raises(error, function, *arguments, **keywords):
     try:

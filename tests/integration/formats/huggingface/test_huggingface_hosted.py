@@ -51,6 +51,16 @@ def model(place):
     return Model(place.admin, place.repository(KIND))
 
 
+def test_a_short_id_names_one_commit(model):
+    for prefix in ("abcdef01", "abcdef02", "1234567"):
+        assert model.commit({"a": prefix.encode()}, commitOid=prefix.ljust(40, "0")).status == 200
+    for prefix in ("abcdef01", "1234567"):
+        assert model.files(prefix) == {"a": prefix.encode()}
+        assert model.read(f"commits/{prefix}")[0]["id"].startswith(prefix)
+    for unclear in ("abcdef0", "123456"):
+        assert "was not found" in model.read(f"revision/{unclear}")["error"]
+
+
 def test_concurrent_commits_lose_nothing(place, model):
     def commit(number, **header):
         client = place.client(token=place.api_token).clients[number % 3]

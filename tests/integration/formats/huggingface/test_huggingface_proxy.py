@@ -133,6 +133,24 @@ def test_an_old_name_escapes_no_rule(place, hub):
     assert place.admin.repo("GET", path.format(proxy)).status == 403
 
 
+def test_a_block_on_an_old_name_refuses_that_name(place, hub):
+    old, _ = hub.commit(FILES), hub.commit(FILES, days=1)
+    hub.facts, proxy = {"id": "acme/present"}, proxy_of(place, hub, cooldown=WEEK)
+    paths = [f"/{repo}/former/resolve/main/config.json" for repo in (proxy, group_of(place, proxy))]
+    for path in paths:
+        assert place.admin.repo("GET", path).headers["X-Repo-Commit"] == old
+    place.admin.must("POST", "/blocks", {"package": "huggingface:former", "reason": "steals tokens"})
+    for path in paths:
+        refused = place.admin.repo("GET", path)
+        assert refused.status == 403 and "steals tokens" in refused.json()["error"]
+
+
+def test_the_facts_of_a_gguf_model_are_kept(place, hub):
+    hub.commit(FILES)
+    hub.facts = {"gguf": {"architecture": "llama", "context_length": 8192}}
+    assert api(place, proxy_of(place, hub), "revision/main").json()["gguf"] == hub.facts["gguf"]
+
+
 def test_each_repository_on_the_way_can_refuse_files(place, hub):
     commit, refuse = hub.commit(FILES), {"refuse_files": ["*.BIN"]}
     strict, lax = proxy_of(place, hub, **refuse), proxy_of(place, hub)
