@@ -24,6 +24,9 @@ static void relay_digests_write(struct buf *b, const struct digest_values *d)
     buf_add(b, d->sha1, sizeof d->sha1);
     buf_add(b, d->md5, sizeof d->md5);
     buf_add(b, d->sha512, sizeof d->sha512);
+    buf_add(b, d->sha224, sizeof d->sha224);
+    buf_add(b, d->sha384, sizeof d->sha384);
+    buf_add(b, d->git_blob, sizeof d->git_blob);
 }
 
 static void relay_digest_read(struct cursor *c, unsigned char *ret, size_t size)
@@ -41,6 +44,9 @@ static void relay_digests_read(struct cursor *c, struct digest_values *ret)
     relay_digest_read(c, ret->sha1, sizeof ret->sha1);
     relay_digest_read(c, ret->md5, sizeof ret->md5);
     relay_digest_read(c, ret->sha512, sizeof ret->sha512);
+    relay_digest_read(c, ret->sha224, sizeof ret->sha224);
+    relay_digest_read(c, ret->sha384, sizeof ret->sha384);
+    relay_digest_read(c, ret->git_blob, sizeof ret->git_blob);
 }
 
 void relay_head_write(struct buf *b, const struct relay_head *h)
