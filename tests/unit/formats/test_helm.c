@@ -183,13 +183,13 @@ static void the_index_is_changed_and_read_again(void **state)
     struct publication p = { 0 };
     struct releases all;
     arena_init(&p.upload.arena);
-    assert_int_equal(
-        package_read_releases(package_model("helm"), &p.upload.arena, "a", b.data, b.length, &all, NULL), OK);
-    struct package_removal r = { .edit.model = package_model("helm"), .path = "charts/a-1.9.0.tgz" };
+    assert_int_equal(package_read_releases(&helm_model, &p.upload.arena, "a", b.data, b.length, &all, NULL),
+                     OK);
+    struct package_removal r = { .edit.model = &helm_model, .path = "charts/a-1.9.0.tgz" };
     assert_int_equal(releases_remove(&r.edit, &all, &p.upload, NULL), OK);
     assert_null(releases_find(&all, "1.9.0", "a"));
     assert_non_null(releases_find(&all, "1.0.0", "a"));
-    r = (struct package_removal){ .edit.model = package_model("helm"), .path = "chart", .tree = true };
+    r = (struct package_removal){ .edit.model = &helm_model, .path = "chart", .tree = true };
     assert_int_equal(releases_remove(&r.edit, &all, &p.upload, NULL), ERR_NOT_FOUND);
     r.path = "charts";
     assert_int_equal(releases_remove(&r.edit, &all, &p.upload, NULL), OK);
