@@ -32,7 +32,8 @@ struct expected {              /* by `compare` */
     bool exists, taken;        /* taken: the upload deletes it */
 };
 
-enum { BATCH_FILES = 500 };
+/* A batch must take far less than the election timeout, also on a busy node. */
+enum { BATCH_FILES = 100 };
 struct batches {
     bool is_due;      /* files must be written before the document can change */
     json_t *written;  /* {path: the SHA-256 of a link, or ""} that no document names yet; or NULL */
