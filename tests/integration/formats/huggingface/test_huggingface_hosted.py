@@ -185,6 +185,9 @@ def test_commits_of_several_batches_stay_whole(place):
 
 @pytest.mark.long
 def test_a_commit_with_the_most_files(place):
+    for client in place.admin.clients:  # One request stores 10,000 objects.
+        client.close()
+        client.timeout = 300
     model = Model(place.admin, place.repository(KIND, keep_deleted="7d"))
     first = model.commit({f"data/{number}": b"%d" % number for number in range(10000)}).json()["commitOid"]
     assert model.commit({"one more": b"x"}).status == 413
