@@ -210,7 +210,7 @@ void outbox_report(struct cluster *c, const struct shipping_report *report)
     pthread_mutex_unlock(&o->lock);
 }
 
-/* Returns the time of the oldest urgent entry that is not shipped, or 0 if there is none. */
+/* The result is the time of the oldest urgent entry that waits. It is 0 if all of them are shipped. */
 static int64_t waiting_since_ms(const struct outbox *o)
 {
     if (o->dropped.index)

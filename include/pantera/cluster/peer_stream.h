@@ -29,7 +29,7 @@ bool peer_stream_is_broken(const struct peer_stream *s);
 /* A stream has room once the socket has taken the last message. */
 bool peer_stream_has_room(const struct peer_stream *s);
 void peer_stream_send(struct peer_stream *s, const struct buf *message);
-/* The message is borrowed until the next call. The result is false if there is none now. */
+/* The message is borrowed until the next call. The result is false until a whole message arrives. */
 bool peer_stream_receive(struct peer_stream *s, struct cursor *ret);
 
 #endif

@@ -43,7 +43,7 @@ enum err history_change(struct upload *u, const char *data, size_t size, history
                         struct why *why);
 enum err history_too_many_files(struct why *why);
 
-/* Finds a commit by its id, a branch, a tag or a full ref. Returns NULL if there is none. */
+/* A revision is a commit's id, a branch, a tag or a full ref. The result is NULL if it names no commit. */
 struct hub_commit *history_find(const struct history *h, const char *revision);
 /* Does the same for reads, which may also give the first seven or more digits of exactly one id. */
 const struct hub_commit *history_resolve(const struct history *h, const char *revision);

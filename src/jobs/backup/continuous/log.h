@@ -38,7 +38,7 @@ struct lines {
     size_t count;
 };
 enum err lines_load(struct job *j, struct blob_store *s, struct lines *ret, struct why *why);
-/* Gives the newest line, whose number is 0 if there is none. */
+/* The result is the newest line. Its number is 0 if the storage has no log. */
 enum err line_newest(struct job *j, struct blob_store *s, struct line *ret, struct why *why);
 enum err line_announce(struct job *j, struct blob_store *s, const struct line *l, struct why *why);
 enum err line_delete(struct job *j, struct blob_store *s, const struct line *l, struct why *why);
