@@ -70,7 +70,8 @@ def run(*command):
     return done.stdout
 
 
-RELEASES = [Release("0.1.0", "b8826bf"), Release("0.2.0", "69b88bb"), Release("0.3.0", "ade22092")]
+RELEASES = [Release("0.1.0", "b8826bf"), Release("0.2.0", "69b88bb"), Release("0.3.0", "ade22092"),
+            Release("0.4.0", "ae42f49f")]
 
 
 class Accepted(NamedTuple):
