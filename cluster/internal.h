@@ -197,6 +197,7 @@ struct cluster {
     bool diverged; /* replica does not match: store the log, apply and serve nothing */
     char address[128];
     struct meta *meta;
+    struct meta_reader *reader;
     uint64_t started_us;
 
     /* raft (node.c) */

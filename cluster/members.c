@@ -84,7 +84,7 @@ void members_change(struct cluster *c, bool add, int id, const char *address, st
     if (add)
         change_add(c, id, address, command);
     else if (c->running && !node_is_member(c, id, NULL) &&
-             meta_excluded(c->meta, id)) /* only the settings named it */
+             meta_excluded(c->reader, id)) /* only the settings named it */
         proposal_finish(c, command, OK, NULL, members_status(c), 0);
     else
         change_remove(c, id, command);

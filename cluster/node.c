@@ -487,6 +487,9 @@ static void setup(struct loop *loop, void *arg)
     damage_begin(c);
     compare_open(c);
     c->meta = meta_open(c->options->data_dir);
+    c->reader = meta_reader_open(c->options->data_dir, &c->start_why);
+    if (!c->reader)
+        log_fatal("cluster", "%s", c->start_why.text);
     c->applied_at_start = meta_applied(c->meta);
     if (!c->alone && (c->start_err = link_listen(c, &c->start_why)))
         return;
@@ -688,6 +691,7 @@ void cluster_stop(struct cluster *c, unsigned grace_ms)
     if (c->raft_closed)
         raft_uv_close(&c->io);
     compare_close(c);
+    meta_reader_close(c->reader);
     meta_close(c->meta);
     tls_context_free(c->tls_server);
     tls_context_free(c->tls_client);

@@ -75,7 +75,7 @@ static void target_find(struct cluster *c, struct obstacles *found)
 /* Nodes come before holds, because the operator must see to them first. */
 static void obstacles_find(struct cluster *c, struct obstacles *ret)
 {
-    struct upgrade_decision decision = meta_upgrade_decision(c->meta);
+    struct upgrade_decision decision = meta_upgrade_decision(c->reader);
     int schema = meta_schema(c->meta), holding_node = c->options->upgrade_hold ? c->options->id : 0;
 
     *ret = (struct obstacles){ .target = meta_schema_known(), .newest_node = c->options->id };
@@ -150,7 +150,7 @@ int upgrade_schema_for_old_leaders(struct cluster *c)
 
     if (schema < V0_1 || schema >= V0_3)
         return meta_schema_known();
-    struct upgrade_decision decision = meta_upgrade_decision(c->meta);
+    struct upgrade_decision decision = meta_upgrade_decision(c->reader);
     bool held = decision.hold || (c->options->upgrade_hold && decision.in_use);
     return held ? schema : meta_schema_known();
 }

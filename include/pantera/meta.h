@@ -3,7 +3,8 @@
  * What:    writing (transactions, changesets, migrations), and reading through one read-only
  *          connection for each worker with prepared statements.
  * Not:     replication (cluster.h); the meaning of the tables (pantera/meta/ and storage/meta).
- * Threads: `struct meta` belongs to the cluster thread, each `struct meta_reader` to one worker.
+ * Threads: one thread at a time uses `struct meta` (cluster/writer.c); each `struct meta_reader`
+ *          belongs to one thread.
  * Errors:  functions return only errors that a request can cause. If the disk fails, or a plain changeset
  *          does not fit the replica, the process ends.
  *
@@ -25,7 +26,7 @@ struct meta;
 struct meta_reader;
 struct txn; /* the open transaction, as an operation sees it */
 
-/* --- writing side: cluster thread --- */
+/* --- writing side --- */
 struct meta *meta_open(const char *dir); /* or makes replica.db; ends the process on failure */
 void meta_close(struct meta *m);
 uint64_t meta_applied(const struct meta *m); /* index of the last applied log entry */
@@ -33,11 +34,11 @@ int meta_schema(const struct meta *m);       /* highest migration that the repli
 int meta_schema_known(void);                 /* highest that this binary knows */
 const char *meta_path(const struct meta *m);
 
-/* On the leader a batch is one transaction and one changeset. Each operation runs in its own
- * savepoint. */
+/* On the leader a batch is one transaction and one changeset. */
 void meta_batch_begin(struct meta *m);
 /* Runs an operation by name. Takes `args`; *ret_result is the caller's and may be NULL. On error
- * only this operation is rolled back. Unknown name: ERR_NOT_IMPLEMENTED. */
+ * only this operation is rolled back. Unknown name: ERR_NOT_IMPLEMENTED. ERR_TOO_BIG: with this
+ * operation, the batch would not fit into one log entry. */
 enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t now_ms,
                         const struct seal_key *key, json_t **ret_result, struct why *why);
 /* The changeset of the batch so far; borrowed until commit or rollback. Size 0: nothing has
@@ -68,12 +69,6 @@ struct meta_history {
 };
 void meta_history(const struct meta *m, struct meta_history *ret);
 void meta_store_applied(struct meta *m); /* stores the index at once; no batch may be open */
-
-/* meta_excluded: the operator has removed node `id` and has not added it again (operations
- * "member.exclude" and "member.admit"). meta_can_exclude: the replica's schema is new enough to
- * store that. */
-bool meta_can_exclude(const struct meta *m);
-bool meta_excluded(struct meta *m, int id);
 
 /* Changes the replica without a log entry. Allowed only before raft starts, while this node is
  * the only member. */
@@ -114,9 +109,12 @@ void meta_reader_close(struct meta_reader *r);
 void meta_reader_share(struct meta_reader *r, bool share);
 uint64_t meta_reader_applied(struct meta_reader *r);
 int meta_reader_schema(struct meta_reader *r); /* the version of the cluster (base/release.h) */
+/* True if the operator has removed node `id` and has not added it again (operations "member.exclude" and
+ * "member.admit"). */
+bool meta_excluded(struct meta_reader *r, int id);
 
-/* --- operations: storage/meta/ops.def; `OP(user_put, "user.put", V0_1)` --- */
-/* An operation runs on the leader in a savepoint and reads and writes through `t`. It gets
+/* --- operations: storage/meta/ops.def; `OP(user_put, "user.put", V0_1, 0)` --- */
+/* An operation runs on the leader, atomically, and reads and writes through `t`. It gets
  * times, random ids and secrets from `t` or its arguments. It must be safe to run it again with
  * the same arguments, because clients retry after an unknown outcome. Borrows `args`. */
 typedef enum err meta_op(struct txn *t, const json_t *args, json_t **ret_result, struct why *why);

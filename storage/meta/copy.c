@@ -143,8 +143,8 @@ static pthread_mutex_t turnstile = PTHREAD_MUTEX_INITIALIZER;
 void wal_begin(struct connection *c)
 {
     pthread_mutex_lock(&turnstile);
-    pthread_mutex_unlock(&turnstile);
     check(!sql_do(&(struct txn){ .connection = c }, "BEGIN IMMEDIATE", ""));
+    pthread_mutex_unlock(&turnstile);
 }
 
 static int poll_each_ms(void *arg, int tries)

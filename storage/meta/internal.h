@@ -26,6 +26,7 @@ struct connection {
 
 struct txn {
     struct connection *connection;
+    const struct meta *meta; /* of the open batch; NULL outside of operations */
     int64_t now_ms;
     const struct seal_key *key;
     struct arena arena;
@@ -35,6 +36,15 @@ struct txn {
 /* config_object.c: runs an operation as its argument `_object` asks, if it has one. */
 enum err config_object_change(struct txn *t, meta_op *run, const json_t *args, json_t **ret_result,
                               struct why *why);
+
+/* write_budget.c */
+struct write_budget {
+    size_t rows, bytes;
+    uint64_t time_us;
+};
+extern const struct write_budget write_budget_default;
+/* TOO_BIG: the changes of the open batch do not fit into one log entry. */
+enum err write_budget_check_entry(struct meta *m, struct why *why);
 
 struct meta {
     struct connection connection;
@@ -46,6 +56,9 @@ struct meta {
     int schema;
     struct recorder *recorder;   /* of the open batch; NULL: there is none */
     const struct buf *changeset; /* the recorder's, once somebody has asked for it */
+    struct write_budget budget;
+    uint64_t batch_began_us;
+    bool batch_has_changes;
     struct gen_held held;
 };
 
@@ -107,6 +120,11 @@ static inline uint64_t digest_mix(uint64_t x) /* from splitmix64 */
 /* record.c: watches the connection's changes of replicated tables, from start to stop. */
 struct recorder *recorder_start(struct connection *c);
 const struct buf *recorder_changeset(struct recorder *r); /* valid until the next call; empty: no change */
+struct recorded {
+    size_t rows;
+    size_t bytes; /* the changeset is not larger */
+};
+struct recorded recorder_totals(const struct recorder *r); /* they include changes that were rolled back */
 void recorder_stop(struct recorder *r);
 
 void tables_forget(struct connection *c); /* table.c: before a new schema, or at the end */

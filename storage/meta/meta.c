@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/base/gen.h"
 #include "pantera/base/log.h"
 #include "pantera/meta/migrations.h"
@@ -133,6 +134,7 @@ struct meta *meta_open(const char *dir)
     check(m != NULL);
     sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0); /* avoids a global lock per allocation */
     connections_use_reserve();
+    m->budget = write_budget_default;
     m->dir = strdup(dir);
     if (mkdir(dir, 0700) && access(dir, W_OK))
         log_fatal("storage", "cannot make the data folder '%s'", dir);
@@ -205,6 +207,30 @@ void meta_batch_begin(struct meta *m)
     check(!m->recorder);
     wal_begin(&m->connection);
     m->recorder = recorder_start(&m->connection);
+    m->batch_began_us = clock_mono_us();
+    m->batch_has_changes = false;
+}
+
+/* A savepoint copies each page before its first change, and SQLite walks these copies after every statement.
+ * So an operation gets one only if the batch has earlier changes to protect. */
+static void op_begin(struct meta *m)
+{
+    if (m->batch_has_changes)
+        execute(m, "SAVEPOINT op");
+}
+
+static void op_end(struct meta *m, bool has_changes, bool is_kept)
+{
+    if (m->batch_has_changes) {
+        if (!is_kept)
+            execute(m, "ROLLBACK TO op");
+        execute(m, "RELEASE op");
+    } else if (has_changes && !is_kept) {
+        execute(m, "ROLLBACK");
+        wal_begin(&m->connection);
+    } else {
+        m->batch_has_changes = has_changes;
+    }
 }
 
 /* For a request, and not as upkeep of the server. audit.def knows the type of every operation. */
@@ -230,7 +256,7 @@ static enum err only_new_refuses(const json_t *args, const struct audit_trace *t
 enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t now_ms,
                         const struct seal_key *key, json_t **ret_result, struct why *why)
 {
-    struct txn t = { .connection = &m->connection, .now_ms = now_ms, .key = key };
+    struct txn t = { .connection = &m->connection, .meta = m, .now_ms = now_ms, .key = key };
     json_t *result = NULL;
     enum err e;
     meta_op *run = op_find(op);
@@ -244,7 +270,7 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     if (m->schema >= AUDIT_SCHEMA)
         audit_begin(&t, op, args, &trace);
     int64_t changes = sqlite3_total_changes64(m->connection.db);
-    sql_do(&t, "SAVEPOINT op", "");
+    op_begin(m);
     int64_t repo_id = changes_artifacts(&trace) ? arg_int(args, "repo_id", 0) : 0;
     int64_t before = repo_id ? quota_used(&t, repo_id) : 0;
     e = changes_artifacts(&trace) ? read_only_refuses(&t, repo_id, why) : OK;
@@ -253,13 +279,13 @@ enum err meta_batch_run(struct meta *m, const char *op, json_t *args, int64_t no
     e = e || !repo_id ? e : quota_refuses(&t, repo_id, args, before, why);
     bool is_kept = !e && !t.is_discarded;
     audit_end(&t, args, result, is_kept && sqlite3_total_changes64(m->connection.db) != changes, &trace);
-    if (!is_kept)
-        sql_do(&t, "ROLLBACK TO op", "");
+    if (is_kept)
+        e = write_budget_check_entry(m, why);
+    op_end(m, sqlite3_total_changes64(m->connection.db) != changes, is_kept && !e);
     if (e) {
         json_decref(result);
         result = NULL;
     }
-    sql_do(&t, "RELEASE op", "");
     arena_release(&t.arena);
     json_decref(args);
     *ret_result = result;

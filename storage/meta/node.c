@@ -51,17 +51,11 @@ enum err op_member_admit(struct txn *t, const json_t *args, json_t **ret_result,
     return sql_do(t, "DELETE FROM excluded_member WHERE id = ?", "i", id);
 }
 
-bool meta_can_exclude(const struct meta *m)
+bool meta_excluded(struct meta_reader *r, int id)
 {
-    return m->schema >= V0_2;
-}
-
-bool meta_excluded(struct meta *m, int id)
-{
-    if (!meta_can_exclude(m))
+    if (!reader_has(r, "excluded_member"))
         return false;
-    struct txn t = { .connection = &m->connection };
-    struct sql *q = sql_txn(&t, "SELECT 1 FROM excluded_member WHERE id = ?");
+    struct sql *q = sql_read(r, "SELECT 1 FROM excluded_member WHERE id = ?");
     sql_bind(q, "i", (int64_t)id);
     bool excluded = sql_row(q);
     sql_end(q);

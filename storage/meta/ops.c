@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds an operation by its name, and the version of the cluster that it needs. */
+/* Finds an operation by its name, with its flags and the version of the cluster that it needs. */
 #include "storage/meta/ops.h"
 
 #include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/base/release.h"
+#include "pantera/meta/batch.h"
 
 static const struct op_row {
     const char *name;
     meta_op *run;
     int since;
+    unsigned flags;
 } ops[] = {
-#define OP(suffix, name, since) { name, op_##suffix, since },
+#define OP(suffix, name, since, flags) { name, op_##suffix, since, flags },
 #include "storage/meta/ops.def"
 #undef OP
 };
@@ -30,6 +32,35 @@ meta_op *op_find(const char *name)
     const struct op_row *row = op_row_find(name);
 
     return row ? row->run : NULL;
+}
+
+/* A commit that deletes a version also stores the shorter list of its package, as a hidden file. */
+static bool commit_deletes(const json_t *args)
+{
+    const json_t *item;
+    bool deletes = false;
+    size_t i;
+
+    json_array_foreach (json_object_get(args, "items"), i, item) {
+        const char *kind = json_get_text(item, "do");
+        bool stores = strcmp(kind, "put") == 0 || strcmp(kind, "link") == 0 || strcmp(kind, "restore") == 0;
+        if (stores && !json_flag_at(item, "hidden"))
+            return false;
+        deletes = deletes || strcmp(kind, "delete") == 0;
+    }
+    return deletes;
+}
+
+unsigned meta_op_flags(const char *op, const json_t *args)
+{
+    const struct op_row *row = op_row_find(op);
+    unsigned flags = row ? row->flags : 0;
+
+    if (json_flag_at(args, "background"))
+        flags |= OP_BACKGROUND;
+    if (commit_deletes(args))
+        flags |= OP_FREES_SPACE;
+    return flags;
 }
 
 static void argument_needs(const json_t *args, const char *name, int since, struct version_need *need)

@@ -21,7 +21,7 @@
 #include "pantera/base/text.h"
 #include "storage/meta/table.h"
 
-enum { OMITTED = 0, BUCKETS_FIRST = 64 };
+enum { OMITTED = 0, BUCKETS_FIRST = 64, VALUE_HEADER_MAX = 9, ROW_HEADER_MAX = 128 };
 
 struct value {
     int type;          /* SQLITE_INTEGER, …, or OMITTED */
@@ -43,7 +43,7 @@ struct recorder {
     struct arena arena;
     struct row *first, **tail; /* in the order of their first change */
     struct row **buckets;
-    size_t rows, bucket_count;
+    size_t rows, bytes, bucket_count;
     struct buf changeset;
 };
 
@@ -144,9 +144,11 @@ static void remember(struct recorder *r, struct table *t, bool old)
     for (int i = 0; i < t->columns; i++)
         if (old || in_key(t, i)) {
             row->old[i] = column_of(db, old, i);
+            r->bytes += row->old[i].size;
             if (row->old[i].size)
                 row->old[i].bytes = arena_memdup(&r->arena, row->old[i].bytes, row->old[i].size);
         }
+    r->bytes += ROW_HEADER_MAX + (size_t)t->columns * 2 * VALUE_HEADER_MAX;
     *r->tail = row;
     r->tail = &row->next;
     bucket_add(r, row);
@@ -172,8 +174,16 @@ static void before_change(void *arg, sqlite3 *db, int op, const char *database, 
     check(t->key != 0); /* a follower finds rows by their primary key */
     if (op != SQLITE_INSERT)
         remember(r, t, true);
-    if (op != SQLITE_DELETE)
-        remember(r, t, false);
+    if (op == SQLITE_DELETE)
+        return;
+    remember(r, t, false);
+    for (int i = 0; i < t->columns; i++)
+        r->bytes += column_of(db, false, i).size;
+}
+
+struct recorded recorder_totals(const struct recorder *r)
+{
+    return (struct recorded){ .rows = r->rows, .bytes = r->bytes };
 }
 
 /* --- writing the changeset --- */

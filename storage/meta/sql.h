@@ -49,6 +49,10 @@ bool reader_has(struct meta_reader *r, const char *name);
 bool txn_has(struct txn *t, const char *name);
 enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps */
 
+/* True if the budget of the write is spent. An operation that works in steps asks after each item, so it
+ * always does one, and then tells its caller whether more is left. */
+bool txn_spent(const struct txn *t);
+
 int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per batch */
 int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta/time.h */
 const struct seal_key *txn_seal_key(const struct txn *t);

@@ -9,9 +9,9 @@
 
 enum { ROWS_OF_A_STEP = 250 };
 
-struct upgrade_decision meta_upgrade_decision(struct meta *m)
+struct upgrade_decision meta_upgrade_decision(struct meta_reader *r)
 {
-    struct txn t = { .connection = &m->connection };
+    struct txn t = { .connection = &r->connection };
     json_t *setting = setting_of(&t, UPGRADE_SETTING);
     struct upgrade_decision decision = {
         .hold = json_is_true(json_object_get(setting, "hold")),

@@ -13,7 +13,7 @@ COMMIT = "storage/meta/artifacts/artifact_put.c"
 MIGRATION = "migrations/0001_create_core.sql"
 # table: a file, the text before which the row goes, and the row
 ADDITIONS = {
-    "operation": ("storage/meta/ops.def", "OP(user_put", 'OP(novel, "novel", MARK)'),
+    "operation": ("storage/meta/ops.def", "OP(user_put", 'OP(novel, "novel", MARK, 0)'),
     "argument": (marks.ARGUMENTS, 'ITEM("put"', 'ARGUMENT("user.put", "novel", MARK)'),
     "item": (marks.ARGUMENTS, 'ITEM("put"', 'ITEM("novel", MARK)'),
     "job": ("src/jobs/jobs.def", "JOB(backup", "JOB(novel, MARK)"),

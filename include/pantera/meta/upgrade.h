@@ -17,7 +17,7 @@ struct upgrade_decision {
     int finalized; /* up to this schema, the holds of single nodes do not count */
     bool in_use;   /* false: the cluster is new, so there is no older version to go back to */
 };
-struct upgrade_decision meta_upgrade_decision(struct meta *m);
+struct upgrade_decision meta_upgrade_decision(struct meta_reader *r);
 
 struct rewrite {
     const char *name, *subject;

@@ -48,7 +48,7 @@ static json_t *parsed(const char *text)
 
 static void operations_and_jobs_have_their_marks(void **state)
 {
-#define OP(function, name, since) assert_int_equal(needed(name, json_object()), since);
+#define OP(function, name, since, flags) assert_int_equal(needed(name, json_object()), since);
 #include "storage/meta/ops.def"
 #define JOB(name, since) assert_int_equal(needed("job.start", json_pack("{s:s}", "kind", #name)), since);
 #include "src/jobs/jobs.def"

@@ -15,7 +15,7 @@
 
 #include "pantera/base/digest.h"
 #include "pantera/meta.h"
-#include "storage/meta/sql.h"
+#include "storage/meta/internal.h"
 
 #include <cmocka.h> /* after our headers: its fail() is a macro */
 #undef fail
@@ -44,6 +44,7 @@ static inline void fx_meta_open_at(struct fx_meta *fx, int schema)
     snprintf(fx->dir, sizeof fx->dir, "/tmp/fx_meta.XXXXXX");
     assert_non_null(mkdtemp(fx->dir));
     fx->meta = meta_open(fx->dir);
+    fx->meta->budget.time_us = UINT64_MAX; /* the size of a step must not depend on the machine */
     fx_meta_migrate(fx, schema);
     fx->reader = meta_reader_open(fx->dir, &fx->why);
     assert_non_null(fx->reader);

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the leader needs to know to put operations into batches (ADR 0027).
+ * What:    the flags of ops.def, and the budget of a batch.
+ * Not:     the order of the waiting operations (cluster/batch.c).
+ * Threads: meta_op_flags is for any thread, meta_batch_is_spent for the owner of `struct meta`. */
+#ifndef PANTERA_META_BATCH_H
+#define PANTERA_META_BATCH_H
+
+#include "pantera/meta.h"
+
+enum op_flag {
+    /* One step of long work. It gets a batch of its own, and yields to other writes. The argument
+     * `"background": true` gives this flag to any operation. */
+    OP_BACKGROUND = 1 << 0,
+    OP_FREES_SPACE = 1 << 1, /* It runs even if a member's disk is full. */
+    OP_MAY_GATHER = 1 << 2,  /* It may wait a moment for other uploads (ADR 0018). */
+};
+unsigned meta_op_flags(const char *op, const json_t *args);
+
+/* True if the open batch has used its rows, bytes or time, so further operations belong into the next one. */
+bool meta_batch_is_spent(const struct meta *m);
+
+#endif
