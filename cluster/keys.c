@@ -198,10 +198,28 @@ static void end(struct rotation *r, enum err e, const struct why *why)
     free(r);
 }
 
+static void reseal_step(struct rotation *r, json_t *after);
+
 static void on_resealed(struct proposal *done)
 {
-    json_decref(done->result);
-    end(container_of(done, struct rotation, proposal), done->err, &done->why);
+    struct rotation *r = container_of(done, struct rotation, proposal);
+    json_t *result = done->result;
+
+    if (json_is_true(json_object_get(result, "more")))
+        reseal_step(r, json_incref(json_object_get(result, "after")));
+    else
+        end(r, done->err, &done->why);
+    json_decref(result);
+}
+
+/* Takes `after`. */
+static void reseal_step(struct rotation *r, json_t *after)
+{
+    r->proposal = (struct proposal){ .op = "secrets.reseal",
+                                     .args = json_pack("{s:o}", "after", after),
+                                     .home = &r->cluster->loop,
+                                     .on_done = on_resealed };
+    cluster_propose(r->cluster, &r->proposal);
 }
 
 void keys_rotate(struct cluster *c, struct proposal *command)
@@ -287,10 +305,7 @@ static void rotate_on(struct cluster *c, int missing)
     } else if (!missing) {
         c->rotation = NULL;
         log_info("cluster", "sealing all secrets with the new key %s", r->key.id);
-        r->proposal = (struct proposal){
-            .op = "secrets.reseal", .args = json_object(), .home = &c->loop, .on_done = on_resealed
-        };
-        cluster_propose(c, &r->proposal);
+        reseal_step(r, json_object());
     }
 }
 

@@ -29,10 +29,16 @@ void cooldown_config_get(struct http_request *req)
  * decides what is blocked, so the steps in between are not visible. */
 static void config_step(struct http_request *req, json_t *result)
 {
-    if (result && !json_is_true(json_object_get(result, "more")))
+    json_t *args = req->context;
+
+    if (result && !json_is_true(json_object_get(result, "more"))) {
         settings_saved(req, NULL);
-    else
-        api_propose(req, "cooldown.config", json_copy(req->context), config_step);
+        return;
+    }
+    if (result) /* a leader of 0.4.0 gives no position */
+        json_object_update_new(
+            args, json_pack("{s:b, s:O*}", "continued", true, "after", json_object_get(result, "after")));
+    api_propose(req, "cooldown.config", json_copy(args), config_step);
 }
 
 static void rule_understand(struct arena *a, json_t *rule)
@@ -57,8 +63,8 @@ void cooldown_config_put(struct http_request *req)
         reply_fail(req, e, &why);
         return;
     }
-    req->context =
-        json_pack("{s:s, s:O, s:s}", "name", COOLDOWN_SETTING, "patch", body, "by", principal_of(req)->name);
+    req->context = json_pack("{s:s, s:O, s:s, s:{}}", "name", COOLDOWN_SETTING, "patch", body, "by",
+                             principal_of(req)->name, "after");
     http_on_end(req, json_release, req->context);
     config_step(req, NULL);
 }
@@ -184,7 +190,8 @@ static void unblock_step(struct http_request *req, json_t *result)
         return;
     }
     if (result)
-        json_object_set(args, "before_ms", json_object_get(result, "before_ms"));
+        json_object_update_new(args, json_pack("{s:b, s:O}", "continued", true, "before_ms",
+                                               json_object_get(result, "before_ms")));
     api_propose(req, "cooldown.unblock_all", json_copy(args), unblock_step);
 }
 

@@ -178,7 +178,10 @@ static void reviewed(struct http_request *req, json_t *result)
     if (json_is_integer(id))
         put->id = json_integer_value(id);
     if (json_is_true(json_object_get(result, "more")))
-        api_propose(req, "cooldown.review", json_pack("{s:I}", "repo_id", (json_int_t)put->id), reviewed);
+        api_propose(req, "cooldown.review",
+                    json_pack("{s:I, s:O*}", "repo_id", (json_int_t)put->id, "after",
+                              json_object_get(result, "after")),
+                    reviewed);
     else
         saved(req);
 }

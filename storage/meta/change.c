@@ -70,7 +70,7 @@ static const struct watched {
     UNCACHED("retention"), UNCACHED("sso_state"), UNCACHED("threat_report"),
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"), UNCACHED("object_mark"), UNCACHED("made_folder"),
-    UNCACHED("comparison_failure"),
+    UNCACHED("comparison_failure"), UNCACHED("property_orphan"), UNCACHED("index_queue_cursor"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"),
     /* clang-format on */
 };

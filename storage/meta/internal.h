@@ -132,7 +132,8 @@ void tables_forget(struct connection *c); /* table.c: before a new schema, or at
 /* search_build.c maintains the full-text index. The index exists from SEARCH_SCHEMA on, and gets new
  * documents in groups from SEARCH_GROUPS_SCHEMA on. */
 enum { SEARCH_SCHEMA = 3, SEARCH_GROUPS_SCHEMA = 31 };
-/* This function indexes the waiting documents if they fill a group. The caller has a transaction open. */
+/* This function removes deleted documents from the index, and adds the waiting ones if they fill a group.
+ * Call it at the end of each transaction that changes artifacts. */
 void search_add_group(struct connection *c);
 /* This function indexes some waiting documents in its own transaction. It returns false if none waited. */
 bool search_add_rest(struct connection *c);

@@ -7,12 +7,28 @@
 #include "storage/meta/internal.h"
 #include "storage/meta/ops.h"
 
+/* True: more may be left. */
+static bool reserved_keys_drop(struct txn *t, int64_t node, const char *incarnation)
+{
+    struct sql *q = sql_txn(t, "SELECT key, store FROM upload WHERE node = ? AND incarnation <> ?");
+    bool is_spent = false;
+
+    sql_bind(q, "is", node, incarnation);
+    while (!is_spent && sql_row(q)) {
+        const char *key = sql_str(q, 0, txn_arena(t));
+        garbage_add(t, key, sql_str(q, 1, NULL));
+        check(!sql_do(t, "DELETE FROM upload WHERE key = ?", "s", key));
+        is_spent = txn_spent(t);
+    }
+    sql_end(q);
+    return is_spent;
+}
+
 enum err op_node_started(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *incarnation = arg_text(args, "incarnation"), *version = arg_text(args, "version");
     int64_t node = arg_int(args, "node", 0);
 
-    (void)ret_result;
     if (!incarnation || !version || node <= 0)
         return fail(why, ERR_BAD_REQUEST, "node.started: bad arguments");
     check(!sql_do(t,
@@ -20,12 +36,8 @@ enum err op_node_started(struct txn *t, const json_t *args, json_t **ret_result,
                   "ON CONFLICT (id) DO UPDATE SET incarnation = excluded.incarnation, "
                   "version = excluded.version, started_ms = excluded.started_ms",
                   "issi", node, incarnation, version, txn_now(t)));
-    check(!sql_do(t,
-                  "INSERT INTO garbage (key, store, since_ms) SELECT key, store, ? FROM upload "
-                  "WHERE node = ? AND incarnation <> ?",
-                  "iis", txn_now(t), node, incarnation));
-    check(!sql_do(t, "DELETE FROM upload WHERE node = ? AND incarnation <> ?", "is", node, incarnation));
     claims_drop(t, node, incarnation);
+    *ret_result = json_pack("{s:b}", "more", reserved_keys_drop(t, node, incarnation));
     return OK;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/meta/accounts/mfa.h"
 #include "pantera/meta/accounts/provider.h"
 #include "pantera/meta/accounts/signing_key.h"
@@ -50,54 +51,66 @@ static const char *aad_of_webhook(struct arena *a, int64_t number, const char *n
     return webhook_aad(a, number);
 }
 
-/* The columns with secrets. `read` gives a number and a name, which identify the row, and the value. */
+#define BEHIND_ID "id > ?1 AND ?2 = '' ORDER BY id"
+
+/* The columns with secrets. `read` gives a number and a name, which identify the row, and the value,
+ * in order and behind the number ?1 and the name ?2. */
 static const struct place {
     const char *read, *write;
     const char *(*aad)(struct arena *a, int64_t number, const char *name);
     bool json;         /* a configuration with secrets in it, not a sealed text */
     const char *table; /* if it can be missing during an upgrade */
 } places[] = {
-    { "SELECT 0, kid, private FROM signing_key",
+    { "SELECT 0, kid, private FROM signing_key WHERE kid > ?2 ORDER BY kid",
       "UPDATE signing_key SET private = ?3 WHERE ?1 = 0 AND kid = ?2", aad_of_signing_key, false, NULL },
-    { "SELECT 0, user, secret FROM user_mfa", "UPDATE user_mfa SET secret = ?3 WHERE ?1 = 0 AND user = ?2",
-      aad_of_mfa, false, NULL },
-    { "SELECT 0, id, secret FROM token WHERE secret <> ''",
+    { "SELECT 0, user, secret FROM user_mfa WHERE user > ?2 ORDER BY user",
+      "UPDATE user_mfa SET secret = ?3 WHERE ?1 = 0 AND user = ?2", aad_of_mfa, false, NULL },
+    { "SELECT 0, id, secret FROM token WHERE secret <> '' AND id > ?2 ORDER BY id",
       "UPDATE token SET secret = ?3 WHERE ?1 = 0 AND id = ?2 AND secret <> ''", aad_of_token, false, NULL },
-    { "SELECT repo_id, id, private FROM repo_key",
+    { "SELECT repo_id, id, private FROM repo_key WHERE (repo_id, id) > (?1, ?2) ORDER BY 1, 2",
       "UPDATE repo_key SET private = ?3 WHERE repo_id = ?1 AND id = ?2", repo_key_aad, false, NULL },
-    { "SELECT CAST(repo AS INTEGER), name, config FROM storage_alias",
+    { "SELECT CAST(repo AS INTEGER), name, config FROM storage_alias "
+      "WHERE (CAST(repo AS INTEGER), name) > (?1, ?2) ORDER BY 1, 2",
       "UPDATE storage_alias SET config = ?3 WHERE CAST(repo AS INTEGER) = ?1 AND name = ?2", aad_of_alias,
       true, NULL },
-    { "SELECT id, '', config FROM repository", "UPDATE repository SET config = ?3 WHERE id = ?1 AND ?2 = ''",
-      aad_of_repository, true, NULL },
-    { "SELECT id, '', config FROM auth_provider",
+    { "SELECT id, '', config FROM repository WHERE " BEHIND_ID,
+      "UPDATE repository SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_repository, true, NULL },
+    { "SELECT id, '', config FROM auth_provider WHERE " BEHIND_ID,
       "UPDATE auth_provider SET config = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_provider, true, NULL },
-    { "SELECT id, '', args FROM job", "UPDATE job SET args = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_job, true,
-      NULL },
-    { "SELECT id, '', secret FROM webhook", "UPDATE webhook SET secret = ?3 WHERE id = ?1 AND ?2 = ''",
-      aad_of_webhook, false, "webhook" },
-    { "SELECT id, '', old_secret FROM webhook WHERE old_secret <> ''",
+    { "SELECT id, '', args FROM job WHERE " BEHIND_ID, "UPDATE job SET args = ?3 WHERE id = ?1 AND ?2 = ''",
+      aad_of_job, true, NULL },
+    { "SELECT id, '', secret FROM webhook WHERE " BEHIND_ID,
+      "UPDATE webhook SET secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false, "webhook" },
+    { "SELECT id, '', old_secret FROM webhook WHERE old_secret <> '' AND " BEHIND_ID,
       "UPDATE webhook SET old_secret = ?3 WHERE id = ?1 AND ?2 = ''", aad_of_webhook, false, "webhook" },
 };
 
-struct row {
-    struct row *next;
+struct position {
+    size_t place;
     int64_t number;
-    const char *name, *value;
+    const char *name;
 };
 
-/* All rows first: a statement must not change the table that another one is reading. */
-static struct row *rows_of(struct txn *t, const struct place *p)
+/* Moves on to the next secret, and returns it. NULL: there is none. */
+static const char *secret_next(struct txn *t, struct position *at)
 {
-    struct row *rows = NULL;
-    struct sql *q = sql_txn(t, p->read);
-    while (sql_row(q)) {
-        struct row *r = arena_alloc(txn_arena(t), sizeof *r);
-        *r = (struct row){ rows, sql_int(q, 0), sql_str(q, 1, txn_arena(t)), sql_str(q, 2, txn_arena(t)) };
-        rows = r;
+    for (; at->place < sizeof places / sizeof *places; *at = (struct position){ at->place + 1, 0, "" }) {
+        const struct place *p = &places[at->place];
+        const char *value = NULL;
+        if (p->table && !txn_has(t, p->table))
+            continue;
+        struct sql *q = sql_txn(t, p->read);
+        sql_bind(q, "is", at->number, at->name);
+        if (sql_row(q)) {
+            at->number = sql_int(q, 0);
+            at->name = sql_str(q, 1, txn_arena(t));
+            value = sql_str(q, 2, txn_arena(t));
+        }
+        sql_end(q);
+        if (value)
+            return value;
     }
-    sql_end(q);
-    return rows;
+    return NULL;
 }
 
 static const char *resealed_json(struct txn *t, const char *aad, const char *value)
@@ -112,21 +125,28 @@ static const char *resealed_json(struct txn *t, const char *aad, const char *val
 }
 
 /* A secret that no key opens stays as it is: after a restore without the old key, it has to be entered
- * again anyway. */
+ * again anyway. The argument `after` is {} at first, and then comes from the last result. A node of 0.4.0
+ * does not repeat the operation, and does not send it. */
 enum err op_secrets_reseal(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     struct arena *a = txn_arena(t);
-    for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-        const struct place *p = &places[i];
-        if (p->table && !txn_has(t, p->table))
-            continue;
-        for (const struct row *r = rows_of(t, p); r; r = r->next) {
-            const char *aad = p->aad(a, r->number, r->name);
-            const char *value =
-                p->json ? resealed_json(t, aad, r->value) : secret_reseal(a, txn_seal_key(t), aad, r->value);
-            if (strcmp(value, r->value) != 0)
-                check(!sql_do(t, p->write, "iss", r->number, r->name, value));
+    const json_t *after = json_object_get(args, "after");
+    struct position at = { (size_t)arg_int(after, "place", 0), arg_int(after, "number", 0),
+                           json_get_text(after, "name") };
+
+    for (const char *old; (old = secret_next(t, &at));) {
+        const struct place *p = &places[at.place];
+        const char *aad = p->aad(a, at.number, at.name);
+        const char *value =
+            p->json ? resealed_json(t, aad, old) : secret_reseal(a, txn_seal_key(t), aad, old);
+        if (strcmp(value, old) != 0)
+            check(!sql_do(t, p->write, "iss", at.number, at.name, value));
+        if (after && txn_spent(t)) {
+            *ret_result = json_pack("{s:b, s:{s:I, s:I, s:s}}", "more", true, "after", "place",
+                                    (json_int_t)at.place, "number", (json_int_t)at.number, "name", at.name);
+            return OK;
         }
     }
+    *ret_result = json_pack("{s:b}", "more", false);
     return OK;
 }

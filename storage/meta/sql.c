@@ -197,6 +197,28 @@ enum err sql_do(struct txn *t, const char *text, const char *kinds, ...)
     return e;
 }
 
+bool sql_repeat(struct txn *t, const char *text, const char *kinds, ...)
+{
+    struct sql *q = sql_txn(t, text);
+    bool is_spent = false;
+
+    if (q->stmt) {
+        va_list args;
+        va_start(args, kinds);
+        bind_all(q, kinds, args);
+        va_end(args);
+    }
+    while (q->stmt && !is_spent) {
+        check(!sql_row(q));
+        sqlite3_reset(q->stmt);
+        if (sql_changes(t) == 0)
+            break;
+        is_spent = txn_spent(t);
+    }
+    sql_end(q);
+    return is_spent;
+}
+
 int64_t sql_changes(struct txn *t)
 {
     return sqlite3_changes64(t->connection->db);

@@ -52,6 +52,9 @@ enum err schema_too_old(struct why *why); /* UNAVAILABLE, because a retry helps 
 /* True if the budget of the write is spent. An operation that works in steps asks after each item, so it
  * always does one, and then tells its caller whether more is left. */
 bool txn_spent(const struct txn *t);
+/* Repeats a statement that changes one item, until it finds none or the budget is spent. True: the budget
+ * ended the work. A table that the schema lacks counts as empty. */
+bool sql_repeat(struct txn *t, const char *text, const char *kinds, ...);
 
 int64_t txn_now(const struct txn *t); /* the leader's wall clock, one value per batch */
 int64_t txn_settled(struct txn *t);   /* to delete old rows: pantera/meta/time.h */

@@ -7,7 +7,7 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/row_range.h"
 
-enum { ROWS_OF_A_STEP = 250 };
+enum { RANGE_ROWS = 50 }; /* one statement rewrites so many, because each is prepared anew */
 
 struct upgrade_decision meta_upgrade_decision(struct meta_reader *r)
 {
@@ -80,16 +80,22 @@ enum err op_rewrite_step(struct txn *t, const json_t *args, json_t **ret_result,
     const char *condition = sql_str(q, 3, a), *after = sql_str(q, 4, a);
     sql_end(q);
 
-    struct row_range range;
-    enum err e = row_range_next(t, subject, after, ROWS_OF_A_STEP, &range, why);
-    if (e != OK)
-        return e;
-    /* The '+' keeps SQLite from choosing an index for the condition, which each step would read whole. */
-    e = rewrite_rows(t, arena_printf(a, "%s WHERE %s AND +(%s)", statement, range.where, condition), why);
-    if (e != OK)
-        return e;
-    if (!range.last)
+    int64_t visited = 0;
+    do {
+        struct row_range range;
+        enum err e = row_range_next(t, subject, after, RANGE_ROWS, &range, why);
+        if (e != OK)
+            return e;
+        /* The '+' keeps SQLite from choosing an index for the condition, which each step would read whole. */
+        e = rewrite_rows(t, arena_printf(a, "%s WHERE %s AND +(%s)", statement, range.where, condition), why);
+        if (e != OK)
+            return e;
+        after = range.last;
+        visited += RANGE_ROWS;
+    } while (after && !txn_spent(t));
+    *ret_result = json_pack("{s:b}", "more", after != NULL);
+    if (!after)
         return sql_do(t, "DELETE FROM rewrite WHERE id = ?", "i", id);
-    return sql_do(t, "UPDATE rewrite SET after = ?, visited = visited + ? WHERE id = ?", "sii", range.last,
-                  (int64_t)ROWS_OF_A_STEP, id);
+    return sql_do(t, "UPDATE rewrite SET after = ?, visited = visited + ? WHERE id = ?", "sii", after,
+                  visited, id);
 }

@@ -21,7 +21,7 @@ bool meta_batch_is_spent(const struct meta *m)
 
 bool txn_spent(const struct txn *t)
 {
-    return meta_batch_is_spent(t->meta);
+    return t->meta && meta_batch_is_spent(t->meta); /* a restore runs operations outside of any batch */
 }
 
 enum err write_budget_check_entry(struct meta *m, struct why *why)

@@ -26,6 +26,7 @@ static void on_removed(struct proposal *proposal)
     json_decref(proposal->result);
     if (more) {
         d->some = true;
+        json_object_set_new(d->args, "continued", json_true());
         remove_step(d);
         return;
     }

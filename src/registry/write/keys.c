@@ -245,10 +245,13 @@ static void on_started(struct proposal *proposal)
 {
     struct ask *ask = container_of(proposal, struct ask, proposal);
     enum err e = proposal->err;
+    bool more = !e && json_is_true(json_object_get(proposal->result, "more"));
 
     uv_mutex_lock(&lock);
-    all.state = e ? START_NEW : START_KNOWN; /* keys_tick or the next keys_take asks again */
-    for (struct pool *p = all.pools; p; p = p->next) {
+    all.state = e || more ? START_NEW : START_KNOWN; /* keys_tick or the next keys_take asks again */
+    if (more)
+        ask_start(proposal->home);
+    for (struct pool *p = all.pools; p && !more; p = p->next) {
         if (e)
             waits_fail(p, e, &proposal->why);
         else if (p->first)

@@ -295,7 +295,8 @@ static bool match_is_new(struct txn *t, const json_t *match, const char *data)
     return is_new;
 }
 
-static void match_store(struct txn *t, const json_t *match)
+/* False: the match is no news. */
+static bool match_store(struct txn *t, const json_t *match)
 {
     json_t *data = json_object_get(match, "data");
     const char *text = json_text(txn_arena(t), json_incref(data)), *name = json_get_text(match, "name");
@@ -306,7 +307,7 @@ static void match_store(struct txn *t, const json_t *match)
     const char *resource = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
     sql_end(q);
     if (!resource || !match_is_new(t, match, text))
-        return;
+        return false;
     int64_t id = counter_next(t, "advisory_match");
     check(sql_do(t,
                  "INSERT INTO advisory_match (id, found_ms, repo_id, block, advisory, name, data) VALUES (?, "
@@ -319,15 +320,22 @@ static void match_store(struct txn *t, const json_t *match)
                                            .type = "advisory",
                                            .resource = resource,
                                            .after = data });
+    return true;
 }
 
+/* If the budget ends the step, the cursors stay. The next search then finds the same matches, and those that
+ * are stored are no news. */
 enum err op_advisory_match(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const json_t *match;
+    bool is_spent = false;
     size_t i;
 
     json_array_foreach (json_object_get(args, "matches"), i, match)
-        match_store(t, match);
+        is_spent = is_spent || (match_store(t, match) && txn_spent(t));
+    *ret_result = json_pack("{s:b}", "more", is_spent);
+    if (is_spent)
+        return OK;
     return sql_do(t,
                   "INSERT INTO counter (name, value) VALUES ('matched_advisory', ?), ('matched_block', ?) "
                   "ON CONFLICT (name) DO UPDATE SET value = max(value, excluded.value)",

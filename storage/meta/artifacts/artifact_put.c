@@ -304,7 +304,7 @@ enum err op_artifact_put(struct txn *t, const json_t *args, json_t **ret_result,
 
 /* --- artifact.delete --- */
 
-static enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why)
+enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why)
 {
     struct sql *q = sql_txn(t, "SELECT blob_id, size, iif(doc IS NULL, NULL, name) FROM artifact "
                                "WHERE repo_id = ? AND path = ?");
@@ -328,7 +328,7 @@ static enum err path_delete(struct txn *t, int64_t repo_id, const char *path, st
     contents_changed(t, repo_id, path);
     if (!kept) {
         blob_unref(t, blob);
-        properties_drop(t, repo_id, path);
+        properties_drop_or_defer(t, repo_id, path);
     }
     stats_add(t, repo_id, -1, -size);
     return OK;
@@ -538,8 +538,10 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
                                  why);
     if (strcmp(what, "queue") == 0)
         return index_queue_add(t, p.repo_id, p.path, why);
-    if (strcmp(what, "queue_all") == 0 && arg_text(item, "suffix"))
-        return index_queue_add_all(t, p.repo_id, p.path, arg_text(item, "suffix"), why);
+    if (strcmp(what, "queue_all") == 0 && arg_text(item, "suffix")) {
+        index_queue_add_all(t, p.repo_id, p.path, arg_text(item, "suffix"));
+        return OK;
+    }
     if (strcmp(what, "indexed") == 0) {
         index_queue_remove(t, p.repo_id, p.path, arg_int(item, "serial", 0));
         return OK;

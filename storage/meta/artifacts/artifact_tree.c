@@ -11,8 +11,6 @@
 
 /* --- artifact.delete_tree --- */
 
-enum { TREE_STEP = 500 };
-
 struct victim {
     const char *path, *name;
     int64_t blob, size;
@@ -20,58 +18,54 @@ struct victim {
 
 #define VICTIM "path, blob_id, size, iif(doc IS NULL, NULL, name)" /* a hidden document has no name */
 
-/* Lists the file `path` and all files below the folder `path`: '0' is the byte after '/'. */
-static unsigned victims(struct txn *t, int64_t repo_id, const char *path, int64_t limit, struct victim *ret)
+/* Finds the file `path`, or the first file below the folder `path`: '0' is the byte after '/'. */
+static bool victim_find(struct txn *t, int64_t repo_id, const char *path, struct victim *ret)
 {
     struct arena *a = txn_arena(t);
     struct sql *q = sql_txn(t, "SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 AND path = ?2 "
                                "UNION ALL SELECT " VICTIM " FROM artifact WHERE repo_id = ?1 "
-                               "AND path > ?3 AND path < ?4 LIMIT ?5");
-    unsigned n = 0;
+                               "AND path > ?2 || '/' AND path < ?2 || '0' LIMIT 1");
 
-    sql_bind(q, "isssi", repo_id, path, arena_printf(a, "%s/", path), arena_printf(a, "%s0", path), limit);
-    while (n < (unsigned)limit && sql_row(q)) {
-        ret[n].path = sql_str(q, 0, a);
-        ret[n].size = sql_int(q, 2);
-        ret[n].name = sql_str(q, 3, a);
-        ret[n++].blob = sql_int(q, 1);
-    }
+    sql_bind(q, "is", repo_id, path);
+    bool found = sql_row(q);
+    if (found)
+        *ret = (struct victim){
+            .path = sql_str(q, 0, a), .blob = sql_int(q, 1), .size = sql_int(q, 2), .name = sql_str(q, 3, a)
+        };
     sql_end(q);
-    return n;
+    return found;
 }
 
 enum err op_artifact_delete_tree(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *type;
-    int64_t repo_id = arg_int(args, "repo_id", 0), limit = arg_int(args, "limit", TREE_STEP);
-    int64_t bytes = 0, period;
-    struct victim *rows;
-    bool hidden = false;
-    unsigned n;
+    int64_t repo_id = arg_int(args, "repo_id", 0), deleted = 0, bytes = 0, period;
+    struct victim file;
+    bool hidden = false, more;
 
-    if (!path || !*path || limit < 1 || limit > TREE_STEP)
+    if (!path || !*path)
         return fail(why, ERR_BAD_REQUEST, "artifact.delete_tree: bad arguments");
-    rows = arena_alloc(txn_arena(t), (size_t)(limit + 1) * sizeof *rows);
-    n = victims(t, repo_id, path, limit, rows);
-    if (n == 0)
+    if (!victim_find(t, repo_id, path, &file))
         return fail(why, ERR_NOT_FOUND, "'%.200s' not found", path);
     type = retired_type(t, repo_id);
     period = deleted_period(t, repo_id, &hidden);
-    for (unsigned i = 0; i < n; i++) {
-        retired_add(t, repo_id, type, rows[i].path, rows[i].name);
-        bool kept = deleted_keep(t, repo_id, rows[i].path, period, true);
-        check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, rows[i].path));
-        contents_changed(t, repo_id, rows[i].path);
+    do {
+        retired_add(t, repo_id, type, file.path, file.name);
+        bool kept = deleted_keep(t, repo_id, file.path, period, true);
+        check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, file.path));
+        contents_changed(t, repo_id, file.path);
         if (!kept) {
-            blob_unref(t, rows[i].blob);
-            properties_drop(t, repo_id, rows[i].path);
+            blob_unref(t, file.blob);
+            properties_drop(t, repo_id, file.path);
         }
-        bytes += rows[i].size;
-    }
-    stats_add(t, repo_id, -(int64_t)n, -bytes);
+        deleted++;
+        bytes += file.size;
+        more = victim_find(t, repo_id, path, &file);
+    } while (more && !txn_spent(t));
+    stats_add(t, repo_id, -deleted, -bytes);
     if (txn_has(t, "made_folder"))
         check(op_folder_forget(t, args, NULL, why) == OK);
-    *ret_result = json_pack("{s:i, s:b}", "deleted", (int)n, "more", n == (unsigned)limit);
+    *ret_result = json_pack("{s:I, s:b}", "deleted", (json_int_t)deleted, "more", more);
     return OK;
 }
 

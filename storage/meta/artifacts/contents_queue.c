@@ -7,7 +7,7 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-enum { SWEEP_ROWS = 500, RETRY_SOON_MS = 10000, RETRY_LATER_MS = 3600000 };
+enum { RETRY_SOON_MS = 10000, RETRY_LATER_MS = 3600000 };
 
 int64_t contents_cursor(struct meta_reader *r)
 {
@@ -205,8 +205,10 @@ static bool sweep_one(struct txn *t)
 
 enum err op_contents_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    for (unsigned i = 0; i < SWEEP_ROWS; i++)
-        if (!sweep_one(t))
-            break;
+    bool is_spent = false;
+
+    while (!is_spent && sweep_one(t))
+        is_spent = txn_spent(t);
+    *ret_result = json_pack("{s:b}", "more", is_spent);
     return OK;
 }

@@ -11,7 +11,6 @@
 #include "storage/meta/ops.h"
 
 #define PERIOD_MOST_MS (366ll * 24 * 3600 * 1000)
-#define SWEEP_MOST 500
 
 static bool period_read(const char *text, int64_t *ret_ms)
 {
@@ -104,7 +103,7 @@ bool deleted_sweep_due(struct meta_reader *r, int64_t now_ms)
     sql_bind(q, "i", now_ms);
     due = sql_row(q);
     sql_end(q);
-    return due;
+    return due || properties_sweep_due(r);
 }
 
 /* --- operations --- */
@@ -185,47 +184,37 @@ bool deleted_holds(struct txn *t, const char *key, const char *store)
                       "ss", key, store);
 }
 
-struct victim {
-    int64_t id, blob;
-};
-
-static int64_t forget(struct txn *t, struct sql *q, int64_t limit)
+/* Forgets the files whose id and blob `q` selects, and ends `q`. True: more may be left. */
+static bool forget(struct txn *t, struct sql *q)
 {
-    struct victim *rows = arena_alloc(txn_arena(t), (size_t)(limit + 1) * sizeof *rows);
-    int64_t n = 0;
+    bool is_spent = false;
 
-    while (n < limit && sql_row(q))
-        rows[n++] = (struct victim){ sql_int(q, 0), sql_int(q, 1) };
-    sql_end(q);
-    for (int64_t i = 0; i < n; i++) {
-        properties_forget(t, rows[i].id);
-        check(!sql_do(t, "DELETE FROM deleted_artifact WHERE id = ?", "i", rows[i].id));
-        blob_unref(t, rows[i].blob);
+    while (!is_spent && sql_row(q)) {
+        int64_t id = sql_int(q, 0), blob = sql_int(q, 1);
+        properties_forget(t, id);
+        check(!sql_do(t, "DELETE FROM deleted_artifact WHERE id = ?", "i", id));
+        blob_unref(t, blob);
+        is_spent = txn_spent(t);
     }
-    return n;
+    sql_end(q);
+    return is_spent;
 }
 
-bool deleted_forget(struct txn *t, int64_t repo_id, int64_t limit)
+bool deleted_forget(struct txn *t, int64_t repo_id)
 {
-    struct sql *q;
+    struct sql *q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE repo_id = ?");
 
-    if (!txn_has(t, "deleted_artifact"))
-        return true;
-    q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE repo_id = ? LIMIT ?");
-    sql_bind(q, "ii", repo_id, limit);
-    return forget(t, q, limit) < limit;
+    sql_bind(q, "i", repo_id);
+    return forget(t, q);
 }
 
 enum err op_deleted_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    int64_t limit = arg_int(args, "limit", SWEEP_MOST);
-    struct sql *q;
+    struct sql *q =
+        sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE until_ms < ? ORDER BY until_ms");
 
-    if (limit < 1 || limit > SWEEP_MOST)
-        return fail(why, ERR_BAD_REQUEST, "deleted.sweep: limit is 1 to %d", SWEEP_MOST);
-    q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE until_ms < ? ORDER BY until_ms LIMIT ?");
-    sql_bind(q, "ii", txn_settled(t), limit);
-    *ret_result = json_pack("{s:b}", "more", forget(t, q, limit) == limit);
+    sql_bind(q, "i", txn_settled(t));
+    *ret_result = json_pack("{s:b}", "more", forget(t, q) || properties_sweep(t));
     return OK;
 }
 
@@ -236,9 +225,9 @@ enum err op_deleted_lose(struct txn *t, const json_t *args, json_t **ret_result,
 
     if (!store || !key)
         return fail(why, ERR_BAD_REQUEST, "deleted.lose: expected store and key");
-    q = sql_txn(t, "SELECT d.id, d.blob_id FROM blob b JOIN deleted_artifact d ON d.blob_id = b.id "
-                   "WHERE b.key = ? AND b.store = ? LIMIT ?");
-    sql_bind(q, "ssi", key, store, (int64_t)SWEEP_MOST);
-    *ret_result = json_pack("{s:b}", "more", forget(t, q, SWEEP_MOST) == SWEEP_MOST);
+    q = sql_txn(t, "SELECT id, blob_id FROM deleted_artifact WHERE blob_id = "
+                   "(SELECT id FROM blob INDEXED BY blob_by_key WHERE key = ? AND store = ?)");
+    sql_bind(q, "ss", key, store);
+    *ret_result = json_pack("{s:b}", "more", forget(t, q));
     return OK;
 }

@@ -18,7 +18,7 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
-enum { SWEEP_ROWS = 2 * DOWNLOAD_BATCH, GAPS_MOST = 100, ERASED_DOWNLOADER = 0 };
+enum { GAPS_MOST = 100, ERASED_DOWNLOADER = 0 };
 
 /* Ends the query. 0: it has no row. */
 static int64_t first_number(struct sql *q)
@@ -99,6 +99,10 @@ static void silent_reporter_lose(struct txn *t)
 
 /* --- limits and erasure --- */
 
+#define UNUSED_DOWNLOADERS                                                                                   \
+    "FROM downloader WHERE last_ms < ifnull((SELECT min(last_ms) FROM download_record), "                    \
+    "9223372036854775807)"
+
 static int64_t oldest_kept_ms(const json_t *settings, int64_t settled_ms)
 {
     return settled_ms - arg_int(settings, "keep_days", DOWNLOAD_KEEP_DAYS) * DAY_MS;
@@ -127,29 +131,29 @@ static bool oldest_remove(struct txn *t, int64_t before_ms)
     return true;
 }
 
-static void limits_apply(struct txn *t, const json_t *settings, int64_t added)
+/* Keeps pace with the `added` rows even if the budget is spent. True: more may be left. */
+static bool limits_apply(struct txn *t, const json_t *settings, int64_t added)
 {
     int64_t excess =
         counter_increase(t, "download_record_rows", added) - arg_int(settings, "max_rows", DOWNLOAD_MAX_ROWS);
     int64_t before_ms = oldest_kept_ms(settings, txn_settled(t)), removed = 0;
+    bool is_spent = false;
 
-    while (removed < SWEEP_ROWS && oldest_remove(t, removed < excess ? INT64_MAX : before_ms))
-        removed++;
+    while (!is_spent && oldest_remove(t, removed < excess ? INT64_MAX : before_ms))
+        is_spent = ++removed >= added && txn_spent(t);
     counter_increase(t, "download_record_rows", -removed);
-    check(sql_do(t,
-                 "DELETE FROM downloader WHERE id IN (SELECT id FROM downloader "
-                 "WHERE last_ms < ifnull((SELECT min(last_ms) FROM download_record), ?) LIMIT ?)",
-                 "ii", INT64_MAX, (int64_t)SWEEP_ROWS) == OK);
+    return sql_repeat(t, "DELETE FROM downloader WHERE id = (SELECT id " UNUSED_DOWNLOADERS ")", "") ||
+           is_spent;
 }
 
-static void erasure_step(struct txn *t)
+/* True: more may be left. */
+static bool erasure_step(struct txn *t)
 {
-    check(sql_do(t,
-                 "DELETE FROM downloader WHERE id IN (SELECT d.id FROM download_erasure e "
-                 "CROSS JOIN downloader d ON d.user = e.user AND +d.id <= e.last_id LIMIT ?)",
-                 "i", (int64_t)SWEEP_ROWS) == OK);
-    if (sql_changes(t) < SWEEP_ROWS)
-        check(sql_do(t, "DELETE FROM download_erasure WHERE last_id >= 0", "") == OK);
+    return sql_repeat(t,
+                      "DELETE FROM downloader WHERE id = (SELECT d.id FROM download_erasure e "
+                      "CROSS JOIN downloader d ON d.user = e.user AND +d.id <= e.last_id)",
+                      "") ||
+           sql_repeat(t, "DELETE FROM download_erasure WHERE user = (SELECT user FROM download_erasure)", "");
 }
 
 void downloads_erase_user(struct txn *t, const char *user)
@@ -169,6 +173,7 @@ bool download_sweep_due(struct meta_reader *r, int64_t settled_ms)
         return false;
     const json_t *settings = setting_now(r, "downloads");
     struct sql *q = sql_read(r, "SELECT 1 FROM download_erasure UNION ALL "
+                                "SELECT 1 " UNUSED_DOWNLOADERS " UNION ALL "
                                 "SELECT 1 FROM download_record WHERE last_ms < ? UNION ALL "
                                 "SELECT 1 FROM counter WHERE name = 'download_record_rows' AND value > ?");
     /* The nodes' reports apply the limit of age too, so a sweep is needed only if they fall behind. */
@@ -179,8 +184,9 @@ bool download_sweep_due(struct meta_reader *r, int64_t settled_ms)
 
 enum err op_download_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    erasure_step(t);
-    limits_apply(t, json_in(txn_arena(t), setting_of(t, "downloads")), 0);
+    bool more = erasure_step(t) || limits_apply(t, json_in(txn_arena(t), setting_of(t, "downloads")), 0);
+
+    *ret_result = json_pack("{s:b}", "more", more);
     return OK;
 }
 

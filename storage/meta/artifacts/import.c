@@ -230,13 +230,11 @@ enum err op_import_put(struct txn *t, const json_t *args, json_t **ret_result, s
 
 enum err op_import_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    int64_t limit = arg_int(args, "limit", 500);
-    if (limit < 1 || limit > 500)
-        return fail(why, ERR_BAD_REQUEST, "import.sweep: limit is 1 to 500");
-    check(!sql_do(t,
-                  "DELETE FROM import_session WHERE key IN (SELECT key FROM import_session"
-                  " WHERE done_ms < ? ORDER BY done_ms LIMIT ?)",
-                  "ii", arg_int(args, "before_ms", 0), limit));
-    *ret_result = json_pack("{s:I}", "deleted", (json_int_t)sql_changes(t));
+    bool more = sql_repeat(t,
+                           "DELETE FROM import_session WHERE key = "
+                           "(SELECT key FROM import_session WHERE done_ms < ? ORDER BY done_ms)",
+                           "i", arg_int(args, "before_ms", 0));
+
+    *ret_result = json_pack("{s:b}", "more", more);
     return OK;
 }

@@ -66,16 +66,62 @@ enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, st
                   "isii", repo_id, package, serial, serial - 1);
 }
 
-enum err index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
-                             struct why *why)
+/* Queues the packages whose files lie behind the path `after`. Returns the last of these paths if the budget
+ * ended the work, and otherwise NULL. */
+static const char *packages_queue(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
+                                  const char *after)
 {
-    return sql_do(t,
-                  "INSERT INTO index_queue (repo_id, package, serial, indexed) "
-                  "SELECT ?1, substr(path, length(?2) + 1, length(path) - length(?2) - length(?3)), "
-                  "?4, ?4 - 1 FROM artifact WHERE repo_id = ?1 AND path > ?2 "
-                  "AND path < ?2 || char(0x10ffff) AND substr(path, -length(?3)) = ?3 "
-                  "ON CONFLICT (repo_id, package) DO UPDATE SET serial = excluded.serial",
-                  "issi", repo_id, prefix, suffix, counter_next(t, "index_queue"));
+    bool can_pause = txn_has(t, "index_queue_cursor");
+    const char *paused_at = NULL;
+    struct sql *q =
+        sql_txn(t, "SELECT path, substr(path, length(?2) + 1, length(path) - length(?2) - length(?3)) "
+                   "FROM artifact WHERE repo_id = ?1 AND path > ?4 AND path < ?2 || char(0x10ffff) "
+                   "AND substr(path, -length(?3)) = ?3 ORDER BY path");
+
+    sql_bind(q, "isss", repo_id, prefix, suffix, after);
+    while (!paused_at && sql_row(q)) {
+        check(index_queue_add(t, repo_id, sql_str(q, 1, NULL), NULL) == OK);
+        if (can_pause && txn_spent(t))
+            paused_at = sql_str(q, 0, txn_arena(t));
+    }
+    sql_end(q);
+    return paused_at;
+}
+
+/* One step of "queue_all". The cursor says where the next step begins. */
+static void queue_all_step(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
+                           const char *after)
+{
+    const char *paused_at = packages_queue(t, repo_id, prefix, suffix, after);
+
+    if (paused_at)
+        check(sql_do(t,
+                     "INSERT OR REPLACE INTO index_queue_cursor (repo_id, prefix, suffix, after) "
+                     "VALUES (?, ?, ?, ?)",
+                     "isss", repo_id, prefix, suffix, paused_at) == OK);
+    else
+        (void)sql_do(t, "DELETE FROM index_queue_cursor WHERE repo_id = ?", "i", repo_id); /* or no table */
+}
+
+void index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix)
+{
+    queue_all_step(t, repo_id, prefix, suffix, prefix);
+}
+
+/* Each package that leaves the queue lets at least one more in, so the queue is empty only at the end. */
+static void queue_all_continue(struct txn *t, int64_t repo_id)
+{
+    struct arena *a = txn_arena(t);
+    struct sql *q = sql_txn(t, "SELECT prefix, suffix, after FROM index_queue_cursor WHERE repo_id = ?");
+
+    sql_bind(q, "i", repo_id);
+    if (!sql_row(q)) {
+        sql_end(q);
+        return;
+    }
+    const char *prefix = sql_str(q, 0, a), *suffix = sql_str(q, 1, a), *after = sql_str(q, 2, a);
+    sql_end(q);
+    queue_all_step(t, repo_id, prefix, suffix, after);
 }
 
 void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial)
@@ -84,9 +130,14 @@ void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int
                   repo_id, package, serial));
     check(!sql_do(t, "UPDATE index_queue SET indexed = ? WHERE repo_id = ? AND package = ?", "iis", serial,
                   repo_id, package));
+    queue_all_continue(t, repo_id);
 }
 
-void index_queue_drop(struct txn *t, int64_t repo_id)
+bool index_queue_forget(struct txn *t, int64_t repo_id)
 {
-    (void)sql_do(t, "DELETE FROM index_queue WHERE repo_id = ?", "i", repo_id); /* older schemas have none */
+    (void)sql_do(t, "DELETE FROM index_queue_cursor WHERE repo_id = ?", "i", repo_id); /* or no table */
+    return sql_repeat(t,
+                      "DELETE FROM index_queue WHERE repo_id = ?1 AND package = "
+                      "(SELECT package FROM index_queue WHERE repo_id = ?1)",
+                      "i", repo_id);
 }

@@ -31,10 +31,10 @@ enum err op_folder_make(struct txn *t, const json_t *args, json_t **ret_result, 
 {
     const char *path = json_get_text(args, "path");
 
-    check(sql_do(t,
-                 "DELETE FROM made_folder WHERE (repo_id, path) IN "
-                 "(SELECT repo_id, path FROM made_folder WHERE made_ms < ? LIMIT 10)",
-                 "i", (int64_t)(txn_now(t) - KEPT_MS)) == OK);
+    sql_repeat(t,
+               "DELETE FROM made_folder WHERE (repo_id, path) = "
+               "(SELECT repo_id, path FROM made_folder WHERE made_ms < ?)",
+               "i", (int64_t)(txn_now(t) - KEPT_MS));
     check(sql_do(t,
                  "INSERT INTO made_folder (repo_id, path, made_ms) SELECT ?1, '/' || ?2 || '/', ?3 "
                  "WHERE NOT EXISTS (SELECT 1 FROM artifact WHERE repo_id = ?1 AND path = ?2) "

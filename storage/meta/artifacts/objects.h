@@ -44,13 +44,18 @@ int64_t counter_next(struct txn *t, const char *name);
  * difference (repository_stats; dashboard.c). */
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes);
 void stats_drop(struct txn *t, int64_t repo_id);
-/* Deletes up to `limit` cooldown rows of a deleted repository. True: none is left. */
-bool cooldown_forget(struct txn *t, int64_t repo_id, int64_t limit);
-/* Adjusts up to `limit` blocks to a repository's new configuration. True: there may be more
- * (cooldown.review). */
-bool cooldown_review(struct txn *t, int64_t repo_id, const char *type, const json_t *config, int64_t limit);
-enum { COOLDOWN_STEP = 1000 }; /* rows per operation, so that log entries stay small */
-int64_t cooldown_exemptions_forget(struct txn *t, int64_t repo_id, int64_t limit); /* how many */
+/* Steps of repo.sweep: each deletes one family of rows of a deleted repository, within the budget of the
+ * write. True: more may be left. */
+bool cooldown_forget(struct txn *t, int64_t repo_id);
+bool cooldown_exemptions_forget(struct txn *t, int64_t repo_id);
+bool upstream_forget(struct txn *t, int64_t repo_id);
+bool retired_forget(struct txn *t, int64_t repo_id);
+bool index_queue_forget(struct txn *t, int64_t repo_id);
+bool deleted_forget(struct txn *t, int64_t repo_id);
+/* Begins to adjust a repository's blocks to its new configuration. Returns the result of cooldown.review. */
+json_t *cooldown_review(struct txn *t, int64_t repo_id);
+/* artifact_put.c: deletes one file, or keeps it as a deleted one. NOT_FOUND: there is no such file. */
+enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct why *why);
 /* For an operation that ends an upload session (session.c). The first call lets the operation use
  * the session's keys; the second one, at the end, turns unused keys into garbage. */
 enum err session_begin_end(struct txn *t, const char *id, struct why *why);
@@ -58,8 +63,6 @@ void session_finish_end(struct txn *t, const char *id);
 bool session_in_store(struct txn *t, const char *store);
 /* For txn_has: the schema has the columns that eviction.c needs. */
 #define EVICTION_SCHEMA "upstream_kept"
-/* Deletes up to `limit` upstream rows of a deleted repository. True: none is left. */
-bool upstream_forget(struct txn *t, int64_t repo_id, int64_t limit);
 /* After a restart of `node`: deletes the fetch claims of its earlier starts. */
 void claims_drop(struct txn *t, int64_t node, const char *incarnation);
 /* For an operation that stores an import; `args` as in import.put. Call import_begin first;
@@ -95,17 +98,13 @@ const char *caller_hidden(struct txn *t, const json_t *args, const char *const *
  * artifact's name, NULL for a hidden document. `type`: from retired_type. */
 void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *path, const char *name);
 const char *retired_type(struct txn *t, int64_t repo_id); /* NULL: not hosted, nothing to remember */
-/* Deletes up to `limit` names of a deleted repository. True: none is left. */
-bool retired_forget(struct txn *t, int64_t repo_id, int64_t limit);
 /* repo_key.c: deletes the signing keys of a repository. */
 void repo_keys_drop(struct txn *t, int64_t repo_id);
 /* index_queue.c: a package has changed (UNAVAILABLE during an upgrade); the indexes contain its
- * change `serial`; the repository was deleted. */
+ * change `serial`. */
 enum err index_queue_add(struct txn *t, int64_t repo_id, const char *package, struct why *why);
-enum err index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix,
-                             struct why *why);
+void index_queue_add_all(struct txn *t, int64_t repo_id, const char *prefix, const char *suffix);
 void index_queue_remove(struct txn *t, int64_t repo_id, const char *package, int64_t serial);
-void index_queue_drop(struct txn *t, int64_t repo_id);
 void retention_drop(struct txn *t, int64_t repo_id); /* retention.c: the repository was deleted */
 /* retention.c: begins the waiting time if the two configurations have different rules. `old` can be NULL. */
 void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, const json_t *config);
@@ -116,8 +115,6 @@ bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t peri
 /* Before a commit that deletes files: also keeps the documents that it changes, as they list the files. */
 void deleted_documents(struct txn *t, int64_t repo_id, const json_t *items);
 bool deleted_holds(struct txn *t, const char *key, const char *store); /* the object of a deleted file */
-/* Forgets up to `limit` files of a deleted repository. True: none is left. */
-bool deleted_forget(struct txn *t, int64_t repo_id, int64_t limit);
 /* write_policy.c: FORBIDDEN or CONFLICT if the repository does not take this visible file. */
 struct written_file {
     int64_t repo_id;
@@ -128,6 +125,11 @@ enum err write_policy_refuses(struct txn *t, const struct written_file *f, struc
 /* search/property.c. Call properties_drop when the bytes of a path go for good, and properties_forget before
  * a row of deleted_artifact goes. */
 void properties_drop(struct txn *t, int64_t repo_id, const char *path);
+/* As properties_drop, but if the budget of the write is spent, it leaves the rows to properties_sweep. For
+ * operations that must delete many files at once. */
+void properties_drop_or_defer(struct txn *t, int64_t repo_id, const char *path);
+bool properties_sweep(struct txn *t); /* true: more may be left */
+bool properties_sweep_due(struct meta_reader *r);
 /* The file `to` gets the values of each key that `from` has. */
 void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t to_repo, const char *to);
 void properties_forget(struct txn *t, int64_t deleted_id);

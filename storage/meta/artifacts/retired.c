@@ -42,14 +42,12 @@ void retired_add(struct txn *t, int64_t repo_id, const char *type, const char *p
     add(t, repo_id, arena_printf(a, "/%.*s/", (int)(slash ? slash - path : (long)strlen(path)), path));
 }
 
-bool retired_forget(struct txn *t, int64_t repo_id, int64_t limit)
+bool retired_forget(struct txn *t, int64_t repo_id)
 {
-    enum err e = sql_do(t,
-                        "DELETE FROM retired_name WHERE (repo_id, name) IN (SELECT repo_id, name FROM "
-                        "retired_name WHERE repo_id = ? LIMIT ?)",
-                        "ii", repo_id, limit);
-
-    return e || sql_changes(t) < limit;
+    return sql_repeat(t,
+                      "DELETE FROM retired_name WHERE repo_id = ?1 AND name = "
+                      "(SELECT name FROM retired_name WHERE repo_id = ?1)",
+                      "i", repo_id);
 }
 
 /* --- reading --- */

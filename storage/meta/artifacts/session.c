@@ -304,25 +304,18 @@ enum err op_session_cancel(struct txn *t, const json_t *args, json_t **ret_resul
     return OK;
 }
 
-enum { SWEEP_MOST = 500 };
-
 enum err op_session_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    const char *ids[SWEEP_MOST];
-    int64_t chunks = 0;
-    unsigned n = 0;
-    struct sql *q;
+    struct sql *q = sql_txn(t, "SELECT id FROM upload_session WHERE touched_ms < ? ORDER BY touched_ms");
+    bool is_spent = false;
+    int deleted = 0;
 
-    q = sql_txn(t, "SELECT id, chunks FROM upload_session WHERE touched_ms < ? ORDER BY touched_ms");
     sql_bind(q, "i", arg_int(args, "before_ms", 0));
-    /* The changes must fit into one log entry. */
-    while (n < SWEEP_MOST && chunks < SESSION_CHUNKS && sql_row(q)) {
-        ids[n++] = sql_str(q, 0, txn_arena(t));
-        chunks += sql_int(q, 1);
+    for (; !is_spent && sql_row(q); deleted++) {
+        session_drop(t, sql_str(q, 0, txn_arena(t)));
+        is_spent = txn_spent(t);
     }
     sql_end(q);
-    for (unsigned i = 0; i < n; i++)
-        session_drop(t, ids[i]);
-    *ret_result = json_pack("{s:i}", "deleted", (int)n);
+    *ret_result = json_pack("{s:i, s:b}", "deleted", deleted, "more", is_spent);
     return OK;
 }

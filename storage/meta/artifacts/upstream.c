@@ -10,7 +10,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { PURGE_STEP = 500, SEARCHES_KEPT = 1000 };
+enum { SEARCHES_KEPT = 1000 };
 
 enum err upstream_row_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *path,
                           struct upstream_row *ret)
@@ -81,24 +81,23 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
     return OK;
 }
 
-static unsigned purge_some(struct txn *t, int64_t repo_id, const char *first, const char *end, int64_t limit);
-
 /* Clients can invent any number of searches. The answers that upstream gave or confirmed longest ago make
  * room for the one at `path`. */
 static void searches_trim(struct txn *t, int64_t repo_id, const char *path)
 {
-    const char *old[PURGE_STEP];
-    unsigned count = 0;
     struct sql *q = sql_txn(t, "SELECT path FROM upstream WHERE repo_id = ?1 AND path > ?2 AND "
                                "path < ?2 || char(127) AND path <> ?3 "
-                               "ORDER BY checked_ms DESC LIMIT ?4 OFFSET ?5");
+                               "ORDER BY checked_ms DESC LIMIT -1 OFFSET ?4");
 
-    sql_bind(q, "issii", repo_id, CACHED_SEARCHES, path, (int64_t)PURGE_STEP, (int64_t)SEARCHES_KEPT - 1);
-    while (sql_row(q))
-        old[count++] = sql_str(q, 0, txn_arena(t));
+    sql_bind(q, "issi", repo_id, CACHED_SEARCHES, path, (int64_t)SEARCHES_KEPT - 1);
+    while (sql_row(q)) {
+        const char *old = sql_str(q, 0, txn_arena(t));
+        (void)path_delete(t, repo_id, old, NULL); /* the copy may be gone already */
+        check(!sql_do(t, "DELETE FROM upstream WHERE repo_id = ? AND path = ?", "is", repo_id, old));
+        if (txn_spent(t))
+            break;
+    }
     sql_end(q);
-    for (unsigned i = 0; i < count; i++)
-        purge_some(t, repo_id, old[i], arena_printf(txn_arena(t), "%s\x01", old[i]), PURGE_STEP);
 }
 
 enum err op_artifact_cache(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -167,68 +166,62 @@ void claims_drop(struct txn *t, int64_t node, const char *incarnation)
                       incarnation));
 }
 
-bool upstream_forget(struct txn *t, int64_t repo_id, int64_t limit)
+#define BEHIND_ALL_PATHS "\xf4\x90" /* above the last character of UTF-8 */
+
+/* Deletes the rows from `first` to before `end`. True: more may be left. */
+static bool rows_purge(struct txn *t, int64_t repo_id, const char *first, const char *end)
 {
-    if (!txn_has(t, "upstream_purge"))
-        return true;
-    check(!sql_do(t, "DELETE FROM fetch_claim WHERE repo_id = ?", "i", repo_id));
-    check(!sql_do(t, "DELETE FROM upstream_purge WHERE repo_id = ?", "i", repo_id));
-    if (limit < 1)
-        return false;
-    check(!sql_do(t,
-                  "DELETE FROM upstream WHERE repo_id = ?1 AND path IN "
-                  "(SELECT path FROM upstream WHERE repo_id = ?1 LIMIT ?2)",
-                  "ii", repo_id, limit));
-    return sql_changes(t) < limit;
+    return sql_repeat(t,
+                      "DELETE FROM upstream WHERE repo_id = ?1 AND path = "
+                      "(SELECT path FROM upstream WHERE repo_id = ?1 AND path >= ?2 AND path < ?3)",
+                      "iss", repo_id, first, end);
 }
 
-/* Deletes up to `limit` artifacts from `first` to before `end` (NULL: to the last). Returns how
- * many. */
-static unsigned purge_some(struct txn *t, int64_t repo_id, const char *first, const char *end, int64_t limit)
+bool upstream_forget(struct txn *t, int64_t repo_id)
 {
-    const char **paths = arena_alloc(txn_arena(t), (size_t)(limit + 1) * sizeof *paths);
-    unsigned n = 0;
-    struct sql *q = sql_txn(t, "SELECT path FROM artifact WHERE repo_id = ?1 AND path >= ?2 AND "
-                               "(?3 IS NULL OR path < ?3) LIMIT ?4");
+    if (!txn_has(t, "upstream_purge"))
+        return false;
+    check(!sql_do(t, "DELETE FROM fetch_claim WHERE repo_id = ?", "i", repo_id));
+    check(!sql_do(t, "DELETE FROM upstream_purge WHERE repo_id = ?", "i", repo_id));
+    return rows_purge(t, repo_id, "", BEHIND_ALL_PATHS);
+}
 
-    sql_bind(q, "issi", repo_id, first, end, limit);
-    while (n < (unsigned)limit && sql_row(q))
-        paths[n++] = sql_str(q, 0, txn_arena(t));
-    sql_end(q);
-    for (unsigned i = 0; i < n; i++) {
-        json_t *args = json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo_id, "path", paths[i]);
-        json_t *result = NULL;
-        check(!op_artifact_delete(t, args, &result, NULL));
-        json_decref(result);
-        json_decref(args);
+/* Deletes the copies from `first` to before `end` and counts them, and then the rows, which evicted copies
+ * have too. True: more may be left. */
+static bool range_purge(struct txn *t, int64_t repo_id, const char *first, const char *end, int64_t *deleted)
+{
+    struct sql *q = sql_txn(t, "SELECT path FROM artifact WHERE repo_id = ? AND path >= ? AND path < ?");
+    bool is_spent = false;
+
+    sql_bind(q, "iss", repo_id, first, end);
+    while (!is_spent && sql_row(q)) {
+        check(!path_delete(t, repo_id, sql_str(q, 0, txn_arena(t)), NULL));
+        ++*deleted;
+        is_spent = txn_spent(t);
     }
-    if (n < (unsigned)limit)
-        check(!sql_do(t,
-                      "DELETE FROM upstream WHERE repo_id = ?1 AND path >= ?2 AND "
-                      "(?3 IS NULL OR path < ?3)",
-                      "iss", repo_id, first, end));
-    return n;
+    sql_end(q);
+    return is_spent || rows_purge(t, repo_id, first, end);
 }
 
 enum err op_upstream_purge(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *path = arg_text(args, "path"), *first, *end;
-    int64_t repo_id = arg_int(args, "repo_id", 0), limit = arg_int(args, "limit", PURGE_STEP);
-    unsigned n = 0;
+    int64_t repo_id = arg_int(args, "repo_id", 0), deleted = 0;
+    bool more = false;
 
-    if (!path || limit < 1 || limit > PURGE_STEP)
+    if (!path)
         return fail(why, ERR_BAD_REQUEST, "upstream.purge: bad arguments");
     if (*path) /* the path itself: up to its first successor */
-        n = purge_some(t, repo_id, path, arena_printf(txn_arena(t), "%s\x01", path), limit);
-    if (n < limit && json_is_true(json_object_get(args, "tree"))) {
+        more = range_purge(t, repo_id, path, arena_printf(txn_arena(t), "%s\x01", path), &deleted);
+    if (!more && json_is_true(json_object_get(args, "tree"))) {
         first = *path ? arena_printf(txn_arena(t), "%s/", path) : "";
-        end = *path ? arena_printf(txn_arena(t), "%s0", path) : NULL; /* '0' is the byte after '/' */
-        n += purge_some(t, repo_id, first, end, limit - n);
+        end = *path ? arena_printf(txn_arena(t), "%s0", path) : BEHIND_ALL_PATHS; /* '0' follows '/' */
+        more = range_purge(t, repo_id, first, end, &deleted);
     }
     check(!sql_do(t,
                   "INSERT INTO upstream_purge (repo_id, serial) VALUES (?, 1) "
                   "ON CONFLICT (repo_id) DO UPDATE SET serial = serial + 1",
                   "i", repo_id));
-    *ret_result = json_pack("{s:i, s:b}", "deleted", (int)n, "more", n == (unsigned)limit);
+    *ret_result = json_pack("{s:I, s:b}", "deleted", (json_int_t)deleted, "more", more);
     return OK;
 }

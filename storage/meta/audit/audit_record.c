@@ -87,7 +87,9 @@ void audit_end(struct txn *t, const json_t *args, const json_t *result, bool cha
 {
     /* A repeated upload changes only the row that reserved its key. */
     bool repeated = json_is_true(json_object_get(result, "already"));
-    if (trace->wanted && changed && !repeated) {
+    /* The first step of a request has written the row for all of them. */
+    bool is_continued = json_is_true(json_object_get(args, "continued"));
+    if (trace->wanted && changed && !repeated && !is_continued) {
         const char *action = action_of(trace, args, result);
         const char *actor = arg_text(trace->envelope, "actor");
         if (!actor && trace->envelope)
@@ -266,34 +268,27 @@ static void anchor_set(struct txn *t, const struct audit_row *last)
                   "iib", last->seq, last->time_ms, (const void *)last->hash, (size_t)32));
 }
 
-/* Deletes rows older than `before_ms` from the start of the chain, `limit` at most. Stores the hash
- * of the last deleted row as anchor, so that the rest can still be verified. Never deletes the
- * newest row. */
+/* Deletes rows older than `before_ms` from the start of the chain. Stores the hash of the last deleted row as
+ * anchor, so that the rest can still be verified. Never deletes the newest row. */
 enum err op_audit_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    int64_t before = arg_int(args, "before_ms", 0), limit = arg_int(args, "limit", 500);
+    int64_t before = arg_int(args, "before_ms", 0), first = 0, deleted = 0;
     struct audit_row head, last = { 0 };
-    int64_t first = 0, deleted = 0;
-    if (limit < 1 || limit > 500)
-        return fail(why, ERR_BAD_REQUEST, "audit.sweep: limit is 1 to 500");
+    bool is_spent = false;
     head_read(t, &head);
-    struct sql *q = sql_txn(t, "SELECT seq, time_ms, hash FROM audit ORDER BY seq LIMIT ?");
-    sql_bind(q, "i", limit);
-    while (sql_row(q) && sql_int(q, 1) < before && sql_int(q, 0) < head.seq) {
-        size_t size;
-        const void *hash = sql_blob(q, 2, &size);
-        first = first ? first : sql_int(q, 0);
-        deleted++;
+    struct sql *q = sql_txn(t, "SELECT seq, time_ms, hash FROM audit ORDER BY seq");
+    for (; !is_spent && sql_row(q) && sql_int(q, 1) < before && sql_int(q, 0) < head.seq; deleted++) {
         last.seq = sql_int(q, 0);
         last.time_ms = sql_int(q, 1);
-        if (hash && size == 32)
-            memcpy(last.hash, hash, 32);
+        sql_digest(q, 2, last.hash, sizeof last.hash);
+        first = first ? first : last.seq;
+        check(!sql_do(t, "DELETE FROM audit WHERE seq = ?", "i", last.seq));
+        is_spent = txn_spent(t);
     }
     sql_end(q);
-    *ret_result = json_pack("{s:I}", "deleted", (json_int_t)deleted);
+    *ret_result = json_pack("{s:I, s:b}", "deleted", (json_int_t)deleted, "more", is_spent);
     if (!first)
         return OK;
-    check(!sql_do(t, "DELETE FROM audit WHERE seq <= ?", "i", last.seq));
     anchor_set(t, &last);
     json_t *detail = json_pack("{s:I, s:I}", "from_seq", (json_int_t)first, "to_seq", (json_int_t)last.seq);
     struct audit_entry e = { .actor = "system", .action = "audit.sweep", .type = "audit", .after = detail };

@@ -17,7 +17,7 @@
 #include "storage/meta/ops.h"
 #include "storage/meta/policy/old_keys.h"
 
-enum { RANGE_MOST = 4000, REASON_MOST = 500, EXEMPT_MOST = 100, ENDED_ROWS = 100 };
+enum { RANGE_MOST = 4000, REASON_MOST = 500, EXEMPT_MOST = 100 };
 #define KEPT_MS (30ll * 24 * 3600 * 1000) /* a block that has ended is listed for so long */
 
 /* --- reading --- */
@@ -337,10 +337,9 @@ enum err op_block_add(struct txn *t, const json_t *args, json_t **ret_result, st
         (e = exempt_read(t, json_object_get(args, "exempt"), &exempt, why)) ||
         (e = until_check(t, &until, why)))
         return e;
-    check(!sql_do(t,
-                  "DELETE FROM block WHERE id IN (SELECT id FROM block WHERE " NOT_OF_FEED
-                  " AND until_ms <= ? LIMIT ?)",
-                  "ii", txn_settled(t) - KEPT_MS, (int64_t)ENDED_ROWS));
+    sql_repeat(t,
+               "DELETE FROM block WHERE id = (SELECT id FROM block WHERE " NOT_OF_FEED " AND until_ms <= ?)",
+               "i", txn_settled(t) - KEPT_MS);
     block_subject_to_store(t, &s);
     id = same_block(t, &s, NULL);
     bool replaces = id != 0;

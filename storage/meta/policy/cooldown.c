@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/meta/policy/block.h"
 #include "pantera/meta/policy/notation.h"
@@ -20,8 +21,6 @@
 #define TOO_YOUNG "TOO_YOUNG"
 #define UNKNOWN_AGE "UNKNOWN_AGE"
 #define FROZEN "FROZEN"
-#define STEP_ROWS COOLDOWN_STEP
-#define EXPIRED_ROWS 100 /* deleted with each new block */
 #define VERSION_MOST 255
 
 /* --- reading --- */
@@ -219,88 +218,98 @@ static bool repo_by_name(struct txn *t, const char *name, int64_t *ret_id, const
     return found;
 }
 
-static int64_t limit_of(const json_t *args)
-{
-    int64_t limit = arg_int(args, "limit", STEP_ROWS);
-    return limit < 1 || limit > STEP_ROWS ? STEP_ROWS : limit;
-}
-
-/* Deletes up to `limit` blocks that the repository's rule no longer wants. Returns how many. */
-static int64_t blocks_drop(struct txn *t, int64_t repo_id, struct cooldown_rule rule, int64_t limit)
-{
-    if (rule.enabled && rule.unknown != COOLDOWN_ALLOW)
-        return 0;
-    check(!sql_do(t,
-                  "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
-                  "version FROM cooldown_block WHERE repo_id = ?1 AND (reason = '" UNKNOWN_AGE "' OR "
-                  "(NOT ?2 AND reason IN ('" TOO_YOUNG "', '" FROZEN "'))) LIMIT ?3)",
-                  "iii", repo_id, (int64_t)rule.enabled, limit));
-    return sql_changes(t);
-}
-
-/* The remaining blocks get the end and reason that cooldown_rule_judge would give them now. Their
- * age counts from released_ms. */
-#define REVIEW(set, reasons, differ)                                                                         \
-    "UPDATE cooldown_block SET " set " WHERE (repo_id, key, version) IN "                                    \
-    "(SELECT repo_id, key, version FROM cooldown_block WHERE repo_id = ?1 AND reason IN (" reasons           \
-    ") AND " differ " LIMIT ?2)"
-#define ENDS "CASE WHEN ?4 AND released_ms > ?4 THEN ?5 ELSE released_ms + ?3 END"
-
-static int64_t blocks_review(struct txn *t, int64_t repo_id, struct cooldown_rule rule, int64_t limit)
-{
-    int64_t changed = blocks_drop(t, repo_id, rule, limit), all = COOLDOWN_FOREVER_MS;
-    /* COOLDOWN_BLOCK has no end: treat every release as later than the freeze. */
-    int64_t unknown_frozen = rule.unknown == COOLDOWN_BLOCK ? 1 : rule.frozen_ms;
-
-    if (!rule.enabled || changed >= limit)
-        return changed;
-    check(!sql_do(t,
-                  REVIEW("until_ms = " ENDS ", reason = CASE WHEN ?4 AND released_ms > ?4 THEN '" FROZEN
-                         "' ELSE '" TOO_YOUNG "' END",
-                         "'" TOO_YOUNG "', '" FROZEN "'",
-                         "released_ms > 0 AND (until_ms <> " ENDS " OR (reason = '" FROZEN "') <> "
-                         "(?4 AND released_ms > ?4))"),
-                  "iiiii", repo_id, limit - changed, rule.age_ms, rule.frozen_ms, all));
-    changed += sql_changes(t);
-    check(!sql_do(t, REVIEW("until_ms = " ENDS, "'" UNKNOWN_AGE "'", "until_ms <> " ENDS), "iiiii", repo_id,
-                  limit - changed, rule.age_ms, unknown_frozen, all));
-    return changed + sql_changes(t);
-}
-
-struct reviewed {
-    int64_t id;
-    const char *type, *config;
+struct reviewed_block {
+    int64_t repo_id, released_ms, until_ms;
+    const char *key, *version, *reason;
 };
 
-/* Lists the repositories that have blocks. */
-static struct reviewed *reviewed_read(struct txn *t, size_t *ret_count)
+/* Gives a block the end and reason that cooldown_rule_judge would give it now, or deletes it if the rule no
+ * longer wants it. Its age counts from released_ms. False: the block stays as it is. */
+static bool block_review(struct txn *t, const struct reviewed_block *b, struct cooldown_rule rule)
 {
-    struct reviewed *list;
-    size_t n = 0, room = 0;
-    struct sql *q = sql_txn(t, "SELECT count(*) FROM repository");
+    bool is_unknown = strcmp(b->reason, UNKNOWN_AGE) == 0;
 
-    if (sql_row(q))
-        room = (size_t)sql_int(q, 0);
-    sql_end(q);
-    list = arena_alloc(txn_arena(t), (room + 1) * sizeof *list);
-    q = sql_txn(t, "SELECT r.id, r.type, r.config FROM repository r WHERE EXISTS "
-                   "(SELECT 1 FROM cooldown_block b WHERE b.repo_id = r.id)");
-    while (n < room && sql_row(q)) {
-        list[n].id = sql_int(q, 0);
-        list[n].type = sql_str(q, 1, txn_arena(t));
-        list[n++].config = sql_str(q, 2, txn_arena(t));
+    if (!is_age(b->reason))
+        return false;
+    if (!rule.enabled || (is_unknown && rule.unknown == COOLDOWN_ALLOW)) {
+        check(!sql_do(t, "DELETE FROM cooldown_block WHERE repo_id = ? AND key = ? AND version = ?", "iss",
+                      b->repo_id, b->key, b->version));
+        return true;
     }
-    sql_end(q);
-    *ret_count = n;
-    return list;
+    if (!is_unknown && b->released_ms <= 0)
+        return false;
+    /* COOLDOWN_BLOCK has no end: treat every release as later than the freeze. */
+    int64_t frozen_ms = is_unknown && rule.unknown == COOLDOWN_BLOCK ? 1 : rule.frozen_ms;
+    bool is_frozen = frozen_ms && b->released_ms > frozen_ms;
+    int64_t until_ms = is_frozen ? COOLDOWN_FOREVER_MS : b->released_ms + rule.age_ms;
+    const char *reason = is_frozen ? FROZEN : TOO_YOUNG;
+    if (is_unknown)
+        reason = UNKNOWN_AGE;
+    if (until_ms == b->until_ms && strcmp(reason, b->reason) == 0)
+        return false;
+    check(!sql_do(t,
+                  "UPDATE cooldown_block SET until_ms = ?, reason = ? "
+                  "WHERE repo_id = ? AND key = ? AND version = ?",
+                  "isiss", until_ms, reason, b->repo_id, b->key, b->version));
+    return true;
 }
 
-enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+/* A deleted repository has no cooldown. */
+static struct cooldown_rule rule_of_repository(struct txn *t, int64_t repo_id)
 {
-    json_t *patch = json_object_get(args, "patch"), *config, *put;
-    int64_t limit = limit_of(args), left = limit;
-    struct reviewed *repos;
-    size_t count;
+    struct arena *a = txn_arena(t);
+    struct cooldown_rule rule = { .enabled = false };
+    struct sql *q = sql_txn(t, "SELECT type, config FROM repository WHERE id = ?");
+
+    sql_bind(q, "i", repo_id);
+    if (sql_row(q))
+        rule = cooldown_rule(json_in(a, setting_of(t, COOLDOWN_SETTING)), sql_str(q, 0, a),
+                             json_in(a, json_loads(sql_str(q, 1, NULL), 0, NULL)));
+    sql_end(q);
+    return rule;
+}
+
+/* Reviews the blocks of the repositories from `first_id` to `last_id`, behind the position `after`. Returns
+ * {more, after}. `after` is NULL if the caller is a node of 0.4.0, whose steps all begin at the first block. */
+static json_t *blocks_review(struct txn *t, int64_t first_id, int64_t last_id, const json_t *after)
+{
+    enum { VISITS_PER_CHANGE = 16 };
+    struct arena *a = txn_arena(t);
+    struct reviewed_block b = { .repo_id = 0 };
+    struct cooldown_rule rule = { .enabled = false };
+    int64_t visited = 0, changed = 0;
+    bool is_spent = false;
+    struct sql *q =
+        sql_txn(t, "SELECT repo_id, key, version, reason, released_ms, until_ms FROM cooldown_block "
+                   "WHERE (repo_id, key, version) > (?, ?, ?) AND repo_id <= ? "
+                   "ORDER BY repo_id, key, version");
+
+    sql_bind(q, "issi", arg_int(after, "repo_id", first_id), json_get_text(after, "key"),
+             json_get_text(after, "version"), last_id);
+    while (!is_spent && sql_row(q)) {
+        if (sql_int(q, 0) != b.repo_id)
+            rule = rule_of_repository(t, sql_int(q, 0));
+        b = (struct reviewed_block){ .repo_id = sql_int(q, 0),
+                                     .key = sql_str(q, 1, a),
+                                     .version = sql_str(q, 2, a),
+                                     .reason = sql_str(q, 3, a),
+                                     .released_ms = sql_int(q, 4),
+                                     .until_ms = sql_int(q, 5) };
+        visited++;
+        changed += block_review(t, &b, rule);
+        /* A step that begins again must change enough blocks to pay for those that it has passed. */
+        is_spent = txn_spent(t) && (after || changed * VISITS_PER_CHANGE >= visited);
+    }
+    sql_end(q);
+    if (!is_spent)
+        return json_pack("{s:b}", "more", false);
+    return json_pack("{s:b, s:{s:I, s:s, s:s}}", "more", true, "after", "repo_id", (json_int_t)b.repo_id,
+                     "key", b.key, "version", b.version);
+}
+
+static enum err config_patch(struct txn *t, const json_t *args, struct why *why)
+{
+    json_t *patch = json_object_get(args, "patch"), *config, *put, *result = NULL;
     enum err e;
 
     if ((e = cooldown_config_check(patch, why)))
@@ -312,53 +321,33 @@ enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_resu
     }
     check(!json_object_update(config, patch));
     put =
-        json_pack("{s:s, s:O, s:s?}", "name", COOLDOWN_SETTING, "value", config, "by", arg_text(args, "by"));
-    e = op_setting_put(t, put, ret_result, why);
+        json_pack("{s:s, s:o, s:s?}", "name", COOLDOWN_SETTING, "value", config, "by", arg_text(args, "by"));
+    e = op_setting_put(t, put, &result, why);
+    json_decref(result);
     json_decref(put);
-    repos = reviewed_read(t, &count);
-    for (size_t i = 0; i < count && !e && left > 0; i++) {
-        json_t *own = json_loads(repos[i].config, 0, NULL);
-        left -= blocks_review(t, repos[i].id, cooldown_rule(config, repos[i].type, own), left);
-        json_decref(own);
-    }
-    json_decref(config);
-    if (!e)
-        *ret_result = json_pack("{s:b}", "more", left <= 0);
     return e;
 }
 
-bool cooldown_review(struct txn *t, int64_t repo_id, const char *type, const json_t *config, int64_t limit)
+enum err op_cooldown_config(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    int64_t changed;
-    json_t *all;
+    /* A later step must not undo a change that another request has made since the first. */
+    enum err e = json_flag_at(args, "continued") ? OK : config_patch(t, args, why);
 
-    if (!txn_has(t, "cooldown_decision"))
-        return false;
-    all = setting_of(t, COOLDOWN_SETTING);
-    changed = blocks_review(t, repo_id, cooldown_rule(all, type, config), limit);
-    json_decref(all);
-    return changed >= limit;
+    if (!e)
+        *ret_result = blocks_review(t, 0, INT64_MAX, json_object_get(args, "after"));
+    return e;
+}
+
+json_t *cooldown_review(struct txn *t, int64_t repo_id)
+{
+    return blocks_review(t, repo_id, repo_id, json_in(txn_arena(t), json_object()));
 }
 
 enum err op_cooldown_review(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     int64_t repo_id = arg_int(args, "repo_id", 0);
-    const char *type = NULL;
-    json_t *config = NULL;
-    bool more = false;
-    struct sql *q;
 
-    q = sql_txn(t, "SELECT type, config FROM repository WHERE id = ?");
-    sql_bind(q, "i", repo_id);
-    if (sql_row(q)) {
-        type = sql_str(q, 0, txn_arena(t));
-        config = json_loads(sql_str(q, 1, txn_arena(t)), 0, NULL);
-    }
-    sql_end(q);
-    if (type) /* otherwise the repository was deleted */
-        more = cooldown_review(t, repo_id, type, config, limit_of(args));
-    json_decref(config);
-    *ret_result = json_pack("{s:b}", "more", more);
+    *ret_result = blocks_review(t, repo_id, repo_id, json_object_get(args, "after"));
     return OK;
 }
 
@@ -401,10 +390,10 @@ enum err op_cooldown_block(struct txn *t, const json_t *args, json_t **ret_resul
                       "ON CONFLICT (repo_id, key, version) DO UPDATE SET reason = excluded.reason, "
                       "released_ms = excluded.released_ms, until_ms = excluded.until_ms",
                       "issssiii", repo_id, key, version, package, reason, released, txn_now(t), until));
-    check(!sql_do(t,
-                  "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
-                  "version FROM cooldown_block WHERE until_ms <= ? LIMIT ?)",
-                  "ii", txn_settled(t), (int64_t)EXPIRED_ROWS));
+    sql_repeat(t,
+               "DELETE FROM cooldown_block WHERE (repo_id, key, version) = "
+               "(SELECT repo_id, key, version FROM cooldown_block WHERE until_ms <= ?)",
+               "i", txn_settled(t));
     *ret_result = json_pack("{s:b}", "blocked", !allowed);
     return OK;
 }
@@ -550,51 +539,37 @@ enum err op_cooldown_unrelease(struct txn *t, const json_t *args, json_t **ret_r
 enum err op_cooldown_unblock_all(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *repo = arg_text(args, "repo"), *type;
-    int64_t id, limit = limit_of(args), before = arg_int(args, "before_ms", txn_now(t)), n = 0;
-    struct {
-        const char *key, *version;
-    } * rows;
+    int64_t id, before = arg_int(args, "before_ms", txn_now(t)), n = 0;
+    bool is_spent = false;
     struct sql *q;
 
     if (!repo || !repo_by_name(t, repo, &id, &type))
         return fail(why, ERR_NOT_FOUND, "Repository '%.200s' not found", repo ? repo : "");
-    rows = arena_alloc(txn_arena(t), (size_t)limit * sizeof *rows);
     /* Leaves out blocks that are newer than the first step: the caller has not seen them. */
-    q = sql_txn(t, "SELECT key, version FROM cooldown_block WHERE repo_id = ? AND blocked_ms <= ? LIMIT ?");
-    sql_bind(q, "iii", id, before, limit);
-    while (n < limit && sql_row(q)) {
-        rows[n].key = sql_str(q, 0, txn_arena(t));
-        rows[n++].version = sql_str(q, 1, txn_arena(t));
+    q = sql_txn(t, "SELECT key, version FROM cooldown_block WHERE repo_id = ? AND blocked_ms <= ?");
+    sql_bind(q, "ii", id, before);
+    for (; !is_spent && sql_row(q); n++) {
+        allow(t, id, sql_str(q, 0, txn_arena(t)), sql_str(q, 1, txn_arena(t)),
+              (struct release_terms){ .by = arg_text(args, "by") });
+        is_spent = txn_spent(t);
     }
     sql_end(q);
-    for (int64_t i = 0; i < n; i++)
-        allow(t, id, rows[i].key, rows[i].version, (struct release_terms){ .by = arg_text(args, "by") });
-    *ret_result = json_pack("{s:I, s:b, s:I}", "unblocked", (json_int_t)n, "more", n == limit, "before_ms",
+    *ret_result = json_pack("{s:I, s:b, s:I}", "unblocked", (json_int_t)n, "more", is_spent, "before_ms",
                             (json_int_t)before);
     return OK;
 }
 
-bool cooldown_forget(struct txn *t, int64_t repo_id, int64_t limit)
+bool cooldown_forget(struct txn *t, int64_t repo_id)
 {
-    int64_t gone;
-
-    if (!txn_has(t, "cooldown_decision"))
-        return true;
     if (txn_has(t, "waiver"))
         check(!sql_do(t, "DELETE FROM waiver WHERE repo_id = ?", "i", repo_id));
-    check(!sql_do(t,
-                  "DELETE FROM cooldown_block WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
-                  "version FROM cooldown_block WHERE repo_id = ? LIMIT ?)",
-                  "ii", repo_id, limit));
-    gone = sql_changes(t);
-    if (gone >= limit)
-        return false;
-    gone += cooldown_exemptions_forget(t, repo_id, limit - gone);
-    if (gone >= limit)
-        return false;
-    check(!sql_do(t,
-                  "DELETE FROM cooldown_decision WHERE (repo_id, key, version) IN (SELECT repo_id, "
-                  "key, version FROM cooldown_decision WHERE repo_id = ? LIMIT ?)",
-                  "ii", repo_id, limit - gone));
-    return gone + sql_changes(t) < limit;
+    return sql_repeat(t,
+                      "DELETE FROM cooldown_block WHERE (repo_id, key, version) = "
+                      "(SELECT repo_id, key, version FROM cooldown_block WHERE repo_id = ?)",
+                      "i", repo_id) ||
+           sql_repeat(t,
+                      "DELETE FROM cooldown_decision WHERE (repo_id, key, version) = "
+                      "(SELECT repo_id, key, version FROM cooldown_decision WHERE repo_id = ?)",
+                      "i", repo_id) ||
+           cooldown_exemptions_forget(t, repo_id);
 }

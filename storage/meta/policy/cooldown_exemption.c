@@ -284,20 +284,14 @@ enum err op_cooldown_seen(struct txn *t, const json_t *args, json_t **ret_result
     return OK;
 }
 
-int64_t cooldown_exemptions_forget(struct txn *t, int64_t repo_id, int64_t limit)
+bool cooldown_exemptions_forget(struct txn *t, int64_t repo_id)
 {
-    int64_t gone;
-
-    if (!txn_has(t, "cooldown_exemption"))
-        return 0;
-    check(!sql_do(t,
-                  "DELETE FROM cooldown_exemption WHERE id IN (SELECT id FROM cooldown_exemption WHERE "
-                  "repo_id = ? LIMIT ?)",
-                  "ii", repo_id, limit));
-    gone = sql_changes(t);
-    check(!sql_do(t,
-                  "DELETE FROM cooldown_seen WHERE (repo_id, key, version) IN (SELECT repo_id, key, "
-                  "version FROM cooldown_seen WHERE repo_id = ? LIMIT ?)",
-                  "ii", repo_id, limit - gone));
-    return gone + sql_changes(t);
+    return sql_repeat(t,
+                      "DELETE FROM cooldown_exemption WHERE id = "
+                      "(SELECT id FROM cooldown_exemption WHERE repo_id = ?)",
+                      "i", repo_id) ||
+           sql_repeat(t,
+                      "DELETE FROM cooldown_seen WHERE (repo_id, key, version) = "
+                      "(SELECT repo_id, key, version FROM cooldown_seen WHERE repo_id = ?)",
+                      "i", repo_id);
 }

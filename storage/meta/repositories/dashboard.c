@@ -10,7 +10,6 @@
 #include "storage/meta/repositories/usage.h"
 
 #define KEEP_MINUTES (8 * 24 * 60)
-#define SWEEP_ROWS 500 /* per operation; a node adds two rows a minute */
 #define MOST_MINUTES 256
 
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes)
@@ -110,10 +109,9 @@ enum err op_dashboard_flush(struct txn *t, const json_t *args, json_t **ret_resu
                       "bytes_in, bytes_out) VALUES (?, ?, ?, ?, ?, ?, ?)",
                       "iisiiii", v[0], node, start, v[1], v[2], v[3], v[4]));
     }
-    check(!sql_do(t,
-                  "DELETE FROM request_minute WHERE (minute, node, start) IN (SELECT minute, node, "
-                  "start FROM request_minute WHERE minute < ? LIMIT ?)",
-                  "ii", txn_settled(t) / 60000 - KEEP_MINUTES, (int64_t)SWEEP_ROWS));
+    sql_repeat(
+        t, "DELETE FROM request_minute WHERE minute = (SELECT minute FROM request_minute WHERE minute < ?)",
+        "i", txn_settled(t) / 60000 - KEEP_MINUTES);
     usage_store(t, node, args);
     return OK;
 }

@@ -253,7 +253,7 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     const char *name = arg_text(args, "name"), *type = arg_text(args, "type");
     json_t *config = json_deep_copy(json_object_get(args, "config")), *old = NULL;
     struct current row = { 0 };
-    bool exists, more;
+    bool exists;
     int64_t id;
     enum err e = OK;
 
@@ -279,8 +279,8 @@ enum err op_repo_put(struct txn *t, const json_t *args, json_t **ret_result, str
     retention_note_change(t, id, old, config);
     if (arg_text(args, "project") && (e = project_repo_add(t, arg_text(args, "project"), name, why)))
         goto out;
-    more = exists && cooldown_review(t, id, type, config, COOLDOWN_STEP);
-    *ret_result = json_pack("{s:I, s:b, s:b}", "id", (json_int_t)id, "created", !exists, "more", more);
+    *ret_result = exists ? cooldown_review(t, id) : json_pack("{s:b}", "more", false);
+    json_object_update_new(*ret_result, json_pack("{s:I, s:b}", "id", (json_int_t)id, "created", !exists));
 out:
     json_decref(config);
     json_decref(old);
@@ -394,7 +394,6 @@ enum err op_repo_delete(struct txn *t, const json_t *args, json_t **ret_result, 
     check(!sql_do(t, "INSERT INTO repo_sweep (repo_id, deleted_ms) VALUES (?, ?)", "ii", row.id, txn_now(t)));
     stats_drop(t, row.id);
     repo_keys_drop(t, row.id);
-    index_queue_drop(t, row.id);
     retention_drop(t, row.id);
     members_rename(t, name, NULL);
     project_repo_renamed(t, name, NULL);
@@ -431,58 +430,54 @@ enum err op_repo_move(struct txn *t, const json_t *args, json_t **ret_result, st
     return OK;
 }
 
-/* Deletes up to `limit` artifacts of a deleted repository. *ret_done: none is left. */
-static int64_t sweep_one(struct txn *t, int64_t repo_id, int64_t limit, bool *ret_done)
+/* Deletes files of a deleted repository, and counts them. True: more may be left. */
+static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
 {
-    struct {
-        const char *path;
-        int64_t blob;
-    } * rows;
-    struct sql *q = sql_txn(t, "SELECT path, blob_id FROM artifact WHERE repo_id = ? LIMIT ?");
-    int64_t n = 0;
+    struct sql *q = sql_txn(t, "SELECT path, blob_id FROM artifact WHERE repo_id = ?");
+    bool is_spent = false;
 
-    rows = arena_alloc(txn_arena(t), (size_t)limit * sizeof *rows);
-    sql_bind(q, "ii", repo_id, limit);
-    while (n < limit && sql_row(q)) {
-        rows[n].path = sql_str(q, 0, txn_arena(t));
-        rows[n++].blob = sql_int(q, 1);
+    sql_bind(q, "i", repo_id);
+    while (!is_spent && sql_row(q)) {
+        const char *path = sql_str(q, 0, txn_arena(t));
+        int64_t blob = sql_int(q, 1);
+        check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
+        contents_changed(t, repo_id, path);
+        blob_unref(t, blob);
+        properties_drop(t, repo_id, path);
+        ++*swept;
+        is_spent = txn_spent(t);
     }
     sql_end(q);
-    for (int64_t i = 0; i < n; i++) {
-        check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, rows[i].path));
-        contents_changed(t, repo_id, rows[i].path);
-        blob_unref(t, rows[i].blob);
-        properties_drop(t, repo_id, rows[i].path);
-    }
-    *ret_done = n < limit;
-    return n;
+    return is_spent;
+}
+
+static void repository_sweep(struct txn *t, int64_t repo_id, int64_t *swept)
+{
+    if (index_queue_forget(t, repo_id) || files_forget(t, repo_id, swept) || cooldown_forget(t, repo_id) ||
+        upstream_forget(t, repo_id) || retired_forget(t, repo_id) || deleted_forget(t, repo_id))
+        return;
+    stats_drop(t, repo_id);
+    alias_hide_all(t, repo_id);
+    check(!sql_do(t, "DELETE FROM repo_sweep WHERE repo_id = ?", "i", repo_id));
+}
+
+/* 0: no deleted repository has rows left. */
+static int64_t repository_to_sweep(struct txn *t)
+{
+    struct sql *q = sql_txn(t, "SELECT repo_id FROM repo_sweep LIMIT 1");
+    int64_t repo_id = sql_row(q) ? sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return repo_id;
 }
 
 enum err op_repo_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    int64_t limit = arg_int(args, "limit", 500), repo_id = 0, swept = 0;
-    struct sql *q;
-    bool done = false;
+    int64_t repo_id = repository_to_sweep(t), swept = 0;
 
-    if (limit < 1 || limit > 500)
-        return fail(why, ERR_BAD_REQUEST, "repo.sweep: limit is 1 to 500");
-    q = sql_txn(t, "SELECT repo_id FROM repo_sweep LIMIT 1");
-    if (sql_row(q))
-        repo_id = sql_int(q, 0);
-    sql_end(q);
-    if (repo_id) {
-        swept = sweep_one(t, repo_id, limit, &done);
-        if (done && cooldown_forget(t, repo_id, limit - swept) &&
-            upstream_forget(t, repo_id, limit - swept) && retired_forget(t, repo_id, limit - swept) &&
-            deleted_forget(t, repo_id, limit)) {
-            stats_drop(t, repo_id);
-            alias_hide_all(t, repo_id);
-            check(!sql_do(t, "DELETE FROM repo_sweep WHERE repo_id = ?", "i", repo_id));
-        }
-    }
+    if (repo_id)
+        repository_sweep(t, repo_id, &swept);
     alias_purge(t);
-    q = sql_txn(t, "SELECT 1 FROM repo_sweep LIMIT 1");
-    *ret_result = json_pack("{s:I, s:b}", "swept", (json_int_t)swept, "more", sql_row(q));
-    sql_end(q);
+    *ret_result = json_pack("{s:I, s:b}", "swept", (json_int_t)swept, "more", repository_to_sweep(t) != 0);
     return OK;
 }

@@ -43,6 +43,51 @@ void properties_drop(struct txn *t, int64_t repo_id, const char *path)
         check(!sql_do(t, "DELETE FROM property WHERE repo_id = ? AND path = ?", "is", repo_id, path));
 }
 
+void properties_drop_or_defer(struct txn *t, int64_t repo_id, const char *path)
+{
+    if (!txn_spent(t) || !txn_has(t, "property_orphan")) {
+        properties_drop(t, repo_id, path);
+        return;
+    }
+    check(sql_do(t,
+                 "INSERT OR IGNORE INTO property_orphan (repo_id, path) "
+                 "SELECT repo_id, path FROM property WHERE repo_id = ? AND path = ? LIMIT 1",
+                 "is", repo_id, path) == OK);
+}
+
+bool properties_sweep(struct txn *t)
+{
+    do {
+        struct sql *q = sql_txn(t, "SELECT repo_id, path, EXISTS (SELECT 1 FROM artifact a "
+                                   "WHERE a.repo_id = o.repo_id AND a.path = o.path) OR EXISTS (SELECT 1 "
+                                   "FROM deleted_artifact d WHERE d.repo_id = o.repo_id AND d.path = o.path) "
+                                   "FROM property_orphan o LIMIT 1");
+        if (!sql_row(q)) {
+            sql_end(q);
+            return false;
+        }
+        int64_t repo_id = sql_int(q, 0);
+        const char *path = sql_str(q, 1, txn_arena(t));
+        bool has_new_file = sql_int(q, 2) != 0; /* its upload has dropped the old properties */
+        sql_end(q);
+        if (!has_new_file)
+            properties_drop(t, repo_id, path);
+        check(sql_do(t, "DELETE FROM property_orphan WHERE repo_id = ? AND path = ?", "is", repo_id, path) ==
+              OK);
+    } while (!txn_spent(t));
+    return true;
+}
+
+bool properties_sweep_due(struct meta_reader *r)
+{
+    if (!reader_has(r, "property_orphan"))
+        return false;
+    struct sql *q = sql_read(r, "SELECT 1 FROM property_orphan LIMIT 1");
+    bool is_due = sql_row(q);
+    sql_end(q);
+    return is_due;
+}
+
 void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t to_repo, const char *to)
 {
     if (!txn_has(t, "property"))

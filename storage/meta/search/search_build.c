@@ -2,7 +2,8 @@
 /* Adds new documents to this node's full-text index, and rebuilds it.
  *
  * New documents wait until there are enough for one segment of the index, or until the node has nothing
- * else to do (ADR 0015).
+ * else to do (ADR 0015). Triggers note deleted and renamed documents in local_search_stale, and the indexes
+ * follow them together, before the transaction commits.
  *
  * For a rebuild there are two indexes: one answers queries while the other is built, a few milliseconds at
  * a time, on the writing connection between batches.
@@ -87,12 +88,46 @@ static bool empty_step(struct txn *t, const struct state *s)
     return true;
 }
 
+/* `index` is a or b. FTS5 writes a segment whenever a document's number is lower than the last one's. */
+#define STALE_REMOVE_FROM(index)                                                                             \
+    "INSERT INTO local_search_" index " (local_search_" index ", rowid, name, version, path, starts_name, "  \
+    "starts_version, repo) SELECT 'delete', * FROM local_search_stale "                                      \
+    "WHERE doc <= (SELECT " index " FROM local_search_reach) ORDER BY doc"
+#define STALE_ADD_TO(index)                                                                                  \
+    "INSERT INTO local_search_" index " (rowid, name, version, path, starts_name, starts_version, repo) "    \
+    "SELECT present.* FROM local_search_stale s CROSS JOIN local_search_text present USING (doc) "           \
+    "WHERE s.doc <= (SELECT " index " FROM local_search_reach) ORDER BY s.doc"
+
+/* Replaces the stale documents in all indexes by their present text, if they still exist. */
+static void stale_documents_replace(struct txn *t)
+{
+    static const char *const statements[] = {
+        STALE_REMOVE_FROM("a"),
+        STALE_ADD_TO("a"),
+        STALE_REMOVE_FROM("b"),
+        STALE_ADD_TO("b"),
+        "DELETE FROM local_search_name WHERE id IN (SELECT n.id FROM local_search_stale s "
+        "CROSS JOIN local_search_name n ON n.name = s.name WHERE NOT EXISTS "
+        "(SELECT 1 FROM artifact a WHERE a.name = s.name COLLATE NOCASE AND a.doc IS NOT NULL))",
+        "INSERT OR IGNORE INTO local_search_name (name) "
+        "SELECT a.name FROM local_search_stale s CROSS JOIN artifact a USING (doc)",
+        "DELETE FROM local_search_stale",
+    };
+
+    if (!txn_has(t, "local_search_stale") ||
+        !sql_exists(t, "SELECT 1 FROM local_search_stale LIMIT 1", "", NULL, NULL))
+        return;
+    for (size_t i = 0; i < sizeof statements / sizeof *statements; i++)
+        check(!sql_do(t, statements[i], ""));
+}
+
 /* This function adds at most `limit` documents whose numbers are higher than `after` to a full-text index.
  * It also adds their names to local_search_name.
  * `index` is 0 for local_search_a and 1 for local_search_b. The result is the number of the last added
  * document, or 0 if no document was added. */
 static int64_t documents_add(struct txn *t, int index, int64_t after, int64_t limit)
 {
+    stale_documents_replace(t); /* while it is still known which index has them */
     struct sql *q = sql_txn(t, "SELECT max(doc) FROM (SELECT doc FROM artifact WHERE doc > ? "
                                "ORDER BY doc LIMIT ?)");
 
@@ -137,6 +172,7 @@ void search_add_group(struct connection *c)
     struct txn t = { .connection = c };
     struct waiting w;
 
+    stale_documents_replace(&t);
     if (waiting_read(&t, &w) && w.count >= GROUP_DOCUMENTS)
         waiting_add(&t, &w, GROUP_MOST);
 }

@@ -68,7 +68,7 @@ static bool more(const char *op, json_t *args)
 static json_t *patch(const char *text)
 {
     json_t *value = json_loads(text, 0, NULL);
-    return json_pack("{s:o, s:i}", "patch", value, "limit", 2);
+    return json_pack("{s:o}", "patch", value);
 }
 
 static struct cooldown_state state_of(int64_t repo, const char *key, const char *version, int64_t now)
@@ -144,9 +144,10 @@ static void a_change_moves_and_releases_blocks_in_steps(void **state)
     assert_int_equal(block(2, "a:b", "9", "MALICIOUS", 1000, FAR), OK);
     assert_int_equal(block(3, "left-pad", "1", "TOO_YOUNG", 1000, FAR), OK);
     int steps = 1;
+    fx.meta->budget.rows = 3; /* one is the configuration */
     while (more("cooldown.config", patch("{\"enabled\": true, \"minimum_allowed_age\": \"1d\"}")))
         steps++;
-    assert_int_equal(steps, 4); /* two rows a step, six to move, and one look that finds none */
+    assert_in_range(steps, 3, 7); /* as a node of 0.4.0 repeats it: without `after` */
     assert_int_equal(state_of(2, "a.b", "1.3", 0).until_ms, 1003 + DAY_MS);
     assert_true(state_of(2, "a.b", "9", 0).until_ms == FAR);
     while (more("cooldown.config", patch("{\"repo_types\": {\"maven-proxy\": {\"enabled\": false}}}")))
@@ -187,7 +188,8 @@ static void a_repository_that_changes_brings_its_blocks_in_line(void **state)
         snprintf(version, sizeof version, "1.%d", i);
         assert_int_equal(block(2, "a:b", version, "TOO_YOUNG", 1000 + i, FAR), OK);
     }
-    while (more("cooldown.review", json_pack("{s:i, s:i}", "repo_id", 2, "limit", 2)))
+    fx.meta->budget.rows = 2;
+    while (more("cooldown.review", json_pack("{s:i}", "repo_id", 2)))
         steps++;
     assert_int_equal(steps, 3);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_block"), 1);
@@ -390,7 +392,8 @@ static void what_is_seen_stays_seen(void **state)
                      ERR_NOT_FOUND);
     assert_int_equal(exempt("central", "x", "*", 0), OK);
     assert_int_equal(fx_run(&fx, "repo.delete", json_pack("{s:s}", "name", "central"), NULL), OK);
-    while (more("repo.sweep", json_pack("{s:i}", "limit", 1)))
+    fx.meta->budget.rows = 1;
+    while (more("repo.sweep", json_object()))
         ;
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_seen"), 0);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_exemption"), 0);
@@ -429,15 +432,13 @@ static void unblock_all_allows_what_was_there(void **state)
         assert_int_equal(block(3, "left-pad", version, "TOO_YOUNG", 1000, FAR), OK);
     }
     assert_int_equal(block(2, "a:b", "1", "TOO_YOUNG", 1000, FAR), OK);
-    assert_int_equal(
-        fx_run(&fx, "cooldown.unblock_all", json_pack("{s:s, s:i}", "repo", "npmjs", "limit", 3), &result),
-        OK);
+    fx.meta->budget.rows = 6; /* three blocks and their decisions */
+    assert_int_equal(fx_run(&fx, "cooldown.unblock_all", json_pack("{s:s}", "repo", "npmjs"), &result), OK);
     json_int_t before = json_integer_value(json_object_get(result, "before_ms"));
     assert_true(json_is_true(json_object_get(result, "more")));
     json_decref(result);
     assert_int_equal(block(3, "late", "1", "TOO_YOUNG", 1000, FAR), OK);
-    assert_false(more("cooldown.unblock_all",
-                      json_pack("{s:s, s:i, s:I}", "repo", "npmjs", "limit", 3, "before_ms", before)));
+    assert_false(more("cooldown.unblock_all", json_pack("{s:s, s:I}", "repo", "npmjs", "before_ms", before)));
     assert_true(state_of(3, "left-pad", "1.4", 5000).allowed);
     assert_true(state_of(3, "late", "1", 5000).blocked);
     assert_true(state_of(2, "a.b", "1", 5000).blocked);
@@ -492,7 +493,8 @@ static void ended_blocks_and_deleted_repositories_go(void **state)
                      OK);
     assert_int_equal(fx_run(&fx, "repo.delete", json_pack("{s:s}", "name", "central"), NULL), OK);
     list((struct cooldown_query){ 0 }, 0, 0);
-    while (more("repo.sweep", json_pack("{s:i}", "limit", 2)))
+    fx.meta->budget.rows = 2;
+    while (more("repo.sweep", json_object()))
         ;
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_block"), 0);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM cooldown_decision"), 0);

@@ -70,7 +70,7 @@ static void figures_follow_every_change(void **state)
     assert_counted(2);
     assert_int_equal(fx_run(&fx, "repo.delete", json_pack("{s:s}", "name", "more"), NULL), OK);
     assert_counted(1);
-    assert_int_equal(fx_run(&fx, "repo.sweep", json_pack("{s:i}", "limit", 500), NULL), OK);
+    assert_int_equal(fx_run(&fx, "repo.sweep", json_object(), NULL), OK);
     assert_counted(1);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM repository_stats"), 1);
 }

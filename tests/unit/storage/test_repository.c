@@ -146,10 +146,11 @@ static void repository_delete_sweeps_in_steps(void **state)
     assert_int_equal(repository_get(fx->reader, &fx->arena, "files", &row), OK);
     assert_true(row.id > 3);
     assert_int_equal(fx_int(fx, "SELECT count(*) FROM artifact WHERE repo_id > 3"), 0);
+    fx->meta->budget.rows = 28; /* a file, its blob and its garbage are three rows */
     for (unsigned steps = 0;; steps++) {
         assert_true(steps < 4);
         assert_true(sweep_pending(fx->reader));
-        assert_int_equal(fx_run(fx, "repo.sweep", json_pack("{s:i}", "limit", 10), &result), OK);
+        assert_int_equal(fx_run(fx, "repo.sweep", json_object(), &result), OK);
         assert_true(json_integer_value(json_object_get(result, "swept")) <= 10);
         if (json_is_false(json_object_get(result, "more"))) {
             json_decref(result);
@@ -172,7 +173,7 @@ static void repository_ids_are_not_reused(void **state)
     struct repository_row row;
 
     assert_int_equal(repo_delete(fx, "files"), OK);
-    assert_int_equal(fx_run(fx, "repo.sweep", json_pack("{s:i}", "limit", 10), NULL), OK);
+    assert_int_equal(fx_run(fx, "repo.sweep", json_object(), NULL), OK);
     assert_int_equal(fx_repo(fx, "files", fx_file_repo("default")), OK);
     assert_int_equal(repository_get(fx->reader, &fx->arena, "files", &row), OK);
     assert_int_equal(row.id, 2);

@@ -18,6 +18,7 @@ static void begin(struct fx_meta *fx, int rows, const char *statement, const cha
         rows, statement, condition);
     connection_exec(fx->meta->connection.db, sql);
     sqlite3_free(sql);
+    fx->meta->budget.rows = 250;
 }
 
 static int on_step(void *steps)
@@ -61,6 +62,7 @@ static int cost_of_a_step(int rows)
     struct fx_meta fx;
 
     begin(&fx, rows, "DELETE FROM thing", "visits = 0 AND owner = 1");
+    fx.meta->budget.time_us = 0; /* only time bounds the ranges that change nothing */
     int steps = finish(&fx);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM thing"), rows / 2);
     fx_meta_close(&fx);

@@ -156,15 +156,16 @@ static void search_follows_deletes(void **state)
     store(1, "gone/a/two-2.0.txt");
     store(1, "gone/b.txt");
     assert_int_equal(total_of(t(SEARCH_ANY, "gone"), 3), 3);
-    assert_int_equal(fx_run(&fx, "artifact.delete_tree",
-                            json_pack("{s:i, s:s, s:i}", "repo_id", 1, "path", "gone", "limit", 2), &result),
-                     OK);
+    fx.meta->budget.rows = 6; /* more than the first file changes */
+    assert_int_equal(
+        fx_run(&fx, "artifact.delete_tree", json_pack("{s:i, s:s}", "repo_id", 1, "path", "gone"), &result),
+        OK);
     assert_true(json_is_true(json_object_get(result, "more")));
     json_decref(result);
     assert_int_equal(total_of(t(SEARCH_ANY, "gone"), 3), 1);
-    assert_int_equal(fx_run(&fx, "artifact.delete_tree",
-                            json_pack("{s:i, s:s, s:i}", "repo_id", 1, "path", "gone", "limit", 2), &result),
-                     OK);
+    assert_int_equal(
+        fx_run(&fx, "artifact.delete_tree", json_pack("{s:i, s:s}", "repo_id", 1, "path", "gone"), &result),
+        OK);
     assert_false(json_is_true(json_object_get(result, "more")));
     json_decref(result);
     assert_int_equal(total_of(t(SEARCH_ANY, "gone"), 3), 0);

@@ -135,15 +135,14 @@ static void random_op(struct arena *a)
     repo = count ? repos[rnd(count)].id : 1;
     switch (rnd(20)) {
     case 0:
-        run("artifact.delete_tree",
-            json_pack("{s:I, s:s, s:i}", "repo_id", (json_int_t)repo, "path", word(), "limit", 3));
+        run("artifact.delete_tree", json_pack("{s:I, s:s}", "repo_id", (json_int_t)repo, "path", word()));
         return;
     case 1: make_repo(rnd(6)); return;
     case 2:
         if (count > 2)
             run("repo.delete", json_pack("{s:s}", "name", repos[rnd(count)].name));
         return;
-    case 3: run("repo.sweep", json_pack("{s:i}", "limit", 4)); return;
+    case 3: run("repo.sweep", json_object()); return;
     case 4:
         if (count)
             run("repo.move", json_pack("{s:s, s:s}", "name", repos[rnd(count)].name, "new_name",
@@ -416,6 +415,7 @@ static int setup(void **state)
 {
     for (int n = 0; n < NODES; n++)
         fx_meta_open(&nodes[n]);
+    leader.meta->budget.rows = 16; /* sweeps take several steps */
     assert_int_equal(run("alias.put", json_pack("{s:i, s:s, s:{s:s, s:s}}", "repo_id", 0, "name", "default",
                                                 "config", "type", "fs", "path", "/x")),
                      OK);

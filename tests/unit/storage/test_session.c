@@ -152,8 +152,7 @@ static void old_ones_are_swept(void **state)
     int64_t between = fx.now_ms;
     assert_int_equal(open_session("new"), OK);
     assert_true(session_sweep_due(fx.reader, between));
-    assert_int_equal(fx_run(&fx, "session.sweep",
-                            json_pack("{s:I, s:i}", "before_ms", (json_int_t)between, "limit", 500), NULL),
+    assert_int_equal(fx_run(&fx, "session.sweep", json_pack("{s:I}", "before_ms", (json_int_t)between), NULL),
                      OK);
     assert_false(session_sweep_due(fx.reader, between));
     assert_int_equal(size_of("old"), -1);

@@ -3,7 +3,7 @@
  * What:  with `keep_deleted` in the configuration of a hosted repository, every deletion keeps the file's row
  *        here for that time, and with it the object. It does not count for the quota.
  * Use:   restore.h puts files back. Their rows stay here until their time is over.
- * Ops:   deleted.sweep {limit} → {more}: forgets files whose time is over. artifact.commit has the item
+ * Ops:   deleted.sweep {} → {more}: forgets files whose time is over. artifact.commit has the item
  *        "restore" {path}, and "put" accepts the key of a file that is kept here.
  *        deleted.lose {store, key} → {more}: forgets the files of an object that is lost for good. */
 #ifndef PANTERA_META_DELETED_H

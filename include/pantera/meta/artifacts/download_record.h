@@ -7,7 +7,7 @@
  * Ops:     download.record {node, incarnation, sequence, wall_ms, sent, complete, stopped, dropped?: [from,
  *            until], downloads: [[enum download_field]]}. Times without a unit are of the node's monotonic
  *            clock, on which `sent` is `wall_ms`. A repeated `sequence` changes nothing.
- *          download.sweep {}: one step of erasing users, and of applying the limits.
+ *          download.sweep {} → {more}: one step of erasing users, and of applying the limits.
  * Upgrade: with an older schema the readers find nothing, and no period is complete.
  * Threads: the reader's. A popular package has many rows, so use download_records_each on the pool. */
 #ifndef PANTERA_META_DOWNLOAD_RECORD_H

@@ -3,7 +3,7 @@
  * written last (suite.h).
  * Ops:     items of artifact.commit: "queue" {path: the package}: it has changed. "indexed" {path,
  *            serial}: the indexes contain its change `serial`. "queue_all" {path, suffix}: as "queue" for
- *            each package that has a file at path + package + suffix.
+ *            each package that has a file at path + package + suffix; "indexed" adds those that did not fit.
  * Threads: the reader's. */
 #ifndef PANTERA_META_INDEX_QUEUE_H
 #define PANTERA_META_INDEX_QUEUE_H

@@ -9,7 +9,7 @@
  *       session.append {id, repo_id, offset, key, store, size, sha256} → {size}. RANGE: the
  *         session's size is not `offset`; NOT_FOUND; UNAVAILABLE: the key is no longer reserved.
  *       session.cancel {id, repo_id}. NOT_FOUND.
- *       session.sweep {before_ms, limit} → {deleted}: deletes sessions that were not used since
+ *       session.sweep {before_ms} → {deleted, more}: deletes sessions that were not used since
  *         `before_ms`. */
 #ifndef PANTERA_META_SESSION_H
 #define PANTERA_META_SESSION_H

@@ -6,7 +6,7 @@
  *            claim `token`.
  *          upstream.seen {repo_id, path, upstream: {…}, token?, name?, version?}: updates only the row,
  *            because the file has not changed upstream. `name` and `version` correct those of the artifact.
- *          upstream.purge {repo_id, path, tree, limit?} → {deleted, more}: deletes the artifact and
+ *          upstream.purge {repo_id, path, tree} → {deleted, more}: deletes the artifact and
  *            the row of `path`, with `tree` also everything below it ("": everything), and makes
  *            nodes forget which paths are missing upstream. Repeat it while there is more.
  *          fetch.claim {repo_id, path, node, incarnation, token, ttl_ms} → {granted}: also prolongs

@@ -2,10 +2,10 @@
 /* The cooldown blocks versions that upstream has published only recently.
  * Here are its rows: the configuration, blocked versions, and decisions by people. cooldown_decide
  * (registry.h) decides whether a version is blocked.
- * Ops:     cooldown.config {patch, by?, limit?} → {more}: changes the configuration, then updates
- *            `limit` blocks: deletes those of repositories without cooldown and sets a new end for
- *            the others. Repeat it with the same arguments while there is more.
- *          cooldown.review {repo_id, limit?} → {more}: the same for one repository with a new
+ * Ops:     cooldown.config {patch, by?, after} → {more, after}: changes the configuration, then deletes the
+ *            blocks of repositories without cooldown and sets a new end for the others. `after` is {} at
+ *            first. While there is more, repeat it with the result's `after` and with `continued`.
+ *          cooldown.review {repo_id, after} → {more, after}: the same for one repository with a new
  *            configuration. repo.put has done the first step.
  *          cooldown.block {repo_id, package, version, reason, released_ms, until_ms} → {blocked}:
  *            false if somebody has allowed the version meanwhile. until_ms 0: for ever. For
@@ -18,7 +18,7 @@
  *          cooldown.unexempt {id, by?}
  *          cooldown.unblock {repo, package, version, by?}: allows a version (released.h), even if it is
  *            not blocked now.
- *          cooldown.unblock_all {repo, before_ms?, by?, limit?} → {unblocked, more, before_ms}:
+ *          cooldown.unblock_all {repo, before_ms?, by?} → {unblocked, more, before_ms}:
  *            while there is more, repeat it with the before_ms of the first answer.
  * Threads: the reader's. */
 #ifndef PANTERA_META_COOLDOWN_H

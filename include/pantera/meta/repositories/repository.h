@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Rows of repositories.
  * Ops: repo.put {name, type, storage, config, by, expect: "create"|"update"|"any", project?} → {id,
- *        created, more}: more: the caller must propose cooldown.review to update the remaining blocks.
+ *        created, more, after}: more: the caller must propose cooldown.review for the other blocks.
  *        project: meta/accounts/project.h. based_on?: CONFLICT unless this is the text of the
  * stored configuration.
  *      repo.quickstart {name, puts: [arguments of repo.put]} → {created: [names]}: creates those that are
  *        missing. CONFLICT: one exists with another type, or without the members or remotes.
- *      repo.delete {name, by, if_empty?: bool}: CONFLICT; repo.move {name, new_name, by}; repo.sweep {limit}
+ *      repo.delete {name, by, if_empty?: bool}: CONFLICT; repo.move {name, new_name, by}; repo.sweep {}
  *        → {swept, more}.
  * The user `by` needs the right to read the repository, and also every direct and indirect member
  * of a group (meta_set_hidden). Without `by` the server itself acts, and nothing is checked.

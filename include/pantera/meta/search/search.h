@@ -10,7 +10,7 @@
  *          nodes.
  * Threads: the reader's. Strings are the arena's.
  * Ops:     search.reindex {by?} → {generation}: every node builds its index anew.
- *          artifact.delete_tree {repo_id, path, limit ≤ 500} → {deleted, more}: deletes `path` and
+ *          artifact.delete_tree {repo_id, path} → {deleted, more}: deletes `path` and
  *            everything below it. Repeat it while there is more. NOT_FOUND: there was nothing. */
 #ifndef PANTERA_META_SEARCH_H
 #define PANTERA_META_SEARCH_H
