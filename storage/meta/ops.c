@@ -14,9 +14,11 @@ static const struct op_row {
     int since;
     unsigned flags;
 } ops[] = {
+#define GROWS(reason) 0
 #define OP(suffix, name, since, flags) { name, op_##suffix, since, flags },
 #include "storage/meta/ops.def"
 #undef OP
+#undef GROWS
 };
 
 static const struct op_row *op_row_find(const char *name)

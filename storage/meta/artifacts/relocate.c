@@ -8,8 +8,6 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { FILES_AT_A_TIME = 5000 }; /* with the same bytes, of one operation */
-
 /* --- reading --- */
 
 /* The files of repository ?1 after path ?2 whose bytes are not in store ?3. */
@@ -69,21 +67,32 @@ static int64_t blob_of(struct txn *t, const char *store, const unsigned char sha
     return id;
 }
 
-/* Gives the files of a repository with the blob `from` the blob `to`. Returns their number. */
+/* False: no file of the repository has the blob `from` any more. */
+static bool file_give(struct txn *t, int64_t repo_id, int64_t from, int64_t to)
+{
+    check(
+        !sql_do(t,
+                "UPDATE artifact SET blob_id = ?1 WHERE repo_id = ?2 AND path = "
+                "(SELECT path FROM artifact INDEXED BY artifact_by_blob WHERE blob_id = ?3 AND repo_id = ?2)",
+                "iii", to, repo_id, from));
+    if (sql_changes(t))
+        return true;
+    check(!sql_do(t,
+                  "UPDATE deleted_artifact SET blob_id = ?1 WHERE id = (SELECT id FROM deleted_artifact "
+                  "INDEXED BY deleted_artifact_by_blob WHERE blob_id = ?3 AND repo_id = ?2)",
+                  "iii", to, repo_id, from));
+    return sql_changes(t) > 0;
+}
+
+/* Gives the files of a repository with the blob `from` the blob `to`, as far as the budget goes. Returns their
+ * number. The job comes back for the others. */
 static int64_t files_give(struct txn *t, int64_t repo_id, int64_t from, int64_t to)
 {
-    int64_t n;
+    int64_t n = 0;
 
-    check(!sql_do(t,
-                  "UPDATE artifact SET blob_id = ?1 WHERE repo_id = ?2 AND path IN "
-                  "(SELECT path FROM artifact WHERE blob_id = ?3 AND repo_id = ?2 LIMIT ?4)",
-                  "iiii", to, repo_id, from, (int64_t)FILES_AT_A_TIME));
-    n = sql_changes(t);
-    check(!sql_do(t,
-                  "UPDATE deleted_artifact SET blob_id = ?1 WHERE id IN "
-                  "(SELECT id FROM deleted_artifact WHERE blob_id = ?3 AND repo_id = ?2 LIMIT ?4)",
-                  "iiii", to, repo_id, from, (int64_t)FILES_AT_A_TIME));
-    return n + sql_changes(t);
+    while ((n == 0 || !txn_spent(t)) && file_give(t, repo_id, from, to))
+        n++;
+    return n;
 }
 
 /* Makes a blob without references of the object `key`, which is a copy of the blob `from`. */
