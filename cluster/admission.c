@@ -56,9 +56,14 @@ static bool known_here(struct cluster *c, int id)
     return configured(c, id) || !others_configured(c);
 }
 
+bool admission_excludes(struct cluster *c, int id)
+{
+    return c->replica.schema >= V0_2 && meta_excluded(c->reader, id);
+}
+
 bool admission_welcome(struct cluster *c, int id)
 {
-    return configured(c, id) && !meta_excluded(c->reader, id);
+    return configured(c, id) && !admission_excludes(c, id);
 }
 
 /* Is `id` a member by the newest configuration that we know? It may come from another member's
@@ -91,7 +96,7 @@ static void shut_out(struct cluster *c)
         struct peer *p = &c->peers[i];
         if (!p->id || p->id == c->options->id)
             continue;
-        bool excluded = !admission_member(c, p->id) && meta_excluded(c->reader, p->id);
+        bool excluded = !admission_member(c, p->id) && admission_excludes(c, p->id);
         if (excluded && !p->excluded)
             log_info("cluster", "node %d was removed from the cluster: its connections are closed", p->id);
         p->excluded = excluded;
@@ -123,7 +128,7 @@ static void look_for_removal(struct cluster *c)
     if (now < c->removal_looked_us + LOOK_EVERY_MS * 1000)
         return;
     c->removal_looked_us = now;
-    atomic_store(&c->is_leaving, meta_excluded(c->reader, c->options->id));
+    atomic_store(&c->is_leaving, admission_excludes(c, c->options->id));
 }
 
 void admission_step(struct cluster *c)
@@ -145,7 +150,7 @@ bool admission_may_join(struct cluster *c, struct peer *p, const char *address)
 {
     if (admission_welcome(c, p->id))
         return true;
-    bool excluded = meta_excluded(c->reader, p->id);
+    bool excluded = admission_excludes(c, p->id);
     uint64_t now = clock_mono_us();
     if (now >= p->warned_us)
         log_warn("cluster", "node %d (%s) wants to join%s: 'pantera cluster add %d %s' would let it", p->id,
@@ -220,7 +225,7 @@ static void on_recorded(struct proposal *done)
 
 void admission_record(struct cluster *c, bool add, int id, const char *address, struct proposal *command)
 {
-    if (meta_schema(c->meta) < V0_2) { /* an older schema, until every member runs this version */
+    if (c->replica.schema < V0_2) { /* an older schema, until every member runs this version */
         members_change(c, add, id, address, command);
         return;
     }

@@ -15,7 +15,7 @@ enum { JUDGE_EVERY_MS = 1000 };
 /* Older releases neither read chained entries nor report their chain. */
 bool agreement_is_on(const struct cluster *c)
 {
-    return meta_schema(c->meta) >= V0_4;
+    return c->replica.schema >= V0_4;
 }
 
 /* --- the leader's own chain --- */
@@ -23,9 +23,8 @@ bool agreement_is_on(const struct cluster *c)
 void agreement_applied(struct cluster *c)
 {
     struct agreement *a = &c->agreement;
-    struct meta_history own;
+    struct meta_history own = c->replica.history;
 
-    meta_history(c->meta, &own);
     a->trail[a->trail_count++ % TRAIL_ENTRIES] =
         (struct trail_entry){ .index = own.index, .chain = own.chain };
 }
@@ -52,16 +51,15 @@ static const struct trail_entry *trail_at(const struct agreement *a, uint64_t in
 
 void agreement_report_write(struct cluster *c, struct buf *b)
 {
-    struct meta_history own;
+    struct meta_history own = c->replica.history;
 
-    meta_history(c->meta, &own);
-    buf_u64(b, c->diverged ? 0 : meta_applied(c->meta));
+    buf_u64(b, c->diverged ? 0 : c->replica.applied);
     buf_u64(b, own.chain);
 }
 
 void agreement_report_read(struct cluster *c, struct peer *p, struct cursor *at)
 {
-    uint64_t index = cursor_u64(at), chain = cursor_u64(at), own_index = raft_last_applied(&c->raft);
+    uint64_t index = cursor_u64(at), chain = cursor_u64(at), own_index = node_applied(c);
 
     if (at->bad || !c->leader || !guard_own_applied(&c->guard)) /* bad: older versions do not send it */
         return;

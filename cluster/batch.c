@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Group commit on the leader. All waiting operations run in one open transaction, and its changeset
- * becomes one log entry. When raft has committed the entry, the transaction is committed. The
- * answers are sent when a majority and every member with a lease have applied the entry (the fence).
- * Only one entry is in flight at a time: this also avoids libraft's starvation (guard.h, rule 4). */
+/* Group commit on the leader. The writer runs waiting operations in one open transaction until the budget is
+ * spent, and its changeset becomes one log entry. When raft has committed the entry, the writer commits the
+ * transaction. The answers are sent when a majority and every member with a lease have applied the entry.
+ *
+ *   queue → EXECUTING (the writer) → IN FLIGHT (raft) → FENCING (the replicas) → answered
+ *
+ * Only one batch executes or is in flight at a time: this also avoids libraft's starvation (guard.h, rule 4). */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,11 +15,16 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
-#include "pantera/base/text.h"
+#include "pantera/meta/batch.h"
 #include "pantera/meta/replay.h"
+
+enum { SLOW_OPERATION_US = 1000000 };
 
 struct outcome {
     struct proposal *proposal;
+    /* The writer has its own name and arguments, because it may outlive an abandoned proposal. */
+    char op[64];
+    json_t *args;
     enum err err;
     struct why why;
     json_t *result;
@@ -25,9 +34,15 @@ struct batch {
     struct batch *next;
     struct raft_apply apply;
     struct cluster *cluster;
-    uint64_t id, index, proposed_us, fenced_us;
-    int migration;
-    bool waited; /* its answers had to wait for a member */
+    uint64_t id, index, began_us, proposed_us, fenced_us;
+    int64_t now_ms;
+    const struct seal_key *key;
+    const void *changes; /* of the open transaction */
+    size_t changes_size;
+    bool is_background;
+    bool is_abandoned; /* its proposals have gone back while the writer was running it */
+    bool waited;       /* its answers had to wait for a member */
+    atomic_uint executed;
     unsigned count;
     struct outcome outcomes[];
 };
@@ -38,6 +53,7 @@ void batch_enqueue(struct cluster *c, struct proposal *p)
         proposal_finish(c, p, ERR_NOT_LEADER, NULL, NULL, 0);
         return;
     }
+    p->flags = meta_op_flags(p->op, p->args);
     p->next = NULL;
     *c->queue_tail = p;
     c->queue_tail = &p->next;
@@ -49,19 +65,37 @@ bool batch_is_ours(struct cluster *c, uint64_t batch_id)
     return c->in_flight && c->in_flight->id == batch_id;
 }
 
+bool batch_is_under_way(const struct cluster *c)
+{
+    return (c->executing || c->in_flight || c->fencing) && !writer_hangs(c);
+}
+
+/* After a background step, other writes come first for as long as the step has taken. */
+static void batch_free(struct cluster *c, struct batch *b)
+{
+    uint64_t now = clock_mono_us();
+    if (b->is_background)
+        c->background_at_us = now + (now - b->began_us);
+    for (unsigned i = 0; i < b->count; i++) {
+        json_decref(b->outcomes[i].args);
+        json_decref(b->outcomes[i].result);
+    }
+    free(b);
+}
+
 /* Answers all proposals of a batch, with their own outcomes or with the error `all`. Frees it. */
 static void answer(struct cluster *c, struct batch *b, enum err all)
 {
     for (unsigned i = 0; i < b->count; i++) {
         struct outcome *o = &b->outcomes[i];
         if (all) {
-            json_decref(o->result);
             proposal_finish(c, o->proposal, all, NULL, NULL, 0);
         } else {
             proposal_finish(c, o->proposal, o->err, &o->why, o->result, b->index);
+            o->result = NULL;
         }
     }
-    free(b);
+    batch_free(c, b);
 }
 
 static void to_fence(struct cluster *c, struct batch *b)
@@ -79,7 +113,7 @@ void batch_fence_step(struct cluster *c)
 {
     while (c->fencing) {
         struct batch *b = c->fencing;
-        bool agreed = agreement_reaches(c, b->index);
+        bool agreed = node_applied(c) >= b->index && agreement_reaches(c, b->index);
         if (!agreed && c->leader && clock_mono_us() - b->fenced_us < AGREEMENT_WITHIN_US)
             return;
         if (agreed && lease_holder_behind(c, b->index)) {
@@ -97,51 +131,9 @@ void batch_fence_step(struct cluster *c)
     }
 }
 
-/* raft has committed the entry in flight: commits its transaction. */
-void batch_applied(struct cluster *c, uint64_t index)
+void batch_committed(struct cluster *c, uint64_t index)
 {
-    struct batch *b = c->in_flight;
-    b->index = index;
-    if (b->migration)
-        meta_apply_migration(c->meta, index, b->migration);
-    else
-        meta_batch_commit(c->meta, index);
-}
-
-/* --- gathering ---
- * A commit that stores files rewrites about twenty pages of the replica, and only a few more for each
- * further file. So when several clients upload at once, the next batch waits for as many operations as were
- * under way at the last commit, but only until GATHER_MS after it. One client alone never waits,
- * and any other operation starts the batch at once. */
-
-enum { GATHER_MS = 5, GATHER_ENOUGH = 16 };
-
-/* Not the operations of uploads in several steps: waiting makes their quick steps as slow as the others. */
-static bool may_wait(const struct proposal *p)
-{
-    return strcmp(p->op, "artifact.put") == 0 || strcmp(p->op, "artifact.cache") == 0;
-}
-
-static void on_gathered(uv_timer_t *timer)
-{
-    container_of(timer, struct cluster, gathering)->crowd = 0;
-}
-
-static void gather_begin(struct cluster *c, const struct batch *committed)
-{
-    c->crowd = committed->count + c->queued;
-    if (c->crowd > 1 && !c->stopping)
-        uv_timer_start(&c->gathering, on_gathered, GATHER_MS, 0);
-}
-
-static bool is_gathering(const struct cluster *c)
-{
-    if (c->queued >= c->crowd || c->queued >= GATHER_ENOUGH)
-        return false;
-    for (const struct proposal *p = c->queue; p; p = p->next)
-        if (!may_wait(p))
-            return false;
-    return true;
+    c->in_flight->index = index;
 }
 
 /* --- the entry in flight --- */
@@ -154,22 +146,19 @@ static void on_applied(struct raft_apply *req, int status, void *result)
     if (status == 0) {
         histogram_add(&c->commit_times, clock_mono_us() - b->proposed_us);
         pace_committed(c, b->index, b->proposed_us);
-        gather_begin(c, b);
+        proposal_queue_gather(c, b->count);
         to_fence(c, b);
         return;
     }
     log_warn("cluster", "batch of %u operations: %s; its outcome is unknown", b->count,
              raft_strerror(status));
-    if (!b->migration && meta_batch_open(c->meta))
-        meta_batch_rollback(c->meta);
     answer(c, b, ERR_OUTCOME_UNKNOWN);
 }
 
 static bool propose(struct cluster *c, struct batch *b, enum entry_kind kind, const void *data, size_t size)
 {
     struct raft_buffer buf;
-    struct meta_history history;
-    meta_history(c->meta, &history);
+    struct meta_history history = c->replica.history;
     struct entry e = {
         .kind = kind, .batch_id = b->id, .payload = data, .payload_size = size, .chain = history.chain
     };
@@ -191,52 +180,12 @@ static bool propose(struct cluster *c, struct batch *b, enum entry_kind kind, co
     return false;
 }
 
-/* Deletions stay possible on a full disk, because they free space. */
-static bool frees_space(const char *op)
-{
-    return text_has_suffix(op, ".delete") || strcmp(op, "garbage.done") == 0 ||
-           strcmp(op, "repo.sweep") == 0 || strcmp(op, "token.sweep") == 0;
-}
-
-static struct proposal *take(struct cluster *c)
-{
-    struct proposal *p = c->queue;
-    c->queue = p->next;
-    if (!c->queue)
-        c->queue_tail = &c->queue;
-    c->queued--;
-    return p;
-}
-
-static void run_one(struct cluster *c, struct outcome *o, struct proposal *p, int64_t now)
-{
-    o->proposal = p;
-    json_t *args = p->args;
-    p->args = NULL;
-    int full_node;
-    /* A member with a full disk cannot store the entry: its process would end, and again at every start. */
-    if (lease_worst_disk(c, &full_node) == DISK_FULL && !frees_space(p->op)) {
-        json_decref(args);
-        o->err = fail(&o->why, ERR_NO_SPACE, "the disk of node %d is full; only deletions are possible",
-                      full_node);
-        return;
-    }
-    if ((o->err = upgrade_refuses(c, p->op, args, &o->why))) {
-        json_decref(args);
-        return;
-    }
-    o->err = meta_batch_run(c->meta, p->op, args, now, cluster_seal_key(c), &o->result, &o->why);
-    if (o->err && o->err != ERR_NOT_FOUND && o->err != ERR_CONFLICT)
-        log_debug("cluster", "%s: %s", p->op, why_text(&o->why, o->err));
-}
-
 static void propose_migration(struct cluster *c, int number)
 {
     struct batch *b = calloc(1, sizeof *b);
     check(b != NULL);
     b->cluster = c;
     b->id = batch_id_new(clock_wall_ms());
-    b->migration = number;
     unsigned char payload[4] = { (unsigned char)number, (unsigned char)(number >> 8),
                                  (unsigned char)(number >> 16), (unsigned char)(number >> 24) };
     if (!propose(c, b, ENTRY_MIGRATE, payload, sizeof payload))
@@ -249,38 +198,137 @@ static enum entry_kind changeset_kind(const struct cluster *c)
     return agreement_is_on(c) && voters_count(c) > 1 ? ENTRY_CHAINED : ENTRY_CHANGESET;
 }
 
-static void run_waiting(struct cluster *c)
+/* --- on the writer's thread --- */
+
+static void execute_one(const struct batch *b, struct meta *meta, struct outcome *o)
 {
-    unsigned most = c->queued < MOST_BATCH_OPS ? c->queued : MOST_BATCH_OPS;
-    struct batch *b = calloc(1, sizeof *b + most * sizeof b->outcomes[0]);
+    uint64_t began_us = clock_mono_us();
+    /* The operation changes its arguments, and it may have to run again in another batch. */
+    o->err = meta_batch_run(meta, o->op, json_copy(o->args), b->now_ms, b->key, &o->result, &o->why);
+    uint64_t took_us = clock_mono_us() - began_us;
+    if (took_us >= SLOW_OPERATION_US)
+        log_warn("cluster", "%s took %llu ms; other writes had to wait", o->op,
+                 (unsigned long long)took_us / 1000);
+    if (o->err && o->err != ERR_NOT_FOUND && o->err != ERR_CONFLICT)
+        log_debug("cluster", "%s: %s", o->op, why_text(&o->why, o->err));
+}
+
+static void execute_run(struct cluster *c, struct meta *meta)
+{
+    struct batch *b = c->executing;
+    meta_batch_begin(meta);
+    do {
+        struct outcome *o = &b->outcomes[b->executed];
+        execute_one(b, meta, o);
+        if (o->err == ERR_TOO_BIG && b->executed > 0)
+            break; /* it may fit into an entry of its own */
+        b->executed++;
+    } while (b->executed < b->count && !meta_batch_is_spent(meta));
+    meta_batch_changeset(meta, &b->changes, &b->changes_size);
+    if (b->changes_size == 0)
+        meta_batch_rollback(meta);
+}
+
+/* --- before and after the writer --- */
+
+/* Shortens the batch to `count` operations. The others wait again, in their old order. */
+static void return_operations(struct cluster *c, struct batch *b, unsigned count)
+{
+    while (b->count > count) {
+        struct outcome *o = &b->outcomes[--b->count];
+        proposal_queue_return(c, o->proposal);
+        json_decref(o->args);
+        json_decref(o->result);
+    }
+}
+
+/* The writer rolls back an open batch that is not in flight. */
+static void execute_done(struct cluster *c)
+{
+    struct batch *b = c->executing;
+    c->executing = NULL;
+    if (b->is_abandoned) {
+        batch_free(c, b);
+        return;
+    }
+    return_operations(c, b, b->executed);
+    atomic_fetch_add(&c->f_ops, b->count);
+    if (b->changes_size == 0) { /* no changes, so no entry; the fence applies as for reads */
+        b->index = node_applied(c);
+        to_fence(c, b);
+    } else if (!propose(c, b, changeset_kind(c), b->changes, b->changes_size)) {
+        return_operations(c, b, 0);
+        batch_free(c, b);
+    }
+}
+
+void batch_abandon(struct cluster *c)
+{
+    struct batch *b = c->executing;
+    struct why why;
+    if (!b || b->is_abandoned)
+        return;
+    b->is_abandoned = true;
+    /* The operation that hangs here could do the same to each further leader. */
+    unsigned hanging = writer_hangs(c) ? atomic_load(&b->executed) : b->count;
+    fail(&why, ERR_UNAVAILABLE, "the write took too long, and was not stored");
+    for (unsigned i = b->count; i-- > 0;) {
+        if (i == hanging)
+            proposal_finish(c, b->outcomes[i].proposal, ERR_UNAVAILABLE, &why, NULL, 0);
+        else
+            proposal_queue_return(c, b->outcomes[i].proposal);
+    }
+}
+
+/* False: the proposal is answered, or is no operation. */
+static bool admit(struct cluster *c, struct proposal *p)
+{
+    struct why why;
+    int full_node;
+    enum err e;
+    if (strncmp(p->op, "cluster.", 8) == 0) {
+        members_command(c, p); /* it was waiting for a leader, and this node leads now */
+        return false;
+    }
+    /* A member with a full disk cannot store the entry: its process would end, and again at every start. */
+    if (lease_worst_disk(c, &full_node) == DISK_FULL && !(p->flags & OP_FREES_SPACE))
+        e = fail(&why, ERR_NO_SPACE, "the disk of node %d is full; only deletions are possible", full_node);
+    else
+        e = upgrade_refuses(c, p->op, p->args, &why);
+    if (e)
+        proposal_finish(c, p, e, &why, NULL, 0);
+    return e == OK;
+}
+
+static void execute_waiting(struct cluster *c)
+{
+    static const struct writer_job execute_job = { execute_run, execute_done };
+    struct proposal *taken[MOST_BATCH_OPS];
+    unsigned taken_count = proposal_queue_take(c, taken), count = 0;
+    for (unsigned i = 0; i < taken_count; i++)
+        if (admit(c, taken[i]))
+            taken[count++] = taken[i];
+    if (count == 0)
+        return;
+
+    struct batch *b = calloc(1, sizeof *b + count * sizeof b->outcomes[0]);
     check(b != NULL);
     b->cluster = c;
-    int64_t now = clock_wall_ms();
-    b->id = batch_id_new(now);
-    const void *changes;
-    size_t size;
-    meta_batch_begin(c->meta);
-    while (b->count < most && c->queue) {
-        struct proposal *p = take(c);
-        if (strncmp(p->op, "cluster.", 8) == 0)
-            members_command(c, p); /* it was waiting for a leader, and this node leads now */
-        else
-            run_one(c, &b->outcomes[b->count++], p, now);
+    b->began_us = clock_mono_us();
+    b->now_ms = clock_wall_ms();
+    b->id = batch_id_new(b->now_ms);
+    b->key = cluster_seal_key(c);
+    b->is_background = taken[0]->flags & OP_BACKGROUND;
+    b->count = count;
+    for (unsigned i = 0; i < count; i++) {
+        b->outcomes[i].proposal = taken[i];
+        snprintf(b->outcomes[i].op, sizeof b->outcomes[i].op, "%s", taken[i]->op);
+        b->outcomes[i].args = json_incref(taken[i]->args);
     }
-    atomic_fetch_add(&c->f_ops, b->count);
-    meta_batch_changeset(c->meta, &changes, &size);
-    if (size > LIMIT_ENTRY - 64) {
-        meta_batch_rollback(c->meta);
-        answer(c, b, ERR_TOO_BIG);
-    } else if (size == 0) { /* no changes, so no entry; the fence applies as for reads */
-        meta_batch_rollback(c->meta);
-        b->index = raft_last_applied(&c->raft);
-        to_fence(c, b);
-        batch_fence_step(c);
-    } else if (!propose(c, b, changeset_kind(c), changes, size)) {
-        meta_batch_rollback(c->meta);
-        answer(c, b, ERR_NOT_LEADER);
-    }
+    if (b->is_background)
+        c->background_at_us = UINT64_MAX; /* until batch_free knows how long it took */
+    c->executing = b;
+    writer_submit(c, &execute_job);
 }
 
 /* Proposes the next entry if none is in flight. Migrations come first, because
@@ -292,16 +340,19 @@ void batch_step(struct cluster *c)
         return; /* a leader that stops leaves waiting operations to the next leader */
     if (!agreement_confirms_leader(c) || agreement_opponent(c) || c->health.outvoted)
         return; /* its rows may be wrong */
+    if (!writer_is_free(c))
+        return;
     if (upgrade_is_due(c))
-        propose_migration(c, meta_schema(c->meta) + 1);
-    else if (c->queue && meta_schema(c->meta) >= V0_1 && lease_leader_valid(c) && !is_gathering(c))
-        run_waiting(c);
+        propose_migration(c, c->replica.schema + 1);
+    else if (c->queue && c->replica.schema >= V0_1 && lease_leader_valid(c))
+        execute_waiting(c);
 }
 
 /* Operations in the queue never ran: our own stay there for the new leader, those of peers go back
  * to the peers. raft's callback answers the batch in flight. */
 void batch_lost_leadership(struct cluster *c)
 {
+    batch_abandon(c);
     for (struct proposal **at = &c->queue, *p; (p = *at);) {
         if (!forward_is_remote(p)) {
             at = &p->next;

@@ -43,7 +43,6 @@ struct ballot { /* of the member in the same place of cluster.peers */
 };
 
 struct comparison {
-    struct meta_reader *reader;
     struct round urgent, whole;
     /* the leader's */
     struct round *waiting; /* its question is out; or NULL */
@@ -70,7 +69,6 @@ void compare_open(struct cluster *c)
 
 void compare_close(struct cluster *c)
 {
-    meta_reader_close(c->comparison->reader);
     arena_release(&c->comparison->own_memory);
     free(c->comparison->urgent.after);
     free(c->comparison->whole.after);
@@ -98,17 +96,13 @@ static void round_wake(struct round *round)
     round->repeats = round->table > 0;
 }
 
-/* A connection of its own sees no open batch. */
 static void digest_own_rows(struct cluster *c, const struct round *round)
 {
     struct comparison *cmp = c->comparison;
-    struct why why;
 
-    if (!cmp->reader && !(cmp->reader = meta_reader_open(c->options->data_dir, &why)))
-        log_fatal("cluster", "%s", why.text);
     arena_release(&cmp->own_memory);
     arena_init(&cmp->own_memory);
-    cmp->own = scrub_rows(cmp->reader, &cmp->own_memory, round_table(cmp, round), round->after);
+    cmp->own = scrub_rows(c->reader, &cmp->own_memory, round_table(cmp, round), round->after);
     atomic_fetch_add(&c->f_compared_rows, cmp->own.rows);
 }
 
@@ -117,10 +111,9 @@ static void digest_own_rows(struct cluster *c, const struct round *round)
 void compare_applied(struct cluster *c)
 {
     struct comparison *cmp = c->comparison;
-    struct meta_history own;
+    struct meta_history own = c->replica.history;
     struct buf b;
 
-    meta_history(c->meta, &own);
     if (!cmp->asked.from || own.index != cmp->asked.index || own.chain != cmp->asked.chain)
         return;
     digest_own_rows(c, cmp->asked.round);
@@ -177,10 +170,11 @@ static void question_send(struct cluster *c, struct round *round)
 {
     struct comparison *cmp = c->comparison;
     const char *table = round_table(cmp, round), *after = round->after ? round->after : "";
-    struct meta_history own;
+    struct meta_history own = c->replica.history;
     struct buf b;
 
-    meta_history(c->meta, &own);
+    if (c->writer.backlog) /* the rows could be newer than `own`; the next tick asks */
+        return;
     digest_own_rows(c, round);
     cmp->waiting = round;
     cmp->question_id = random_u64();
@@ -350,6 +344,9 @@ static void question_end(struct cluster *c)
         round_move(round, round->table, cmp->own.last, strlen(cmp->own.last));
     else
         round_move(round, round->table + 1, NULL, 0);
+    /* During an upgrade, older members would not answer for a table that only the new schema has. */
+    while (round_table(cmp, round) && !scrub_has_table(c->reader, round_table(cmp, round)))
+        round->table++;
     if (!round_table(cmp, round))
         round_end(c, round);
 }

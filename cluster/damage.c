@@ -151,9 +151,8 @@ void damage_step(struct cluster *c)
 /* A verdict can reach a node that has been repaired meanwhile, so the node checks that it is meant. */
 static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
 {
-    struct meta_history own;
+    struct meta_history own = c->replica.history;
 
-    meta_history(c->meta, &own);
     if (verdict == VERDICT_INSPECT) {
         inspection_begin(c);
     } else if (verdict == VERDICT_OUTVOTED && !c->health.outvoted) {

@@ -15,6 +15,7 @@ static bool raft_frame(struct cluster *c, int id, const void *data, size_t size)
         return false;
     /* A transfer starts an election at once. The others would take a leader's wrong replica for the truth. */
     bool declines = m.type == RAFT_IO_TIMEOUT_NOW && c->running && !history_may_lead(c);
+    declines = declines || (m.type == RAFT_IO_APPEND_ENTRIES && !writer_takes_entries(c));
     if (c->running && !c->stop_posted && !declines)
         guard_receive(&c->guard, &m);
     else

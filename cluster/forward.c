@@ -211,7 +211,7 @@ static bool leader_is_gone(struct cluster *c, const struct forward *f, uint64_t 
 
 void forward_step(struct cluster *c)
 {
-    uint64_t now = 0, applied = raft_last_applied(&c->raft);
+    uint64_t now = 0, applied = node_applied(c);
     for (struct forward *f = c->forwards, *next; f; f = next) {
         next = f->next;
         if (f->answered && applied >= f->index) {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Which members answer, and which stand aside. A member stands aside if its replica is wrong, or if its disk
  * is low while a majority has room. It then gets no lease, so load balancers avoid it and no write waits for
- * it. A leader in that condition hands over. */
+ * it. A leader in that condition hands over, and so does a leader whose writer hangs. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -150,18 +150,26 @@ bool member_takes_no_log(struct cluster *c, int id)
     return c->leader && id != c->options->id && stands_aside_for_disk(c, id, DISK_FULL);
 }
 
+/* NULL: this node is fit to lead. */
+static const char *unfitness_reason(struct cluster *c)
+{
+    if (writer_hangs(c))
+        return "a write to the replica of this node does not end";
+    if (c->health.outvoted)
+        return "the replica of this node is wrong";
+    return member_stands_aside(c, c->options->id) ? "the disk of this node is nearly full" : NULL;
+}
+
 static void hand_over_if_unfit(struct cluster *c)
 {
-    int self = c->options->id;
+    const char *reason = unfitness_reason(c);
 
-    if (!member_stands_aside(c, self) || c->change_busy || clock_mono_us() < c->hand_over_at_us)
+    if (!reason || c->change_busy || clock_mono_us() < c->hand_over_at_us)
         return;
-    int successor = sound_voter_but(c, self);
+    int successor = sound_voter_but(c, c->options->id);
     if (!successor)
         return;
-    log_warn("cluster", "node %d shall lead, because %s", successor,
-             c->health.outvoted ? "the replica of this node is wrong"
-                                : "the disk of this node is nearly full");
+    log_warn("cluster", "node %d shall lead, because %s", successor, reason);
     c->hand_over_at_us = clock_mono_us() + (uint64_t)HAND_OVER_EVERY_MS * 1000;
     struct proposal *p = calloc(1, sizeof *p);
     check(p != NULL);

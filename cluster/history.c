@@ -114,9 +114,8 @@ void history_begin(struct cluster *c)
 /* Checks an entry that the replica holds already: raft repeats entries after a start. */
 void history_repeated(struct cluster *c, uint64_t index, uint64_t batch_id)
 {
-    struct meta_history own;
+    struct meta_history own = c->replica.history;
     char text[160];
-    meta_history(c->meta, &own);
     if (!batch_is_ours(c, batch_id) && (index != own.index || batch_id == own.batch_id))
         return;
     snprintf(text, sizeof text, "the replica's last change is entry %llu, but the log has another entry %llu",
@@ -135,10 +134,9 @@ static void mismatch(struct cluster *c, uint64_t index, const struct meta_histor
 /* After each applied entry: compares our history if this is the entry that the leader named. */
 void history_applied(struct cluster *c)
 {
-    struct meta_history own;
+    struct meta_history own = c->replica.history;
     if (!c->expected_index)
         return;
-    meta_history(c->meta, &own);
     if (own.index < c->expected_index)
         return;
     if (own.index != c->expected_index || own.chain != c->expected_chain)
@@ -153,8 +151,7 @@ void history_applied(struct cluster *c)
  * the leader's in this term. */
 bool history_matches(struct cluster *c, uint64_t index, uint64_t chain)
 {
-    struct meta_history own;
-    meta_history(c->meta, &own);
+    struct meta_history own = c->replica.history;
     if (own.index > index || (own.index == index && own.chain != chain))
         mismatch(c, index, &own);
     if (own.index == index) {
@@ -199,7 +196,7 @@ void history_greeted(struct cluster *c, const struct hello *h)
 
 bool history_log_is_behind(struct cluster *c)
 {
-    return c->raft.last_stored < meta_applied(c->meta);
+    return c->raft.last_stored < c->replica.applied;
 }
 
 /* --- rule 2 --- */
@@ -217,7 +214,7 @@ void history_claim(struct cluster *c, struct claim *ret)
     *ret = (struct claim){ 0 };
     if (!c->running || c->diverged)
         return;
-    uint64_t replica = meta_applied(c->meta), applied = raft_last_applied(&c->raft);
+    uint64_t replica = c->replica.applied, applied = node_applied(c);
     ret->term = c->raft.current_term;
     ret->applied = replica;
     ret->applied_term = history_term_of(c, replica);
@@ -239,7 +236,7 @@ static bool has_all(const struct raft_request_vote *rv, const struct claim *clai
 static bool has_our_replica(struct cluster *c, const struct raft_request_vote *rv)
 {
     int role;
-    struct claim own = { .applied = meta_applied(c->meta) };
+    struct claim own = { .applied = c->replica.applied };
     own.applied_term = history_term_of(c, own.applied);
     if (own.applied_term)
         return has_all(rv, &own);

@@ -11,6 +11,7 @@
 
 #include "cluster/guard/guard.h"
 #include "cluster/health.h"
+#include "cluster/writer.h"
 #include "pantera/base/buf.h"
 #include "pantera/base/histogram.h"
 #include "pantera/base/loop.h"
@@ -196,7 +197,8 @@ struct cluster {
     bool alone, running, raft_closed, stopping, seeking;
     bool diverged; /* replica does not match: store the log, apply and serve nothing */
     char address[128];
-    struct meta *meta;
+    struct writer writer;
+    struct replica_state replica;
     struct meta_reader *reader;
     uint64_t started_us;
 
@@ -225,7 +227,8 @@ struct cluster {
     /* batches (batch.c) */
     struct proposal *queue, **queue_tail;
     unsigned queued;
-    struct batch *in_flight, *fencing, **fencing_tail;
+    struct batch *executing, *in_flight, *fencing, **fencing_tail;
+    uint64_t background_at_us; /* until then, background operations yield to others */
     uint64_t next_batch_id;
     unsigned crowd;         /* the next batch waits for so many operations on files */
     uv_timer_t gathering;   /* ends that wait */
@@ -305,6 +308,7 @@ void node_start_raft(struct cluster *c);
 bool node_is_member(struct cluster *c, int id, int *ret_role);
 int node_leader(struct cluster *c);                              /* id, or 0 */
 bool node_follows(struct cluster *c, int leader, uint64_t term); /* and does not stop */
+uint64_t node_applied(struct cluster *c); /* the last entry of the log that this node has finished */
 void node_fatal(void *arg, const char *what);
 void node_stop_step(struct cluster *c);
 
@@ -352,14 +356,22 @@ void peer_down(struct cluster *c, int id); /* a connection to or from the peer b
 
 /* batch.c */
 void batch_enqueue(struct cluster *c, struct proposal *p);
-void batch_step(struct cluster *c);                    /* begins the next batch if none is in flight */
-void batch_applied(struct cluster *c, uint64_t index); /* raft has committed our entry */
+void batch_step(struct cluster *c);                      /* begins the next batch if the writer is free */
+void batch_committed(struct cluster *c, uint64_t index); /* raft has committed our entry */
+bool batch_is_under_way(const struct cluster *c);        /* and can be expected to end */
+void batch_abandon(struct cluster *c); /* the operations that the writer runs go back to the queue */
 bool batch_is_ours(struct cluster *c, uint64_t batch_id);
 void batch_fence_step(struct cluster *c);
 void batch_lost_leadership(struct cluster *c);
 void batch_give_up(struct cluster *c); /* raft is closed: the rest gets OUTCOME_UNKNOWN */
 void proposal_finish(struct cluster *c, struct proposal *p, enum err e, const struct why *why, json_t *result,
                      uint64_t index);
+
+/* proposal_queue.c: the operations that wait for a batch, or for a leader */
+void proposal_queue_return(struct cluster *c, struct proposal *p); /* to the front */
+/* Removes the operations of the next batch. Returns their number, which is 0 while uploads gather. */
+unsigned proposal_queue_take(struct cluster *c, struct proposal *ret[MOST_BATCH_OPS]);
+void proposal_queue_gather(struct cluster *c, unsigned committed); /* after a commit of so many operations */
 
 /* forward.c */
 void forward_queue(struct cluster *c); /* sends queued proposals to the leader */
@@ -398,7 +410,8 @@ void lease_started(struct cluster *c); /* before raft_start: we may be bound by 
 
 /* admission.c: which nodes this node listens to, and which stay excluded */
 bool admission_allows(struct cluster *c, int from, enum frame_type type);
-bool admission_welcome(struct cluster *c, int id); /* our settings name it, and nobody removed it */
+bool admission_welcome(struct cluster *c, int id);  /* our settings name it, and nobody removed it */
+bool admission_excludes(struct cluster *c, int id); /* an operator has removed it */
 bool admission_member(struct cluster *c, int id);
 uint64_t admission_index(const struct cluster *c);
 bool admission_may_join(struct cluster *c, struct peer *p, const char *address);

@@ -188,8 +188,7 @@ static void grant(struct cluster *c, struct peer *p, uint64_t member_time)
     buf_u64(&b, c->raft.current_term);
     buf_u64(&b, member_time);
     buf_u32(&b, c->options->lease_ms);
-    struct meta_history history;
-    meta_history(c->meta, &history);
+    struct meta_history history = c->replica.history;
     buf_u64(&b, history.index);
     buf_u64(&b, agreement_is_on(c) ? 0 : history.chain); /* 0: the leader has compared */
     buf_u8(&b, (uint8_t)lease_worst_disk(c, NULL));
@@ -273,7 +272,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     uint64_t term = cursor_u64(&at), leader_time = cursor_u64(&at);
     if (at.bad)
         return false;
-    if (!node_follows(c, from, term))
+    if (!node_follows(c, from, term) || writer_hangs(c)) /* writes do not wait for a silent member */
         return true;
     if (c->lease_term != term) { /* a new term ends older leases */
         atomic_store(&c->current_until_us, 0);
@@ -287,7 +286,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     buf_u64(&b, term);
     buf_u64(&b, leader_time);
     buf_u64(&b, now);
-    buf_u64(&b, raft_last_applied(&c->raft));
+    buf_u64(&b, node_applied(c));
     buf_u8(&b, (uint8_t)disk_state(c->disk));
     agreement_report_write(c, &b);
     peer_send(c, from, FRAME_PONG, b.data, b.length);
@@ -313,7 +312,7 @@ bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
     if (at.bad || lease_ms > 60000)
         return false;
     if (!c->running || c->leader || c->stopping || term != c->raft.current_term || term != c->lease_term ||
-        node_leader(c) != from || meta_schema(c->meta) == 0 || c->diverged || c->health.outvoted ||
+        node_leader(c) != from || c->replica.schema == 0 || c->diverged || c->health.outvoted ||
         !self_is_voter(c) || (chain && !history_matches(c, index, chain)))
         return true;
     if (cursor_left(&at) > 0) /* older versions do not send it */
@@ -326,7 +325,7 @@ bool lease_grant(struct cluster *c, int from, const void *data, size_t size)
 
 void lease_tell_applied(struct cluster *c)
 {
-    uint64_t applied = raft_last_applied(&c->raft);
+    uint64_t applied = node_applied(c);
     int leader = node_leader(c);
     if (c->leader || leader == 0 || applied == c->applied_told)
         return;
@@ -376,5 +375,5 @@ bool lease_may_vote(void *arg, const struct raft_request_vote *rv)
 bool lease_may_campaign(void *arg)
 {
     struct cluster *c = arg;
-    return !c->stopping && history_may_lead(c) && clock_mono_us() >= c->promise_until_us;
+    return !c->stopping && !writer_hangs(c) && history_may_lead(c) && clock_mono_us() >= c->promise_until_us;
 }

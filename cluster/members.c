@@ -84,7 +84,7 @@ void members_change(struct cluster *c, bool add, int id, const char *address, st
     if (add)
         change_add(c, id, address, command);
     else if (c->running && !node_is_member(c, id, NULL) &&
-             meta_excluded(c->reader, id)) /* only the settings named it */
+             admission_excludes(c, id)) /* only the settings named it */
         proposal_finish(c, command, OK, NULL, members_status(c), 0);
     else
         change_remove(c, id, command);
@@ -302,7 +302,7 @@ json_t *members_status(struct cluster *c)
                       self || (p && p->up), "version", upgrade_node_version(c, id));
         if (c->leader) {
             json_object_set_new(m, "applied",
-                                json_integer((json_int_t)(self ? raft_last_applied(&c->raft)
+                                json_integer((json_int_t)(self ? node_applied(c)
                                                           : p  ? p->applied
                                                                : 0)));
             json_object_set_new(m, "slow", json_boolean(p && p->pace.slow));
@@ -316,12 +316,12 @@ json_t *members_status(struct cluster *c)
             lower += conf->servers[j].id < conf->servers[i].id;
         json_array_insert_new(members, lower, m);
     }
-    return json_pack(
-        "{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o, s:s*, s:o, s:s*}", "cluster_id", c->cluster_id, "node",
-        c->options->id, "leader", node_leader(c), "term", (json_int_t)(c->running ? c->raft.current_term : 0),
-        "applied", (json_int_t)meta_applied(c->meta), "schema", meta_schema(c->meta), "current",
-        cluster_current(c), "members", members, "version", release_for_schema(meta_schema(c->meta)),
-        "upgrade", upgrade_status(c), "dispute", health_dispute(c));
+    return json_pack("{s:s, s:i, s:i, s:I, s:I, s:i, s:b, s:o, s:s*, s:o, s:s*}", "cluster_id", c->cluster_id,
+                     "node", c->options->id, "leader", node_leader(c), "term",
+                     (json_int_t)(c->running ? c->raft.current_term : 0), "applied",
+                     (json_int_t)c->replica.applied, "schema", c->replica.schema, "current",
+                     cluster_current(c), "members", members, "version", release_for_schema(c->replica.schema),
+                     "upgrade", upgrade_status(c), "dispute", health_dispute(c));
 }
 
 static void on_transferred(struct raft_transfer *req)
@@ -396,7 +396,7 @@ void members_hand_over(struct cluster *c)
     }
     if (!c->leader) {
         handing_ends(c, OK, NULL); /* this node has lost leadership meanwhile */
-    } else if (c->in_flight || c->fencing) {
+    } else if (batch_is_under_way(c)) {
         if (clock_mono_ms() >= c->change_for->deadline_ms)
             handing_ends(c, fail(&why, ERR_CONFLICT, "a write is under way and does not end"), &why);
     } else {
@@ -431,6 +431,9 @@ void members_command(struct cluster *c, struct proposal *p)
     const char *command = p->op + sizeof "cluster." - 1;
     int id = (int)json_integer_value(json_object_get(p->args, "id"));
     const char *address = json_string_value(json_object_get(p->args, "address"));
+    /* A new leader whose writer hangs never applies its first entry, and must hand over without it. */
+    bool is_ready =
+        c->leader && (guard_own_applied(&c->guard) || (strcmp(command, "transfer") == 0 && writer_hangs(c)));
     if (strcmp(command, "status") == 0) {
         proposal_finish(c, p, OK, NULL, members_status(c), 0);
     } else if (strcmp(command, "recover") == 0) {
@@ -439,7 +442,7 @@ void members_command(struct cluster *c, struct proposal *p)
         compare_command(c, p);
     } else if (!c->leader) {
         batch_enqueue(c, p); /* forwarded like any operation */
-    } else if (c->change_busy || c->departure || !guard_own_applied(&c->guard)) {
+    } else if (c->change_busy || c->departure || !is_ready) {
         fail(&why, ERR_CONFLICT, "another membership change is under way");
         proposal_finish(c, p, ERR_CONFLICT, &why, NULL, 0);
     } else if (strcmp(command, "add") == 0 && id > 0 && address && endpoint_parse(address, &endpoint) &&

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The cluster thread: runs raft on its loop, with the replica as state machine, and calls the other
+/* The cluster thread: runs raft on its loop, passes committed entries to the writer, and calls the other
  * files at the end of every turn. Batches, leases, members and connections have their own files. */
 #include <errno.h>
 #include <stdio.h>
@@ -46,40 +46,15 @@ void node_fatal(void *arg, const char *what)
 
 /* --- the state machine --- */
 
-/* Either this replica or the leader's is wrong if the entry is skipped. The leader finds out which. */
-static void apply_chained(struct cluster *c, uint64_t index, const struct entry *e)
+uint64_t node_applied(struct cluster *c)
 {
-    c->skipped_last_entry = !meta_apply_chained(c->meta, index, e->chain, e->payload, e->payload_size);
-    if (c->skipped_last_entry)
-        atomic_store(&c->current_until_us, 0);
+    uint64_t committed = raft_last_applied(&c->raft);
+    return c->diverged || committed < c->replica.applied ? committed : c->replica.applied;
 }
 
-static void apply_entry(struct cluster *c, uint64_t index, const struct entry *e)
+static raft_index applied_for_guard(void *arg)
 {
-    uint32_t number;
-    if (index <= meta_applied(c->meta)) {
-        history_repeated(c, index, e->batch_id);
-        return;
-    }
-    meta_next_entry(c->meta, e->kind == ENTRY_NOOP ? 0 : e->batch_id);
-    if (batch_is_ours(c, e->batch_id)) {
-        batch_applied(c, index);
-        agreement_applied(c);
-        return;
-    }
-    if (meta_batch_open(c->meta))
-        meta_batch_rollback(c->meta);
-    if (e->kind == ENTRY_CHAINED)
-        apply_chained(c, index, e);
-    else if (e->kind == ENTRY_CHANGESET)
-        meta_apply_changeset(c->meta, index, e->payload, e->payload_size);
-    else if (e->kind == ENTRY_MIGRATE && entry_migration(e, &number))
-        meta_apply_migration(c->meta, index, (int)number);
-    else
-        meta_note_applied(c->meta, index);
-    history_applied(c);
-    agreement_applied(c);
-    compare_applied(c);
+    return node_applied(arg);
 }
 
 static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **ret)
@@ -94,24 +69,30 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
         return 0;
     if (!entry_decode(buf->base, buf->len, &e))
         log_fatal("cluster", "log entry %llu is not one of ours", (unsigned long long)index);
-    apply_entry(c, index, &e);
-    outbox_applied(c, index, &e);
+    if (index <= c->replica.applied) {
+        history_repeated(c, index, e.batch_id);
+        outbox_applied(c, index, &e);
+        return 0;
+    }
+    if (batch_is_ours(c, e.batch_id))
+        batch_committed(c, index);
+    writer_add_entry(c, index, &e);
     return 0;
 }
 
 static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *count)
 {
     struct cluster *c = fsm->data;
-    if (c->diverged || !guard_snapshot_allowed(&c->guard) || meta_batch_open(c->meta))
+    if (c->diverged || !guard_snapshot_allowed(&c->guard))
         return RAFT_BUSY;
     struct manifest *m = raft_calloc(1, sizeof *m);
     *bufs = raft_calloc(1, sizeof **bufs);
     check(m && *bufs);
-    meta_note_applied(c->meta, raft_last_applied(&c->raft));
-    meta_store_applied(c->meta);
     m->magic = MANIFEST_MAGIC;
-    m->applied = meta_applied(c->meta);
-    m->schema = (uint32_t)meta_schema(c->meta);
+    m->applied = raft_last_applied(&c->raft); /* the guard stores the snapshot when the replica has it */
+    if (c->replica.applied > m->applied)
+        m->applied = c->replica.applied;
+    m->schema = (uint32_t)c->replica.schema;
     m->checksum = manifest_checksum(m);
     snprintf(m->cluster_id, sizeof m->cluster_id, "%s", c->cluster_id);
     **bufs = (struct raft_buffer){ m, sizeof *m };
@@ -152,7 +133,7 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
         damage_in_log(c, "the snapshot is not one of ours");
     if (strncmp(m.cluster_id, c->cluster_id, sizeof c->cluster_id) != 0)
         damage_in_log(c, "the snapshot is of another cluster");
-    if (m.applied > meta_applied(c->meta) && !c->diverged) {
+    if (m.applied > c->replica.applied && !c->diverged) {
         resync_mark(c, m.applied);
         node_restart("the log no longer reaches back to our replica; a copy is needed");
     }
@@ -187,9 +168,13 @@ static int on_send(void *arg, const struct raft_message *m)
     /* A node that waits for a copy drops these messages, and each of them carries its whole backlog. */
     if (!p || !p->up || (p->greeted && !p->hello.member) || member_takes_no_log(c, p->id))
         return RAFT_NOCONNECTION;
+    /* The comparisons of replicas rely on the leader applying each entry first. */
+    struct raft_message sent = *m;
+    if (m->type == RAFT_IO_APPEND_ENTRIES && m->append_entries.leader_commit > node_applied(c))
+        sent.append_entries.leader_commit = node_applied(c);
     struct buf b;
     buf_init(&b, WIRE_MESSAGE_MAX);
-    bool good = wire_encode_message(&b, m) && peer_send(c, p->id, FRAME_RAFT, b.data, b.length);
+    bool good = wire_encode_message(&b, &sent) && peer_send(c, p->id, FRAME_RAFT, b.data, b.length);
     buf_free(&b);
     return good ? 0 : RAFT_NOCONNECTION;
 }
@@ -230,7 +215,7 @@ static void publish_figures(struct cluster *c)
     atomic_store(&c->f_term, c->raft.current_term);
     atomic_store(&c->f_last, raft_last_index(&c->raft));
     atomic_store(&c->f_commit, c->raft.commit_index);
-    atomic_store(&c->f_applied, raft_last_applied(&c->raft));
+    atomic_store(&c->f_applied, node_applied(c));
     atomic_store(&c->f_state, (int)raft_state(&c->raft));
     atomic_store(&c->f_leader, node_leader(c));
     atomic_store(&c->f_members, c->raft.configuration.n);
@@ -301,7 +286,7 @@ static void after_raft(void *arg)
 static void tell_commit(struct cluster *c)
 {
     const struct raft_configuration *conf = &c->raft.configuration;
-    raft_index commit = c->raft.commit_index;
+    raft_index commit = node_applied(c);
     bool beat = false;
     for (unsigned i = 0; i < conf->n; i++) {
         struct peer *p = peer_find(c, (int)conf->servers[i].id);
@@ -319,8 +304,7 @@ static void tail(struct cluster *c)
 {
     if (c->running) {
         guard_flush(&c->guard);
-        if (!meta_batch_open(c->meta) && !c->diverged)
-            meta_note_applied(c->meta, raft_last_applied(&c->raft));
+        writer_step(c);
         if (c->leader)
             lease_refresh(c);
         batch_fence_step(c);
@@ -381,9 +365,8 @@ static void on_tick(uv_timer_t *timer)
         outbox_step(c);
         bound_log(c);
         publish_figures(c);
+        c->writer.idle_is_due = true;
     }
-    if (c->running && !meta_batch_open(c->meta))
-        meta_idle(c->meta);
     if (c->stopping)
         node_stop_step(c);
 }
@@ -452,6 +435,7 @@ void node_start_raft(struct cluster *c)
                                  .may_vote = lease_may_vote,
                                  .may_campaign = lease_may_campaign,
                                  .after = after_raft,
+                                 .applied = applied_for_guard,
                                  .fatal = node_fatal };
     guard_install(&c->guard, &c->raft, &hooks);
     raft_set_election_timeout(&c->raft, o->election_ms);
@@ -471,7 +455,7 @@ void node_start_raft(struct cluster *c)
     lease_started(c);
     check_loaded(c, damage_load_log(c), "raft_start");
     c->leader_seen_us = clock_mono_us();
-    if (c->alone && raft_last_index(&c->raft) < meta_applied(c->meta))
+    if (c->alone && raft_last_index(&c->raft) < c->replica.applied)
         history_diverged(c, "the log ends before the replica's last change");
     if (has_others && raft_state(&c->raft) == RAFT_LEADER && history_log_is_behind(c))
         history_leave(c); /* libraft asks nobody before it elects an only member at the start */
@@ -486,11 +470,11 @@ static void setup(struct loop *loop, void *arg)
     history_begin(c);
     damage_begin(c);
     compare_open(c);
-    c->meta = meta_open(c->options->data_dir);
+    writer_open(c);
     c->reader = meta_reader_open(c->options->data_dir, &c->start_why);
     if (!c->reader)
         log_fatal("cluster", "%s", c->start_why.text);
-    c->applied_at_start = meta_applied(c->meta);
+    c->applied_at_start = c->replica.applied;
     if (!c->alone && (c->start_err = link_listen(c, &c->start_why)))
         return;
     uv_timer_init(&loop->uv, &c->tick);
@@ -602,6 +586,7 @@ static void finish_stop(struct raft *r)
     c->raft_closed = c->running;
     c->running = false; /* raft has freed its state: nothing may use it now */
     batch_give_up(c);
+    writer_stop(c);
     tell_all(c, FRAME_DONE);
     link_flush_all(c);
     link_close_all(c);
@@ -629,7 +614,7 @@ static void on_transferred(struct raft_transfer *req)
 void node_stop_step(struct cluster *c)
 {
     bool late = clock_mono_us() > c->stop_deadline_us;
-    bool busy = c->in_flight || c->fencing || c->health.inspection == INSPECTION_RUNS;
+    bool busy = batch_is_under_way(c) || c->health.inspection == INSPECTION_RUNS;
     if (c->stop_posted || (busy && !late))
         return;
     if (c->running && c->leader && others_can_lead(c) && !late) {
@@ -647,6 +632,7 @@ void node_stop_step(struct cluster *c)
     atomic_store(&c->current_until_us, 0);
     tell_all(c, FRAME_BYE);
     link_flush_all(c);
+    batch_abandon(c);
     while (c->queue) {
         struct proposal *p = c->queue;
         c->queue = p->next;
@@ -685,6 +671,7 @@ void cluster_stop(struct cluster *c, unsigned grace_ms)
 {
     if (!c->retired)
         cluster_retire(c, grace_ms);
+    writer_wait(c);
     meta_checkpointer_stop();
     loop_stop(&c->loop);
     loop_join(&c->loop);
@@ -692,7 +679,7 @@ void cluster_stop(struct cluster *c, unsigned grace_ms)
         raft_uv_close(&c->io);
     compare_close(c);
     meta_reader_close(c->reader);
-    meta_close(c->meta);
+    writer_close(c);
     tls_context_free(c->tls_server);
     tls_context_free(c->tls_client);
     for (unsigned i = 0; i < MOST_MEMBERS; i++)

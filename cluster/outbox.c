@@ -102,7 +102,7 @@ void outbox_applied(struct cluster *c, uint64_t index, const struct entry *e)
     struct kept *k = keeps ? kept_new(index, e) : NULL;
 
     pthread_mutex_lock(&o->lock);
-    meta_history(c->meta, &o->head);
+    o->head = c->replica.history;
     if (k) {
         *o->end = k;
         o->end = &k->next;
@@ -268,7 +268,7 @@ void outbox_step(struct cluster *c)
 
     if (!c->leader || !agreement_is_on(c) || !agreement_confirms_leader(c))
         return;
-    uint64_t applied = meta_applied(c->meta);
+    uint64_t applied = c->replica.applied;
     o->confirmed = agreement_reaches(c, applied) ? applied : c->agreement.confirmed;
     if (!atomic_exchange(&o->has_news, false) && clock_mono_ms() < o->tell_at_ms)
         return;

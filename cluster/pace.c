@@ -16,6 +16,7 @@
 
 enum {
     ALWAYS_FAST_US = 10000, /* differences of this size come from schedulers and between zones */
+    SLOW_ENTRY_US = 100000,
     TIMES_THE_MAJORITY = 3,
     DEBT_MOST_US = 2000000,
 };
@@ -42,9 +43,14 @@ static void charge(struct cluster *c, struct peer *p, uint64_t now_us)
 {
     struct pace *m = &p->pace;
 
-    if (!m->index || (!m->slow && p->lease_until_us <= now_us) ||
-        !majority_is_faster(c, now_us - m->proposed_us, now_us))
+    if (!m->index || (!m->slow && p->lease_until_us <= now_us))
         return;
+    if (!majority_is_faster(c, now_us - m->proposed_us, now_us)) {
+        /* The entry is slow on the majority too. The member that finishes last must not pay for all of it. */
+        if (now_us - m->proposed_us > SLOW_ENTRY_US)
+            m->charged_us = now_us;
+        return;
+    }
     m->debt_us += now_us - (m->charged_us > m->proposed_us ? m->charged_us : m->proposed_us);
     m->charged_us = now_us;
 }

@@ -99,7 +99,7 @@ void recover_if_asked(struct cluster *c)
     if (status)
         log_fatal("cluster", "cannot recover: %s (%s)", raft_strerror(status), c->io.errmsg);
     if (folder_has(c->options, "replace-keys")) {
-        meta_drop_signing_keys(c->meta);
+        meta_drop_signing_keys(c->writer.meta);
         log_warn("cluster", "the keys that signed tokens are deleted: everybody has to sign in again");
     }
     c->recoveries++;

@@ -115,7 +115,7 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
             return true;
         }
     /* A member cannot vote until it has its copy, so the copy must not depend on a leader or a lease. */
-    if (needed ? meta_applied(c->meta) < needed : !c->leader && !cluster_current(c)) {
+    if (needed ? c->replica.applied < needed : !c->leader && !cluster_current(c)) {
         refuse(c, from, "this node is not up to date itself");
         return true;
     }
@@ -127,8 +127,6 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size)
         refuse(c, from, "the data folder has less than 128 MiB left");
         return true;
     }
-    if (!meta_batch_open(c->meta))
-        meta_store_applied(c->meta); /* the last entries may have changed nothing in the file */
     struct serve *s = calloc(1, sizeof *s);
     check(s != NULL);
     s->cluster = c;

@@ -76,7 +76,7 @@ static void target_find(struct cluster *c, struct obstacles *found)
 static void obstacles_find(struct cluster *c, struct obstacles *ret)
 {
     struct upgrade_decision decision = meta_upgrade_decision(c->reader);
-    int schema = meta_schema(c->meta), holding_node = c->options->upgrade_hold ? c->options->id : 0;
+    int schema = c->replica.schema, holding_node = c->options->upgrade_hold ? c->options->id : 0;
 
     *ret = (struct obstacles){ .target = meta_schema_known(), .newest_node = c->options->id };
     if (!c->running)
@@ -146,7 +146,7 @@ static int schema_allowed(struct cluster *c)
 /* A leader of 0.3.0 or before knows no holds, and migrates as far as all members say that they know. */
 int upgrade_schema_for_old_leaders(struct cluster *c)
 {
-    int schema = meta_schema(c->meta);
+    int schema = c->replica.schema;
 
     if (schema < V0_1 || schema >= V0_3)
         return meta_schema_known();
@@ -158,11 +158,11 @@ int upgrade_schema_for_old_leaders(struct cluster *c)
 /* The first migration closes the way back, so the leader goes on to its target even if a node leaves. */
 bool upgrade_is_due(struct cluster *c)
 {
-    int schema = meta_schema(c->meta);
+    int schema = c->replica.schema;
 
     if (schema >= meta_schema_known() || !guard_own_applied(&c->guard))
         return false;
-    if (schema >= c->migrating_to && !meta_batch_open(c->meta)) /* an open batch may change the decision */
+    if (schema >= c->migrating_to && writer_is_free(c)) /* a write under way may change the decision */
         c->migrating_to = schema_allowed(c);
     return schema < c->migrating_to;
 }
@@ -171,7 +171,7 @@ bool upgrade_is_due(struct cluster *c)
  * work, so the leases last through them. */
 bool upgrade_pauses_reads(struct cluster *c)
 {
-    int schema = meta_schema(c->meta);
+    int schema = c->replica.schema;
 
     return schema < V0_1 || (schema < V0_3 && upgrade_is_due(c));
 }
@@ -183,7 +183,7 @@ enum err upgrade_refuses(struct cluster *c, const char *op, const json_t *args, 
     struct version_need need = { 0 };
     struct obstacles found;
     char reason[REASON_BYTES];
-    int schema = meta_schema(c->meta);
+    int schema = c->replica.schema;
 
     if (schema >= meta_schema_known())
         return OK;
@@ -197,9 +197,6 @@ enum err upgrade_refuses(struct cluster *c, const char *op, const json_t *args, 
         if (found.all[i].allows < need.schema)
             return fail(why, ERR_UNAVAILABLE, "%s needs cluster version %s, but %s", need.feature,
                         release_for_schema(need.schema), obstacle_text(c, &found.all[i], reason));
-    if (c->leader) /* an earlier operation of this batch has ended the hold */
-        return fail(why, ERR_UNAVAILABLE, "%s needs an upgrade that is just finishing; try again",
-                    need.feature);
     return OK; /* the leader migrates before it runs the next operation */
 }
 
@@ -214,7 +211,7 @@ json_t *upgrade_status(struct cluster *c)
     struct obstacles found;
     char reason[REASON_BYTES];
     json_t *waits_for = json_array();
-    int schema = meta_schema(c->meta);
+    int schema = c->replica.schema;
     bool hold = false, waits_for_node = false;
 
     obstacles_find(c, &found);

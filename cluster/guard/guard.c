@@ -43,6 +43,13 @@ static raft_term current_term(const struct guard *g)
 #endif
 }
 
+static raft_index applied(const struct guard *g)
+{
+    return g->hooks.applied != NULL ? g->hooks.applied(g->hooks.arg) : raft_last_applied(g->raft);
+}
+
+static void resume_snapshot(struct guard *g);
+
 /* ---- in and out of libraft ---- */
 
 static void on_barrier(struct raft_barrier *req, int status)
@@ -305,6 +312,7 @@ void guard_flush(struct guard *g)
         return;
     g->depth++;
     complete_sends(g, false);
+    resume_snapshot(g);
     g->depth--;
     /* A single voter leads before its first tick, and a hook may have asked for a heartbeat. */
     if (g->started && !g->closing && (g->beat_due || (is_leader(g) && g->led != current_term(g)))) {
@@ -334,6 +342,7 @@ static void guarded_close(struct raft_io *io, raft_io_close_cb cb)
     g->closing = true;
     g->closed = cb;
     complete_sends(g, true);
+    resume_snapshot(g);
     free(g->sent);
     g->sent = NULL;
     g->sent_count = g->sent_room = 0;
@@ -442,6 +451,28 @@ static int guarded_put(struct raft_io *io, unsigned trailing, struct raft_io_sna
     return rv;
 }
 
+/* libraft 0.15 takes a snapshot only right after fsm.apply, when the state machine has not finished that
+ * entry yet. So the rest of the snapshot, which begins with fsm.snapshot_async, waits here. */
+static int guarded_async_work(struct raft_io *io, struct raft_io_async_work *req, raft_io_async_work_cb cb)
+{
+    struct guard *g = guard_of(io);
+    g->snapshot_work.req = req;
+    g->snapshot_work.cb = cb;
+    g->snapshot_work.index = raft_last_applied(g->raft);
+    return 0;
+}
+
+static void resume_snapshot(struct guard *g)
+{
+    struct raft_io_async_work *req = g->snapshot_work.req;
+    if (req == NULL || (!g->closing && applied(g) < g->snapshot_work.index))
+        return;
+    g->snapshot_work.req = NULL;
+    int status = g->closing ? RAFT_CANCELED : g->inner.async_work(g->raft->io, req, g->snapshot_work.cb);
+    if (status != 0)
+        g->snapshot_work.cb(req, status);
+}
+
 static int guarded_load(struct raft_io *io, raft_term *term, raft_id *vote, struct raft_snapshot **snapshot,
                         raft_index *start_index, struct raft_entry **entries, size_t *count)
 {
@@ -471,9 +502,14 @@ static void interpose_disk(struct guard *g, struct raft_io *io)
     io->load = guarded_load;
     io->truncate = guarded_truncate;
     io->snapshot_put = guarded_put;
+    io->async_work = guarded_async_work;
 }
 
 #else
+
+static void resume_snapshot(struct guard *g)
+{
+}
 
 static void interpose_disk(struct guard *g, struct raft_io *io)
 {
@@ -565,7 +601,7 @@ raft_index guard_own_index(const struct guard *g)
 bool guard_own_applied(const struct guard *g)
 {
     raft_index own = guard_own_index(g);
-    return own != 0 && raft_last_applied(g->raft) >= own;
+    return own != 0 && applied(g) >= own;
 }
 
 bool guard_snapshot_allowed(const struct guard *g)
@@ -575,6 +611,8 @@ bool guard_snapshot_allowed(const struct guard *g)
     const struct raft *r = g->raft;
 #if !GUARD_FOR_0_15
     if (r->configuration_committed_index > r->last_applied && rule(g, GUARD_RULE_CONFIG))
+        return false;
+    if (applied(g) < r->last_applied) /* libraft 0.22 asks again after its next event */
         return false;
 #endif
     return r->configuration_uncommitted_index == 0 || !rule(g, GUARD_RULE_CONFIG);

@@ -74,6 +74,9 @@ struct guard_hooks {
     /* Called after every tick, message and completed append, outside of libraft: the place to
      * detect a change of state, term or commit index. NULL: not called. */
     void (*after)(void *arg);
+    /* The last entry that the state machine has finished, if it goes on working after fsm.apply has
+     * returned. No snapshot is stored before it has finished the snapshot's entries. NULL: it does not. */
+    raft_index (*applied)(void *arg);
     /* The process cannot continue. Must not return (log_fatal). */
     void (*fatal)(void *arg, const char *what);
 };
@@ -117,6 +120,14 @@ struct guard {
     struct raft_configuration snapshot_members; /* rule 14: of the newest snapshot */
     raft_index snapshot_members_index;
     unsigned changes_writing; /* entries with a configuration that are not on the disk yet */
+
+#ifndef RAFT_VERSION_MINOR
+    struct {                            /* the snapshot that waits for hooks.applied */
+        struct raft_io_async_work *req; /* NULL: none */
+        raft_io_async_work_cb cb;
+        raft_index index;
+    } snapshot_work;
+#endif
 
     raft_id empty[GUARD_MAX_PEERS]; /* peers that said in this term that their log is empty */
     unsigned empty_count;

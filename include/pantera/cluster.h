@@ -93,6 +93,7 @@ struct proposal {
     struct proposal *next;
     struct cluster *cluster;
     uint64_t deadline_ms;
+    unsigned flags; /* enum op_flag */
 };
 /* Calls on_done exactly once, later. The memory of `p` is yours again when on_done begins. */
 void cluster_propose(struct cluster *c, struct proposal *p);

@@ -35,6 +35,7 @@ static const struct queue_rules {
     [WORK_LARGE_INDEXES] = { "large_indexes", 2, 4, 0, MEMORY_LARGE_INDEXES },
     [WORK_SEARCHES] = { "searches", 2, 8, 0, MEMORY_NONE },
     [WORK_UPKEEP] = { "upkeep", 8, 8, 0, MEMORY_NONE },
+    [WORK_WRITER] = { "writer", 1, 1, 0, MEMORY_NONE },
     [WORK_DIRECTORY] = { "directory", 8, 8, 64, MEMORY_NONE },
     [WORK_MAIL] = { "mail", 2, 2, 200, MEMORY_NONE },
     [WORK_NAMES] = { "names", 32, 32, 1024, MEMORY_NONE },

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes to the replica. The leader runs operations in savepoints of one open transaction and takes
+/* Writes to the replica. The leader runs operations in one open transaction and takes
  * their changeset; followers apply changesets. The same transaction stores the applied index. Knows
  * neither raft nor the meaning of tables. */
 #include "pantera/meta.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -161,6 +162,7 @@ struct meta *meta_open(const char *dir)
             m->path, m->schema, meta_schema_known());
     read_history(&m->connection, &m->history);
     connection_expect_fit(false);
+    sqlite3_busy_timeout(db, INT_MAX); /* a long wait is a hanging write, which the cluster handles */
     return m;
 }
 

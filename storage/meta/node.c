@@ -65,8 +65,6 @@ enum err op_member_admit(struct txn *t, const json_t *args, json_t **ret_result,
 
 bool meta_excluded(struct meta_reader *r, int id)
 {
-    if (!reader_has(r, "excluded_member"))
-        return false;
     struct sql *q = sql_read(r, "SELECT 1 FROM excluded_member WHERE id = ?");
     sql_bind(q, "i", (int64_t)id);
     bool excluded = sql_row(q);

@@ -23,6 +23,11 @@ const char *scrub_table(bool urgent, size_t i)
     return urgent ? urgent_tables[i - 1] : change_table(i - 1);
 }
 
+bool scrub_has_table(struct meta_reader *r, const char *table)
+{
+    return strcmp(table, SCHEMA_TABLE) == 0 || reader_has(r, table);
+}
+
 static uint64_t value_digest(sqlite3_value *value)
 {
     int type = sqlite3_value_type(value);

@@ -46,7 +46,7 @@ static void damage_rows(const char *path)
 /* A leader keeps running and leading, because its own writes are the danger. */
 static void damage_leader(void *arg)
 {
-    struct meta *meta = world.at->cluster->meta;
+    struct meta *meta = world.at->cluster->writer.meta;
     if (!meta_batch_open(meta))
         connection_exec(meta->connection.db, "UPDATE setting SET updated_ms = updated_ms + 1");
 }
@@ -55,7 +55,8 @@ void bad_disk_strikes(void)
 {
     char path[512];
     struct machine *m = scenario_any();
-    if (!operator_all_have_all() || meta_schema(m->cluster->meta) < V0_4 || !replicas_are_equal(m->group))
+    if (!operator_all_have_all() || meta_schema(m->cluster->writer.meta) < V0_4 ||
+        !replicas_are_equal(m->group))
         return;
     trace("the disk of node %d is bad", m->id);
     if (m->cluster->leader && chance(3)) {

@@ -17,7 +17,7 @@ static void check_history(const struct machine *m)
 {
     struct history *known = &histories[m->group];
     struct meta_history h;
-    meta_history(m->cluster->meta, &h);
+    meta_history(m->cluster->writer.meta, &h);
     if (!h.chain)
         return;
     if (h.index >= known->count) {
@@ -95,7 +95,7 @@ void check_turn(struct machine *m)
 {
     check_forwards(m);
     check_hold(m);
-    if (m->cluster->meta && !m->cluster->diverged && !scenario.bad_disks)
+    if (m->cluster->writer.meta && !m->cluster->diverged && !scenario.bad_disks)
         check_history(m);
     if (!m->cluster->leader)
         return;
@@ -173,7 +173,7 @@ bool replicas_are_equal(int group)
             return false;
         }
         struct meta_history history;
-        meta_history(m->cluster->meta, &history);
+        meta_history(m->cluster->writer.meta, &history);
         size += (size_t)snprintf(text, sizeof text, "chain %llx\n", (unsigned long long)history.chain);
         check(sqlite3_prepare_v2(db, tables, -1, &names, NULL) == SQLITE_OK);
         while (sqlite3_step(names) == SQLITE_ROW) {

@@ -31,6 +31,7 @@ struct client {
     /* a write */
     struct proposal proposal;
     int value;
+    bool is_acknowledged;
     /* a read */
     int name;
     uint64_t must_see; /* index of the newest write that was acknowledged when the read began */
@@ -66,9 +67,11 @@ static void on_done(struct proposal *p)
     json_decref(p->result);
     trace("client %d: value %d: %s, entry %llu", c->number, c->value, err_name(p->err),
           (unsigned long long)p->index);
+    c->is_acknowledged = p->err == OK;
     if (p->err == OK)
         acknowledged(c, (uint64_t)c->epoch * ENTRIES_AN_EPOCH + p->index);
-    else if (p->err == ERR_NOT_LEADER || (p->err == ERR_CONFLICT && c->node->group))
+    else if (p->err == ERR_NOT_LEADER || p->err == ERR_UNAVAILABLE ||
+             (p->err == ERR_CONFLICT && c->node->group))
         history.fate[c->value] = NEVER_RUN;
     else if (p->err != ERR_OUTCOME_UNKNOWN)
         violated("a write ends with %s: %s", err_name(p->err), p->why.text);
@@ -175,7 +178,7 @@ static void request_arrives(void *arg)
         return;
     }
     c->life = c->node->life;
-    if (chance(2) && history.count < MOST_VALUES - TIMED_WRITES) {
+    if (chance(2) && history.count < MOST_VALUES - 2 * TIMED_WRITES) {
         write_begins(c);
     } else {
         c->value = MOST_VALUES;
@@ -219,6 +222,15 @@ bool clients_satisfied(void)
                                         world.machines[i].cluster->running))
             return false;
     return true;
+}
+
+const bool *clients_write(struct machine *m)
+{
+    struct client *c = calloc(1, sizeof *c);
+    check(c != NULL);
+    c->node = m;
+    write_begins(c);
+    return &c->is_acknowledged;
 }
 
 /* A write that waits for a timer is correct, so no other check notices it. Some slow writes are allowed,

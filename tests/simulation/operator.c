@@ -172,8 +172,8 @@ static bool wants_hold;
 
 static void on_decision_stored(struct proposal *p)
 {
-    if (p->err == OK && wants_hold && !held_schema && meta_applied(p->cluster->meta) >= p->index) {
-        held_schema = meta_schema(p->cluster->meta);
+    if (p->err == OK && wants_hold && !held_schema && meta_applied(p->cluster->writer.meta) >= p->index) {
+        held_schema = meta_schema(p->cluster->writer.meta);
         trace("the upgrade is held at schema %d", held_schema);
     }
     proposal_discard(p);
@@ -210,8 +210,8 @@ void operator_goes_back(struct machine *m)
 
 void check_hold(const struct machine *m)
 {
-    if (held_schema && !m->group && meta_schema(m->cluster->meta) > held_schema)
-        violated("node %d has schema %d during a hold at %d", m->id, meta_schema(m->cluster->meta),
+    if (held_schema && !m->group && meta_schema(m->cluster->writer.meta) > held_schema)
+        violated("node %d has schema %d during a hold at %d", m->id, meta_schema(m->cluster->writer.meta),
                  held_schema);
 }
 
@@ -223,7 +223,7 @@ bool operator_finishes_upgrade(void)
     for (unsigned i = 0; i < GROUP_NODES; i++)
         if (world.machines[i].wanted && world.machines[i].schema < common)
             common = world.machines[i].schema;
-    if (l && meta_schema(l->cluster->meta) >= common)
+    if (l && meta_schema(l->cluster->writer.meta) >= common)
         return true;
     operator_holds(false);
     return false;

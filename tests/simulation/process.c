@@ -157,6 +157,7 @@ void process_ends(const char *why)
     check(m != NULL);
     trace("ends itself: %s", why);
     jmp_buf *end = world.end;
+    world.is_in_writer = false;
     forget(m, KILLED);
     at(between(RESTART_LEAST, RESTART_MOST), NULL, start_again, m);
     longjmp(*end, 1);

@@ -164,11 +164,22 @@ static void hold_upgrade(void)
 
 static void some_fault(void *arg)
 {
-    static void (*const faults[])(void) = {
-        crash,       crash,        stop_well, pause_one,           pause_one,        cut_network,
-        cut_network, slow_network, slow_disk, operator_hands_over, operator_resizes, operator_replaces_a_disk,
-        jump_clock,  hold_upgrade
-    };
+    static void (*const faults[])(void) = { crash,
+                                            crash,
+                                            stop_well,
+                                            pause_one,
+                                            pause_one,
+                                            cut_network,
+                                            cut_network,
+                                            slow_network,
+                                            slow_disk,
+                                            operator_hands_over,
+                                            operator_resizes,
+                                            operator_replaces_a_disk,
+                                            jump_clock,
+                                            hold_upgrade,
+                                            writer_stalls,
+                                            writer_stalls };
     if (world.now_us > FAULTS_FOR)
         return;
     void (*fault)(void) = faults[chance(sizeof faults / sizeof faults[0])];
@@ -247,6 +258,7 @@ static void heal(void)
     network_delay(50, 400);
     for (unsigned i = 0; i < SIM_NODES; i++) {
         world.machines[i].paused_until_us = 0;
+        world.machines[i].writer_stall_us = 0;
         if (world.machines[i].log)
             log_disk_delay(&world.machines[i], 600);
         if (world.machines[i].wanted)
@@ -310,6 +322,8 @@ bool scenario_run(uint64_t seed, const char *dir)
         run_until(world.now_us + SECOND);
     if (!*world.violation)
         clients_check_speed();
+    if (!*world.violation && !scenario.bad_disks && !scenario.groups && chance(2))
+        writer_check_stalls();
     run_until(world.now_us + QUIET);
     for (int group = 0; group < SIM_GROUPS && !*world.violation; group++)
         if (!replicas_are_equal(group))

@@ -102,7 +102,12 @@ void work_submit(struct work *work, struct loop *home, void (*run)(struct work *
 
 void work_submit_to(enum work_queue queue, struct work *work, struct loop *home, work_fn *run, work_fn *done)
 {
-    work_submit(work, home, run, done);
+    if (queue != WORK_WRITER) {
+        work_submit(work, home, run, done);
+        return;
+    }
+    *work = (struct work){ .home = home, .run = run, .done = done };
+    writer_thread_submit(work);
 }
 
 /* --- libuv --- */

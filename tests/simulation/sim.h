@@ -42,6 +42,7 @@ struct machine {
     uv_check_t *check;
     uv_prepare_t *prepare;
     uint64_t paused_until_us; /* SIGSTOP */
+    uint64_t writer_stall_us; /* for the next job of its writer */
     uint64_t led_term;        /* the last term in which it became the leader */
     uint64_t starts, ends;
 };
@@ -52,6 +53,7 @@ struct world {
     struct machine machines[SIM_NODES];
     struct machine *at; /* whose code runs now; NULL: the simulator's own */
     jmp_buf *end;       /* where to go on when this process ends */
+    bool is_in_writer;
     bool trace;
     bool quiet; /* nobody begins a new request */
     uint64_t events;
@@ -109,6 +111,12 @@ void log_disk_delay(struct machine *m, uint64_t most_us);
 void replica_disk_begin(void);
 void replica_disk_closed(struct machine *m, enum ending how);
 
+/* --- slow_writer.c --- */
+void writer_thread_submit(struct work *work);
+void writer_stalls(void); /* a fault */
+/* In a healthy cluster, a slow write costs no lease, and a hanging one only the leadership. */
+void writer_check_stalls(void);
+
 /* --- clients.c, checks.c --- */
 enum { NAMES = 4, ROOT_NAMES = 1, NOBODY = -1 }; /* the first names never leave group 0; no value */
 void clients_name(int name, char ret[32]);
@@ -116,6 +124,7 @@ void clients_begin(unsigned count, uint64_t think_us); /* between two requests, 
 void clients_look(void);                               /* from now on, note on which nodes requests succeed */
 /* This function makes single writes and checks their duration. The other clients must have stopped. */
 void clients_check_speed(void);
+const bool *clients_write(struct machine *m); /* one write; the flag is set when it is acknowledged */
 bool clients_satisfied(void); /* a write and a read have succeeded on each running node since then */
 void check_note_vote(const struct machine *m, raft_term term, raft_id candidate);
 void check_turn(struct machine *m); /* after each turn of a node */

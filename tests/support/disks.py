@@ -2,6 +2,7 @@
 """Volumes that are small enough to fill, or slow. Needs root, for tmpfs mounts and strace."""
 import contextlib
 import os
+import pathlib
 import subprocess
 
 
@@ -37,10 +38,8 @@ def fill(path, name="filler"):
 
 
 @contextlib.contextmanager
-def slow_disk(node, delay_ms):
-    """Meanwhile each write of a running node's log, and each sync of a file, takes so much longer."""
-    calls = "io_submit,fsync,fdatasync"
-    with subprocess.Popen(["strace", "-f", "-o", os.devnull, f"--trace={calls}", "-p", str(node.process.pid),
+def delayed_calls(node, threads, calls, delay_ms):
+    with subprocess.Popen(["strace", "-o", os.devnull, f"--trace={calls}", *threads,
                            f"--inject={calls}:delay_enter={delay_ms}ms"], stderr=subprocess.PIPE) as strace:
         try:
             said = strace.stderr.readline()
@@ -48,3 +47,19 @@ def slow_disk(node, delay_ms):
             yield
         finally:
             strace.kill()
+
+
+def slow_disk(node, delay_ms):
+    """Meanwhile each write of a running node's log, and each sync of a file, takes so much longer."""
+    return delayed_calls(node, ["-f", "-p", str(node.process.pid)], "io_submit,fsync,fdatasync", delay_ms)
+
+
+def slow_writer(node, calls):
+    """Meanwhile these calls of the thread that writes to the replica do not return. The thread exists for 20
+    seconds after a write."""
+    tasks = pathlib.Path(f"/proc/{node.process.pid}/task")
+    for task in tasks.iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # other threads come and go
+            if (task / "comm").read_text() == "writer\n":
+                return delayed_calls(node, ["-p", task.name], calls, 600000)
+    raise AssertionError(f"node {node.id} has no writer")

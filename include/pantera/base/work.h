@@ -17,6 +17,7 @@ enum work_queue {
     WORK_LARGE_INDEXES,
     WORK_SEARCHES,
     WORK_UPKEEP, /* long work of the node itself, such as inspecting the replica */
+    WORK_WRITER, /* all writes to the replica (cluster/writer.c) */
     WORK_DIRECTORY,
     WORK_MAIL,
     WORK_NAMES, /* has no `home` and no `done`, and the end of the process does not wait for it */

@@ -10,6 +10,7 @@
 
 /* The tables of a round, from 0 on; NULL after the last one. The urgent ones decide who may have what. */
 const char *scrub_table(bool urgent, size_t i);
+bool scrub_has_table(struct meta_reader *r, const char *table); /* a name from scrub_table */
 
 struct scrub_digest {
     uint64_t digest;

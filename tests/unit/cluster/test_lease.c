@@ -9,11 +9,8 @@
 
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
-#include "storage/meta/internal.h"
 
 #include <cmocka.h>
-
-static struct meta replica; /* only its applied index is read */
 
 static struct cluster *cluster_made(unsigned election_ms)
 {
@@ -23,7 +20,6 @@ static struct cluster *cluster_made(unsigned election_ms)
     c->own_options.lease_ms = 500;
     c->own_options.id = 2;
     c->options = &c->own_options;
-    c->meta = &replica;
     c->guard.raft = &c->raft;
     return c;
 }
@@ -53,7 +49,7 @@ static void old_configuration_neither_elects_nor_excludes(void **state)
     c->own_options.peer_count = 1;
     c->raft.configuration.servers = &(struct raft_server){ .id = 2, .role = RAFT_VOTER };
     c->raft.configuration.n = 1;
-    replica.applied = 48;
+    c->replica.applied = 48;
     c->raft.last_stored = 47;
     assert_false(lease_may_campaign(c));
     assert_true(admission_member(c, 3));
@@ -61,7 +57,6 @@ static void old_configuration_neither_elects_nor_excludes(void **state)
     c->raft.last_stored = 48;
     assert_true(lease_may_campaign(c));
     assert_false(admission_member(c, 3));
-    replica.applied = 0;
     free(c);
 }
 
@@ -172,7 +167,7 @@ static void a_copy_ahead_of_the_log_decides_the_vote(void **state)
     struct claim claim;
     c->running = true;
     servers[1].role = RAFT_SPARE;
-    replica.applied = 52;
+    c->replica.applied = 52;
     assert_false(may_vote_for_log(c, 4, 3, 54)); /* an older version gave the copy without its term */
     c->copied.index = 52;
     c->copied.term = 3;
@@ -185,7 +180,6 @@ static void a_copy_ahead_of_the_log_decides_the_vote(void **state)
     history_claim(c, &claim);
     assert_int_equal(claim.applied, 52);
     assert_int_equal(claim.applied_term, 3);
-    replica.applied = 0;
     free(c);
 }
 

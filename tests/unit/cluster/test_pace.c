@@ -87,6 +87,14 @@ static void pauses_are_forgiven(void **state)
     }
 }
 
+static void a_stall_of_all_members_is_forgiven(void **state)
+{
+    assert_int_equal(SLOW_AFTER(100, 2, 2, 2, 2), 0);
+    assert_int_equal(SLOW_AFTER(3000, NEVER, NEVER, NEVER, NEVER), 0);
+    assert_int_equal(SLOW_AFTER(40, NEVER, 2, 2, 2), 0);
+    assert_int_equal(SLOW_AFTER(40, 2, 2, 2, 2), 0);
+}
+
 static void an_absent_member_comes_back_at_once(void **state)
 {
     c->peers[0].lease_until_us = (now_ms + 500) * 1000;
@@ -102,6 +110,7 @@ int main(void)
         CASE(a_slow_member_stays_out_until_it_keeps_up),
         CASE(slow_means_slower_than_a_majority),
         CASE(pauses_are_forgiven),
+        CASE(a_stall_of_all_members_is_forgiven),
         CASE(an_absent_member_comes_back_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

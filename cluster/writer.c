@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Hands all writes to the replica to one thread, so that a slow statement, disk or checkpoint delays neither
+ * heartbeats nor leases (ADR 0027). The thread runs one job at a time, and the cluster thread chooses each:
+ *
+ *   1. apply the first committed entry of the backlog; for this node's own entry, commit its batch
+ *   2. roll back a batch whose entry was not proposed, or has an unknown outcome
+ *   3. do a few milliseconds of local upkeep, at most once a tick
+ *   4. on the leader, run the next batch (batch.c)
+ *
+ * libraft takes an entry for applied as soon as it is in the backlog, so all other code asks node_applied. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/internal.h"
+#include "cluster/wire.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/limits.h"
+#include "pantera/base/log.h"
+#include "pantera/base/work.h"
+
+/* Writes wait for ten seconds, so most of those behind a hanging one still reach the next leader. */
+enum { HANGS_AFTER_US = 8000000 };
+#define BACKLOG_BYTES_MAX MIB(32)
+
+struct committed_entry {
+    struct committed_entry *next;
+    uint64_t index;
+    struct entry entry;
+    bool is_own;      /* the open batch has its changes */
+    bool was_skipped; /* it does not fit this replica (agreement.c) */
+    unsigned char payload[];
+};
+
+/* --- jobs --- */
+
+static void replica_state_refresh(struct cluster *c)
+{
+    const struct meta *meta = c->writer.meta;
+
+    c->replica.applied = meta_applied(meta);
+    meta_history(meta, &c->replica.history);
+    c->replica.schema = meta_schema(meta);
+    c->replica.has_open_batch = meta_batch_open(meta);
+}
+
+static void job_run(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, writer.work);
+
+    c->writer.job->run(c, c->writer.meta);
+}
+
+static void job_done(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, writer.work);
+    struct writer *w = &c->writer;
+    const struct writer_job *job = w->job;
+
+    if (writer_hangs(c))
+        log_warn("cluster", "a write to the replica has ended after %llu s",
+                 (unsigned long long)(clock_mono_us() - w->job_began_us) / 1000000);
+    w->job = NULL;
+    replica_state_refresh(c);
+    if (job->done)
+        job->done(c);
+    if (w->is_stopped)
+        uv_sem_post(&w->stopped);
+}
+
+void writer_submit(struct cluster *c, const struct writer_job *job)
+{
+    struct writer *w = &c->writer;
+
+    check(!w->job && !w->is_stopped);
+    w->job = job;
+    w->job_began_us = clock_mono_us();
+    work_submit_to(WORK_WRITER, &w->work, &c->loop, job_run, job_done);
+}
+
+/* --- committed entries --- */
+
+void writer_add_entry(struct cluster *c, uint64_t index, const struct entry *e)
+{
+    struct writer *w = &c->writer;
+    struct committed_entry *added = malloc(sizeof *added + e->payload_size);
+
+    check(added != NULL);
+    *added = (struct committed_entry){ .index = index, .entry = *e, .is_own = batch_is_ours(c, e->batch_id) };
+    if (e->payload_size)
+        memcpy(added->payload, e->payload, e->payload_size);
+    added->entry.payload = added->payload;
+    *w->backlog_tail = added;
+    w->backlog_tail = &added->next;
+    w->backlog_bytes += e->payload_size;
+}
+
+static void backlog_drop_first(struct writer *w)
+{
+    struct committed_entry *first = w->backlog;
+
+    w->backlog = first->next;
+    if (!w->backlog)
+        w->backlog_tail = &w->backlog;
+    w->backlog_bytes -= first->entry.payload_size;
+    free(first);
+}
+
+static void apply_run(struct cluster *c, struct meta *meta)
+{
+    struct committed_entry *first = c->writer.backlog;
+    const struct entry *e = &first->entry;
+    uint32_t migration;
+
+    meta_next_entry(meta, e->kind == ENTRY_NOOP ? 0 : e->batch_id);
+    if (meta_batch_open(meta) && first->is_own) {
+        meta_batch_commit(meta, first->index);
+        return;
+    }
+    if (meta_batch_open(meta))
+        meta_batch_rollback(meta);
+    if (e->kind == ENTRY_CHAINED)
+        first->was_skipped = !meta_apply_chained(meta, first->index, e->chain, e->payload, e->payload_size);
+    else if (e->kind == ENTRY_CHANGESET)
+        meta_apply_changeset(meta, first->index, e->payload, e->payload_size);
+    else if (e->kind == ENTRY_MIGRATE && entry_migration(e, &migration))
+        meta_apply_migration(meta, first->index, (int)migration);
+    /* Snapshots and copies need the index in the file, even if the entry has changed nothing. */
+    meta_note_applied(meta, first->index);
+    meta_store_applied(meta);
+}
+
+static void apply_done(struct cluster *c)
+{
+    const struct committed_entry *first = c->writer.backlog;
+
+    /* After a skipped entry, either this replica or the leader's is wrong. The leader finds out which. */
+    if (first->entry.kind == ENTRY_CHAINED && !first->is_own)
+        c->skipped_last_entry = first->was_skipped;
+    if (first->was_skipped)
+        atomic_store(&c->current_until_us, 0);
+    history_applied(c);
+    agreement_applied(c);
+    compare_applied(c);
+    outbox_applied(c, first->index, &first->entry);
+    backlog_drop_first(&c->writer);
+}
+
+/* --- the other jobs --- */
+
+static void rollback_run(struct cluster *c, struct meta *meta)
+{
+    meta_batch_rollback(meta);
+}
+
+static void idle_run(struct cluster *c, struct meta *meta)
+{
+    c->writer.has_idle_work = meta_idle(meta);
+}
+
+static const struct writer_job apply_job = { apply_run, apply_done };
+static const struct writer_job rollback_job = { rollback_run, NULL };
+static const struct writer_job idle_job = { idle_run, NULL };
+
+void writer_step(struct cluster *c)
+{
+    struct writer *w = &c->writer;
+    uint64_t last_committed = raft_last_applied(&c->raft);
+
+    if (w->job)
+        return;
+    /* libraft keeps barriers and configurations to itself. */
+    if (writer_is_free(c) && last_committed > c->replica.applied && !c->diverged)
+        writer_add_entry(c, last_committed, &(struct entry){ .kind = ENTRY_NOOP });
+    if (w->backlog) {
+        writer_submit(c, &apply_job);
+    } else if (c->replica.has_open_batch) {
+        if (!c->in_flight)
+            writer_submit(c, &rollback_job);
+    } else if (w->idle_is_due && (w->has_idle_work || w->idle_applied != c->replica.applied)) {
+        w->idle_is_due = false;
+        w->idle_applied = c->replica.applied;
+        writer_submit(c, &idle_job);
+    }
+}
+
+/* --- state --- */
+
+bool writer_is_free(const struct cluster *c)
+{
+    return !c->writer.job && !c->writer.backlog && !c->replica.has_open_batch;
+}
+
+bool writer_hangs(const struct cluster *c)
+{
+    const struct writer *w = &c->writer;
+
+    if (!w->job || clock_mono_us() - w->job_began_us < HANGS_AFTER_US)
+        return false;
+    /* The migrations up to 0.3.0 take long on every node, so another leader would not help. */
+    return w->job != &apply_job || w->backlog->entry.kind != ENTRY_MIGRATE || c->replica.schema >= V0_3;
+}
+
+bool writer_takes_entries(const struct cluster *c)
+{
+    return c->writer.backlog_bytes < BACKLOG_BYTES_MAX || !writer_hangs(c);
+}
+
+/* --- start and stop --- */
+
+void writer_open(struct cluster *c)
+{
+    struct writer *w = &c->writer;
+
+    w->meta = meta_open(c->options->data_dir);
+    w->backlog_tail = &w->backlog;
+    w->has_idle_work = true;
+    uv_sem_init(&w->stopped, 0);
+    replica_state_refresh(c);
+}
+
+void writer_stop(struct cluster *c)
+{
+    c->writer.is_stopped = true;
+    if (!c->writer.job)
+        uv_sem_post(&c->writer.stopped);
+}
+
+void writer_wait(struct cluster *c)
+{
+    uv_sem_wait(&c->writer.stopped);
+}
+
+void writer_close(struct cluster *c)
+{
+    struct writer *w = &c->writer;
+
+    uv_sem_destroy(&w->stopped);
+    while (w->backlog)
+        backlog_drop_first(w);
+    meta_close(w->meta);
+}

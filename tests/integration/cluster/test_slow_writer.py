@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A slow write to a replica delays only other writes, and a leader whose writer hangs hands over."""
+import contextlib
+import sqlite3
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from disks import slow_writer
+from pantera import Patient, wait_until
+from replicas import check_replicas
+
+SLOW_SECONDS = 3
+ROLE = {"permissions": {}}
+
+
+@contextlib.contextmanager
+def write_lock(node):
+    """Holds SQLite's lock on the replica, as a checkpoint does while the disk syncs."""
+    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", 30, isolation_level=None)) as db:
+        db.execute("BEGIN IMMEDIATE")
+        yield
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    """Leases outlast the pauses of a busy machine, but not a slow write."""
+    return make_cluster(config={"cluster": {"election_ms": 1200, "lease_ms": 1200}})
+
+
+@pytest.fixture
+def admin(cluster):
+    client = Patient(cluster.leader()).login()
+    client.put("/files/known", b"known")
+    wait_until("three leases", lambda: [m.get("lease") for m in client.must("GET", "/cluster")["members"]]
+               == [True] * 3)
+    return client
+
+
+def strict(admin, node):
+    """A client that does not repeat a request after 503."""
+    client = node.client()
+    client.authorization = admin.authorization
+    return client
+
+
+def read_for(admin, nodes, seconds):
+    readers = [strict(admin, node) for node in nodes]
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        for reader in readers:
+            assert reader.get("/files/known").body == b"known"
+        time.sleep(0.02)
+
+
+def test_slow_writes_cost_no_read_and_no_election(cluster, admin):
+    leader = admin.node
+    term = admin.must("GET", "/cluster")["term"]
+    stalls = {"the leader waits for the lock": lambda: [write_lock(leader)],
+              "both followers wait for the lock": lambda: map(write_lock, cluster.others(leader)),
+              "the leader's commit waits for the disk": lambda: [slow_writer(leader, "pwrite64")]}
+
+    for number, (name, stall) in enumerate(stalls.items()):
+        with ThreadPoolExecutor() as pool:
+            with contextlib.ExitStack() as stack:
+                for manager in stall():
+                    stack.enter_context(manager)
+                write = pool.submit(strict(admin, leader).api, "PUT", f"/roles/slow{number}", ROLE)
+                read_for(admin, cluster.nodes, SLOW_SECONDS)
+                assert not write.done(), name
+            assert write.result().status in (200, 201), name
+        assert admin.must("GET", "/cluster")["term"] == term, name
+    check_replicas(cluster)
+
+
+def test_a_leader_whose_writer_hangs_hands_over(cluster, admin):
+    hanging = admin.node
+    other = admin.at(cluster.others(hanging)[0])
+
+    with write_lock(hanging):
+        first = strict(admin, other.node).api("PUT", "/roles/first", ROLE)
+        wait_until("another leader", lambda: other.must("GET", "/cluster")["leader"] not in (0, hanging.id))
+        other.put("/files/later", b"later")
+        # Upkeep may have begun the hanging write. Then this one has waited, and the next leader has run it.
+        assert (first.status, other.api("GET", "/roles/first").status) in ((503, 404), (201, 200)), first
+        assert strict(admin, hanging).repo("GET", "/files/later").status == 503
+
+    assert admin.get("/files/later").body == b"later"
+    assert b"a write to the replica of this node does not end" in hanging.log()
+    check_replicas(cluster)
