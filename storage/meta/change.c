@@ -34,6 +34,7 @@ static const struct watched {
     { "user", GEN_USER, FIRST_TEXT },
     { "user_role", GEN_USER, FIRST_TEXT },
     { "token", GEN_USER, FIRST_TEXT },
+    { "token_end", GEN_USER, FIRST_TEXT },
     { "role", GEN_USER, USERS_OF_ROLE },
     { "setting", GEN_POLICY, WHOLE },
     { "signing_key", GEN_POLICY, WHOLE },

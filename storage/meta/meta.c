@@ -390,10 +390,27 @@ const struct migration *migration_find(int number)
     return NULL;
 }
 
+/* A new cluster has no rows to rewrite, so it needs no job for that. */
+static void rewrites_drop_empty(struct connection *c)
+{
+    struct txn t = { .connection = c };
+    struct sql *q =
+        sql_txn(&t, "SELECT group_concat(printf('DELETE FROM rewrite WHERE id = %d AND NOT EXISTS "
+                    "(SELECT 1 FROM \"%w\");', id, subject), '') FROM rewrite");
+    arena_init(&t.arena);
+    const char *statements = sql_row(q) ? sql_str(q, 0, &t.arena) : NULL;
+    sql_end(q);
+    if (statements)
+        connection_exec(c->db, statements);
+    arena_release(&t.arena);
+}
+
 void connection_migrate(struct connection *c, const struct migration *migration)
 {
     tables_forget(c);
     connection_exec(c->db, migration->sql);
+    if (migration->number > V0_4)
+        rewrites_drop_empty(c);
     write_state(c, "schema", migration->number);
 }
 

@@ -16,7 +16,8 @@ const char *scrub_table(bool urgent, size_t i)
 {
     static const char *const urgent_tables[] = { "user",     "user_role",  "role",          "token",
                                                  "user_mfa", "trust_rule", "auth_provider", "signing_key",
-                                                 "setting",  "repository", "block",         NULL };
+                                                 "setting",  "repository", "block",         "token_end",
+                                                 NULL };
 
     if (i == 0)
         return SCHEMA_TABLE;

@@ -2,7 +2,7 @@
 /* What still refers to the name of a repository (pantera/meta/accounts/name_uses.h). */
 #include "pantera/meta/accounts/name_uses.h"
 
-#include "storage/meta/sql.h"
+#include "storage/meta/accounts/token_end.h"
 
 static unsigned count_read(struct sql *q)
 {
@@ -27,9 +27,10 @@ struct name_uses name_uses_count(struct meta_reader *r, const char *name, int64_
     q = sql_read(r, "SELECT count(*) FROM trust_rule, json_each(config, '$.repositories') WHERE key = ?");
     sql_bind(q, "s", name);
     uses.trust_rules = count_read(q);
-    q = sql_read(r, "SELECT count(*) FROM token WHERE instr(scope, 'artifacts:' || ?1 || ':')"
-                    " AND origin IS NULL AND revoked_ms IS NULL"
-                    " AND ifnull(expires_ms, 0) NOT BETWEEN 1 AND ?2");
+    q = token_query_read(
+        r, ON_UNREVOKED_TOKENS("SELECT count(*) FROM token WHERE instr(scope, 'artifacts:' || ?1 || ':')"
+                               " AND (user, id) IN (SELECT user, id",
+                               "WHERE kind = 'api' AND valid_until_ms > ?2)"));
     sql_bind(q, "si", name, now_ms);
     uses.tokens = count_read(q);
     return uses;

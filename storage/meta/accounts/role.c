@@ -107,9 +107,10 @@ void role_list(struct meta_reader *r, struct arena *a, const struct role_query *
     "SELECT 1 FROM role r WHERE r.enabled"                                                                   \
     " AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"                                         \
     "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"                 \
-    " AND EXISTS (SELECT 1 FROM user u WHERE u.enabled AND u.provider <> '" PROVIDER_SERVICE "'" and_user    \
-    " AND (r.name = 'default/' || u.provider" and_admitted                                                   \
-    "  OR EXISTS (SELECT 1 FROM user_role x WHERE x.role = r.name AND x.user = u.name)))"
+    " AND (EXISTS (SELECT 1 FROM user_role x CROSS JOIN user u WHERE x.role = r.name AND u.name = "          \
+    "x.user" AND_IS_PERSON and_user ") OR (r.name GLOB 'default/*' AND EXISTS (SELECT 1 FROM user u"         \
+    " WHERE r.name = 'default/' || u.provider" AND_IS_PERSON and_user and_admitted ")))"
+#define AND_IS_PERSON " AND u.enabled AND u.provider <> '" PROVIDER_SERVICE "'"
 #define AND_NOT_REFUSED " AND NOT EXISTS (" LINK_REFUSING("u.name") ")"
 
 bool admin_remains(struct txn *t)

@@ -8,9 +8,8 @@
 
 #include "pantera/meta.h"
 
-/* Revokes all refresh, API and access tokens of `user`: marks the rows as revoked and sets a new
- * epoch. *ret_count: how many refresh and API tokens were still valid. */
-enum err sessions_end(struct txn *t, const char *user, int64_t *ret_count, struct why *why);
+/* Revokes all refresh, API and access tokens of `user`, and sets a new epoch. */
+enum err sessions_end(struct txn *t, const char *user, struct why *why);
 /* The same, after a change of password or second factor. `args` may have a `session`: a refresh
  * token that the caller's node has just signed, {id, family, expires_ms, epoch_ms}. That token then
  * becomes the user's only one, and *ret_result is {"session": true}. AGAIN: the user was changed
@@ -20,6 +19,7 @@ enum err sessions_replace(struct txn *t, const char *user, const json_t *args, j
 
 /* --- trust.c --- */
 bool is_service_account(struct txn *t, const char *name);
+int64_t job_tokens_count_valid(struct txn *t, const char *account);
 /* Deletes the rules of a deleted account, because its name may later belong to another one. */
 void trust_rules_forget(struct txn *t, const char *account);
 

@@ -8,6 +8,7 @@
 #include "pantera/base/ids.h"
 #include "pantera/meta/setting.h"
 #include "storage/meta/accounts/sessions.h"
+#include "storage/meta/accounts/token_end.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -15,10 +16,6 @@
 
 /* Limits per user, and per component (pantera/auth/component.h). */
 enum { API_TOKENS = 1000, SESSIONS = 1000, COMPONENT_KEYS = 100000 };
-/* How long a revoked permanent token is kept, to find out why a job fails. */
-#define KEEP_REVOKED_MS (30ll * 24 * 3600 * 1000)
-/* Longer than the settled time doubts a wrong clock (meta/time.h). */
-#define KEEP_EXPIRED_MS (14ll * 24 * 3600 * 1000)
 
 static void token_of_row(struct sql *q, struct arena *a, struct token *ret)
 {
@@ -33,13 +30,12 @@ static void token_of_row(struct sql *q, struct arena *a, struct token *ret)
     };
 }
 
-#define NOT_OF_A_JOB " AND ifnull(family, '') NOT GLOB 'trust/*'" /* trust.c */
 #define COLUMNS "id, type, label, family, created_ms, expires_ms, revoked_ms"
 
 enum err token_get(struct meta_reader *r, struct arena *a, const char *user, const char *id,
                    struct token *ret, struct why *why)
 {
-    struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM token WHERE user = ? AND id = ?");
+    struct sql *q = token_query_read(r, ON_CURRENT_TOKENS("SELECT " COLUMNS, "WHERE user = ? AND id = ?"));
     sql_bind(q, "ss", user, id);
     bool found = sql_row(q);
     if (found)
@@ -53,8 +49,9 @@ void token_list(struct meta_reader *r, struct arena *a, const char *user, const 
 {
     unsigned n = 0;
     struct token *tokens = arena_alloc(a, API_TOKENS * sizeof *tokens);
-    struct sql *q = sql_read(r, "SELECT " COLUMNS " FROM token WHERE user = ? AND type = ?"
-                                " AND revoked_ms IS NULL" NOT_OF_A_JOB " ORDER BY created_ms DESC, id");
+    struct sql *q = token_query_read(
+        r, ON_UNREVOKED_TOKENS("SELECT " COLUMNS " FROM token WHERE user = ?1 AND id IN (SELECT id",
+                               "WHERE user = ?1 AND kind = ?2) ORDER BY created_ms DESC, id"));
     sql_bind(q, "ss", user, type);
     while (n < API_TOKENS && sql_row(q))
         token_of_row(q, a, &tokens[n++]);
@@ -87,8 +84,8 @@ bool token_family_ended(struct meta_reader *r, const char *user, const char *fam
 
 /* --- tokens with a secret --- */
 
-#define WITH_SECRET " FROM token WHERE secret IS NOT NULL"
-#define SECRETS "SELECT " COLUMNS ", user, secret" WITH_SECRET
+#define WITH_SECRET(select, rest) ON_CURRENT_TOKENS(select, "WHERE secret IS NOT NULL" rest)
+#define SECRETS(rest) WITH_SECRET("SELECT " COLUMNS ", user, secret", rest)
 
 static void secret_of_row(struct sql *q, struct arena *a, struct token *ret)
 {
@@ -100,7 +97,7 @@ static void secret_of_row(struct sql *q, struct arena *a, struct token *ret)
 enum err token_find(struct meta_reader *r, struct arena *a, const char *id, struct token *ret,
                     struct why *why)
 {
-    struct sql *q = sql_read(r, SECRETS " AND id = ?");
+    struct sql *q = token_query_read(r, SECRETS(" AND id = ?"));
     sql_bind(q, "s", id);
     bool found = sql_row(q);
     if (found)
@@ -116,11 +113,12 @@ int64_t token_each(struct meta_reader *r, struct arena *a, const char *user, int
     const char *last = user ? user : COMPONENT_OWNER "\xf4\x8f\xbf\xbf"; /* U+10FFFF sorts after every name */
     struct token token;
     sql_snapshot_begin(r);
-    struct sql *q = sql_read(r, "SELECT count(*)" WITH_SECRET " AND user BETWEEN ? AND ?");
+    struct sql *q = token_query_read(r, WITH_SECRET("SELECT count(*)", " AND user BETWEEN ? AND ?"));
     sql_bind(q, "ss", first, last);
     int64_t total = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    q = sql_read(r, SECRETS " AND user BETWEEN ? AND ? ORDER BY created_ms DESC, id LIMIT ? OFFSET ?");
+    q = token_query_read(r,
+                         SECRETS(" AND user BETWEEN ? AND ? ORDER BY created_ms DESC, id LIMIT ? OFFSET ?"));
     sql_bind(q, "ssii", first, last, limit, offset);
     while (sql_row(q)) {
         secret_of_row(q, a, &token);
@@ -134,21 +132,6 @@ int64_t token_each(struct meta_reader *r, struct arena *a, const char *user, int
 const char *token_aad(struct arena *a, const char *id)
 {
     return arena_printf(a, "token/%s", id);
-}
-
-bool token_sweep_due(struct meta_reader *r, int64_t settled_ms)
-{
-    struct sql *q = sql_read(r, "SELECT 1 WHERE EXISTS (SELECT 1 FROM token WHERE expires_ms < ?1)"
-                                " OR EXISTS (SELECT 1 FROM token WHERE expires_ms IS NULL"
-                                "  AND revoked_ms < ?2)");
-    sql_bind(q, "ii", settled_ms - KEEP_EXPIRED_MS, settled_ms - KEEP_REVOKED_MS);
-    bool due = sql_row(q);
-    sql_end(q);
-    q = sql_read(r, "SELECT 1 FROM user WHERE erase_ms < ? LIMIT 1");
-    sql_bind(q, "i", settled_ms);
-    due = due || sql_row(q);
-    sql_end(q);
-    return due;
 }
 
 /* --- operations --- */
@@ -193,38 +176,48 @@ static bool token_exists(struct txn *t, const char *user, const char *id)
     return exists;
 }
 
+static bool token_is_unrevoked(struct txn *t, const char *user, const char *id, const char *type)
+{
+    struct sql *q = token_query_txn(
+        t, ON_CURRENT_TOKENS("SELECT 1", "WHERE user = ? AND id = ? AND type = ? AND revoked_ms IS NULL"));
+    sql_bind(q, "sss", user, id, type);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
 static enum err token_insert(struct txn *t, const char *user, const char *id, const char *type,
                              const char *label, const char *family, int64_t expires_ms)
 {
-    if (expires_ms)
-        return sql_do(t,
-                      "INSERT INTO token (user, id, type, label, family, created_ms, expires_ms)"
-                      " VALUES (?, ?, ?, ?, ?, ?, ?)",
-                      "sssssii", user, id, type, label, family, txn_now(t), expires_ms);
-    return sql_do(t,
-                  "INSERT INTO token (user, id, type, label, family, created_ms)"
-                  " VALUES (?, ?, ?, ?, ?, ?)",
-                  "sssssi", user, id, type, label, family, txn_now(t));
+    enum err e = sql_do(t,
+                        "INSERT INTO token (user, id, type, label, family, created_ms, expires_ms)"
+                        " VALUES (?, ?, ?, ?, ?, ?, nullif(?, 0))",
+                        "sssssii", user, id, type, label, family, txn_now(t), expires_ms);
+    if (!e)
+        token_set_generation(t, user, id);
+    return e;
+}
+
+static enum err oldest_session_delete(struct txn *t, const char *user)
+{
+    struct sql *q =
+        token_query_txn(t, ON_UNREVOKED_TOKENS("SELECT id FROM token WHERE user = ?1 AND id IN (SELECT id",
+                                               "WHERE user = ?1 AND kind = 'refresh' AND valid_until_ms > ?2)"
+                                               " ORDER BY created_ms LIMIT 1"));
+    sql_bind(q, "si", user, txn_now(t));
+    const char *id = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    return sql_do(t, "DELETE FROM token WHERE user = ? AND id = ?", "ss", user, id);
 }
 
 /* Makes room for one more token: refuses too many API tokens, but ends the oldest session. */
 static enum err room_for(struct txn *t, const char *user, bool api, struct why *why)
 {
-    struct sql *q = sql_txn(t, "SELECT count(*) FROM token WHERE user = ? AND type = ?"
-                               " AND revoked_ms IS NULL AND ifnull(expires_ms > ?, 1)" NOT_OF_A_JOB);
-    sql_bind(q, "ssi", user, api ? "api" : "refresh", txn_now(t));
-    int64_t count = sql_row(q) ? sql_int(q, 0) : 0;
-    sql_end(q);
+    int64_t count = tokens_count_valid(t, user, api ? "api" : "refresh");
     int64_t most = strncmp(user, COMPONENT_OWNER, strlen(COMPONENT_OWNER)) ? API_TOKENS : COMPONENT_KEYS;
     if (api && count >= most)
         return fail(why, ERR_CONFLICT, "there are %lld API tokens already; revoke some", (long long)most);
-    if (!api && count >= SESSIONS)
-        return sql_do(t,
-                      "DELETE FROM token WHERE user = ?1 AND id IN (SELECT id FROM token"
-                      " WHERE user = ?1 AND type = 'refresh' AND revoked_ms IS NULL"
-                      " AND ifnull(expires_ms > ?3, 1) ORDER BY created_ms LIMIT ?2)",
-                      "sii", user, count - SESSIONS + 1, txn_now(t));
-    return OK;
+    return !api && count >= SESSIONS ? oldest_session_delete(t, user) : OK;
 }
 
 /* During an upgrade the column can be missing. The token works without it. */
@@ -237,11 +230,11 @@ static enum err scope_keep(struct txn *t, const char *user, const char *id, cons
 static enum err token_shorten(struct txn *t, const char *user, const char *id, int64_t left_ms,
                               struct why *why)
 {
-    check(!sql_do(t,
-                  "UPDATE token SET expires_ms = min(ifnull(expires_ms, ?3), ?3) "
-                  "WHERE user = ?1 AND id = ?2 AND type = 'api' AND revoked_ms IS NULL",
-                  "ssi", user, id, txn_now(t) + left_ms));
-    return sql_changes(t) ? OK : fail(why, ERR_BAD_REQUEST, "'replaces': there is no token '%.70s'", id);
+    if (!token_is_unrevoked(t, user, id, "api"))
+        return fail(why, ERR_BAD_REQUEST, "'replaces': there is no token '%.70s'", id);
+    return sql_do(t,
+                  "UPDATE token SET expires_ms = min(ifnull(expires_ms, ?3), ?3) WHERE user = ?1 AND id = ?2",
+                  "ssi", user, id, txn_now(t) + left_ms);
 }
 
 enum err op_token_add(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -340,12 +333,7 @@ enum err op_token_revoke(struct txn *t, const json_t *args, json_t **ret_result,
                       " VALUES (?1, ?2, 'access', ?3, ?4, ?3) ON CONFLICT DO NOTHING",
                       "ssii", user, id, txn_now(t), arg_int(args, "expires_ms", 0));
     }
-    struct sql *q = sql_txn(t, "SELECT revoked_ms IS NOT NULL FROM token WHERE user = ? AND id = ?"
-                               " AND type = ?");
-    sql_bind(q, "sss", user, id, type ? type : "api");
-    bool found = sql_row(q), already = found && sql_int(q, 0) != 0;
-    sql_end(q);
-    if (!found || already)
+    if (!token_is_unrevoked(t, user, id, type ? type : "api"))
         return fail(why, ERR_NOT_FOUND, "Token not found");
     return sql_do(t, "UPDATE token SET revoked_ms = ? WHERE user = ? AND id = ?", "iss", txn_now(t), user,
                   id);
@@ -390,17 +378,11 @@ enum err op_token_use(struct txn *t, const json_t *args, json_t **ret_result, st
 
 /* --- revoking all tokens of a user --- */
 
-static enum err epoch_set(struct txn *t, const char *user, int64_t epoch_ms, int64_t *ret_count)
+static enum err epoch_set(struct txn *t, const char *user, int64_t epoch_ms)
 {
-    int64_t now = txn_now(t);
-    enum err e = sql_do(t,
-                        "UPDATE token SET revoked_ms = ?1 WHERE user = ?2 AND revoked_ms IS NULL"
-                        " AND (expires_ms IS NULL OR expires_ms > ?1)",
-                        "is", now, user);
-    *ret_count = sql_changes(t);
-    return e ? e
-             : sql_do(t, "UPDATE user SET epoch_ms = ?, updated_ms = ? WHERE name = ?", "iis", epoch_ms, now,
-                      user);
+    tokens_end(t, user, "");
+    return sql_do(t, "UPDATE user SET epoch_ms = ?, updated_ms = ? WHERE name = ?", "iis", epoch_ms,
+                  txn_now(t), user);
 }
 
 static enum err epoch_get(struct txn *t, const char *user, int64_t *ret, struct why *why)
@@ -416,11 +398,11 @@ static enum err epoch_get(struct txn *t, const char *user, int64_t *ret, struct 
 
 /* A token carries the user's epoch and is valid only while the user still has it. A new epoch is
  * later than the old one, even if the clock went back. */
-enum err sessions_end(struct txn *t, const char *user, int64_t *ret_count, struct why *why)
+enum err sessions_end(struct txn *t, const char *user, struct why *why)
 {
     int64_t now = txn_now(t), old;
     enum err e = epoch_get(t, user, &old, why);
-    return e ? e : epoch_set(t, user, now > old ? now : old + 1, ret_count);
+    return e ? e : epoch_set(t, user, now > old ? now : old + 1);
 }
 
 enum err sessions_replace(struct txn *t, const char *user, const json_t *args, json_t **ret_result,
@@ -428,35 +410,20 @@ enum err sessions_replace(struct txn *t, const char *user, const json_t *args, j
 {
     const json_t *session = json_object_get(args, "session");
     const char *id = arg_text(session, "id");
-    int64_t ended, old, epoch_ms = arg_int(session, "epoch_ms", 0);
+    int64_t old, epoch_ms = arg_int(session, "epoch_ms", 0);
     if (!session)
-        return sessions_end(t, user, &ended, why);
+        return sessions_end(t, user, why);
     if (!id || strlen(id) > 64)
         return fail(why, ERR_BAD_REQUEST, "the session has no id");
     enum err e = epoch_get(t, user, &old, why);
     if (!e && epoch_ms <= old)
         e = fail(why, ERR_AGAIN, "the user was changed meanwhile: try again");
     if (!e)
-        e = epoch_set(t, user, epoch_ms, &ended);
+        e = epoch_set(t, user, epoch_ms);
     if (!e)
         e = token_insert(t, user, id, "refresh", arg_text(session, "label"), arg_text(session, "family"),
                          arg_int(session, "expires_ms", 0));
     if (!e)
         *ret_result = json_pack("{s:b}", "session", 1);
-    return e;
-}
-
-enum err op_token_sweep(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
-{
-    int64_t now = txn_settled(t), limit = arg_int(args, "limit", 1000);
-    enum err e = sql_do(t,
-                        "DELETE FROM token WHERE (user, id) IN (SELECT user, id FROM token"
-                        " WHERE expires_ms < ?1 OR (expires_ms IS NULL AND revoked_ms < ?2)"
-                        " LIMIT ?3)",
-                        "iii", now - KEEP_EXPIRED_MS, now - KEEP_REVOKED_MS, limit);
-    if (!e)
-        e = users_erase_due(t, now, why);
-    if (!e)
-        *ret_result = json_pack("{s:I}", "deleted", (json_int_t)sql_changes(t));
     return e;
 }

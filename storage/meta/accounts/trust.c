@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "storage/meta/accounts/sessions.h"
+#include "storage/meta/accounts/token_end.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -76,13 +77,15 @@ static const char *family_of(struct txn *t, const char *rule)
     return arena_printf(txn_arena(t), "trust/%s", rule);
 }
 
-static void tokens_end(struct txn *t, const char *rule)
+static void rule_tokens_end(struct txn *t, const char *rule)
 {
-    check(!sql_do(
-        t,
-        "UPDATE token SET revoked_ms = ? WHERE user = (SELECT account FROM trust_rule WHERE name = ?) "
-        "AND family = ? AND revoked_ms IS NULL",
-        "iss", txn_now(t), rule, family_of(t, rule)));
+    struct sql *q = sql_txn(t, "SELECT account FROM trust_rule WHERE name = ?");
+
+    sql_bind(q, "s", rule);
+    const char *account = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    if (account)
+        tokens_end(t, account, family_of(t, rule));
 }
 
 static int64_t number_of(struct sql *q)
@@ -120,7 +123,7 @@ enum err op_trust_put(struct txn *t, const json_t *args, json_t **ret_result, st
     *ret_result = json_pack("{s:b}", "created", state == NEW);
     if (state == SAME)
         return OK;
-    tokens_end(t, name);
+    rule_tokens_end(t, name);
     return sql_do(
         t,
         "INSERT INTO trust_rule (name, version, account, config, created_ms) VALUES (?1, ?2, ?3, ?4, ?5) "
@@ -132,7 +135,7 @@ enum err op_trust_delete(struct txn *t, const json_t *args, json_t **ret_result,
 {
     const char *name = json_get_text(args, "name");
 
-    tokens_end(t, name);
+    rule_tokens_end(t, name);
     check(!sql_do(t, "DELETE FROM trust_rule WHERE name = ?", "s", name));
     return sql_changes(t) ? OK : fail(why, ERR_NOT_FOUND, "Trust rule '%.100s' not found", name);
 }
@@ -145,32 +148,46 @@ void trust_rules_forget(struct txn *t, const char *account)
 
 /* --- tokens --- */
 
+int64_t job_tokens_count_valid(struct txn *t, const char *account)
+{
+    int64_t count = 0;
+
+    if (!txn_has(t, "trust_rule"))
+        return 0;
+    struct sql *q = sql_txn(t, "SELECT name FROM trust_rule WHERE account = ?");
+    sql_bind(q, "s", account);
+    while (sql_row(q))
+        count += tokens_count_valid(t, account, family_of(t, sql_str(q, 0, NULL)));
+    sql_end(q);
+    return count;
+}
+
 enum err op_trust_exchange(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *rule = json_get_text(args, "rule"), *user = json_get_text(args, "user"),
                *id = json_get_text(args, "id");
     const char *family = family_of(t, rule);
 
-    struct sql *q = sql_txn(
-        t, "SELECT 1 FROM trust_rule r JOIN user u ON u.name = r.account "
-           "WHERE r.name = ?1 AND r.version = ?2 AND u.name = ?3 AND u.enabled AND u.epoch_ms = ?4 "
-           "AND NOT EXISTS (SELECT 1 FROM token WHERE user = ?3 AND id = ?5 AND revoked_ms IS NOT NULL)");
+    struct sql *q = token_query_txn(
+        t, ON_CURRENT_TOKENS("SELECT 1 FROM trust_rule r JOIN user u ON u.name = r.account "
+                             "WHERE r.name = ?1 AND r.version = ?2 AND u.name = ?3 AND u.enabled "
+                             "AND u.epoch_ms = ?4 AND NOT EXISTS (SELECT 1",
+                             "WHERE user = ?3 AND id = ?5 AND revoked_ms IS NOT NULL)"));
     sql_bind(q, "sisis", rule, arg_int(args, "version", 0), user, arg_int(args, "epoch_ms", -1), id);
     if (!number_of(q))
         return fail(why, ERR_UNAUTHORIZED,
                     "the token was revoked, or its trust rule or service account has changed");
-    q = sql_txn(
-        t,
-        "SELECT count(*) FROM token WHERE user = ? AND family = ? AND revoked_ms IS NULL AND expires_ms > ?");
-    sql_bind(q, "ssi", user, family, txn_now(t));
-    if (number_of(q) >= JOB_TOKENS_MOST)
+    if (tokens_count_valid(t, user, family) >= JOB_TOKENS_MOST)
         return fail(why, ERR_TOO_MANY, "jobs hold %d tokens of this trust rule already", JOB_TOKENS_MOST);
-    return sql_do(
+    enum err e = sql_do(
         t,
         "INSERT OR IGNORE INTO token (user, id, type, label, family, created_ms, expires_ms, scope, origin) "
         "VALUES (?, ?, 'api', ?, ?, ?, ?, ?, ?)",
         "ssssiiss", user, id, rule, family, txn_now(t), arg_int(args, "expires_ms", 1),
         json_get_text(args, "scope"), json_text(txn_arena(t), json_incref(json_object_get(args, "origin"))));
+    if (e == OK && sql_changes(t))
+        token_set_generation(t, user, id);
+    return e;
 }
 
 enum err op_trust_end(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -14,6 +14,7 @@
 #include "pantera/meta/accounts/trust.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
+#include "storage/meta/accounts/token_end.h"
 #include "storage/meta/artifacts/download_write.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
@@ -235,7 +236,6 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
 {
     const char *name;
     struct current old;
-    int64_t ended;
     enum err e = name_arg(args, &name, why);
     if (e)
         return e;
@@ -257,7 +257,7 @@ enum err op_user_put(struct txn *t, const json_t *args, json_t **ret_result, str
     bool had_admin = admin_remains(t);
     e = old.found ? user_update(t, args, name) : user_insert(t, args, name);
     if (!e && old.found && arg_text(args, "password"))
-        e = sessions_end(t, name, &ended, why);
+        e = sessions_end(t, name, why);
     const json_t *roles = json_object_get(args, "roles");
     if (!e && roles)
         e = roles_replace(t, name, roles, why);
@@ -310,9 +310,9 @@ static enum err user_remove(struct txn *t, const char *name, struct why *why)
         return e;
     if (sql_changes(t) == 0)
         return fail(why, ERR_NOT_FOUND, "User '%s' not found", name);
-    if (!(e = sql_do(t, "DELETE FROM user_role WHERE user = ?", "s", name)))
-        e = sql_do(t, "DELETE FROM token WHERE user = ?", "s", name);
+    e = sql_do(t, "DELETE FROM user_role WHERE user = ?", "s", name);
     /* The name may later belong to another person. */
+    tokens_forget(t, name);
     threat_reporter_forget(t, name);
     trust_rules_forget(t, name);
     downloads_erase_user(t, name);
@@ -339,7 +339,6 @@ enum err op_user_enable(struct txn *t, const json_t *args, json_t **ret_result, 
 {
     const char *name;
     struct current old;
-    int64_t ended;
     bool enabled = json_is_true(json_object_get(args, "enabled"));
     enum err e = name_arg(args, &name, why);
     if (e)
@@ -354,7 +353,7 @@ enum err op_user_enable(struct txn *t, const json_t *args, json_t **ret_result, 
                txn_now(t), name);
     /* The tokens stay revoked when the user is enabled again. */
     if (!e && !enabled)
-        e = sessions_end(t, name, &ended, why);
+        e = sessions_end(t, name, why);
     if (!e && enabled) /* an older schema has no erasures */
         (void)sql_do(t, "UPDATE user SET erase_ms = NULL WHERE name = ?", "s", name);
     if (!e && had_admin && !admin_remains(t))
@@ -432,11 +431,12 @@ enum err op_user_first_password(struct txn *t, const json_t *args, json_t **ret_
 enum err op_user_revoke(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *name;
-    int64_t ended;
     enum err e = name_arg(args, &name, why);
     if (e)
         return e;
-    e = sessions_end(t, name, &ended, why);
+    int64_t ended = tokens_count_valid(t, name, "api") + tokens_count_valid(t, name, "refresh") +
+                    job_tokens_count_valid(t, name);
+    e = sessions_end(t, name, why);
     if (!e)
         *ret_result = json_pack("{s:I}", "tokens_revoked", (json_int_t)ended);
     return e;

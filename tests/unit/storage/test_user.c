@@ -178,6 +178,7 @@ static void user_delete_leaves_nothing(void **state)
     assert_int_equal(fx_run(&fx, "user.put", put_args("joe", "h"), NULL), OK);
     user_roles(fx.reader, &fx.arena, "joe", &count);
     assert_int_equal(count, 0);
+    assert_int_equal(fx_run(&fx, "token.sweep", json_object(), NULL), OK);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token WHERE user = 'joe'"), 0);
     assert_true(get("joe").epoch_ms != old.epoch_ms);
 }
@@ -252,7 +253,8 @@ static void user_password_begins_the_callers_session(void **state)
     }
     assert_int_equal(get("joe").epoch_ms, epoch + 5);
     assert_int_equal(fx_run(&fx, "user.password", password_args("h3", epoch + 6), NULL), OK);
-    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token WHERE user = 'joe' AND revoked_ms IS NULL"), 1);
+    assert_int_equal(
+        fx_int(&fx, "SELECT count(*) FROM current_token WHERE user = 'joe' AND revoked_ms IS NULL"), 1);
     assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token WHERE user = 'joe'"), 2);
 }
 

@@ -14,8 +14,8 @@
  *          token.connect {user, id, client, address}: a client has used the token. Only the first time
  *            counts.
  *          token.use {user, id}: notes the time, unless the last one is less than TOKEN_USE_STEP_MS ago.
- *          token.sweep {limit} → {deleted}: deletes rows that expired two weeks ago, by the settled
- *            time. */
+ *          token.sweep {} → {more}: deletes rows that expired two weeks ago, by the settled time, and
+ *            those of deleted users. */
 #ifndef PANTERA_META_TOKEN_H
 #define PANTERA_META_TOKEN_H
 

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Ends many tokens with one row. A busy service account has hundreds of thousands of tokens, and its access
+ * must end at once. So each token carries the value that a counter had when the token was made. An end raises
+ * the counter, and stores the new value for the user or the trust rule: all tokens below it are revoked.
+ * token_sweep.c changes the rows of the tokens later.
+ *
+ * While an upgrade is held, older nodes know no ends, so each row is changed at once. */
+#include "storage/meta/accounts/token_end.h"
+
+#include "storage/meta/artifacts/objects.h"
+
+struct sql *token_query_read(struct meta_reader *r, const char *text, const char *old_text)
+{
+    return sql_read(r, reader_has(r, "token_end") ? text : old_text);
+}
+
+struct sql *token_query_txn(struct txn *t, const char *text, const char *old_text)
+{
+    return sql_txn(t, txn_has(t, "token_end") ? text : old_text);
+}
+
+void tokens_end(struct txn *t, const char *user, const char *family)
+{
+    if (!txn_has(t, "token_end")) {
+        check(sql_do(t,
+                     "UPDATE token SET revoked_ms = ?1 WHERE user = ?2 AND ?3 IN ('', family) "
+                     "AND revoked_ms IS NULL AND ifnull(expires_ms > ?1, true)",
+                     "iss", txn_now(t), user, family) == OK);
+        return;
+    }
+    /* A job's token always expires, so the end of a trust rule leaves nothing to the sweep. */
+    check(sql_do(t,
+                 "INSERT INTO token_end (user, family, generation, ended_ms, deleted_below, is_pending) "
+                 "VALUES (?1, ?2, ?3, ?4, 0, ?2 = '') "
+                 "ON CONFLICT DO UPDATE SET generation = ?3, ended_ms = ?4, is_pending = ?2 = ''",
+                 "ssii", user, family, counter_next(t, "token_end"), txn_now(t)) == OK);
+}
+
+void tokens_forget(struct txn *t, const char *user)
+{
+    if (!txn_has(t, "token_end")) {
+        /* No list shows the expired tokens of jobs, so they can wait for the sweep. */
+        check(sql_do(t,
+                     "DELETE FROM token WHERE user = ? AND (family GLOB 'trust/*' AND expires_ms <= ?) IS "
+                     "NOT true",
+                     "si", user, txn_now(t)) == OK);
+        return;
+    }
+    tokens_end(t, user, "");
+    check(sql_do(t, "UPDATE token_end SET deleted_below = generation WHERE user = ? AND family = ''", "s",
+                 user) == OK);
+}
+
+void token_set_generation(struct txn *t, const char *user, const char *id)
+{
+    if (txn_has(t, "token_end"))
+        check(sql_do(t,
+                     "UPDATE token SET generation = ifnull((SELECT value FROM counter WHERE name = "
+                     "'token_end'), 0) WHERE user = ? AND id = ?",
+                     "ss", user, id) == OK);
+}
+
+int64_t tokens_count_valid(struct txn *t, const char *user, const char *kind)
+{
+    struct sql *q = token_query_txn(
+        t, ON_UNREVOKED_TOKENS("SELECT count(*)", "WHERE kind = ? AND user = ? AND valid_until_ms > ?"));
+
+    sql_bind(q, "ssi", kind, user, txn_now(t));
+    int64_t count = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return count;
+}
