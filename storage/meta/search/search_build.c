@@ -91,7 +91,7 @@ static bool empty_step(struct txn *t, const struct state *s)
 /* `index` is a or b. FTS5 writes a segment whenever a document's number is lower than the last one's. */
 #define STALE_REMOVE_FROM(index)                                                                             \
     "INSERT INTO local_search_" index " (local_search_" index ", rowid, name, version, path, starts_name, "  \
-    "starts_version, repo) SELECT 'delete', * FROM local_search_stale "                                      \
+    "starts_version, repo) SELECT 'delete', * FROM local_search_stale_text "                                 \
     "WHERE doc <= (SELECT " index " FROM local_search_reach) ORDER BY doc"
 #define STALE_ADD_TO(index)                                                                                  \
     "INSERT INTO local_search_" index " (rowid, name, version, path, starts_name, starts_version, repo) "    \

@@ -367,6 +367,29 @@ static void check_index(struct fx_meta *fx)
                      0);
 }
 
+/* Searches hide what is left of deleted documents, so this compares each token with a new index. Before that,
+ * some rows are deleted and inserted again, as a follower does if rows swap a unique value. */
+static void check_tokens(struct fx_meta *fx)
+{
+    struct connection *c = &fx->meta->connection;
+
+    connection_exec(c->db, "CREATE TEMP TABLE swapped AS SELECT * FROM artifact WHERE doc % 2;"
+                           "DELETE FROM artifact WHERE doc % 2; INSERT INTO artifact SELECT * FROM swapped");
+    search_add_group(c);
+    connection_exec(c->db,
+                    "CREATE VIRTUAL TABLE temp.fresh USING fts5 (name, version, path, starts_name, "
+                    "starts_version, repo, content = '', columnsize = 0, tokenize = 'trigram');"
+                    "INSERT INTO fresh (rowid, name, version, path, starts_name, starts_version, repo) "
+                    "SELECT * FROM local_search_text WHERE doc IS NOT NULL ORDER BY doc;"
+                    "CREATE VIRTUAL TABLE temp.wanted USING fts5vocab (temp, fresh, instance);"
+                    "CREATE VIRTUAL TABLE temp.a USING fts5vocab (main, local_search_a, instance);"
+                    "CREATE VIRTUAL TABLE temp.b USING fts5vocab (main, local_search_b, instance);"
+                    "CREATE TABLE local_tokens AS SELECT count(*) AS copies FROM (SELECT * FROM wanted "
+                    "UNION ALL SELECT * FROM a UNION ALL SELECT * FROM b) GROUP BY term, doc, col, offset");
+    assert_true(fx_int(fx, "SELECT count(*) FROM local_tokens") > 1000);
+    assert_int_equal(fx_int(fx, "SELECT count(*) FROM local_tokens WHERE copies <> 2"), 0);
+}
+
 static void index_is_what_the_rows_are(void **state)
 {
     const char *given = getenv("SEED");
@@ -408,6 +431,7 @@ static void index_is_what_the_rows_are(void **state)
         connection_exec(nodes[n].meta->connection.db,
                         "INSERT INTO local_search_name_text (local_search_name_text, rank) "
                         "VALUES ('integrity-check', 1)");
+        check_tokens(&nodes[n]);
     }
 }
 
