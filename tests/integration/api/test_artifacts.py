@@ -203,7 +203,7 @@ def test_deletion(admin):
             assert admin.api("DELETE", f"/repositories/files/{what}", bad).status == 400, (what, bad)
     assert admin.api("DELETE", "/repositories/none/packages", {"path": "x"}).status == 404
     actions = [row["action"] for row in admin.must("GET", "/audit?size=10")["items"]]
-    assert actions[:3] == ["artifact.delete_tree"] * 2 + ["artifact.delete"]
+    assert actions[:2] == ["artifact.delete_tree", "artifact.delete"]  # one row for all steps
 
 
 EVERY = [("GET", "tree", None), ("GET", "artifact?path=f", None), ("GET", "artifact/pull?path=f", None),
