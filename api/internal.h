@@ -55,8 +55,9 @@ const char *without_global_prefix(struct http_request *req, const char *whole);
 void events_stream(struct http_request *req, const char *greeting);
 void events_start(struct worker *w);
 void events_stop(void);
+/* --- operate/periodic.c --- */
+void periodic_metrics(struct buf *b, struct meta_reader *r);
 /* --- webhooks/courier.c. `names`: includes the metrics with names of webhooks --- */
-void webhooks_start(struct worker *w);
 void webhooks_stop(struct worker *w);
 void webhooks_metrics(struct buf *b, struct meta_reader *r, bool names);
 

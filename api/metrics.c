@@ -150,6 +150,12 @@ void metrics_finished(struct http_request *req)
 
 /* --- a scrape --- */
 
+/* A time from the future counts as never, because an alert about its age could not fire. */
+static uint64_t past_seconds(int64_t wall_ms)
+{
+    return time_is_ahead(wall_ms) ? 0 : (uint64_t)wall_ms / 1000;
+}
+
 static void head(struct buf *b, const char *name, const char *type, const char *help)
 {
     buf_printf(b, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
@@ -222,7 +228,7 @@ static void render_cluster(struct buf *b, const struct cluster *cluster)
     one(b, "pantera_replica_compared_rows_total", "counter", "Rows that were compared with other members.",
         f.compared_rows);
     one(b, "pantera_replica_compared_timestamp_seconds", "gauge",
-        "When this node last led a comparison of all rows to its end.", (uint64_t)f.compared_ms / 1000);
+        "When this node last led a comparison of all rows to its end.", past_seconds(f.compared_ms));
     one(b, "pantera_replica_replaced_timestamp_seconds", "gauge",
         "When this node last set a bad replica aside.", (uint64_t)f.set_aside_ms / 1000);
     one(b, "pantera_cluster_batches_total", "counter", "Batches committed.", f.batches);
@@ -259,7 +265,7 @@ static void render_jobs(struct buf *b, struct meta_reader *r)
          "When the last job of a kind ended; 0: never.");
     for (unsigned i = 0; i < SERIES; i++)
         buf_printf(b, "pantera_job_last_end_timestamp_seconds{kind=\"%s\"} %lld\n", series[i],
-                   (long long)(last[i].ended_ms / 1000));
+                   (long long)past_seconds(last[i].ended_ms));
     head(b, "pantera_job_last_success_timestamp_seconds", "gauge",
          "When a job of a kind last succeeded; 0: never.");
     for (unsigned i = 0; i < SERIES; i++)
@@ -352,6 +358,7 @@ static void metrics_render(struct http_request *req, bool names)
     one(&b, "pantera_replica_bytes", "gauge", "Size of the metadata on disk, with its write-ahead log.",
         meta_bytes(worker_of(req)->reader) + meta_wal_bytes());
     render_jobs(&b, worker_of(req)->reader);
+    periodic_metrics(&b, worker_of(req)->reader);
     render_shipping(&b, worker_of(req)->cluster);
     render_advisories(&b, worker_of(req)->reader);
     trust_metrics(&b);

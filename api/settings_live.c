@@ -81,7 +81,6 @@ void api_worker_start(struct worker *w)
     w->api_timer.data = w;
     gate_start(w);
     events_start(w);
-    webhooks_start(w);
     settings_apply(w);
     check(uv_timer_start(&w->api_timer, on_tick, TICK_MS, TICK_MS) == 0);
 }

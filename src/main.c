@@ -33,7 +33,7 @@
 #include "pantera/registry/download_recorder.h"
 #include "pantera/sandbox.h"
 #include "pantera/upstream.h"
-#include "pantera/worker.h"
+#include "pantera/worker/periodic.h"
 #include "src/cli/cli.h"
 #include "src/manual.h"
 #include "src/process.h"
@@ -47,7 +47,6 @@ struct listeners { /* one worker's */
     struct worker worker;
     struct http_listener_options options[LISTENERS], dialects[API_DIALECTS_MOST], roots[CONFIG_ROOT_PORTS];
     struct program *program;
-    struct suite_keeper *keeper; /* of worker 0 */
     struct why why;
     enum err err;
 };
@@ -177,12 +176,8 @@ static void worker_setup(struct loop *loop, void *arg)
 static void worker_stop(struct loop *loop)
 {
     struct worker *w = container_of(loop, struct worker, loop);
-    if (loop->index == 0) {
-        jobs_stop();
+    if (loop->index == 0)
         download_recorder_stop();
-        registry_gc_stop(w->registry);
-    }
-    suite_keeper_stop(container_of(w, struct listeners, worker)->keeper);
     api_worker_stop(w);
     http_server_free(w->http);
     registry_free(w->registry);
@@ -289,9 +284,7 @@ static void on_look(struct task *task) /* runs on worker 0, because it reads the
         auth_bootstrap(&l->worker, bootstrap_done);
     }
     if (done && !look.bootstrapped) {
-        registry_gc_start(l->worker.registry);
-        jobs_start(&l->worker);
-        l->keeper = suite_keeper_start(&l->worker);
+        api_periodic_start(&l->worker);
         storage_settings_check(&l->worker);
         look.bootstrapped = true;
     }
@@ -431,8 +424,8 @@ static void run_until_stopped(struct program *p)
 static bool settled(struct program *p)
 {
     uint64_t until = clock_mono_ms() + SETTLE_MS;
-    while (!suite_waits_idle() || !jobs_idle() || !work_pool_idle() || !cluster_idle(p->cluster) ||
-           p->bootstrapping) {
+    while (!suite_waits_idle() || !periodic_idle() || !jobs_idle() || !work_pool_idle() ||
+           !cluster_idle(p->cluster) || p->bootstrapping) {
         if (clock_mono_ms() > until)
             return false;
         uv_run(&p->loop.uv, UV_RUN_NOWAIT);
@@ -444,6 +437,7 @@ static bool settled(struct program *p)
 /* After cluster_retire all data is on disk, so the rest may be skipped if a job does not end. */
 static void stop(struct program *p)
 {
+    periodic_stop();
     work_queue_close(WORK_DIRECTORY);
     suite_waits_stop();
     for (uint64_t now_us = clock_mono_us(); registry_copies_pending(now_us);)

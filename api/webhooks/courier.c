@@ -17,7 +17,6 @@
 #include "pantera/base/log.h"
 
 enum {
-    LOOK_MS = 200,
     ROUND_EVENTS = 32,
     ROUND_MS = 2000,        /* so a changed webhook takes effect soon, also with a slow receiver */
     SCAN_ROWS = 200,        /* in one turn of the loop */
@@ -43,27 +42,20 @@ struct courier {
     json_t *attempts;
     struct post post;
     struct proposal report;
+    enum err report_err; /* of the last report */
 };
 
 static struct {
     struct worker *worker; /* NULL: stopped */
-    uv_timer_t timer;
+    struct periodic_run *run;
     struct courier *couriers;
 } office; /* only for the loop of worker 0 */
 
 static _Atomic uint64_t delivered, failed;
 
-static void look(uv_timer_t *timer);
-
-static void look_again(uint64_t after_ms)
-{
-    check(uv_timer_start(&office.timer, look, after_ms, LOOK_MS) == 0);
-}
-
 static bool is_leading(void)
 {
-    return office.worker && cluster_is_leader(office.worker->cluster) &&
-           cluster_current(office.worker->cluster);
+    return office.worker && periodic_may_work(office.run);
 }
 
 /* --- which events --- */
@@ -160,9 +152,10 @@ static void on_reported(struct proposal *p)
     struct courier *c = container_of(p, struct courier, report);
 
     json_decref(p->result);
-    round_end(c);
+    c->report_err = p->err;
     if (office.worker && p->err == OK)
-        look_again(0);
+        periodic_wake(office.run);
+    round_end(c);
 }
 
 /* Letters are in the order of the log, and those that are due again lie before the position. */
@@ -235,6 +228,7 @@ static bool round_begin(struct courier *c, const char *name)
     *c = (struct courier){ .next = c->next,
                            .id = c->id,
                            .scanned = c->scanned,
+                           .report_err = c->report_err,
                            .busy = true,
                            .began_ms = clock_mono_ms(),
                            .post.done = on_posted };
@@ -289,32 +283,44 @@ static void couriers_dismiss(const struct webhook *hooks, unsigned count)
     }
 }
 
-static void look(uv_timer_t *timer)
+static enum err courier_problem(const struct courier *c, const struct webhook *hook, struct why *why)
+{
+    if (hook->failures)
+        return fail(why, ERR_UPSTREAM, "webhook '%s': %s", hook->name, hook->problem);
+    if (c->report_err)
+        return fail(why, c->report_err, "webhook '%s': the deliveries cannot be recorded: %s", hook->name,
+                    why_text(NULL, c->report_err));
+    return OK;
+}
+
+void webhooks_deliver(struct periodic_run *run)
 {
     struct webhook *hooks = NULL;
-    struct arena a;
+    unsigned count = webhook_list(run->worker->reader, &run->arena, NULL, &hooks);
+    int64_t last = count ? audit_last(run->worker->reader) : 0;
+    bool has_more = false;
+    enum err e = OK;
+    struct why why;
 
-    arena_init(&a);
-    unsigned count = is_leading() ? webhook_list(office.worker->reader, &a, NULL, &hooks) : 0;
-    int64_t last = count ? audit_last(office.worker->reader) : 0;
+    office.worker = run->worker;
+    office.run = run;
     couriers_dismiss(hooks, count);
     for (const struct webhook *hook = hooks; count--; hook++) {
         struct courier *c = courier_of(hook->id);
         bool has_work = hook->waiting || (hook->position < last && c->scanned < last);
-        if (!c->busy && has_work && hook->enabled && hook->resume_ms <= clock_wall_ms() &&
-            round_begin(c, hook->name))
-            look_again(1); /* other work of the loop comes first */
+        if (!hook->enabled || !has_work)
+            continue;
+        if (e == OK)
+            e = courier_problem(c, hook, &why);
+        if (!c->busy && !webhook_is_paused(hook, clock_wall_ms()) && round_begin(c, hook->name))
+            has_more = true;
     }
-    arena_release(&a);
-}
-
-void webhooks_start(struct worker *w)
-{
-    if (w->loop.index != 0)
-        return;
-    office.worker = w;
-    check(uv_timer_init(&w->loop.uv, &office.timer) == 0);
-    look_again(LOOK_MS);
+    if (e != OK)
+        periodic_fail(run, e, &why);
+    else
+        periodic_done(run);
+    if (has_more)
+        periodic_wake(run);
 }
 
 void webhooks_stop(struct worker *w)
@@ -324,7 +330,6 @@ void webhooks_stop(struct worker *w)
     couriers_dismiss(NULL, 0);
     office.couriers = NULL;
     office.worker = NULL;
-    uv_close((uv_handle_t *)&office.timer, NULL);
 }
 
 /* --- metrics --- */

@@ -4,7 +4,12 @@
 #define API_WEBHOOKS_H
 
 #include "pantera/meta/audit/webhook.h"
-#include "pantera/worker.h"
+#include "pantera/worker/periodic.h"
+
+/* --- courier.c --- */
+
+/* Starts a round for each webhook that has work. Fails for as long as a receiver does not take its events. */
+periodic_fn webhooks_deliver;
 
 /* --- post.c: one request to a receiver --- */
 

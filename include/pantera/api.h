@@ -101,6 +101,8 @@ void api_on_finished(struct http_request *req); /* access log, metrics */
  * counters. On the worker's loop. */
 void api_worker_start(struct worker *w);
 void api_worker_stop(struct worker *w);
+/* Starts the periodic work on this worker's loop. periodic_stop (worker/periodic.h) ends it. */
+void api_periodic_start(struct worker *w);
 /* Ends event streams, so that their clients continue on another node. Call it before http_server_drain. */
 void api_worker_drain(struct worker *w);
 void api_init(void); /* builds the routers; call it once, before any worker starts */

@@ -3,14 +3,18 @@
  * What:    the operation job.start (meta/job.h) creates a job, on any node. The leader runs it on a
  *          thread of its own. If the leader changes, the new one runs it again from its progress.
  * Not:     the endpoints (api/operate/jobs.c).
- * Threads: worker 0 calls jobs_start and jobs_stop. */
+ * Threads: the periodic work runs on worker 0. */
 #ifndef PANTERA_JOBS_H
 #define PANTERA_JOBS_H
 
-#include "pantera/worker.h"
+#include "pantera/worker/periodic.h"
 
-void jobs_start(struct worker *w);
-void jobs_stop(void); /* starts no more jobs */
+/* Rows of api/operate/periodic.def, which says what each one does. */
+periodic_fn jobs_run_waiting, shipping_supervise;                       /* jobs.c */
+periodic_fn retention_schedule, advisories_schedule, rewrites_schedule; /* schedule.c */
+periodic_fn contents_read, contents_sweep;                              /* contents.c */
+periodic_fn advisories_match;                                           /* advisories/matcher.c */
+
 /* True if no job runs in this process. A job ends soon after the node has lost the leadership. Any
  * thread. */
 bool jobs_idle(void);

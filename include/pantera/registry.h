@@ -185,10 +185,6 @@ struct cooldown_verdict {
 void cooldown_decide(struct registry *r, struct arena *a, const struct repo *repo, const char *package,
                      const char *version, int64_t released_ms, struct cooldown_verdict *ret);
 
-/* The garbage collector works only while this node is the leader. Start one in each process, on
- * a worker's loop. */
-void registry_gc_start(struct registry *r);
-void registry_gc_stop(struct registry *r);
 /* While held, the garbage collector of this process starts no deletion of objects: a backup still
  * needs those that its copy of the metadata names. Calls may nest. Any thread. */
 void registry_gc_hold(bool hold);

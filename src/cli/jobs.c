@@ -198,6 +198,19 @@ int cli_job_started(struct cli *cli, const char *path, json_t *body)
     return CLI_OK;
 }
 
+int cli_job_periodic(struct cli *cli, int argc, char **argv)
+{
+    int code;
+    json_t *answer = cli_must(cli, "GET", "/periodic-work", NULL, &code);
+    if (!answer)
+        return code;
+    json_t *rows = json_incref(json_object_get(answer, "items"));
+    json_decref(answer);
+    return cli_show(cli, rows,
+                    (const char *const[]){ "NAME:name", "STATE:state", "LAST SUCCESS:last_success",
+                                           "FAILURES:failures", "LAST ERROR:last_error", NULL });
+}
+
 int cli_job_list(struct cli *cli, int argc, char **argv)
 {
     int code;

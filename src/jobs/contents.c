@@ -2,10 +2,7 @@
 /* Reads the contents of stored files. It follows every upload, so it is no row in the list of jobs, but a
  * chain of callbacks on the leader. One round:
  *
- *     queue the new files -> read some queued ones, one at a time -> store the results -> sweep */
-#include "src/jobs/contents.h"
-
-#include <stdatomic.h>
+ *     queue the new files -> read some queued ones, one at a time -> store the results */
 #include <string.h>
 #include <unistd.h>
 
@@ -16,6 +13,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
 #include "pantera/format/inventory.h"
+#include "pantera/jobs.h"
 #include "pantera/meta/artifacts/contents_queue.h"
 #include "pantera/registry.h"
 #include "pantera/registry/stage.h"
@@ -27,19 +25,17 @@ enum {
     ROUND_MS = 500,     /* no further file is opened after this time */
     BUSY_ROUND_MS = 30, /* the same while files arrive, so that uploads keep the processor */
     ROUND_ROWS = 10000,
-    PAUSE_MS = 1000,
 };
 
 static struct {
-    atomic_bool running;
-    struct worker *worker;
-    int64_t cursor;   /* can be ahead of the stored one, if the files between have no contents */
-    uint64_t next_ms; /* monotonic */
+    int64_t cursor; /* can be ahead of the stored one, if the files between have no contents */
     uint64_t repo_generation;
 } keeper;
 
 static struct round {
-    struct arena arena;
+    struct periodic_run *run;
+    struct worker *worker;
+    struct arena *arena;
     bool has_new_files;
     uint64_t until_ms;
     struct content_file files[ROUND_FILES];
@@ -47,56 +43,26 @@ static struct round {
     json_t *batches; /* each one is the `files` of a contents.put */
     size_t batch_rows, rows;
 
-    struct proposal proposal;
-    void (*then)(void);
     struct work work;
     struct file_inventory inventory;
     enum err err;
     struct why why;
 } current;
 
-static void round_end(void)
-{
-    bool has_more = !current.has_new_files && current.proposal.op && current.proposal.err == OK;
-
-    keeper.next_ms = clock_mono_ms() + (has_more ? 0 : PAUSE_MS);
-    arena_release(&current.arena);
-    atomic_store(&keeper.running, false);
-}
-
-/* After a failure the rows still say what is left to do. */
-static void on_proposed(struct proposal *p)
-{
-    json_decref(p->result);
-    if (p->err == OK) {
-        current.then();
-        return;
-    }
-    log_debug("jobs", "%s: %s", p->op, why_text(&p->why, p->err));
-    round_end();
-}
-
-static void propose(const char *op, json_t *args, void (*then)(void))
-{
-    current.then = then;
-    current.proposal =
-        (struct proposal){ .op = op, .args = args, .home = &keeper.worker->loop, .on_done = on_proposed };
-    cluster_propose(keeper.worker->cluster, &current.proposal);
-}
-
 /* --- storing --- */
 
-static void results_store(void)
+/* After a failure the rows still say what is left to do. */
+static void results_store(struct periodic_run *run)
 {
     if (json_array_size(current.batches)) {
-        json_t *args = json_pack("{s:O}", "files", json_array_get(current.batches, 0));
+        json_t *args =
+            json_pack("{s:O, s:b}", "files", json_array_get(current.batches, 0), "background", true);
         json_array_remove(current.batches, 0);
-        propose("contents.put", args, results_store);
-    } else if (contents_sweep_due(keeper.worker->reader)) {
-        propose("contents.sweep", json_object(),
-                clock_mono_ms() < current.until_ms ? results_store : round_end);
+        periodic_propose(run, "contents.put", args, results_store);
+    } else if (current.has_new_files) {
+        periodic_done(run); /* The pause leaves the processor to the uploads. */
     } else {
-        round_end();
+        periodic_again_if_changed(run);
     }
 }
 
@@ -152,7 +118,7 @@ static void file_end(enum err e, const struct why *why)
     }
     current.done++;
     if (clock_mono_ms() > current.until_ms || current.rows > ROUND_ROWS)
-        results_store();
+        results_store(current.run);
     else
         file_open_next();
 }
@@ -177,32 +143,32 @@ static void on_file_open(enum err e, const struct why *why, int fd, int64_t size
     }
     current.inventory.fd = fd;
     current.inventory.size = (size_t)size;
-    work_submit_to(WORK_UPKEEP, &current.work, &keeper.worker->loop, file_read, on_file_read);
+    work_submit_to(WORK_UPKEEP, &current.work, &current.worker->loop, file_read, on_file_read);
 }
 
 static void file_open_next(void)
 {
     for (; current.done < current.count; current.done++) {
         const struct content_file *file = &current.files[current.done];
-        const struct repo *repo = registry_repo(keeper.worker->registry, file->repo);
+        const struct repo *repo = registry_repo(current.worker->registry, file->repo);
         if (!repo || repo->id != file->repo_id)
             continue;
-        current.inventory = (struct file_inventory){ .arena = &current.arena,
-                                                     .format = arena_strdup(&current.arena, repo->format),
+        current.inventory = (struct file_inventory){ .arena = current.arena,
+                                                     .format = arena_strdup(current.arena, repo->format),
                                                      .repo = file->repo,
                                                      .path = file->path };
-        registry_fd(keeper.worker, repo, file->path, (int64_t)FILE_MOST, on_file_open, NULL);
+        registry_fd(current.worker, repo, file->path, (int64_t)FILE_MOST, on_file_open, NULL);
         return;
     }
-    results_store();
+    results_store(current.run);
 }
 
-static void files_read(void)
+static void files_read(struct periodic_run *run)
 {
     current.count =
-        contents_due(keeper.worker->reader, &current.arena, clock_wall_ms(), ROUND_FILES, current.files);
+        contents_due(current.worker->reader, current.arena, clock_wall_ms(), ROUND_FILES, current.files);
     current.until_ms = clock_mono_ms() + (current.has_new_files ? BUSY_ROUND_MS : ROUND_MS);
-    current.batches = json_in(&current.arena, json_array());
+    current.batches = json_in(current.arena, json_array());
     file_open_next();
 }
 
@@ -215,7 +181,7 @@ static unsigned files_choose(int64_t *cursor, json_t *wanted)
     struct arena a;
 
     arena_init(&a);
-    unsigned count = contents_after(keeper.worker->reader, &a, *cursor, ROWS_AT_ONCE, files);
+    unsigned count = contents_after(current.worker->reader, &a, *cursor, ROWS_AT_ONCE, files);
     for (unsigned i = 0; i < count; i++) {
         *cursor = files[i].id;
         if (inventory_wanted(&a, files[i].type, files[i].path))
@@ -226,9 +192,9 @@ static unsigned files_choose(int64_t *cursor, json_t *wanted)
     return count;
 }
 
-static void files_queue(void)
+static void files_queue(struct periodic_run *run)
 {
-    int64_t stored = contents_cursor(keeper.worker->reader);
+    int64_t stored = contents_cursor(current.worker->reader);
     int64_t cursor = stored > keeper.cursor ? stored : keeper.cursor;
     json_t *wanted = json_array();
     unsigned seen = files_choose(&cursor, wanted);
@@ -236,31 +202,38 @@ static void files_queue(void)
     current.has_new_files |= seen > 0;
     if (json_array_size(wanted) || seen == ROWS_AT_ONCE || cursor - stored > CONTENTS_CURSOR_LAG) {
         bool goes_on = seen == ROWS_AT_ONCE && clock_mono_ms() < current.until_ms;
-        propose("contents.queue", json_pack("{s:o, s:I}", "files", wanted, "cursor", (json_int_t)cursor),
-                goes_on ? files_queue : files_read);
+        periodic_propose(run, "contents.queue",
+                         json_pack("{s:o, s:I}", "files", wanted, "cursor", (json_int_t)cursor),
+                         goes_on ? files_queue : files_read);
         return;
     }
     json_decref(wanted);
     keeper.cursor = cursor;
-    files_read();
+    files_read(run);
 }
 
-void contents_tick(struct worker *w)
+void contents_read(struct periodic_run *run)
 {
-    if (!contents_idle() || clock_mono_ms() < keeper.next_ms || !meta_op_available(w->reader, "contents.put"))
+    if (!meta_op_available(run->worker->reader, "contents.put")) {
+        periodic_skip(run);
         return;
-    atomic_store(&keeper.running, true);
-    keeper.worker = w;
+    }
     uint64_t generation = gen_get(GEN_REPO, 0);
     if (generation != keeper.repo_generation) /* a restored backup numbers its files differently */
         keeper.cursor = 0;
     keeper.repo_generation = generation;
-    current = (struct round){ .until_ms = clock_mono_ms() + ROUND_MS };
-    arena_init(&current.arena);
-    files_queue();
+    current = (struct round){
+        .run = run, .worker = run->worker, .arena = &run->arena, .until_ms = clock_mono_ms() + ROUND_MS
+    };
+    files_queue(run);
 }
 
-bool contents_idle(void)
+void contents_sweep(struct periodic_run *run)
 {
-    return !atomic_load(&keeper.running);
+    struct meta_reader *r = run->worker->reader;
+
+    if (meta_op_available(r, "contents.sweep") && contents_sweep_due(r))
+        periodic_propose(run, "contents.sweep", json_object(), periodic_again_if_changed);
+    else
+        periodic_done(run);
 }

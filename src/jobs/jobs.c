@@ -13,17 +13,12 @@
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
-#include "pantera/meta/artifacts/retention.h"
-#include "pantera/meta/backup.h"
 #include "pantera/meta/job.h"
 #include "pantera/meta/secret.h"
-#include "pantera/meta/upgrade.h"
-#include "src/jobs/advisories/advisories.h"
 #include "src/jobs/backup/continuous/log.h"
-#include "src/jobs/contents.h"
 #include "src/jobs/job.h"
 
-enum { LOOK_EVERY_MS = 250, REPORT_EVERY_MS = 1000, SCHEDULE_EVERY_MS = 60000, LOST_NAMED = 20 };
+enum { REPORT_EVERY_MS = 1000, LOST_NAMED = 20 };
 
 static const struct kind {
     const char *name;
@@ -38,8 +33,6 @@ static const struct kind {
 enum { KINDS = sizeof kinds / sizeof *kinds, SHIPPER = KINDS - 1 };
 
 static struct {
-    struct worker *worker;
-    uv_timer_t timer;
     atomic_bool running[KINDS];
 } jobs;
 
@@ -56,7 +49,7 @@ bool jobs_idle(void)
     for (unsigned i = 0; i < KINDS; i++)
         if (atomic_load(&jobs.running[i]))
             return false;
-    return previews_idle() && matcher_idle() && contents_idle();
+    return previews_idle();
 }
 
 /* --- proposals --- */
@@ -229,7 +222,7 @@ static void report_end(struct job *j, enum err e, const struct why *why)
     (void)job_propose(j, "job.end", args, NULL, NULL); /* if it fails, the job runs again */
 }
 
-static void run(struct job *j, const struct kind *kind)
+static void job_perform(struct job *j, const struct kind *kind)
 {
     struct why why = { "" };
     enum err e = job_propose(j, "job.run", json_pack("{s:I, s:s}", "id", (json_int_t)j->id, "run", j->run),
@@ -263,7 +256,7 @@ static void *thread_main(void *arg)
     else if (kind == SHIPPER)
         (void)job_ship(j, &why);
     else
-        run(j, &kinds[kind]);
+        job_perform(j, &kinds[kind]);
     client_free(j->worker.client);
     meta_reader_close(j->worker.reader);
     loop_release(&j->worker.loop);
@@ -275,7 +268,7 @@ static void *thread_main(void *arg)
     return NULL;
 }
 
-static void begin(unsigned kind, int64_t id)
+static void begin(struct worker *host, unsigned kind, int64_t id)
 {
     struct start *start = calloc(1, sizeof *start);
     struct job *j = calloc(1, sizeof *j);
@@ -284,9 +277,9 @@ static void begin(unsigned kind, int64_t id)
 
     check(start && j);
     arena_init(&j->arena);
-    j->worker.config = jobs.worker->config;
-    j->worker.cluster = jobs.worker->cluster;
-    j->host = jobs.worker;
+    j->worker.config = host->config;
+    j->worker.cluster = host->cluster;
+    j->host = host;
     j->id = id;
     j->kind = kinds[kind].name;
     random_hex(j->run, 16);
@@ -298,100 +291,33 @@ static void begin(unsigned kind, int64_t id)
     pthread_attr_destroy(&detached);
 }
 
-/* --- jobs that the leader starts by itself --- */
+/* --- periodic work --- */
 
-static void on_scheduled(struct proposal *p)
-{
-    if (p->err && p->err != ERR_CONFLICT) /* CONFLICT: somebody was faster */
-        log_warn("jobs", "the job %s can't start: %s", (const char *)p->arg, why_text(&p->why, p->err));
-    json_decref(p->result);
-    free(p);
-}
-
-static void schedule_now(const char *kind)
-{
-    if (meta_reader_schema(jobs.worker->reader) < job_kind_since(kind))
-        return;
-    struct proposal *p = calloc(1, sizeof *p);
-    check(p != NULL);
-    *p = (struct proposal){ .op = "job.start",
-                            .args = json_pack("{s:s, s:{s:b}}", "kind", kind, "args", "scheduled", true),
-                            .home = &jobs.worker->loop,
-                            .on_done = on_scheduled,
-                            .arg = (void *)(uintptr_t)kind };
-    cluster_propose(jobs.worker->cluster, p);
-}
-
-/* Starts the retention once a day, if a repository has rules for it. */
-static void schedule(void)
-{
-    static uint64_t looked_ms; /* monotonic */
-    struct meta_reader *r = jobs.worker->reader;
-
-    if (looked_ms && clock_mono_ms() - looked_ms < SCHEDULE_EVERY_MS)
-        return;
-    looked_ms = clock_mono_ms();
-    if (clock_wall_ms() - job_latest(r, "retention") < DAY_MS || !retention_wanted(r) || deletions_held(r))
-        return;
-    schedule_now("retention");
-}
-
-/* An upgrade needs its rewrites, so a job that failed or was canceled starts again after a pause. */
-static void schedule_rewrite(struct arena *a)
-{
-    static uint64_t next_ms; /* monotonic */
-    struct rewrite rewrite;
-
-    if (clock_mono_ms() < next_ms || rewrite_oldest(jobs.worker->reader, a, &rewrite) != OK)
-        return;
-    next_ms = clock_mono_ms() + SCHEDULE_EVERY_MS;
-    schedule_now("rewrite");
-}
-
-static void schedule_advisories(struct arena *a)
-{
-    static uint64_t next_ms; /* monotonic */
-    struct job_row row;
-
-    if (clock_mono_ms() < next_ms)
-        return;
-    next_ms = clock_mono_ms() + REPORT_EVERY_MS;
-    if (advisory_sources_due(jobs.worker->reader, a) &&
-        job_active(jobs.worker->reader, a, "advisories", &row) != OK)
-        schedule_now("advisories");
-}
-
-static void on_timer(uv_timer_t *timer)
+void jobs_run_waiting(struct periodic_run *run)
 {
     struct job_row row;
-    struct arena a;
 
-    if (shipping_tick(jobs.worker, atomic_load(&jobs.running[SHIPPER])))
-        begin(SHIPPER, 0);
-    if (!cluster_is_leader(jobs.worker->cluster) || !cluster_current(jobs.worker->cluster))
-        return;
-    arena_init(&a);
-    contents_tick(jobs.worker);
-    schedule();
-    schedule_rewrite(&a);
-    schedule_advisories(&a);
-    matcher_tick(jobs.worker);
     for (unsigned i = 0; i < SHIPPER; i++)
-        if (!atomic_load(&jobs.running[i]) && job_active(jobs.worker->reader, &a, kinds[i].name, &row) == OK)
-            begin(i, row.id);
-    arena_release(&a);
+        if (!atomic_load(&jobs.running[i]) &&
+            job_active(run->worker->reader, &run->arena, kinds[i].name, &row) == OK)
+            begin(run->worker, i, row.id);
+    periodic_done(run);
 }
 
-void jobs_start(struct worker *w)
+/* The shipper waits for its storage on a thread of its own, so the row takes its outcome from the shipper's
+ * last report. */
+void shipping_supervise(struct periodic_run *run)
 {
-    jobs.worker = w;
-    check(uv_timer_init(&w->loop.uv, &jobs.timer) == 0);
-    check(uv_timer_start(&jobs.timer, on_timer, 0, LOOK_EVERY_MS) == 0);
-}
+    struct cluster *cluster = run->worker->cluster;
+    struct shipping_report last;
 
-void jobs_stop(void)
-{
-    if (jobs.worker)
-        uv_close((uv_handle_t *)&jobs.timer, NULL);
-    jobs.worker = NULL;
+    if (shipping_tick(run->worker, atomic_load(&jobs.running[SHIPPER])))
+        begin(run->worker, SHIPPER, 0);
+    outbox_status(cluster, &last);
+    if (!cluster_is_leader(cluster) || last.state == SHIPPING_STARTING)
+        periodic_skip(run);
+    else if (last.state == SHIPPING_FAILING || last.state == SHIPPING_FOREIGN_LOG)
+        periodic_fail(run, ERR_IO, &last.problem);
+    else
+        periodic_done(run);
 }

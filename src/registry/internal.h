@@ -57,7 +57,6 @@ enum { REPO_BUCKETS = 256, REPO_CACHE = 1024 };
 
 struct warm;
 struct downloads;
-struct gc;
 struct flight;
 struct policy_cache;
 struct ownership_trace;
@@ -73,7 +72,6 @@ struct registry {
     struct blob_cache *disk_cache; /* or NULL */
     struct warm *warm;
     struct downloads *downloads;
-    struct gc *gc;
     struct flight *flights; /* those that this worker runs */
     uv_timer_t *flight_timer;
     struct disk *scratch_disk;
@@ -131,9 +129,6 @@ bool keys_take(const char *store, struct key_wait *w);
 void keys_give_back(const char *store, const char *key); /* nothing was written under it */
 void keys_abandon(const char *key, struct loop *home);   /* something may have been written */
 void keys_forget(const char *store); /* drops the reserved keys: they are not valid any more */
-/* Call regularly. Announces this process start once, which frees the keys of earlier starts.
- * Sends abandoned keys. */
-void keys_tick(struct loop *home);
 
 /* The documents that led to an index entry. The entry holds while they stay the same (locate.c). */
 struct index_trail {
@@ -254,10 +249,6 @@ enum err announced_add(struct digest_values *d, const struct digest_values *more
 /* DIGEST_MISMATCH: `why` names the algorithm. */
 enum err announced_compare(const struct digest_values *announced, const struct digest_values *got,
                            struct why *why);
-
-/* --- housekeeping.c: deletes expired rows; called by the timer of gc.c while this node leads
- * --- */
-void housekeeping(struct worker *w);
 
 /* --- lost.c: rows whose objects are missing from their store --- */
 /* Logs and counts a missing object. Gives NOT_FOUND, with a text for the client in `why`. */

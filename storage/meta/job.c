@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "pantera/base/clock.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/secret.h"
 #include "storage/meta/artifacts/objects.h"
@@ -17,7 +18,14 @@
 /* Backups of the metadata count on their own, so that their success does not hide failing full backups. */
 #define SERIES "iif(json_extract(args, '$.metadata_only'), 'metadata_' || kind, kind)"
 
+enum { CLOCK_SKEW_MAX_MS = 5 * 60 * 1000 };
+
 /* --- reading --- */
+
+bool time_is_ahead(int64_t wall_ms)
+{
+    return wall_ms > clock_wall_ms() + CLOCK_SKEW_MAX_MS;
+}
 
 static void row_read(struct sql *q, struct arena *a, struct job_row *ret)
 {
@@ -64,13 +72,13 @@ enum err job_get(struct meta_reader *r, struct arena *a, int64_t id, struct job_
 
 int64_t job_latest(struct meta_reader *r, const char *kind)
 {
-    struct sql *q = sql_read(r, "SELECT max(created_ms) FROM job WHERE kind = ?");
+    struct sql *q = sql_read(r, "SELECT created_ms FROM job WHERE kind = ? ORDER BY id DESC LIMIT 1");
     int64_t ms;
 
     sql_bind(q, "s", kind);
     ms = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    return ms;
+    return time_is_ahead(ms) ? 0 : ms;
 }
 
 void job_outcome(struct meta_reader *r, const char *series, struct job_outcome *ret)
@@ -86,7 +94,8 @@ void job_outcome(struct meta_reader *r, const char *series, struct job_outcome *
             ret->ended_ms = sql_int(q, 1);
             ret->failed = !sql_int(q, 0);
         }
-        ret->succeeded_ms = sql_int(q, 0) ? sql_int(q, 1) : 0;
+        if (sql_int(q, 0) && !time_is_ahead(sql_int(q, 1)))
+            ret->succeeded_ms = sql_int(q, 1);
     }
     sql_end(q);
 }

@@ -13,11 +13,13 @@ RULES = pathlib.Path(ROOT, "helm/pantera/files/alerts.yaml")
 ZERO, ONE, RISING, ENDS, ONCE = "0x120", "1x120", "0+1x120", "1x60 stale", "0x110 1x9"
 SHIPPING, FAILING, FOREIGN = (f'pantera_backup_state state="{state}"'
                               for state in ("shipping", "failing", "foreign_log"))
+GARBAGE = 'pantera_periodic_failing work="garbage"'
 # A metric's name, and after a space its own labels.
 HEALTHY = {
     SHIPPING: "1x117 0 0 0",
     FAILING: "0x117 1 1 1",
     FOREIGN: ZERO,
+    GARBAGE: ONCE,
     "pantera_backup_lag_seconds": "1x117 60 120 180",
     "up": ONE,
     "pantera_build_info": ONE,
@@ -48,6 +50,7 @@ CASES = {
     "upstream": ([HEALTHY | {"pantera_upstream_failures_total": RISING}], ["UpstreamFails"]),
     "directory": ([HEALTHY | {"pantera_ldap_server_failures_total": RISING}], ["DirectoryFails"]),
     "webhook": ([HEALTHY | {"pantera_webhooks_failing": ONE}], ["WebhookFails"]),
+    "periodic": ([HEALTHY | {GARBAGE: ONE}], ["PeriodicWorkFails"]),
     "sandbox": ([HEALTHY | {"pantera_sandbox_failures_total": RISING}], ["SandboxFails"]),
     "damaged": ([HEALTHY | {"pantera_replica_damaged": ONE}], ["ReplicaDamaged"]),
     "disputed": ([HEALTHY | {"pantera_replica_disputed": ONE}], ["ReplicasDiffer"]),

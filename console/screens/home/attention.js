@@ -104,6 +104,18 @@ const failedJobs = (metrics) =>
                                                                   }));
 
 /** @type {(metrics: Metrics) => Problem[]} */
+function failingWork(metrics) {
+  const failing = metrics.all('periodic_failing').filter(({value}) => value);
+  return failing.map(({labels}) => ({
+                       tone: 'bad',
+                       icon: 'activity',
+                       title: t('attention.periodic'),
+                       text: t(`periodic.${labels.work}`),
+                       href: '/console/system/jobs',
+                     }));
+}
+
+/** @type {(metrics: Metrics) => Problem[]} */
 const certificates = (metrics) =>
     metrics.all('certificate_expires_seconds')
         .filter(({value}) => daysUntil(value) < CERTIFICATE_DAYS)
@@ -172,7 +184,7 @@ export async function attention(all, stats, continuous, reader) {
     operator && reader.may('api_role_permissions', 'read') ? failingComparison() : [],
     reader.me.anonymous ? [] : recentMatches()
   ]);
-  const checks = [failedJobs, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
+  const checks = [failedJobs, failingWork, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
     ...(continuous ? continuousBackup(continuous) : []), ...matches, ...directory, ...upstreams(all),
     ...suspendedRules(all, reader), ...(status ? [...members(status), ...waitingUpgrade(status)] : []),

@@ -8,6 +8,8 @@ import {number, percent, size, t, translated} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {emptyState, progressBar} from '../../ui/parts.js';
 
+import {periodicWork} from './periodic.js';
+
 const REFRESH_MS = 1500;
 /** @type {Record<string, Tone>} */
 const TONES = {
@@ -108,5 +110,6 @@ export async function jobs(_, query, reader) {
   ];
   const empty =
       emptyState({icon: 'activity', title: t('none.jobs'), next: [t('backups'), '/console/system/backups']});
-  return screen({title: t('jobs'), lead: t('about jobs'), actions}, await jobList(reader, () => true, empty));
+  const content = await Promise.all([jobList(reader, () => true, empty), periodicWork()]);
+  return screen({title: t('jobs'), lead: t('about jobs'), actions}, ...content);
 }

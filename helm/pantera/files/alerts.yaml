@@ -163,6 +163,13 @@ groups:
         annotations:
           summary: "the last job of the kind '{{ $labels.kind }}' failed"
           description: "`pantera job list` has its number, and `pantera job show` names what it lost or skipped."
+      - alert: PanteraPeriodicWorkFails
+        expr: max by (job, work) (pantera_periodic_failing) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the periodic work '{{ $labels.work }}' keeps failing, or hangs"
+          description: "`pantera job periodic` shows its last error."
       - alert: PanteraBackupOld
         expr: >-
           time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"} > 0)

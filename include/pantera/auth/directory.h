@@ -9,6 +9,7 @@
 
 #include "pantera/auth/sso.h"
 #include "pantera/base/buf.h"
+#include "pantera/worker/periodic.h"
 
 void directory_prepare(void); /* call it before threads start */
 
@@ -19,9 +20,9 @@ typedef void directory_tested_cb(struct http_request *req, bool ok, json_t *step
 void directory_test(struct http_request *req, const struct provider *p, const char *name,
                     const char *password, directory_tested_cb *done);
 
-/* Call this about once a second, on one worker of the leader. When `sync-seconds` have passed, it looks up
- * every linked user again, updates the roles, and disables users who have left. */
-void directory_tick(struct auth *a);
+/* A row of the periodic work. When `sync-seconds` have passed, it looks up every linked user again, updates
+ * the roles, and disables users who have left. */
+periodic_fn directory_compare;
 
 void directory_metrics(struct buf *b); /* any thread */
 

@@ -28,11 +28,16 @@ struct job_row {
 };
 #define JOB_AAD "job"
 
-int64_t job_latest(struct meta_reader *r, const char *kind); /* when it was created; 0: there is none */
+/* True if a stored time lies further in the future than the clocks of two nodes may differ. A clock was wrong
+ * then, so schedules and alerts must not wait for that time. */
+bool time_is_ahead(int64_t wall_ms);
+/* When the last job of a kind was created. 0: there is none, or its time is ahead. */
+int64_t job_latest(struct meta_reader *r, const char *kind);
 /* Newest first, at most JOB_KEEP. */
 void job_list(struct meta_reader *r, struct arena *a, struct job_row **ret, unsigned *ret_count);
 enum err job_get(struct meta_reader *r, struct arena *a, int64_t id, struct job_row *ret);
-/* How the jobs of a series ended; canceled ones do not count. A series is a kind, or "metadata_backup". */
+/* How the jobs of a series ended; canceled ones do not count. A series is a kind, or "metadata_backup".
+ * Neither does a success whose time is ahead. */
 struct job_outcome {
     int64_t ended_ms, succeeded_ms; /* when a job last ended, and last succeeded; 0: never */
     bool failed;                    /* the last one */

@@ -256,10 +256,4 @@ bool suite_waits_idle(void);
  * also if the repository has no suites. */
 void suite_sign_again(struct worker *w, const struct repo *repo, suite_current_cb *done, void *arg);
 
-/* Writes the sets that waited when a node failed. Only the leader works. One for a process, on the loop of a
- * worker. */
-struct suite_keeper;
-struct suite_keeper *suite_keeper_start(struct worker *w);
-void suite_keeper_stop(struct suite_keeper *k);
-
 #endif

@@ -8,7 +8,7 @@
  *            a session is for.
  * Threads:   the worker's loop. Callbacks never run inside the call that caused them. They run even
  *            if the request has ended.
- * Ends:      by a commit, by session_cancel, or after a day without a chunk (housekeeping.c).
+ * Ends:      by a commit, by session_cancel, or after a day without a chunk (sweeps.c).
  *
  *     session_open → (session_find → stage_body → session_append)… → session_join
  *                  → commit_put, commit_session, commit_run */

@@ -7,9 +7,9 @@
  * simply begins a new pass. */
 #include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "pantera/auth/directory.h"
 #include "pantera/meta/accounts/link_state.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -20,7 +20,7 @@
 
 enum {
     BATCH = 200,
-    RETRY_MS = 30000,
+    RETRY_MAX_MS = 30000, /* the longest back-off after a pass that could not compare at all */
     FEW = 5,
     UPDATES_PER_TURN = 50,
     UNANSWERED_MOST = 20,
@@ -35,10 +35,9 @@ struct lookup {
 
 struct pass {
     struct work work;
-    struct task task;
     struct account_update update;
-    struct proposal proposal;
-    struct arena arena;
+    struct periodic_run *run;
+    struct arena *arena;
     struct auth *auth;
     struct directory directory;
     uint64_t stamp, began_ms;
@@ -53,11 +52,9 @@ struct pass {
     struct why why;
 };
 
-static struct { /* only the worker that calls directory_tick uses it */
-    bool running;
-    unsigned failures; /* in a row */
-    uint64_t stamp, due_ms;
-} schedule;
+static struct {
+    uint64_t term, stamp, due_ms;
+} last_success; /* The next pass is due at due_ms, under a new leader, and with new settings. */
 
 static void problem_note(struct pass *p, const char *format, ...) PRINTF_LIKE(2, 3);
 
@@ -73,29 +70,25 @@ static void problem_note(struct pass *p, const char *format, ...)
         p->problem = problem;
 }
 
-static void pass_free(struct pass *p)
-{
-    schedule.running = false;
-    arena_release(&p->arena);
-    free(p);
-}
-
 /* If the report is lost, the next pass repeats it. */
-static void on_reported(struct proposal *proposal)
+static void on_reported(struct periodic_run *run)
 {
-    json_decref(proposal->result);
-    pass_free(container_of(proposal, struct pass, proposal));
+    struct pass *p = run->state;
+    if (*p->problem.text)
+        periodic_fail(run, ERR_UPSTREAM, &p->problem);
+    else
+        periodic_done(run);
 }
 
 /* The arguments of provider.report, by which all nodes learn of a lasting failure. NULL: there is no news. */
 static json_t *report_args(struct pass *p)
 {
     struct comparison_failure known;
-    bool is_known = comparison_failure_get(p->auth->o.reader, &p->arena, &known);
-    if (!schedule.failures)
+    bool is_known = comparison_failure_get(p->auth->o.reader, p->arena, &known);
+    if (!*p->problem.text)
         return is_known ? json_object() : NULL;
-    json_t *message = json_in(&p->arena, json_text_foreign(p->problem.text, strlen(p->problem.text)));
-    if (schedule.failures < REPORT_AFTER_FAILURES ||
+    json_t *message = json_in(p->arena, json_text_foreign(p->problem.text, strlen(p->problem.text)));
+    if (p->run->failures + 1 < REPORT_AFTER_FAILURES ||
         (is_known && strcmp(known.message, json_string_value(message)) == 0))
         return NULL;
     return json_pack("{s:O}", "message", message);
@@ -103,28 +96,29 @@ static json_t *report_args(struct pass *p)
 
 static void pass_end(struct pass *p, enum err e, const struct why *why)
 {
-    uint64_t pause_ms = p->directory.sync_s * 1000ULL;
+    struct periodic_run *run = p->run;
+    uint64_t interval_ms = p->directory.sync_s * 1000ULL;
     if (e)
         problem_note(p, "users were not compared with the directory: %s", why_text(why, e));
-    schedule.failures = *p->problem.text ? schedule.failures + 1 : 0;
-    directory_count(schedule.failures ? DIRECTORY_SYNC_FAILED : DIRECTORY_SYNCED);
-    bool retries_soon = e || schedule.failures == 1;
-    schedule.due_ms = p->began_ms + (retries_soon && pause_ms > RETRY_MS ? RETRY_MS : pause_ms);
-    json_t *args = e == ERR_AGAIN ? NULL : report_args(p);
-    if (!args) {
-        pass_free(p);
+    directory_count(*p->problem.text ? DIRECTORY_SYNC_FAILED : DIRECTORY_SYNCED);
+    if (!*p->problem.text) {
+        last_success.term = run->term;
+        last_success.stamp = p->stamp;
+        last_success.due_ms = p->began_ms + interval_ms;
+    }
+    run->backoff_max_ms = e && interval_ms > RETRY_MAX_MS ? RETRY_MAX_MS : interval_ms;
+    json_t *args = meta_op_available(p->auth->o.reader, "provider.report") ? report_args(p) : NULL;
+    if (args && periodic_may_work(run)) {
+        periodic_try(run, "provider.report", args, on_reported);
         return;
     }
-    p->proposal = (struct proposal){
-        .op = "provider.report", .args = args, .home = p->auth->o.loop, .on_done = on_reported
-    };
-    cluster_propose(p->auth->o.cluster, &p->proposal);
+    json_decref(args);
+    on_reported(run);
 }
 
 /* --- applying the results --- */
 
-static void apply_next(struct task *task);
-static void on_proposed(struct proposal *proposal);
+static periodic_fn apply_next, on_proposed;
 
 /* A wrong filter or a wrong clock gives these verdicts too, so apply_begin counts them. */
 static bool is_missing(const struct lookup *l)
@@ -139,21 +133,16 @@ static bool is_disabled(const struct lookup *l)
 
 static void propose(struct pass *p, const char *op)
 {
-    p->proposal = (struct proposal){
-        .op = op,
-        .args = json_pack("{s:s, s:b, s:{s:s}}", "name", p->links[p->applied - 1].user, "enabled", false,
-                          "_audit", "actor", "system"),
-        .home = p->auth->o.loop,
-        .on_done = on_proposed,
-    };
-    cluster_propose(p->auth->o.cluster, &p->proposal);
+    json_t *args = json_pack("{s:s, s:b, s:{s:s}}", "name", p->links[p->applied - 1].user, "enabled", false,
+                             "_audit", "actor", "system");
+    periodic_try(p->run, op, args, on_proposed);
 }
 
-static void on_proposed(struct proposal *proposal)
+static void on_proposed(struct periodic_run *run)
 {
-    struct pass *p = container_of(proposal, struct pass, proposal);
+    const struct proposal *proposal = &run->proposal;
+    struct pass *p = run->state;
     const char *user = p->links[p->applied - 1].user;
-    json_decref(proposal->result);
     if (proposal->err == ERR_CONFLICT) { /* the last administrator stays enabled, but loses the tokens */
         problem_note(p, "'%s' has left the directory, but is the last administrator", user);
         propose(p, "user.revoke");
@@ -166,7 +155,7 @@ static void on_proposed(struct proposal *proposal)
         log_info("auth", "'%s' has left the directory and is disabled", user);
         directory_count(DIRECTORY_DISABLED);
     }
-    apply_next(&p->task);
+    apply_next(p->run);
 }
 
 static void on_followed(struct account_update *u, enum err e, const struct why *why, const char *user)
@@ -177,16 +166,16 @@ static void on_followed(struct account_update *u, enum err e, const struct why *
                      why_text(why, e));
     }
     if (p->waits)
-        apply_next(&p->task);
+        periodic_continue(p->run, apply_next);
 }
 
 /* Gives the loop a turn now and then, even if no user needs a write. */
-static void apply_next(struct task *task)
+static void apply_next(struct periodic_run *run)
 {
-    struct pass *p = container_of(task, struct pass, task);
+    struct pass *p = run->state;
     struct provider_link link;
-    if (directory_stamp(p->auth, &p->arena, NULL) != p->stamp || !cluster_is_leader(p->auth->o.cluster)) {
-        pass_end(p, fail(&p->why, ERR_AGAIN, "the settings or the leader have changed meanwhile"), &p->why);
+    if (directory_stamp(p->auth, p->arena, NULL) != p->stamp) {
+        periodic_skip(run);
         return;
     }
     p->waits = false;
@@ -194,7 +183,7 @@ static void apply_next(struct task *task)
         const struct provider_link *listed = &p->links[p->applied];
         const struct lookup *l = &p->lookups[p->applied++];
         /* An administrator may have removed or replaced the link since it was listed. */
-        if (!provider_link_get(p->auth->o.reader, &p->arena, p->directory.provider.issuer, listed->subject,
+        if (!provider_link_get(p->auth->o.reader, p->arena, p->directory.provider.issuer, listed->subject,
                                &link) ||
             strcmp(link.user, listed->user) != 0)
             continue;
@@ -206,7 +195,7 @@ static void apply_next(struct task *task)
             return;
     }
     if (p->applied < p->count)
-        loop_post(p->auth->o.loop, &p->task);
+        periodic_continue(run, apply_next);
     else
         pass_end(p, OK, NULL);
 }
@@ -224,9 +213,8 @@ static void apply_begin(struct pass *p)
                      missing, p->count);
         p->spare_missing = true;
     }
-    p->task.run = apply_next;
     p->update.done = on_followed;
-    apply_next(&p->task);
+    apply_next(p->run);
 }
 
 /* --- looking users up --- */
@@ -234,18 +222,18 @@ static void apply_begin(struct pass *p)
 /* Copies what the update needs into the pass. All users share the text of a group. */
 static struct person person_keep(struct pass *p, const struct person *found)
 {
-    json_t *groups = found->groups ? json_in(&p->arena, json_array()) : NULL, *group;
+    json_t *groups = found->groups ? json_in(p->arena, json_array()) : NULL, *group;
     size_t i;
     json_array_foreach (found->groups, i, group) {
         if (!json_object_get(p->group_texts, json_string_value(group)))
             json_object_set(p->group_texts, json_string_value(group), group);
         json_array_append(groups, json_object_get(p->group_texts, json_string_value(group)));
     }
-    return (struct person){ .id = arena_strdup(&p->arena, found->id),
-                            .name = arena_strdup(&p->arena, found->name),
-                            .email = arena_strdup_or_null(&p->arena, found->email),
-                            .login_names = json_in(&p->arena, json_incref(found->login_names)),
-                            .base = arena_strdup(&p->arena, found->base),
+    return (struct person){ .id = arena_strdup(p->arena, found->id),
+                            .name = arena_strdup(p->arena, found->name),
+                            .email = arena_strdup_or_null(p->arena, found->email),
+                            .login_names = json_in(p->arena, json_incref(found->login_names)),
+                            .base = arena_strdup(p->arena, found->base),
                             .groups = groups };
 }
 
@@ -303,50 +291,56 @@ static void last_bases_read(struct pass *p)
     arena_init(&scratch);
     for (unsigned i = p->looked; i < p->count && i < p->looked + BATCH; i++) {
         const json_t *state = link_state_get(p->auth->o.reader, &scratch, p->links[i].user, PROVIDER_LDAP);
-        p->lookups[i].last_base = arena_strdup(&p->arena, json_get_text(state, "base"));
+        p->lookups[i].last_base = arena_strdup(p->arena, json_get_text(state, "base"));
     }
     arena_release(&scratch);
 }
 
-static void batch_next(struct work *work)
+static periodic_fn batch_next;
+
+static void on_batch_done(struct work *work)
 {
-    struct pass *p = container_of(work, struct pass, work);
+    periodic_continue(container_of(work, struct pass, work)->run, batch_next);
+}
+
+static void batch_next(struct periodic_run *run)
+{
+    struct pass *p = run->state;
     last_bases_read(p);
     if (p->err)
         pass_end(p, p->err, &p->why);
     else if (p->looked == p->count)
         apply_begin(p);
-    else if (!work_try_submit(WORK_DIRECTORY, &p->work, p->auth->o.loop, batch_run, batch_next))
+    else if (!work_try_submit(WORK_DIRECTORY, &p->work, p->auth->o.loop, batch_run, on_batch_done))
         pass_end(p, fail(&p->why, ERR_UNAVAILABLE, "too many sign-ins wait for the directory"), &p->why);
 }
 
-static void pass_begin(struct auth *a, uint64_t stamp)
+static void pass_begin(struct periodic_run *run, uint64_t stamp)
 {
-    struct pass *p = malloc(sizeof *p);
-    check(p != NULL);
-    *p = (struct pass){ .auth = a, .stamp = stamp, .began_ms = clock_mono_ms() };
-    arena_init(&p->arena);
-    p->group_texts = json_in(&p->arena, json_object());
-    schedule.running = true;
-    if (stamp != schedule.stamp)
-        schedule.failures = 0;
-    schedule.stamp = stamp;
-    p->directory.sync_s = RETRY_MS / 1000; /* in case the settings cannot be read */
-    if (!(p->err = directory_read(a, &p->arena, &p->directory, &p->why))) {
-        p->count = provider_links(a->o.reader, &p->arena, p->directory.provider.issuer, &p->links);
-        p->lookups = arena_alloc(&p->arena, (p->count + 1) * sizeof *p->lookups);
+    struct auth *a = run->worker->auth;
+    struct pass *p = arena_alloc(&run->arena, sizeof *p);
+    *p = (struct pass){
+        .run = run, .arena = &run->arena, .auth = a, .stamp = stamp, .began_ms = clock_mono_ms()
+    };
+    run->state = p;
+    p->group_texts = json_in(p->arena, json_object());
+    p->directory.sync_s = RETRY_MAX_MS / 1000; /* in case the settings cannot be read */
+    if (!(p->err = directory_read(a, p->arena, &p->directory, &p->why))) {
+        p->count = provider_links(a->o.reader, p->arena, p->directory.provider.issuer, &p->links);
+        p->lookups = arena_alloc(p->arena, (p->count + 1) * sizeof *p->lookups);
     }
-    batch_next(&p->work);
+    batch_next(run);
 }
 
-void directory_tick(struct auth *a)
+void directory_compare(struct periodic_run *run)
 {
-    struct arena arena;
-    if (schedule.running)
-        return;
-    arena_init(&arena);
-    uint64_t stamp = directory_stamp(a, &arena, NULL);
-    arena_release(&arena);
-    if (stamp && (stamp != schedule.stamp || clock_mono_ms() >= schedule.due_ms))
-        pass_begin(a, stamp);
+    uint64_t stamp = directory_stamp(run->worker->auth, &run->arena, NULL);
+    bool is_recent = run->term == last_success.term && stamp == last_success.stamp &&
+                     clock_mono_ms() < last_success.due_ms;
+    if (!stamp) /* There is no directory. */
+        periodic_done(run);
+    else if (is_recent && !run->failures)
+        periodic_skip(run);
+    else
+        pass_begin(run, stamp);
 }

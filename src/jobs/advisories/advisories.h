@@ -6,10 +6,6 @@
 #include "pantera/upstream.h"
 #include "src/jobs/job.h"
 
-/* --- matcher.c --- */
-void matcher_tick(struct worker *w); /* on the leader's first worker */
-bool matcher_idle(void);             /* any thread */
-
 /* --- follow.c --- */
 bool advisory_sources_due(struct meta_reader *r, struct arena *a);
 

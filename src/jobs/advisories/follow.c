@@ -207,7 +207,7 @@ static json_t *changes_get(struct follower *f)
     struct buf list;
 
     if (!text_has_suffix(f->url, "/all.zip") ||
-        clock_wall_ms() - number_at(f->position, "archive_ms") > ARCHIVE_EVERY_MS)
+        llabs(clock_wall_ms() - number_at(f->position, "archive_ms")) > ARCHIVE_EVERY_MS)
         return NULL;
     buf_init(&list, LIST_BYTES);
     if (sibling_fetch(f, "modified_id.csv", &list, &ignored) == OK && list.length)

@@ -1,65 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Searches for matches of new records and blocks on the pool, one step at each tick, and proposes them. */
-#include <stdatomic.h>
-
-#include "pantera/base/clock.h"
-#include "pantera/base/log.h"
+/* Searches for matches of new records and blocks on the pool, one step in each run, and proposes them. */
 #include "pantera/base/work.h"
+#include "pantera/jobs.h"
 #include "pantera/meta/advisories/match.h"
-#include "src/jobs/advisories/advisories.h"
 
-enum { RETRY_MS = 5000 };
-
-static struct {
-    atomic_bool running;
-    uint64_t next_ms; /* monotonic */
-    struct worker *worker;
+struct matcher {
+    struct periodic_run *run;
     struct work work;
-    struct proposal proposal;
-} matcher;
-
-static void matcher_end(struct proposal *p)
-{
-    if (p->err != OK) {
-        log_warn("jobs", "the search for matches of advisories will be repeated: %s",
-                 why_text(&p->why, p->err));
-        matcher.next_ms = clock_mono_ms() + RETRY_MS;
-    }
-    json_decref(p->result);
-    atomic_store(&matcher.running, false);
-}
+    json_t *matches;
+    enum err err;
+    struct why why;
+};
 
 static void matcher_search(struct work *work)
 {
-    struct meta_reader *reader =
-        meta_reader_open(cluster_data_dir(matcher.worker->cluster), &matcher.proposal.why);
+    struct matcher *m = container_of(work, struct matcher, work);
+    struct meta_reader *reader = meta_reader_open(cluster_data_dir(m->run->worker->cluster), &m->why);
 
     if (reader)
-        matcher.proposal.args = matches_search(reader);
+        m->matches = matches_search(reader);
     else
-        matcher.proposal.err = ERR_IO;
+        m->err = ERR_IO;
     meta_reader_close(reader);
 }
 
 static void matcher_propose(struct work *work)
 {
-    if (matcher.proposal.args)
-        cluster_propose(matcher.worker->cluster, &matcher.proposal);
+    struct matcher *m = container_of(work, struct matcher, work);
+
+    if (m->err)
+        periodic_fail(m->run, m->err, &m->why);
+    else if (m->matches)
+        periodic_propose(m->run, "advisory.match", m->matches, periodic_again_if_changed);
     else
-        matcher_end(&matcher.proposal);
+        periodic_done(m->run);
 }
 
-void matcher_tick(struct worker *w)
+void advisories_match(struct periodic_run *run)
 {
-    if (!matcher_idle() || clock_mono_ms() < matcher.next_ms || !matches_due(w->reader))
+    if (!matches_due(run->worker->reader)) {
+        periodic_done(run);
         return;
-    atomic_store(&matcher.running, true);
-    matcher.worker = w;
-    matcher.proposal = (struct proposal){ .op = "advisory.match", .home = &w->loop, .on_done = matcher_end };
-    work_submit_to(WORK_UPKEEP, &matcher.work, &w->loop, matcher_search, matcher_propose);
-}
-
-bool matcher_idle(void)
-{
-    return !atomic_load(&matcher.running);
+    }
+    struct matcher *m = arena_alloc(&run->arena, sizeof *m);
+    m->run = run;
+    work_submit_to(WORK_UPKEEP, &m->work, &run->worker->loop, matcher_search, matcher_propose);
 }

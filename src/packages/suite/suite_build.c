@@ -40,6 +40,8 @@ struct build {
     unsigned mends;           /* how often it did so since the last commit */
     enum err err;
     struct why why;
+    suite_current_cb *done; /* may be NULL */
+    void *arg;
 };
 
 static uv_once_t once = UV_ONCE_INIT;
@@ -81,6 +83,8 @@ static void build_end(struct build *b, enum err e, const struct why *why)
     struct build **at = build_at(b->repo.id);
     *at = b->next;
     uv_mutex_unlock(&lock);
+    if (b->done)
+        b->done(e, why, b->arg);
     free(b);
 }
 
@@ -381,13 +385,15 @@ static void on_start(struct task *task)
         registry_claim(b->worker, b->repo.id, CLAIM_PATH, b->token, CLAIM_MS, on_claimed, b);
 }
 
-void suite_build(struct worker *w, const struct repo_ref *repo)
+bool suite_build_then(struct worker *w, const struct repo_ref *repo, suite_current_cb *done, void *arg)
 {
     struct build *b = calloc(1, sizeof *b);
 
     check(b != NULL);
     b->worker = w;
     b->repo = *repo;
+    b->done = done;
+    b->arg = arg;
     arena_init(&b->make.arena);
     random_hex(b->token, 16);
     uv_once(&once, init);
@@ -399,8 +405,14 @@ void suite_build(struct worker *w, const struct repo_ref *repo)
     uv_mutex_unlock(&lock);
     if (!first) {
         free(b);
-        return;
+        return false;
     }
     b->task.run = on_start;
     loop_post(&w->loop, &b->task);
+    return true;
+}
+
+void suite_build(struct worker *w, const struct repo_ref *repo)
+{
+    (void)suite_build_then(w, repo, NULL, NULL);
 }

@@ -89,6 +89,9 @@ const char *shard_path(struct arena *a, const char *file);
 /* Starts to write the sets of a repository, unless this process does so already. Ends when no package waits,
  * or after an error, which it logs. */
 void suite_build(struct worker *w, const struct repo_ref *repo);
+/* The same, and calls `done` at the end, never inside the call. False: this process writes the sets already,
+ * and `done` is not called. */
+bool suite_build_then(struct worker *w, const struct repo_ref *repo, suite_current_cb *done, void *arg);
 /* True if this process writes the sets of the repository. Any thread. */
 bool suite_is_building(int64_t repo_id);
 

@@ -9,7 +9,7 @@
 #include "pantera/base/gen.h"
 #include "src/packages/suite/suite_build.h"
 
-enum { TICK_MS = 5, PAUSE_MOST_MS = 500, PATIENCE_MS = 60000, KEEPER_MS = 3000 };
+enum { TICK_MS = 5, PAUSE_MOST_MS = 500, PATIENCE_MS = 60000 };
 
 static const struct suite_kind *(*find_kind)(const char *format);
 
@@ -143,60 +143,4 @@ void suite_sign_again(struct worker *w, const struct repo *repo, suite_current_c
     if (suite_kind_of(repo))
         commit_queue(c, SUITE_ROOTS);
     commit_run(c, on_queued, a);
-}
-
-/* --- changes whose node has failed --- */
-
-struct suite_keeper {
-    uv_timer_t timer;
-    struct worker *worker;
-    int64_t repo_id, serial; /* what waited at the last tick */
-};
-
-/* What still waits after a whole interval has nobody who writes it. */
-static void on_keeper(uv_timer_t *timer)
-{
-    struct suite_keeper *k = container_of(timer, struct suite_keeper, timer);
-    struct worker *w = k->worker;
-    struct index_queue_repo waiting = { 0 };
-    struct arena a;
-
-    if (!cluster_is_leader(w->cluster) || !cluster_current(w->cluster))
-        return;
-    arena_init(&a);
-    if (k->serial && index_queue_next(w->reader, &a, k->repo_id - 1, &waiting) && waiting.id == k->repo_id &&
-        waiting.serial == k->serial) {
-        const struct repo *repo = registry_repo(w->registry, waiting.name);
-        struct repo_ref ref = repo ? repo_ref_of(repo) : (struct repo_ref){ 0 };
-        if (repo)
-            suite_build(w, &ref);
-    }
-    if (!index_queue_next(w->reader, &a, k->repo_id, &waiting) &&
-        !index_queue_next(w->reader, &a, 0, &waiting))
-        waiting = (struct index_queue_repo){ 0 };
-    k->repo_id = waiting.id;
-    k->serial = waiting.serial;
-    arena_release(&a);
-}
-
-struct suite_keeper *suite_keeper_start(struct worker *w)
-{
-    struct suite_keeper *k = calloc(1, sizeof *k);
-
-    check(k != NULL);
-    k->worker = w;
-    check(uv_timer_init(&w->loop.uv, &k->timer) == 0);
-    check(uv_timer_start(&k->timer, on_keeper, KEEPER_MS, KEEPER_MS) == 0);
-    return k;
-}
-
-static void on_keeper_closed(uv_handle_t *handle)
-{
-    free(container_of((uv_timer_t *)handle, struct suite_keeper, timer));
-}
-
-void suite_keeper_stop(struct suite_keeper *k)
-{
-    if (k)
-        uv_close((uv_handle_t *)&k->timer, on_keeper_closed);
 }

@@ -13,13 +13,12 @@
  * scans rare. A round has no stored state: a new leader plans its own. */
 #include "src/registry/proxy/evict.h"
 
-#include <stdlib.h>
-
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/work.h"
 #include "pantera/meta/backup.h"
+#include "pantera/registry/upkeep.h"
 #include "src/registry/proxy/flight.h"
 
 enum { CANDIDATES = 10000, CHECKS_AT_ONCE = 6 };
@@ -35,15 +34,16 @@ struct item { /* a copy in the current batch */
 };
 
 struct evictor {
+    struct periodic_run *run;
     struct worker *worker;
-    uint64_t due_ms, warned_ms; /* monotonic */
-    bool running, stopped;
     /* the round */
     int64_t scope;   /* the id of the proxy of this pass, or ALL_PROXIES */
     json_t *failing; /* ids of proxies whose upstream has not answered a check */
     /* the pass */
     struct arena arena;
     struct work scan;
+    enum err scan_err;
+    struct why scan_why;
     const char *data_dir;
     const char *repo_ids;
     struct cache_size *proxies;
@@ -56,26 +56,9 @@ struct evictor {
     /* the batch */
     struct item items[EVICTION_BATCH];
     unsigned item_count, checked, checking;
-    struct proposal proposal;
 };
 
 static void pass_plan(struct evictor *e);
-
-static bool leads(const struct evictor *e)
-{
-    return !e->stopped && cluster_is_leader(e->worker->cluster) && cluster_current(e->worker->cluster);
-}
-
-static void round_end(struct evictor *e)
-{
-    e->running = false;
-    json_decref(e->failing);
-    arena_release(&e->arena);
-    if (e->stopped)
-        free(e);
-    else
-        e->due_ms = clock_mono_ms() + e->worker->config->gc_interval_ms;
-}
 
 /* NULL: it has been deleted or renamed since the pass began. */
 static const struct repo *proxy_of(struct evictor *e, int64_t repo_id)
@@ -98,7 +81,7 @@ static bool is_failing(const struct evictor *e, int64_t repo_id)
 
 /* --- EVICT --- */
 
-static void batch_begin(struct evictor *e);
+static void batch_begin(struct periodic_run *run);
 
 static void item_done(struct evictor *e, const struct item *item)
 {
@@ -114,21 +97,15 @@ static void item_done(struct evictor *e, const struct item *item)
     }
 }
 
-static void on_evicted(struct proposal *p)
+static void on_evicted(struct periodic_run *run)
 {
-    struct evictor *e = container_of(p, struct evictor, proposal);
-    const json_t *done = json_object_get(p->result, "done");
+    struct evictor *e = run->state;
+    const json_t *done = json_object_get(run->proposal.result, "done");
 
-    for (unsigned i = 0; !e->stopped && i < e->item_count; i++)
+    for (unsigned i = 0; i < e->item_count; i++)
         if (json_is_true(json_array_get(done, i)))
             item_done(e, &e->items[i]);
-    json_decref(p->result);
-    if (p->err && leads(e))
-        log_warn("registry", "cache.evict: %s", why_text(&p->why, p->err));
-    if (p->err || !leads(e))
-        round_end(e);
-    else
-        batch_begin(e);
+    batch_begin(run);
 }
 
 static json_t *item_args(const struct item *item)
@@ -144,8 +121,9 @@ static json_t *item_args(const struct item *item)
     return args;
 }
 
-static void batch_evict(struct evictor *e)
+static void batch_evict(struct periodic_run *run)
 {
+    struct evictor *e = run->state;
     json_t *copies = json_array();
 
     for (unsigned i = 0; i < e->item_count; i++) {
@@ -154,11 +132,7 @@ static void batch_evict(struct evictor *e)
             json_array_append_new(e->failing, json_integer(item->copy->repo_id));
         json_array_append_new(copies, item_args(item));
     }
-    e->proposal = (struct proposal){ .op = "cache.evict",
-                                     .args = json_pack("{s:o}", "copies", copies),
-                                     .home = &e->worker->loop,
-                                     .on_done = on_evicted };
-    cluster_propose(e->worker->cluster, &e->proposal);
+    periodic_propose(run, "cache.evict", json_pack("{s:o}", "copies", copies), on_evicted);
 }
 
 /* --- CHECK --- */
@@ -173,9 +147,17 @@ static void on_checked(struct presence_check *check)
     batch_check(e);
 }
 
+static void checks_cancel(struct periodic_run *run)
+{
+    struct evictor *e = run->state;
+
+    for (unsigned i = 0; i < e->item_count; i++)
+        presence_cancel(&e->items[i].check);
+}
+
 static void batch_check(struct evictor *e)
 {
-    while (e->checked < e->item_count && e->checking < CHECKS_AT_ONCE && leads(e)) {
+    while (e->checked < e->item_count && e->checking < CHECKS_AT_ONCE && periodic_may_work(e->run)) {
         struct item *item = &e->items[e->checked++];
         const struct repo *repo = proxy_of(e, item->copy->repo_id);
         if (repo && (!repo_entry_of(repo)->rules.keeps_vanished || !item->copy->url))
@@ -183,29 +165,25 @@ static void batch_check(struct evictor *e)
         else if (repo && presence_ask(&item->check, e->worker, repo, item->copy, on_checked))
             e->checking++;
     }
-    if (e->checking)
-        return;
-    if (leads(e))
-        batch_evict(e);
-    else
-        round_end(e);
+    if (!e->checking)
+        periodic_continue(e->run, batch_evict);
 }
 
 static void pass_end(struct evictor *e)
 {
+    static uint64_t warned_ms; /* monotonic */
     uint64_t now = clock_mono_ms();
 
-    if (e->excess_bytes > 0 && !e->count && e->kept_count &&
-        (!e->warned_ms || now - e->warned_ms > HOUR_MS)) {
+    if (e->excess_bytes > 0 && !e->count && e->kept_count && (!warned_ms || now - warned_ms > HOUR_MS)) {
         const struct repo *repo = proxy_of(e, e->scope);
         log_warn("registry", "the quota of %s is exceeded by %lld files that cache.keep_vanished keeps",
                  repo ? repo->name : "all proxies", (long long)e->kept_count);
-        e->warned_ms = now;
+        warned_ms = now;
     }
     if (e->excess_bytes > 0 && e->progressed) {
         pass_plan(e); /* the same scope may have more candidates */
     } else if (e->scope == ALL_PROXIES) {
-        round_end(e);
+        periodic_done(e->run);
     } else {
         e->scope++;
         pass_plan(e);
@@ -213,8 +191,9 @@ static void pass_end(struct evictor *e)
 }
 
 /* Takes as many candidates as cover the excess. */
-static void batch_begin(struct evictor *e)
+static void batch_begin(struct periodic_run *run)
 {
+    struct evictor *e = run->state;
     int64_t bytes = 0;
 
     e->item_count = e->checked = 0;
@@ -236,11 +215,10 @@ static void batch_begin(struct evictor *e)
 static void scan_run(struct work *work)
 {
     struct evictor *e = container_of(work, struct evictor, scan);
-    struct why why = { "" };
-    struct meta_reader *r = meta_reader_open(e->data_dir, &why);
+    struct meta_reader *r = meta_reader_open(e->data_dir, &e->scan_why);
 
     if (!r) {
-        log_warn("registry", "caches are not evicted, because the metadata can't be read: %s", why.text);
+        e->scan_err = ERR_IO;
         return;
     }
     e->candidates = eviction_candidates(r, &e->arena, e->repo_ids, clock_wall_ms(), CANDIDATES, &e->count);
@@ -252,10 +230,10 @@ static void on_scanned(struct work *work)
 {
     struct evictor *e = container_of(work, struct evictor, scan);
 
-    if (leads(e))
-        batch_begin(e);
+    if (e->scan_err)
+        periodic_fail(e->run, e->scan_err, &e->scan_why);
     else
-        round_end(e);
+        periodic_continue(e->run, batch_begin);
 }
 
 static void pass_scan(struct evictor *e, int64_t bytes, int64_t quota)
@@ -298,36 +276,27 @@ static void pass_plan(struct evictor *e)
     if (total_quota && total > total_quota)
         pass_scan(e, total, total_quota);
     else
-        round_end(e);
+        periodic_done(e->run);
 }
 
-void evictor_tick(struct evictor *e)
+static void evictor_release(void *arg)
 {
-    if (e->running || clock_mono_ms() < e->due_ms || deletions_held(e->worker->reader))
-        return;
-    e->running = true;
-    e->scope = 0;
-    e->failing = json_array();
-    arena_init(&e->arena);
-    pass_plan(e);
+    arena_release(&((struct evictor *)arg)->arena);
 }
 
-struct evictor *evictor_new(struct worker *w)
+void caches_evict(struct periodic_run *run)
 {
-    struct evictor *e = calloc(1, sizeof *e);
-
-    check(e != NULL);
-    e->worker = w;
-    return e;
-}
-
-void evictor_free(struct evictor *e)
-{
-    if (!e->running) {
-        free(e);
+    if (deletions_held(run->worker->reader)) {
+        periodic_skip(run);
         return;
     }
-    e->stopped = true;
-    for (unsigned i = 0; i < e->item_count; i++)
-        presence_cancel(&e->items[i].check);
+    struct evictor *e = arena_alloc(&run->arena, sizeof *e);
+    e->run = run;
+    e->worker = run->worker;
+    e->failing = json_in(&run->arena, json_array());
+    arena_init(&e->arena);
+    arena_on_release(&run->arena, evictor_release, e);
+    run->state = e;
+    run->cancel = checks_cancel;
+    pass_plan(e);
 }

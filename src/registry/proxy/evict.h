@@ -1,18 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the caches of proxies within their quotas.
- * Not here: the deletion of objects, which gc.c does after its grace period.
- * Threads:  the loop of the worker that runs the garbage collector. */
+/* What the eviction (evict.c) needs in order to keep copies that upstream has lost.
+ * Threads: the loop of the worker that runs the periodic work. */
 #ifndef REGISTRY_EVICT_H
 #define REGISTRY_EVICT_H
 
 #include "pantera/meta/artifacts/eviction.h"
 #include "src/registry/internal.h"
-
-/* --- evict.c --- */
-struct evictor *evictor_new(struct worker *w);
-/* Call it regularly while this node leads. Begins a round every meta.gc.interval. */
-void evictor_tick(struct evictor *e);
-void evictor_free(struct evictor *e); /* a running round stops at its next step */
 
 /* --- presence.c: asks upstream whether it still has a cached file --- */
 enum presence { PRESENCE_UNKNOWN, PRESENCE_THERE, PRESENCE_VANISHED };

@@ -13,6 +13,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
 #include "pantera/base/log.h"
+#include "pantera/registry/upkeep.h"
 #include "src/registry/internal.h"
 
 enum {
@@ -248,7 +249,7 @@ static void on_started(struct proposal *proposal)
     bool more = !e && json_is_true(json_object_get(proposal->result, "more"));
 
     uv_mutex_lock(&lock);
-    all.state = e || more ? START_NEW : START_KNOWN; /* keys_tick or the next keys_take asks again */
+    all.state = e || more ? START_NEW : START_KNOWN; /* upload_keys_return or the next keys_take asks again */
     if (more)
         ask_start(proposal->home);
     for (struct pool *p = all.pools; p && !more; p = p->next) {
@@ -374,10 +375,11 @@ void keys_abandon(const char *key, struct loop *home)
     uv_mutex_unlock(&lock);
 }
 
-void keys_tick(struct loop *home)
+void upload_keys_return(struct periodic_run *run)
 {
     uv_mutex_lock(&lock);
-    ask_start(home);
-    abandon_send(home);
+    ask_start(&run->worker->loop);
+    abandon_send(&run->worker->loop);
     uv_mutex_unlock(&lock);
+    periodic_done(run);
 }

@@ -49,13 +49,20 @@ unsigned webhook_deliveries(struct meta_reader *r, struct arena *a, int64_t id, 
     return count;
 }
 
+bool webhook_is_paused(const struct webhook *hook, int64_t now_ms)
+{
+    return hook->resume_ms > now_ms && hook->resume_ms - now_ms < 2LL * ASKED_PAUSE_MOST_MS;
+}
+
+/* An attempt is also due if only a wrong clock can have put it so far into the future. */
 unsigned webhook_due(struct meta_reader *r, int64_t id, int64_t now_ms, unsigned limit, int64_t *ret_events)
 {
     unsigned count = 0;
-    struct sql *q = sql_read(r, "SELECT event FROM webhook_delivery WHERE webhook_id = ? "
-                                "AND state = 'waiting' AND next_ms <= ? ORDER BY event LIMIT ?");
+    struct sql *q =
+        sql_read(r, "SELECT event FROM webhook_delivery WHERE webhook_id = ? "
+                    "AND state = 'waiting' AND (next_ms <= ? OR next_ms > ?) ORDER BY event LIMIT ?");
 
-    sql_bind(q, "iii", id, now_ms, (int64_t)limit);
+    sql_bind(q, "iiii", id, now_ms, now_ms + 2LL * WAIT_MOST_MS, (int64_t)limit);
     while (sql_row(q))
         ret_events[count++] = sql_int(q, 0);
     sql_end(q);

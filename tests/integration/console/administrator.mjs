@@ -200,6 +200,7 @@ async function system() {
   await press('Check files');
   await press('Start');
   await see('100%');
+  await see('Delete unused objects from the stores');
   await inspect('jobs');
   await follow('Backups');
   await see('This storage has no backups.');

@@ -486,6 +486,7 @@ def test_a_failed_search_for_groups_takes_no_role(world):
     token = world.token_of("keeper")
     world.configure(sync_seconds=1, group_base=f"ou=nowhere,{BASE}", group_roles=roles)
     wait_until("the warning", lambda: "comparison_failure" in world.admin.must("GET", "/auth-providers"))
+    wait_until("the report", lambda: figure_of(world.admin, 'pantera_periodic_failing{work="directory"}'))
     assert token.must("GET", "/auth/me")["roles"] == ["dev"]
 
 

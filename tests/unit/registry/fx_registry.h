@@ -22,6 +22,7 @@
 #include "pantera/registry.h"
 #include "pantera/upstream.h"
 #include "pantera/worker.h"
+#include "pantera/worker/periodic.h"
 #include "storage/meta/sql.h"
 #include "support/fx_cluster.h"
 
@@ -118,7 +119,6 @@ static inline void fx_worker_stop(struct loop *loop)
 {
     struct worker *w = container_of(loop, struct worker, loop);
 
-    registry_gc_stop(w->registry);
     http_server_free(w->http);
     registry_free(w->registry);
     if (w->auth)
@@ -278,15 +278,12 @@ static inline int fx_unlink(const char *path, const struct stat *st, int flag, s
     return remove(path);
 }
 
-static inline void fx_gc_stop(struct fx_registry *fx)
-{
-    registry_gc_stop(fx->worker.registry);
-}
-
 static inline void fx_registry_stop(struct fx_registry *fx)
 {
+    periodic_stop();
+    while (!periodic_idle())
+        usleep(1000);
     /* What was proposed so far is over when this one is. */
-    fx_on_loop(fx, fx_gc_stop);
     (void)fx_propose(fx, "garbage.done", json_pack("{s:[]}", "keys"));
     meta_reader_close(fx->reader);
     fx_cluster_retire(fx->cluster);

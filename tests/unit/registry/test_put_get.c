@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Bytes in, bytes out, through a real listener, cluster of one and fs store. */
+#include "pantera/registry/upkeep.h"
 #include "fx_registry.h"
 
 #include <dirent.h>
@@ -230,7 +231,12 @@ static void put_chunked_is_bounded_too(void **state)
 
 static void gc_start(struct fx_registry *f)
 {
-    registry_gc_start(f->worker.registry);
+    static const struct periodic_row rows[] = {
+        { "garbage", garbage_collect, PERIODIC_LEADER, PERIODIC_GC_INTERVAL, 20, "" },
+        { "upload_keys", upload_keys_return, PERIODIC_EVERY_NODE, PERIODIC_GC_INTERVAL, 20, "" },
+    };
+
+    periodic_start(&f->worker, rows, sizeof rows / sizeof *rows);
 }
 
 static unsigned objects_in(const char *dir)

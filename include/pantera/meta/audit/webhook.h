@@ -60,6 +60,8 @@ unsigned webhook_list(struct meta_reader *r, struct arena *a, const char *name, 
 /* The newest `limit` deliveries. `state` NULL: in any state. Returns their number. */
 unsigned webhook_deliveries(struct meta_reader *r, struct arena *a, int64_t id, const char *state,
                             unsigned limit, struct webhook_delivery **ret);
+/* True if nothing may be sent now. A pause that only a wrong clock can have made so long does not count. */
+bool webhook_is_paused(const struct webhook *hook, int64_t now_ms);
 /* The oldest `limit` events whose next attempt is due. Returns their number. */
 unsigned webhook_due(struct meta_reader *r, int64_t id, int64_t now_ms, unsigned limit, int64_t *ret_events);
 const char *webhook_aad(struct arena *a, int64_t id);

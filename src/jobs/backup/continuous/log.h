@@ -103,7 +103,7 @@ int64_t period_begin_ms(const struct worker *w);
 enum err base_order(struct job *j, const char *storage, struct why *why);
 
 /* --- shipper.c --- */
-/* Call it on every node several times a second. Returns true if the leader should start job_ship. */
+/* Call it on every current node several times a second. Returns true if the leader should start job_ship. */
 bool shipping_tick(struct worker *w, bool runs);
 job_fn job_ship;
 

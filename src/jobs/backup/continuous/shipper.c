@@ -7,6 +7,7 @@
  * An idle round asks the storage nothing. */
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
@@ -227,9 +228,9 @@ static enum err ship(struct shipper *s, bool is_last, struct why *why)
 
 static bool base_is_due(const struct shipper *s)
 {
-    int64_t age_ms = clock_wall_ms() - batch_id_time(s->base.batch_id);
-    bool is_old = age_ms > shipping_period_ms(&s->job->worker) || age_ms > BASE_EVERY_MS_MOST ||
-                  age_ms < -BASE_EVERY_MS_MOST;
+    int64_t age_ms =
+        llabs(clock_wall_ms() - batch_id_time(s->base.batch_id)); /* The clock may have jumped. */
+    bool is_old = age_ms > shipping_period_ms(&s->job->worker) || age_ms > BASE_EVERY_MS_MOST;
 
     return !s->base.index || (is_old && s->changed_index > s->base.index);
 }
@@ -415,8 +416,6 @@ bool shipping_tick(struct worker *w, bool runs)
     struct shipping_report now = { .state = SHIPPING_OFF }, last;
     struct why used;
 
-    if (!cluster_current(w->cluster))
-        return false;
     outbox_want(w->cluster, is_on);
     if (runs)
         return false;

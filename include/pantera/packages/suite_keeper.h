@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The periodic work of suites (suite.h). */
+#ifndef PANTERA_PACKAGES_SUITE_KEEPER_H
+#define PANTERA_PACKAGES_SUITE_KEEPER_H
+
+#include "pantera/worker/periodic.h"
+
+/* Writes the sets that still wait because the uploader's node or the store has failed. */
+periodic_fn suites_catch_up;
+
+#endif

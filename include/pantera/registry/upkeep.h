@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The registry's rows of the periodic work. api/operate/periodic.def says what each one does. */
+#ifndef PANTERA_REGISTRY_UPKEEP_H
+#define PANTERA_REGISTRY_UPKEEP_H
+
+#include "pantera/worker/periodic.h"
+
+/* --- sweeps.c --- */
+periodic_fn settled_time_advance, repositories_sweep, tokens_sweep, imports_sweep, audit_log_sweep,
+    upload_sessions_sweep, deleted_files_sweep, download_records_sweep;
+
+/* --- garbage.c --- */
+periodic_fn garbage_grace_measure, garbage_collect;
+
+/* --- proxy/evict.c --- */
+periodic_fn caches_evict;
+
+/* --- write/keys.c --- */
+/* Announces this start of the process once, which frees the keys of earlier starts. Sends abandoned keys. */
+periodic_fn upload_keys_return;
+
+#endif
