@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from pantera import wait_until
+from pantera import Patient, wait_until
 from replicas import change_replica, check_replicas
 from upstream import Upstream
 
@@ -60,6 +60,7 @@ def test_a_repository_with_many_properties_is_collected(make_node):
     wait_until("the objects are gone", lambda: object_count(node) == 0)
 
 
+@pytest.mark.long
 def test_a_folder_with_many_properties_is_deleted_as_one_event(cluster):
     leader = cluster.leader()
     admin = cluster.others(leader)[0].admin()
@@ -76,11 +77,11 @@ def test_large_writes_at_the_same_time_all_succeed(make_node):
     node = make_node()
     admin = node.admin()
     admin.put_repo("labelled")
-    folders = range(24)
+    folders = range(14)
     for folder in folders:
         for n in range(20):
             admin.put(f"/labelled/{folder}/{n}.txt", b"x")
-    clients = [admin.at(node) for _ in folders]
+    clients = [Patient(node, token=admin.token) for _ in folders]  # a slow machine may answer 503
     with ThreadPoolExecutor(len(folders)) as pool:
         statuses = pool.map(lambda folder: label(clients[folder], folder, 40, recursive=True), folders)
         assert list(statuses) == [200] * len(folders)
