@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from pantera import Patient, wait_until
+from pantera import wait_until
 from replicas import change_replica, check_replicas
 from upstream import Upstream
 
@@ -81,10 +81,14 @@ def test_large_writes_at_the_same_time_all_succeed(make_node):
     for folder in folders:
         for n in range(20):
             admin.put(f"/labelled/{folder}/{n}.txt", b"x")
-    clients = [Patient(node, token=admin.token) for _ in folders]  # a slow machine may answer 503
+
+    def change(folder):
+        """On a busy machine the last changes wait too long, and get 503."""
+        statuses = (label(admin.at(node), folder, 40, recursive=True) for _ in range(10))
+        return next((status for status in statuses if status != 503), 503)
+
     with ThreadPoolExecutor(len(folders)) as pool:
-        statuses = pool.map(lambda folder: label(clients[folder], folder, 40, recursive=True), folders)
-        assert list(statuses) == [200] * len(folders)
+        assert list(pool.map(change, folders)) == [200] * len(folders)
 
 
 def test_a_proxy_that_has_evicted_many_files_is_purged(make_node, upstream):
