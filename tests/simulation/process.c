@@ -170,8 +170,8 @@ static void stop(void *arg)
     m->reader = NULL;
     struct cluster *c = m->cluster;
     cluster_retire(c, STOP_GRACE_MS);
+    cluster_stop(c, STOP_GRACE_MS); /* the loop still runs while this waits for the writer */
     m->cluster = NULL;
-    cluster_stop(c, STOP_GRACE_MS);
 }
 
 void machine_stop(struct machine *m)
