@@ -367,7 +367,10 @@ static enum err gather_sift(struct gather *g, struct buf *left_out, struct why *
     if (!worst)
         worst = fail(why, ERR_NOT_FOUND, "'%.200s' not found%s",
                      g->document.package ? g->document.package : g->document.path, doubt.text);
-    return cluster_current(g->worker->cluster) ? worst : ERR_NOT_CURRENT;
+    if (cluster_current(g->worker->cluster))
+        return worst;
+    why->text[0] = 0; /* it may be wrong, as the replica may be behind */
+    return ERR_NOT_CURRENT;
 }
 
 /* Makes the document for all waiting requests, ours among them. */
