@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes one version of a hosted package. Its files go one after the other through format_remove, so the
- * format's indexes are right after each step, and a repeated request completes an interrupted one. */
+ * format's indexes are right after each step, and a repeated request completes an interrupted one. Many files
+ * that no index names, such as the builds of a snapshot, go in batches. */
 #include "api/artifacts/artifacts.h"
 #include "api/internal.h"
 #include "pantera/base/text.h"
 #include "pantera/format/view.h"
 #include "pantera/meta/artifacts/package.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/packages/model.h"
 #include "pantera/registry/document.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
+
+enum { BATCH_FILES_MIN = 20, BATCH_FILES_MAX = 100 };
 
 struct removal {
     const char *path; /* NULL: the version has no file */
@@ -31,13 +35,37 @@ static struct removal removal_next(struct http_request *req, const struct repo *
     return (struct removal){ file.path, false };
 }
 
+/* False: the version has few files, or its format must see each of them. */
+static bool batch_remove(struct http_request *req, const struct repo *repo, registry_done_cb *done)
+{
+    const char *name = req->rest, *version = query_get(&req->arena, req->query, "version");
+    struct package_file_row files[BATCH_FILES_MAX];
+
+    if (!model_has_loose_files(package_model(repo->type)))
+        return false;
+    unsigned count = package_files(worker_of(req)->reader, &req->arena, repo->id, repo->type, &name, &version,
+                                   BATCH_FILES_MAX, files);
+    if (count < BATCH_FILES_MIN)
+        return false;
+    for (unsigned i = 0; i < count; i++)
+        if (!reach_admits_deletion(req, repo, files[i].path, false, done))
+            return true;
+    struct upload *u = package_change(req, repo, done);
+    u->path = arena_strdup(&u->arena, files->path);
+    u->package = file_identify(&u->arena, repo->type, u->path).package;
+    for (unsigned i = 0; i < count; i++)
+        upload_delete(u, arena_strdup(&u->arena, files[i].path), true);
+    package_change_run(u, NULL);
+    return true;
+}
+
 static void on_removed(struct http_request *req, enum err e, const struct why *why)
 {
     const struct repo *repo = e ? NULL : artifacts_part(req, REPO_DELETE);
 
     if (e)
         reply_changed(req, e, why);
-    if (!repo)
+    if (!repo || batch_remove(req, repo, on_removed))
         return;
     struct removal next = removal_next(req, repo);
     if (next.path)
