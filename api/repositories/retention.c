@@ -30,10 +30,15 @@ static void on_preview(struct http_request *req, enum err e, const struct why *w
     const char *marker = page->last ? base64url_encode(&req->arena, page->last, strlen(page->last)) : NULL;
     int64_t next_ms =
         retention_next_run(worker_of(req)->reader, &req->arena, req->params[0], clock_wall_ms());
-    reply_json(req, 200,
-               json_pack("{s:O, s:O, s:O, s:s?, s:b, s:o}", "items", page->going, "kept", page->kept,
-                         "warnings", page->warnings, "marker", marker, "hasMore", marker != NULL, "next_run",
-                         api_time(next_ms)));
+    const char *rest =
+        json_text(&req->arena, json_pack("{s:O, s:s?, s:b, s:o}", "warnings", page->warnings, "marker",
+                                         marker, "hasMore", marker != NULL, "next_run", api_time(next_ms)));
+    const char *body = arena_printf(&req->arena, "{\"items\":[%s],\"kept\":[%s],%s", page->going, page->kept,
+                                    rest + strlen("{"));
+    if (request_current(req))
+        http_reply(req, 200, "application/json", body, strlen(body));
+    else
+        reply_fail(req, ERR_NOT_CURRENT, NULL);
 }
 
 void retention_get(struct http_request *req)

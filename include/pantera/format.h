@@ -71,7 +71,7 @@ struct format {
     /* A path that no repository of this format has, and that its clients ask for without their credentials.
      * They get 404, because 401 would make them ask the user to sign in. NULL: there is no such path. */
     const char *absent_path;
-    /* Deletes the file `path` for the management API and for retention, or with `tree` also
+    /* Deletes the file `path` for the management API, or with `tree` also
      * everything below it, and updates the format's indexes. NULL: package_remove does.
      * Call it through format_remove. */
     void (*remove)(struct http_request *req, const struct repo *repo, const char *path, bool tree,

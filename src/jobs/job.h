@@ -139,14 +139,4 @@ int memory_file(struct why *why); /* This file is like a scratch file, but in me
 /* --- preview.c --- */
 bool previews_idle(void); /* any thread */
 
-/* --- parts.c: deletes what no version of a package needs, if the rules allow it --- */
-struct retention;
-/* Call it before the version at `path` is deleted: lets parts_sweep delete the parts that only this version
- * needs, whatever the rules say about their paths. Does nothing if versions have no parts. */
-enum err parts_release(struct job *j, const struct retention *t, const char *package, const char *path,
-                       struct why *why);
-/* Errors: CANCELED, or a part could not be read, so all parts of the package stay. */
-enum err parts_sweep(struct job *j, const struct retention *t, const char *package, int64_t now_ms,
-                     struct why *why);
-
 #endif

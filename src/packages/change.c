@@ -3,7 +3,10 @@
  * files, so that no index ever names a missing file. */
 #include <string.h>
 
+#include "pantera/meta/artifacts/artifact.h"
 #include "pantera/packages/model.h"
+#include "pantera/packages/removal.h"
+#include "pantera/packages/suite.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "src/packages/publish/publication.h"
@@ -104,18 +107,36 @@ enum err releases_remove(const struct releases_edit *edit, struct releases *all,
     return ERR_AGAIN;
 }
 
-/* The package whose files include `path`; NULL: there is none. */
-static const char *package_at(struct registry *r, struct arena *a, const struct repo *repo, const char *path)
+const char *package_at(struct meta_reader *r, struct arena *a, int64_t repo_id,
+                       const struct package_model *model, const char *path)
 {
-    struct registry_stat stat;
+    struct artifact_row row;
     char *package = arena_strdup(a, path);
 
     for (char *slash = package + strlen(package); slash; slash = strrchr(package, '/')) {
         *slash = 0;
-        if (registry_stat(r, a, repo, package_model(repo->type)->path(a, package), &stat) == OK)
+        if (artifact_get(r, a, repo_id, model->path(a, package), &row) == OK)
             return package;
     }
     return NULL;
+}
+
+struct upload *package_change_in_background(struct http_request *req, const struct repo *repo,
+                                            registry_done_cb *done)
+{
+    struct upload *u = package_change(req, repo, done);
+
+    container_of(u, struct publication, upload)->is_background = true;
+    return u;
+}
+
+void package_indexes_wait(struct http_request *req, const struct repo *repo, const char *document,
+                          commit_cb *done, void *arg)
+{
+    const char *package = releases_package(&req->arena, document);
+    struct repo_ref ref = repo_ref_of(repo);
+
+    suite_wait(worker_of(req), &ref, package ? package : document, done, arg);
 }
 
 /* Deletes what is left of a folder when no document names its files any more. */
@@ -224,7 +245,7 @@ void package_remove(struct http_request *req, const struct repo *repo, const cha
 
     if (plain_remove(req, repo, path, tree, done))
         return;
-    const char *package = package_at(worker_of(req)->registry, &req->arena, repo, path);
+    const char *package = package_at(worker_of(req)->reader, &req->arena, repo->id, model, path);
     if (tree)
         folder_later(req, repo, path, package ? model->path(&req->arena, package) : NULL, done);
     if (package) {

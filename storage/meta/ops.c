@@ -48,7 +48,7 @@ static bool commit_deletes(const json_t *args)
         bool stores = strcmp(kind, "put") == 0 || strcmp(kind, "link") == 0 || strcmp(kind, "restore") == 0;
         if (stores && !json_flag_at(item, "hidden"))
             return false;
-        deletes = deletes || strcmp(kind, "delete") == 0;
+        deletes = deletes || strcmp(kind, "delete") == 0 || commit_deletes(json_object_get(item, "commit"));
     }
     return deletes;
 }

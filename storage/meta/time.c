@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* storage/meta/time.c: stores the settled time (pantera/meta/time.h) in two rows of `counter`. */
+/* storage/meta/time.c: stores the settled time (pantera/meta/time.h) in rows of `counter`. */
 #include "pantera/meta/time.h"
 
 #include "storage/meta/ops.h"
@@ -28,12 +28,37 @@ int64_t txn_settled(struct txn *t)
     return value_of(sql_txn(t, READ), "settled_ms");
 }
 
+int64_t txn_date(struct txn *t)
+{
+    struct sql *q =
+        sql_txn(t, "SELECT max(value) FROM counter WHERE name IN ('settled_ms', 'date_floor_ms')");
+    int64_t floor_ms = sql_row(q) ? sql_int(q, 0) : 0;
+
+    sql_end(q);
+    return floor_ms > txn_now(t) ? floor_ms : txn_now(t);
+}
+
 static void value_set(struct txn *t, const char *name, int64_t value)
 {
     check(!sql_do(t,
                   "INSERT INTO counter (name, value) VALUES (?1, ?2) "
                   "ON CONFLICT (name) DO UPDATE SET value = ?2",
                   "si", name, value));
+}
+
+/* The settled time follows a clock that goes back. The floor remembers where it was, for txn_date. */
+static void date_floor_update(struct txn *t, int64_t elapsed_ms)
+{
+    int64_t floor_ms = txn_date(t), lead_ms = floor_ms - txn_now(t);
+    int64_t behind_ms = value_of(sql_txn(t, READ), "clock_behind_ms") + elapsed_ms;
+
+    if (lead_ms == 0 || behind_ms >= 7 * DAY_MS) {
+        check(sql_do(t, "DELETE FROM counter WHERE name IN ('date_floor_ms', 'clock_behind_ms')", "") == OK);
+        return;
+    }
+    /* A clock that is only a little behind catches up with a floor that stands still. */
+    value_set(t, "date_floor_ms", lead_ms > DAY_MS ? floor_ms + elapsed_ms : floor_ms);
+    value_set(t, "clock_behind_ms", behind_ms);
 }
 
 enum err op_time_settle(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -45,6 +70,7 @@ enum err op_time_settle(struct txn *t, const json_t *args, json_t **ret_result, 
     (void)ret_result;
     if (elapsed < 0 || elapsed > TIME_SETTLE_MS)
         return fail(why, ERR_BAD_REQUEST, "time.settle: elapsed_ms is 0 to %d", TIME_SETTLE_MS);
+    date_floor_update(t, elapsed);
     ahead = settled && now - settled > DAY_MS ? ahead + elapsed : 0;
     /* Going back is always safe, because it only delays deletions. */
     if (settled && now > settled + 2 * elapsed && ahead < 7 * DAY_MS)

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Retention spares what is in use, restoring brings relations back, and a full repository can withdraw.
 
-The node's clock can be set back, so that what a test publishes is old."""
+What a test publishes can be made old afterwards."""
 import base64
 import contextlib
 import hashlib
@@ -9,6 +9,7 @@ import json
 import os
 import sqlite3
 import struct
+import time
 from pathlib import Path
 
 import pytest
@@ -17,7 +18,7 @@ from backups import wait_job
 from condas import package as conda_package
 from deb_kit import small_deb
 from drivers import FORMATS
-from fake_clock import Clock
+from fake_clock import backdate
 from gem_kit import gem
 from npm_kit import document, tgz
 from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, manifest, push_blob, push_manifest, sha, tags
@@ -38,10 +39,9 @@ class Site:
     """One node, and the repository of the current test."""
 
     def __init__(self, folder):
-        self.clock = Clock(folder)
-        self.node = Node(str(folder / "node"), config={"gc": {"interval": "100ms"}}, env=self.clock.env)
+        self.node = Node(str(folder / "node"), config={"gc": {"interval": "100ms"}})
         self.node.start()
-        self.client = self.node.client()  # with a password: a token would not be valid in the past
+        self.client = self.node.client()
         self.client.folder = str(folder)
         self.count, self.repo, self.kind = 0, "", ""
         self.create("file")
@@ -68,11 +68,10 @@ class Site:
 
     @contextlib.contextmanager
     def long_ago(self):
-        self.clock.set("-10d")
-        try:
-            yield
-        finally:
-            self.clock.set("+0")
+        since_ms = time.time_ns() // 1_000_000
+        yield
+        backdate(self.node, 10, since_ms)
+        self.client.close()
 
     def send(self, method, path, body=None, headers=None):
         answer = self.client.repo(method, f"/{self.repo}/{path}", body, headers or {})

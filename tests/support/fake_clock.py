@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A wall clock for a node that the test moves, through libfaketime."""
+"""A wall clock for a node that the test moves, through libfaketime, and files that are old."""
+import contextlib
 import glob
 import os
+import sqlite3
 
 LIBRARY = "/usr/lib/*/faketime/libfaketimeMT.so.1"
 
@@ -20,3 +22,22 @@ class Clock:
         with open(self.path + ".new", "w", encoding="ascii") as f:
             f.write(offset + "\n")
         os.replace(self.path + ".new", self.path)
+
+
+@contextlib.contextmanager
+def stopped_replica(node):
+    """The metadata of a single node, which starts again afterwards."""
+    node.stop()
+    with contextlib.closing(sqlite3.connect(f"{node.data}/replica.db", isolation_level=None)) as db:
+        yield db
+    node.start()
+
+
+def backdate(node, days, since_ms=0):
+    """Makes the files that were written since then older. A clock that is behind cannot do that."""
+    with stopped_replica(node) as db:
+        values = {"days": days, "ms": days * 86_400_000, "since": since_ms}
+        db.execute("UPDATE artifact SET created_ms = created_ms - :ms, modified_ms = modified_ms - :ms "
+                   "WHERE modified_ms >= :since", values)
+        db.execute("UPDATE download SET day = day - :days, used_ms = used_ms - :ms WHERE used_ms >= :since",
+                   values)

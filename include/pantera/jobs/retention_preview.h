@@ -10,10 +10,10 @@
 
 #include "pantera/http.h"
 
-struct retention_page {   /* borrowed until the callback returns */
-    json_t *going, *kept; /* arrays of the schema RetentionVerdict */
-    json_t *warnings;     /* an array with a text for each suspended rule */
-    const char *last;     /* `after` for the next page; NULL: this is the last page */
+struct retention_page {       /* borrowed until the callback returns */
+    const char *going, *kept; /* JSON objects of the schema RetentionVerdict, with commas between them */
+    json_t *warnings; /* an array with a text for each suspended rule, and for parts that cannot be read */
+    const char *last; /* `after` for the next page; NULL: this is the last page */
 };
 typedef void retention_page_cb(struct http_request *req, enum err e, const struct why *why,
                                const struct retention_page *page);

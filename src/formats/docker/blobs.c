@@ -2,6 +2,7 @@
 /* src/formats/docker/blobs.c: GET, HEAD and DELETE of a blob. Blobs never change. */
 #include <string.h>
 
+#include "pantera/registry/reuse.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 
@@ -16,6 +17,27 @@ static void on_deleted(struct http_request *req, enum err e, const struct why *w
         oci_fail_as(req, e, why, "BLOB_UNKNOWN");
     else
         http_reply(req, 202, NULL, NULL, 0);
+}
+
+bool oci_is_push_probe(const struct oci_call *c, const struct repo *repo)
+{
+    return c->req->method == HTTP_M_HEAD && oci_may(c->req, repo->name, c->image, OCI_PUSH);
+}
+
+static void unknown(struct oci_call *c)
+{
+    oci_fail(c->req, 404, "BLOB_UNKNOWN", "blob %.140s is not in '%.100s'", c->reference, c->name);
+}
+
+static void on_reused(bool is_gone, void *call)
+{
+    struct oci_call *c = call;
+    const struct repo *repo = oci_repo(c);
+    struct oci_digest digest;
+
+    if (repo && (is_gone || !oci_digest_parse(c->reference, &digest) ||
+                 !registry_get(c->req, repo, blob_path(&c->req->arena, c->image, &digest), failed)))
+        unknown(c);
 }
 
 void oci_blob(struct oci_call *c, const struct repo *repo)
@@ -42,6 +64,8 @@ void oci_blob(struct oci_call *c, const struct repo *repo)
         registry_delete(req, repo, path, on_deleted);
         return;
     }
+    if (oci_is_push_probe(c, repo) && registry_reuse(req, repo, path, on_reused, c))
+        return;
     if (!registry_get(req, repo, path, failed))
-        oci_fail(req, 404, "BLOB_UNKNOWN", "blob %.140s is not in '%.100s'", c->reference, c->name);
+        unknown(c);
 }

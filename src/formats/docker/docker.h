@@ -143,6 +143,8 @@ struct oci_call { /* in the request's arena, like all that its members point to 
 /* Finds the repository again after an asynchronous step. NULL: it was deleted; the error reply is
  * sent. */
 const struct repo *oci_repo(struct oci_call *c);
+/* True if the client may be asking whether its push can leave this blob or manifest out. */
+bool oci_is_push_probe(const struct oci_call *c, const struct repo *repo);
 enum oci_action { OCI_PULL, OCI_PUSH, OCI_OVERWRITE, OCI_DELETE };
 bool oci_may(const struct http_request *req, const char *repo, const char *image, enum oci_action action);
 /* The user without the token's scope: has all permissions of the user. */

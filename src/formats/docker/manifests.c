@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "pantera/registry/download_recorder.h"
+#include "pantera/registry/reuse.h"
 #include "pantera/registry/stage.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
@@ -110,15 +111,35 @@ static void manifest_get(struct oci_call *c, const struct repo *repo)
     }
 }
 
+static void on_reused(bool is_gone, void *call)
+{
+    struct oci_call *c = call;
+    const struct repo *repo = oci_repo(c);
+
+    if (repo && is_gone)
+        unknown(c);
+    else if (repo)
+        manifest_get(c, repo);
+}
+
+/* The push of an index leaves out the manifests that it finds. */
+static bool reuse_begins(struct oci_call *c, const struct repo *repo)
+{
+    struct oci_digest digest;
+
+    return oci_digest_parse(c->reference, &digest) && oci_is_push_probe(c, repo) &&
+           registry_reuse(c->req, repo, manifest_path(&c->req->arena, c->image, &digest), on_reused, c);
+}
+
 void oci_manifest(struct oci_call *c, const struct repo *repo)
 {
     switch (c->req->method) {
     case HTTP_M_GET:
     case HTTP_M_HEAD:
-        if (repository_kind(repo) == REPO_LOCAL)
-            manifest_get(c, repo);
-        else
+        if (repository_kind(repo) != REPO_LOCAL)
             remote_manifest(c, repo);
+        else if (!reuse_begins(c, repo))
+            manifest_get(c, repo);
         return;
     case HTTP_M_PUT: oci_manifest_put(c, repo); return;
     case HTTP_M_DELETE: oci_manifest_delete(c, repo); return;

@@ -177,12 +177,15 @@ static bool is_there(struct upload *u, struct worker *w, const struct repo *repo
 static enum err compare(struct upload *u, struct worker *w, const struct repo *repo, struct why *why)
 {
     const struct push *p = u->format;
+    bool is_sparse = json_is_true(json_object_get(u->config, "sparse-manifests"));
 
-    if (json_is_true(json_object_get(u->config, "sparse-manifests")))
-        return OK;
+    /* Retention keeps what the commit expects, so it also expects the files that may be missing. */
+    if (p->m.has_subject)
+        (void)is_there(u, w, repo, &(struct oci_reference){ .digest = p->m.subject }, true);
     for (unsigned i = 0; i < p->m.reference_count; i++) {
         const struct oci_reference *r = &p->m.references[i];
-        if (!is_there(u, w, repo, r, r->manifest) && !(r->either && is_there(u, w, repo, r, !r->manifest)))
+        if (!is_there(u, w, repo, r, r->manifest) && !(r->either && is_there(u, w, repo, r, !r->manifest)) &&
+            !is_sparse)
             return fail(why, ERR_NOT_FOUND, "%s is not in '%.100s/%.100s'",
                         oci_digest_text(&u->arena, &r->digest), u->repo, u->package);
     }

@@ -25,8 +25,8 @@ struct completion {
     size_t size;
     bool is_manifest;
     struct oci_digest digest;
-    struct format_needs needs;
-    const char *subject_list; /* the referrers of its subject, or NULL */
+    struct format_needs needs, present; /* present: those of its needs that exist */
+    const char *subject_list;           /* the referrers of its subject, or NULL */
     json_t *descriptor;
     size_t first_missing; /* the queue from here on is restored by the current commit */
 };
@@ -58,6 +58,19 @@ static void want(struct completion *c, const struct repo *repo, const char *path
         json_array_append_new(c->queue, json_string(path));
 }
 
+static void need(struct completion *c, const struct repo *repo, const char *path)
+{
+    struct format_needs *present = &c->present;
+    struct registry_stat stat;
+
+    if (registry_stat(c->task.worker->registry, &c->step, repo, path, &stat) != OK) {
+        want(c, repo, path, 0);
+        return;
+    }
+    present->paths = arena_grow(&c->step, present->paths, present->count, sizeof *present->paths);
+    present->paths[present->count++] = path;
+}
+
 /* A signature that was deleted before its image was withdrawn on purpose, so it stays deleted. */
 static void companions_want(struct completion *c, const struct repo *repo)
 {
@@ -75,6 +88,8 @@ static void missing_add(void *arg, struct commit *commit)
 {
     const struct completion *c = arg;
 
+    for (unsigned i = 0; i < c->present.count; i++) /* retention keeps them then, or has just deleted them */
+        commit_restore(commit, c->present.paths[i]);
     for (size_t i = c->first_missing; i < json_array_size(c->queue); i++)
         commit_restore(commit, json_string_value(json_array_get(c->queue, i)));
 }
@@ -104,7 +119,7 @@ static void on_parsed(struct work *work)
     c->first_missing = json_array_size(c->queue);
     for (unsigned i = 0; i < c->needs.count; i++) /* a signature does not bring its image back */
         if (!c->needs.belongs_to || strcmp(c->needs.paths[i], c->needs.belongs_to) != 0)
-            want(c, repo, c->needs.paths[i], 0);
+            need(c, repo, c->needs.paths[i]);
     if (c->is_manifest)
         companions_want(c, repo);
     if (c->subject_list) {
@@ -117,7 +132,7 @@ static void on_parsed(struct work *work)
                                                    .add = missing_add,
                                                    .done = on_committed,
                                                    .arg = c });
-    } else if (json_array_size(c->queue) > c->first_missing) {
+    } else if (json_array_size(c->queue) > c->first_missing || c->present.count) {
         struct commit *commit = commit_new(c->task.worker, repo, c->task.req);
         missing_add(c, commit);
         commit_run(commit, on_committed, c);
@@ -180,7 +195,7 @@ static bool take(struct completion *c, const char *path)
 
     arena_reset(&c->step);
     c->path = path;
-    c->needs = (struct format_needs){ 0 };
+    c->needs = c->present = (struct format_needs){ 0 };
     c->subject_list = NULL;
     c->is_manifest = oci_manifest_at(&c->step, path, &c->image, &c->digest);
     if (end)

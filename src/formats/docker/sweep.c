@@ -13,12 +13,13 @@
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/format.h"
+#include "pantera/registry/background.h"
 #include "pantera/registry/stage.h"
 #include "pantera/registry/task.h"
 #include "pantera/worker.h"
 #include "src/formats/docker/docker.h"
 
-enum { PAGE = 500, DELETED_AT_ONCE = 1000 };
+enum { PAGE = 500, DELETED_AT_ONCE = 200 };
 
 struct sweep {
     struct request_task task;
@@ -88,6 +89,7 @@ static void image_delete(struct sweep *s, const struct repo *repo)
 {
     struct commit *c = commit_new(s->task.worker, repo, s->task.req);
 
+    commit_in_background(c);
     s->deleting = 0;
     s->bytes = 0;
     if (s->image && repository_kind(repo) == REPO_LOCAL)

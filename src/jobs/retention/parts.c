@@ -1,261 +1,120 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes the parts of a package that no version needs any more, such as manifests without a tag and their
- * layers.
+ * layers, in the order of their plan (parts_plan.h).
  *
- *   list the parts → read what can name others → mark what is needed → one commit deletes the rest
- *
- * A part can go if a rule fits it, or if it belonged to a version that retention has deleted
- * (RETENTION_MARKS). A companion with a name of its own, such as the tag of a signature, goes with the part
- * that it belongs to.
- *
- * The commit fails if somebody has published or deleted a version meanwhile. The next run tries again. */
-#include <stdlib.h>
-#include <string.h>
-
+ * If a push has relied on a part meanwhile, its deletion fails. The plan then keeps that part with all that
+ * it needs, none of which has had its turn yet, and the sweep goes on with the rest. */
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
-#include "pantera/base/text.h"
-#include "pantera/format.h"
-#include "pantera/meta/artifacts/artifact.h"
-#include "pantera/meta/artifacts/retention.h"
-#include "pantera/registry.h"
-#include "src/jobs/job.h"
+#include "src/jobs/retention/parts_plan.h"
+#include "src/jobs/retention/run.h"
 
-enum { DELETED_AT_ONCE = 4000, CONTENT_MOST = 4 << 20 };
+enum { PREPARED_AT_ONCE = 1000 };
 
-struct sweep {
-    struct job *job;
-    struct arena arena;
-    struct retention_part *parts; /* in the order of their paths */
-    struct format_needs *needs;   /* of each part */
-    unsigned count;
-    struct retention_part *marks;
-    unsigned mark_count;
-    bool *needed; /* of each part */
-};
+static const struct file_dates_seen any_dates = { ANY_DATE, ANY_DATE };
 
-/* --- what is needed --- */
-
-static int by_path(const void *path, const void *part)
+/* The part whose mark passes the node's release on when the node is gone; or NULL. */
+static struct part_node *part_to_mark(struct part_node *node)
 {
-    return strcmp(path, ((const struct retention_part *)part)->path);
+    if (!(node->sets & PART_RELEASED) || node->part.hidden)
+        return NULL;
+    if (!node->part.version)
+        return node;
+    for (unsigned i = 0; i < node->needs.count; i++)
+        if (node->needs.list[i] != node->subject && !node->needs.list[i]->part.hidden)
+            return node->needs.list[i];
+    return NULL;
 }
 
-static const struct retention_part *part_at(const struct sweep *s, const char *path)
+static void deletion_prepare(struct run *r, const struct parts_plan *plan, json_t *deletions,
+                             struct part_node *node)
 {
-    return path ? bsearch(path, s->parts, s->count, sizeof *s->parts, by_path) : NULL;
+    json_t *deletion = deletion_append(r, deletions);
+    const struct part_node *marked = part_to_mark(node);
+
+    if (marked && !marked->is_marked)
+        deletion_mark(r, deletion, plan->package, marked->part.path);
+    deletion_add(deletion, node->part.path,
+                 (struct file_dates_seen){ node->part.changed_ms, node->part.used_ms });
+    if (node->list)
+        deletion_add(deletion, node->list, any_dates);
 }
 
-/* True: the part exists, and was not in the set before. */
-static bool set_add(const struct sweep *s, bool *set, const struct retention_part *p)
+static void deletion_note(struct run *r, struct part_node *node)
 {
-    bool is_new = p && !set[p - s->parts];
+    struct part_node *marked = part_to_mark(node);
 
-    if (is_new)
-        set[p - s->parts] = true;
-    return is_new;
+    if (marked)
+        marked->is_marked = true;
+    node->is_gone = true;
+    job_add(r->job, "parts", 1);
+    job_add(r->job, "bytes", node->part.size);
 }
 
-/* Adds all parts that the set's parts need, and all that belong to them. */
-static void set_complete(const struct sweep *s, bool *set)
+/* Deletes some parts from plan->doomed[*at] on, and moves *at behind them. */
+static enum err some_delete(struct run *r, struct parts_plan *plan, unsigned *at, struct why *why)
 {
-    for (bool more = true; more;) {
-        more = false;
-        for (unsigned i = 0; i < s->count; i++) {
-            const struct format_needs *n = &s->needs[i];
-            const struct retention_part *whole = part_at(s, n->belongs_to);
-            if (whole && set[whole - s->parts])
-                more = set_add(s, set, &s->parts[i]) || more;
-            for (unsigned k = 0; set[i] && k < n->count; k++)
-                more = set_add(s, set, part_at(s, n->paths[k])) || more;
-        }
-    }
-}
-
-static void need_add(struct sweep *s, struct format_needs *n, const char *path)
-{
-    n->paths = arena_grow(&s->arena, n->paths, n->count, sizeof *n->paths);
-    n->paths[n->count++] = path;
-}
-
-/* A version is a name of the part with the same bytes. */
-static void versions_link(struct sweep *s, const char *type)
-{
-    for (unsigned v = 0; v < s->count; v++) {
-        struct retention_part *version = &s->parts[v];
-        if (!version->version)
-            continue;
-        for (unsigned i = 0; i < s->count; i++)
-            if (!s->parts[i].version && s->parts[i].blob == version->blob)
-                need_add(s, &s->needs[v], s->parts[i].path);
-        struct file_identity role = file_identify(&s->arena, type, version->path);
-        if (!part_at(s, role.belongs_to))
-            continue;
-        s->needs[v].belongs_to = role.belongs_to;
-        need_add(s, &s->needs[v], role.belongs_to);
-        version->ripe = version->rested;
-    }
-}
-
-static void needed_find(struct sweep *s)
-{
-    bool *released = arena_alloc(&s->arena, s->count * sizeof *released);
-
-    for (unsigned m = 0; m < s->mark_count; m++)
-        for (unsigned i = 0; i < s->count; i++)
-            released[i] = released[i] || (!s->parts[i].version && s->parts[i].blob == s->marks[m].blob);
-    set_complete(s, released);
-    s->needed = arena_alloc(&s->arena, s->count * sizeof *s->needed);
-    for (unsigned i = 0; i < s->count; i++)
-        s->needed[i] = !s->parts[i].ripe && !(released[i] && s->parts[i].rested);
-    set_complete(s, s->needed);
-}
-
-/* A mark has done its work when its part goes, or when another version names the part. */
-static bool mark_is_spent(const struct sweep *s, const struct retention_part *mark)
-{
-    bool stays = false;
-
-    for (unsigned i = 0; i < s->count; i++) {
-        if (s->parts[i].blob != mark->blob || !s->needed[i])
-            continue;
-        if (s->parts[i].version)
-            return true;
-        stays = true;
-    }
-    return !stays;
-}
-
-/* --- reading --- */
-
-static enum err needs_read(struct sweep *s, const struct format *f, struct why *why)
-{
-    struct blob_store *store = NULL;
-    const char *name = "";
+    json_t *deletions = json_array();
+    size_t done = 0;
     enum err e = OK;
 
-    s->needs = arena_alloc(&s->arena, s->count * sizeof *s->needs);
-    for (unsigned i = 0; i < s->count && !e; i++) {
-        const struct retention_part *p = &s->parts[i];
-        struct why cause = { "" };
-        struct buf content;
-        if (p->hidden || p->version)
-            continue;
-        if (strcmp(name, p->store) != 0) {
-            blob_store_close(store);
-            store = NULL;
-            e = registry_store_open(&s->job->worker, name = p->store, &store, &cause);
-        }
-        buf_init(&content, CONTENT_MOST);
-        e = e ? e : store_read(s->job, store, p->key, p->size, &content, &cause);
-        if (!e && !(f->needs)(&s->arena, p->path, content.data, content.length, &s->needs[i]))
-            e = fail(&cause, ERR_BAD_REQUEST, "it is damaged");
-        if (e)
-            fail(why, e, "'%.200s' can't be read: %.200s", p->path, why_text(&cause, e));
-        buf_free(&content);
-        e = e ? e : job_step(s->job, why);
-    }
-    blob_store_close(store);
+    for (unsigned i = *at; i < plan->doomed_count && json_array_size(deletions) < PREPARED_AT_ONCE; i++)
+        deletion_prepare(r, plan, deletions, plan->doomed[i]);
+    while (e == OK && done < json_array_size(deletions))
+        e = run_goes_on(r) ? deletions_step(r, deletions, &done, why) : ERR_CANCELED;
+    for (size_t i = 0; i < done; i++)
+        deletion_note(r, plan->doomed[(*at)++]);
+    json_decref(deletions);
     return e;
 }
 
-/* --- deleting --- */
-
-static void deletion_add(json_t *items, const char *path)
+static enum err doomed_delete(struct run *r, struct parts_plan *plan, struct why *why)
 {
-    if (path)
-        json_array_append_new(items,
-                              json_pack("{s:s, s:s, s:b}", "do", "delete", "path", path, "may_miss", 1));
-}
-
-static enum err delete_rest(struct sweep *s, int64_t repo_id, const char *package, struct why *why)
-{
-    json_t *items = json_array();
-    int64_t parts = 0, bytes = 0, files = 0, stamp = 0;
-
-    for (unsigned i = 0; i < s->count; i++) {
-        files += !s->parts[i].hidden;
-        stamp += s->parts[i].hidden ? 0 : s->parts[i].changed_ms;
-    }
-    json_array_append_new(items, json_pack("{s:s, s:s, s:I, s:I}", "do", "unchanged", "path", package,
-                                           "files", (json_int_t)files, "stamp", (json_int_t)stamp));
-
-    for (unsigned i = 0; i < s->count && json_array_size(items) < DELETED_AT_ONCE; i++) {
-        if (s->needed[i])
-            continue;
-        deletion_add(items, s->parts[i].path);
-        deletion_add(items, s->needs[i].list);
-        parts++;
-        bytes += s->parts[i].size;
-    }
-    for (unsigned m = 0; m < s->mark_count && json_array_size(items) < DELETED_AT_ONCE; m++)
-        if (mark_is_spent(s, &s->marks[m]))
-            deletion_add(items, s->marks[m].path);
-    enum err e = json_array_size(items) > 1
-                     ? job_propose(s->job, "artifact.commit",
-                                   json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)repo_id, "store", "",
-                                             "items", items),
-                                   NULL, why)
-                     : OK;
-    json_decref(items);
-    if (e || !parts)
-        return e;
-    log_info("jobs", "retention: '%s' had %lld parts that no version needs", package, (long long)parts);
-    job_add(s->job, "parts", parts);
-    job_add(s->job, "bytes", bytes);
-    return OK;
-}
-
-enum err parts_release(struct job *j, const struct retention *t, const char *package, const char *path,
-                       struct why *why)
-{
-    struct artifact_row row;
-    struct arena a;
-    char sha256[65];
+    unsigned at = 0, deleted = 0;
     enum err e = OK;
+
+    while (e == OK && at < plan->doomed_count) {
+        e = some_delete(r, plan, &at, why);
+        if (e != ERR_PRECONDITION)
+            continue;
+        parts_plan_spare(plan, plan->doomed[at]);
+        deleted += at;
+        at = 0;
+        e = OK;
+    }
+    if (deleted + at > 0)
+        log_info("jobs", "retention: '%s' had %u parts that no version needs", plan->package, deleted + at);
+    return e;
+}
+
+static enum err marks_delete(struct run *r, const struct parts_plan *plan, struct why *why)
+{
+    json_t *deletions = json_in(plan->arena, json_array());
+    enum err e = OK;
+
+    for (unsigned i = 0; i < plan->count; i++)
+        if (part_mark_is_spent(&plan->nodes[i]))
+            deletion_add(deletion_append(r, deletions),
+                         arena_printf(plan->arena, RETENTION_MARKS "%s", plan->nodes[i].part.path),
+                         any_dates);
+    for (size_t done = 0; e == OK && done < json_array_size(deletions);)
+        e = run_goes_on(r) ? deletions_step(r, deletions, &done, why) : ERR_CANCELED;
+    return e;
+}
+
+void parts_sweep(struct run *r, const char *package)
+{
+    struct parts_plan plan;
+    struct why why = { "" };
+    struct arena a;
 
     arena_init(&a);
-    if (*t->folder && artifact_get(j->worker.reader, &a, t->repo_id, path, &row) == OK) {
-        hex_encode(row.digests.sha256, sizeof row.digests.sha256, sha256);
-        json_t *link = json_pack("{s:s, s:s, s:I, s:s, s:s, s:s, s:b}", "do", "link", "path",
-                                 arena_printf(&a, RETENTION_MARKS "%s/_released/%s", package, sha256),
-                                 "from_repo", (json_int_t)t->repo_id, "from_path", path, "sha256", sha256,
-                                 "name", package, "hidden", 1);
-        e = job_propose(j, "artifact.commit",
-                        json_pack("{s:I, s:s, s:[o]}", "repo_id", (json_int_t)t->repo_id, "store", row.store,
-                                  "items", link),
-                        NULL, why);
-    }
+    enum err e = parts_plan_make(&plan, &r->judge, &a, package, NULL, &why);
+    if (e == OK)
+        e = doomed_delete(r, &plan, &why);
+    if (e == OK)
+        e = marks_delete(r, &plan, &why);
+    if (e != OK)
+        run_fail(r, package, e, &why);
     arena_release(&a);
-    return e;
-}
-
-enum err parts_sweep(struct job *j, const struct retention *t, const char *package, int64_t now_ms,
-                     struct why *why)
-{
-    const struct format *f = format_find(t->type);
-    struct sweep s = { .job = j };
-    bool ripe = false;
-    enum err e = OK;
-
-    if (!f || !f->needs || !*t->folder)
-        return OK;
-    arena_init(&s.arena);
-    s.count = retention_parts(j->worker.reader, &s.arena, t, package, now_ms, &s.parts);
-    for (unsigned i = 0; i < s.count; i++)
-        ripe = ripe || s.parts[i].ripe;
-    s.mark_count = retention_parts(j->worker.reader, &s.arena, t,
-                                   arena_printf(&s.arena, RETENTION_MARKS "%s", package), now_ms, &s.marks);
-    enum err unread = ripe || s.mark_count ? needs_read(&s, f, why) : OK;
-    if (s.needs && !unread) {
-        versions_link(&s, f->name);
-        needed_find(&s);
-        e = delete_rest(&s, t->repo_id, package, why);
-    }
-    arena_release(&s.arena);
-    if (unread)
-        return unread;
-    if (!e || e == ERR_CANCELED)
-        return e;
-    log_info("jobs", "retention leaves the parts of '%s' for the next run: %s", package, why->text);
-    return OK;
 }

@@ -7,14 +7,20 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
+#include "pantera/base/strbuf.h"
 #include "pantera/http/tether.h"
 #include "pantera/meta/time.h"
-#include "src/jobs/retention/verdict.h"
+#include "src/jobs/retention/parts_plan.h"
 
 enum { PREVIEWS_MOST = 8 };                                        /* of the process, at a time */
 enum { PAGE_PACKAGES = 2000, PAGE_GOING = 500, PAGE_KEPT = 2000 }; /* a page ends after a whole package */
 
 static atomic_uint running;
+
+struct item_list { /* as text, so that a long list costs the worker's loop only a copy */
+    struct strbuf text;
+    unsigned count;
+};
 
 struct preview {
     struct job job;
@@ -24,6 +30,7 @@ struct preview {
     const char *repo, *after;
     json_t *draft;
     bool all_kept;
+    struct item_list going, kept;
     struct retention_page page;
     enum err err;
     struct why why;
@@ -49,19 +56,80 @@ static json_t *verdict_json(const struct verdict *v)
                      "reason", v->reason);
 }
 
+/* Takes `item`. */
+static void list_add(struct item_list *list, struct arena *scratch, json_t *item)
+{
+    strbuf_puts(&list->text, list->count++ ? "," : "");
+    strbuf_puts(&list->text, json_text(scratch, item));
+}
+
+static void number_add(json_t *item, const char *key, int64_t more)
+{
+    json_object_set_new(item, key, json_integer(json_integer_value(json_object_get(item, key)) + more));
+}
+
+static void item_add_part(const struct retention_part *part, void *item)
+{
+    if (!json_object_get(item, "parts"))
+        json_object_set_new(item, "parts", json_array());
+    json_array_append_new(json_object_get(item, "parts"), json_string(part->path));
+    number_add(item, "files", 1);
+    number_add(item, "size", part->size);
+}
+
+/* The item of a version also counts the parts that go with it. */
+static void going_add(struct preview *p, struct arena *a, struct parts_plan *plan, const struct verdict *v)
+{
+    json_t *item = verdict_json(v);
+
+    parts_plan_claim(plan, v->facts.path, item_add_part, item);
+    list_add(&p->going, a, item);
+}
+
+/* Parts that go without a version get an item, together with the parts that they name. */
+static void leftovers_add(struct preview *p, struct arena *a, struct parts_plan *plan)
+{
+    for (unsigned i = 0; i < plan->doomed_count; i++) {
+        const struct part_node *node = plan->doomed[i];
+        const struct retention_part *part = &node->part;
+        if (node->is_claimed)
+            continue;
+        const char *version = file_identify(a, plan->judge->rules->type, part->path).version;
+        struct verdict v = {
+            .package = plan->package,
+            .version = version ? version : "",
+            .file_count = 1,
+            .bytes = part->size,
+            .facts = { .path = part->path,
+                       .changed_ms = part->changed_ms,
+                       .downloaded_ms = part->downloaded_ms },
+            .reason = part->rule ? arena_printf(a, "no version needs it, %s", retention_reason(a, part->rule))
+                                 : "no version needs it, and what it belonged to is deleted",
+        };
+        going_add(p, a, plan, &v);
+    }
+}
+
 static void package_add(struct preview *p, struct judge *judge, const char *package)
 {
     struct verdicts all;
-    struct why ignored;
+    struct parts_plan plan;
+    struct why why = { "" };
     struct arena a;
 
     arena_init(&a);
-    (void)verdicts_of(judge, &a, package, &all, &ignored); /* the verdicts show a doubt as their reason */
+    (void)verdicts_of(judge, &a, package, &all, &why); /* the verdicts show a doubt as their reason */
+    if (parts_plan_make(&plan, judge, &a, package, &all, &why) != OK)
+        json_array_append_new(p->page.warnings,
+                              json_sprintf("all parts of '%s' stay: %s", package, why.text));
     for (unsigned i = 0; i < all.count; i++) {
         const struct verdict *v = &all.list[i];
-        if (v->goes || v->spared || p->all_kept)
-            json_array_append_new(v->goes ? p->page.going : p->page.kept, verdict_json(v));
+        if (v->goes)
+            going_add(p, &a, &plan, v);
+        else if ((v->spared || p->all_kept) && !parts_plan_dooms(&plan, v->facts.path))
+            list_add(&p->kept, &a, verdict_json(v));
     }
+    leftovers_add(p, &a, &plan);
     arena_release(&a);
 }
 
@@ -81,8 +149,8 @@ static void page_fill(struct preview *p)
     unsigned count = retention_packages(reader, a, rules, p->after, PAGE_PACKAGES, names);
     judge_init(&judge, &p->job, rules, time_settled(reader));
     judge.abandoned = &p->abandoned;
-    while (done < count && json_array_size(p->page.going) < PAGE_GOING &&
-           json_array_size(p->page.kept) < PAGE_KEPT && !atomic_load(&p->abandoned))
+    while (done < count && p->going.count < PAGE_GOING && p->kept.count < PAGE_KEPT &&
+           !atomic_load(&p->abandoned))
         package_add(p, &judge, names[done++]);
     judge_release(&judge);
     if (done && (done < count || count == PAGE_PACKAGES))
@@ -114,6 +182,8 @@ static void on_back(struct task *task)
 {
     struct preview *p = container_of(task, struct preview, back);
 
+    p->page.going = p->going.text.text;
+    p->page.kept = p->kept.text.text;
     if (p->req)
         p->done(p->req, p->err, &p->why, &p->page);
     arena_release(&p->job.arena);
@@ -142,9 +212,9 @@ void retention_preview(struct http_request *req, const char *repo, const json_t 
     p->after = arena_strdup(a, after);
     p->draft = draft ? json_in(a, json_deep_copy(draft)) : NULL;
     p->all_kept = all_kept;
-    p->page = (struct retention_page){ .going = json_in(a, json_array()),
-                                       .kept = json_in(a, json_array()),
-                                       .warnings = json_in(a, json_array()) };
+    p->going.text = strbuf_in(a);
+    p->kept.text = strbuf_in(a);
+    p->page.warnings = json_in(a, json_array());
     p->done = done;
     (void)tether_tie_until(p, req, &p->req, on_client_gone);
     if (atomic_fetch_add(&running, 1) < PREVIEWS_MOST && pthread_create(&thread, NULL, thread_main, p) == 0) {

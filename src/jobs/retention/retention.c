@@ -1,106 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Deletes the versions that the retention rules of the repositories name, unless they are in use (verdict.h).
- *
- * This thread decides what goes. A worker deletes it, with the code of a client's DELETE, so that the indexes
- * of every format stay right:  errand → begin (worker) → format_remove → removed → over (worker) → back */
-#include <stdio.h>
+/* Deletes the versions that the retention rules of the repositories name, unless they are in use (verdict.h),
+ * and then the parts that no version needs (parts_plan.h). */
 #include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
-#include "pantera/format.h"
-#include "pantera/meta/artifacts/retention.h"
 #include "pantera/meta/repositories/read_only.h"
 #include "pantera/meta/repositories/repository.h"
 #include "pantera/meta/time.h"
-#include "src/jobs/retention/verdict.h"
+#include "src/jobs/retention/run.h"
 
 enum { PACKAGES_AT_ONCE = 1000 };
 
-/* --- one file --- */
-
-struct errand {
-    struct task task;
-    struct job *job;
-    struct http_listener_options listener; /* names the worker for the request */
-    struct http_request *req;
-    struct repo_ref repo;
-    const char *path;
-    enum err err;
-    struct why why;
-    volatile bool done;
-};
-
-static void errand_back(struct task *task)
-{
-    container_of(task, struct errand, task)->done = true;
-}
-
-static void errand_over(struct task *task)
-{
-    struct errand *e = container_of(task, struct errand, task);
-
-    if (e->req)
-        http_own_end(e->req);
-    e->task.run = errand_back;
-    loop_post(&e->job->worker.loop, &e->task);
-}
-
-/* The caller may still use the request, so it ends in a task. */
-static void errand_end(struct errand *e, enum err err, const struct why *why)
-{
-    e->err = err;
-    if (err && why)
-        e->why = *why;
-    e->task.run = errand_over;
-    loop_post(&e->job->host->loop, &e->task);
-}
-
-static void on_removed(struct http_request *req, enum err err, const struct why *why)
-{
-    errand_end(container_of(req->listener, struct errand, listener), err, why);
-}
-
-static void errand_begin(struct task *task)
-{
-    struct errand *e = container_of(task, struct errand, task);
-    struct worker *w = e->job->host;
-    const struct repo *repo = repo_ref_get(w->registry, &e->repo);
-    char id[33];
-
-    if (!repo) {
-        errand_end(e, ERR_NOT_FOUND, NULL);
-        return;
-    }
-    snprintf(id, sizeof id, "retention-%lld", (long long)e->job->id); /* for the audit log */
-    e->listener.context = w;
-    e->req = http_own_request(w->http, &e->listener, id);
-    format_remove(e->req, repo, e->path, false, on_removed);
-}
-
-static enum err delete_file(struct job *j, const struct retention *t, const char *path, struct why *why)
-{
-    struct errand e = { .job = j, .repo.id = t->repo_id, .path = path, .task.run = errand_begin };
-
-    snprintf(e.repo.name, sizeof e.repo.name, "%s", t->repo);
-    loop_post(&j->host->loop, &e.task);
-    loop_run_until(&j->worker.loop, &e.done);
-    *why = e.why;
-    return e.err;
-}
-
 /* --- one repository --- */
-
-struct run {
-    struct job *job;
-    const struct retention *rules;
-    int64_t now_ms;
-    struct judge judge;
-    bool waiting; /* a version stays for a reason that can end without a change of its files */
-    unsigned failed;
-    struct why why; /* of the last failure */
-    bool stopped;   /* the repository has other rules now, or is read-only */
-};
 
 /* People can change the rules, or forbid changes, while the job runs. */
 static bool may_continue(const struct run *r, struct arena *a)
@@ -113,107 +25,120 @@ static bool may_continue(const struct run *r, struct arena *a)
            !read_only_check(reader, r->rules->repo_id, &ignored);
 }
 
-static void failure_note(struct run *r, const char *what, enum err e, const struct why *why)
+bool run_goes_on(struct run *r)
 {
+    struct arena a;
+
+    arena_init(&a);
+    r->stopped = job_step(r->job, NULL) != OK || r->stopped || !may_continue(r, &a);
+    arena_release(&a);
+    return !r->stopped;
+}
+
+void run_fail(struct run *r, const char *what, enum err e, const struct why *why)
+{
+    if (e == ERR_CANCELED)
+        return;
     log_warn("jobs", "retention can't delete '%s' of repository '%s': %s", what, r->rules->repo,
              why_text(why, e));
     fail(&r->why, e, "%s", why_text(why, e));
     r->failed++;
 }
 
-static bool file_exists(const struct run *r, const char *path)
+const char *run_request_id(const struct run *r, struct arena *a)
 {
-    struct artifact_row row;
-    struct arena a;
-
-    arena_init(&a);
-    bool exists = artifact_get(r->job->worker.reader, &a, r->rules->repo_id, path, &row) == OK;
-    arena_release(&a);
-    return exists;
+    return arena_printf(a, "retention-%lld", (long long)r->job->id);
 }
 
-/* The first file takes the others of its release along, if the format has an index of releases. */
-static void delete_version(struct run *r, const struct verdict *v)
-{
-    struct why why = { "" };
-    bool holds = false;
-    enum err e = verdict_confirm(&r->judge, v, &holds, &why);
-
-    r->waiting = r->waiting || !holds;
-    if (!e && !holds)
-        return;
-    if (!e)
-        e = parts_release(r->job, r->rules, v->package, v->facts.path, &why);
-    for (unsigned i = 0; i < v->file_count && !e; i++) {
-        if (i > 0 && !file_exists(r, v->files[i]->path)) /* each deletion reads the package's document */
-            continue;
-        e = delete_file(r->job, r->rules, v->files[i]->path, &why);
-        e = e == ERR_NOT_FOUND ? OK : e;
-    }
-    if (e) {
-        failure_note(r, v->facts.path, e, &why);
-        return;
-    }
-    job_add(r->job, v->build ? "builds" : "versions", 1);
-    job_add(r->job, "bytes", v->bytes);
-}
-
-static enum err apply_to(struct run *r, const char *package, struct why *why)
+static void apply_to(struct run *r, const char *package)
 {
     struct verdicts all = { 0 };
     struct why doubt = { "" };
     struct arena a;
-    enum err e = OK;
 
     arena_init(&a);
-    r->stopped = r->stopped || !may_continue(r, &a);
-    enum err unsure = r->stopped ? OK : verdicts_of(&r->judge, &a, package, &all, &doubt);
-    if (unsure && unsure != ERR_CANCELED)
-        failure_note(r, package, unsure, &doubt);
+    enum err unsure = verdicts_of(&r->judge, &a, package, &all, &doubt);
+    if (unsure)
+        run_fail(r, package, unsure, &doubt);
     r->waiting = r->waiting || all.waiting;
-    for (unsigned i = 0; i < all.count && !e; i++)
-        if (all.list[i].goes && !(e = job_step(r->job, why)))
-            delete_version(r, &all.list[i]);
+    for (unsigned i = 0; i < all.count && !r->stopped; i++)
+        if (all.list[i].goes)
+            versions_add(r, &all.list[i]);
     arena_release(&a);
-    unsure = e || r->stopped ? OK : parts_sweep(r->job, r->rules, package, r->now_ms, &doubt);
-    if (unsure && unsure != ERR_CANCELED)
-        failure_note(r, package, unsure, &doubt);
-    return e ? e : job_step(r->job, why);
+    if (!*r->rules->folder)
+        return;
+    versions_delete(r); /* their parts become free */
+    if (!r->stopped)
+        parts_sweep(r, package);
 }
 
-static enum err apply_to_all(struct run *r, struct why *why)
+static unsigned packages_list(struct run *r, struct arena *a, bool marked, const char *after,
+                              const char **ret)
+{
+    struct meta_reader *reader = r->job->worker.reader;
+
+    if (marked)
+        return retention_part_owners(reader, a, r->rules, RETENTION_MARKS, after, PACKAGES_AT_ONCE, ret);
+    return retention_packages(reader, a, r->rules, after, PACKAGES_AT_ONCE, ret);
+}
+
+/* A client can delete all files of a package, and leave its marks. */
+static void marks_sweep(struct run *r, const char *package)
+{
+    struct retention_part *parts;
+    struct arena a;
+
+    arena_init(&a);
+    if (retention_parts(r->job->worker.reader, &a, r->rules, package, r->now_ms, &parts) == 0)
+        parts_sweep(r, package);
+    arena_release(&a);
+}
+
+/* `marked`: only for the packages that have marks. */
+static void packages_each(struct run *r, bool marked, void (*each)(struct run *r, const char *package))
 {
     const char *names[PACKAGES_AT_ONCE], *after = "";
     unsigned count = PACKAGES_AT_ONCE;
     struct arena page, next;
-    enum err e = OK;
 
     arena_init(&page);
-    while (count == PACKAGES_AT_ONCE && !e) {
+    while (count == PACKAGES_AT_ONCE && !r->stopped) {
         arena_init(&next);
-        count = retention_packages(r->job->worker.reader, &next, r->rules, after, PACKAGES_AT_ONCE, names);
+        count = packages_list(r, &next, marked, after, names);
         arena_release(&page); /* `after` was there */
         page = next;
-        for (unsigned i = 0; i < count && !e; i++)
-            e = apply_to(r, names[i], why);
+        for (unsigned i = 0; i < count && run_goes_on(r); i++)
+            each(r, names[i]);
         after = count ? names[count - 1] : after;
     }
     arena_release(&page);
-    return e;
 }
 
-static enum err apply_to_changed(struct run *r, int64_t since_ms, struct why *why)
+static void apply_to_changed(struct run *r, int64_t since_ms)
 {
     struct arena a;
     unsigned count;
-    enum err e = OK;
 
     arena_init(&a);
     const char **names = retention_changed(r->job->worker.reader, &a, r->rules, since_ms, r->now_ms, &count);
-    for (unsigned i = 0; i < count && !e; i++)
-        e = apply_to(r, names[i], why);
+    for (unsigned i = 0; i < count && run_goes_on(r); i++)
+        apply_to(r, names[i]);
     arena_release(&a);
-    return e;
+}
+
+static void apply(struct run *r, int64_t since_ms)
+{
+    judge_init(&r->judge, r->job, r->rules, r->now_ms);
+    arena_init(&r->batch.arena);
+    if (since_ms)
+        apply_to_changed(r, since_ms);
+    else
+        packages_each(r, false, apply_to);
+    versions_delete(r);
+    if (*r->rules->folder)
+        packages_each(r, true, marks_sweep);
+    arena_release(&r->batch.arena);
+    judge_release(&r->judge);
 }
 
 static enum err repository_run(struct run *r, struct why *why)
@@ -239,14 +164,14 @@ static enum err repository_run(struct run *r, struct why *why)
         job_add(r->job, "suspended_rules", 1);
     }
     json_object_set_new(r->job->progress, "repository", json_string(r->rules->repo));
-    judge_init(&r->judge, r->job, r->rules, r->now_ms);
-    e = since_ms ? apply_to_changed(r, since_ms, why) : apply_to_all(r, why);
-    judge_release(&r->judge);
+    apply(r, since_ms);
+    e = job_step(r->job, why);
     if (e || r->failed || r->stopped || r->waiting) /* the next run looks at these packages again */
         return e;
     return job_propose(r->job, "retention.done",
-                       json_pack("{s:I, s:s, s:I}", "repo_id", (json_int_t)r->rules->repo_id, "rules",
-                                 r->rules->text, "done_ms", (json_int_t)r->now_ms),
+                       json_pack("{s:b, s:I, s:s, s:I}", "background", true, "repo_id",
+                                 (json_int_t)r->rules->repo_id, "rules", r->rules->text, "done_ms",
+                                 (json_int_t)r->now_ms),
                        NULL, why);
 }
 

@@ -25,6 +25,8 @@ void judge_init(struct judge *j, struct job *job, const struct retention *rules,
     j->model = format ? format->rules.model : &plain;
     arena_init(&j->arena);
     j->doomed = json_in(&j->arena, json_object());
+    j->arrivals = json_in(&j->arena, json_object());
+    j->arrivals_serial = retention_serial(job->worker.reader);
 }
 
 void judge_release(struct judge *j)
@@ -33,21 +35,32 @@ void judge_release(struct judge *j)
     arena_release(&j->arena);
 }
 
+enum err judge_step(struct judge *j, struct why *why)
+{
+    if (j->abandoned)
+        return atomic_load(j->abandoned) ? ERR_CANCELED : OK;
+    return job_step(j->job, why);
+}
+
+enum err judge_open(struct judge *j, const char *name, struct why *why)
+{
+    if (j->store && strcmp(j->store_name, name) == 0)
+        return OK;
+    blob_store_close(j->store);
+    j->store = NULL;
+    j->store_name = arena_strdup(&j->arena, name);
+    return registry_store_open(&j->job->worker, name, &j->store, why);
+}
+
 enum err judge_read(struct judge *j, const char *path, const struct artifact_row *row, struct buf *ret,
                     struct why *why)
 {
     struct why cause = { "" };
-    enum err e = j->abandoned ? OK : job_step(j->job, why);
 
     buf_init(ret, (size_t)row->size + 1);
-    if (e || (j->abandoned && atomic_load(j->abandoned)))
+    if (judge_step(j, why) != OK)
         return ERR_CANCELED;
-    if (!j->store || strcmp(j->store_name, row->store) != 0) {
-        blob_store_close(j->store);
-        j->store = NULL;
-        j->store_name = arena_strdup(&j->arena, row->store);
-        e = registry_store_open(&j->job->worker, row->store, &j->store, &cause);
-    }
+    enum err e = judge_open(j, row->store, &cause);
     e = e ? e : store_read(j->job, j->store, row->key, row->size, ret, &cause);
     return e ? fail(why, e, "'%.200s' can't be read: %.200s", path, why_text(&cause, e)) : OK;
 }
@@ -119,8 +132,7 @@ static void reason_offer(json_t *reasons, const json_t *version, const char *rea
         json_object_set_new(reasons, json_string_value(version), json_string(reason));
 }
 
-/* {version: reason} for the versions that a tag or a place leads to. */
-static json_t *named_find(const struct judge *j, const struct releases *all)
+json_t *judge_named(const struct judge *j, const struct releases *all)
 {
     json_t *reasons = json_in(all->arena, json_object()), *places = newest_by_place(j, all), *version;
     const char *name;
@@ -138,6 +150,7 @@ struct trial {
     struct judge *judge;
     struct arena *arena;
     const char *package;
+    int64_t serial;
     bool alone; /* other packages are not asked */
     struct verdicts all;
     struct releases releases; /* read only if a rule fits a version */
@@ -154,9 +167,11 @@ static struct verdict *verdict_add(struct trial *t, const struct retention_file 
 {
     t->all.list = arena_grow(t->arena, t->all.list, t->all.count, sizeof *t->all.list);
     struct verdict *v = &t->all.list[t->all.count++];
-    *v = (struct verdict){
-        .package = t->package, .version = first->version, .build = build, .facts.path = first->path
-    };
+    *v = (struct verdict){ .package = t->package,
+                           .version = first->version,
+                           .build = build,
+                           .facts.path = first->path,
+                           .serial = t->serial };
     return v;
 }
 
@@ -174,7 +189,7 @@ static void own_file_add(struct trial *t, struct verdict *v, const struct retent
     file_add(t, v, f);
     v->own_count++;
     v->created_ms = later(v->created_ms, f->created_ms);
-    v->version_change_ms = later(v->version_change_ms, f->changed_ms);
+    v->version_change_ms = later(v->version_change_ms, f->order_ms);
     if (strcmp(f->path, v->facts.path) < 0)
         v->facts.path = f->path;
 }
@@ -347,7 +362,7 @@ static void spare_named(struct trial *t)
         struct verdict *v = &t->all.list[i];
         if (v->goes && !named) {
             t->err = releases_load(t->judge, t->arena, t->package, &t->releases, &t->why);
-            named = named_find(t->judge, &t->releases);
+            named = judge_named(t->judge, &t->releases);
         }
         if (t->err)
             spare_in_doubt(t, v);
@@ -493,7 +508,7 @@ static void builds_collect(struct trial *t, struct verdict version)
             continue;
         if (!json_object_get(places, build)) {
             json_object_set_new_nocheck(places, build, json_integer(t->all.count));
-            verdict_add(t, version.files[i], build)->version_change_ms = version.version_change_ms;
+            verdict_add(t, version.files[i], build);
         }
         own_file_add(t, &t->all.list[json_integer_value(json_object_get(places, build))], version.files[i]);
     }
@@ -529,6 +544,7 @@ static void trial_run(struct trial *t)
 {
     json_t *taken = json_in(t->arena, json_object());
 
+    t->serial = retention_serial(t->judge->job->worker.reader);
     versions_collect(t);
     unsigned versions = t->all.count;
     if (!versions)
@@ -578,16 +594,34 @@ bool judge_dooms(struct judge *j, const char *package, const char *path)
     return json_object_get(doomed, path) != NULL;
 }
 
-enum err verdict_confirm(struct judge *j, const struct verdict *v, bool *ret_holds, struct why *why)
+static const char *arrival_key(struct arena *a, const char *package, const struct retention_file *file)
 {
-    int64_t changed_ms = retention_last_change(j->job->worker.reader, j->rules, v->package, v->files[0]);
-    struct releases all;
+    return arena_printf(a, "%s\n%s\n%s", package, file->folder, file->version);
+}
+
+static void arrival_note(const char *package, const struct retention_file *file, void *judge)
+{
+    struct judge *j = judge;
+
+    json_object_set_new_nocheck(j->arrivals, arrival_key(&j->arena, package, file),
+                                json_integer(file->serial));
+}
+
+/* A new build does not save an old one. */
+bool verdict_holds(struct judge *j, const struct verdict *v)
+{
+    int64_t serial = retention_serial(j->job->worker.reader);
+    struct artifact_row row;
     struct arena a;
 
+    if (serial != j->arrivals_serial)
+        retention_arrivals(j->job->worker.reader, j->rules, j->arrivals_serial, arrival_note, j);
+    j->arrivals_serial = serial;
     arena_init(&a);
-    enum err e = releases_load(j, &a, v->package, &all, why);
-    *ret_holds =
-        !e && changed_ms <= v->version_change_ms && !json_object_get(named_find(j, &all), v->version);
+    const json_t *arrival = json_object_get(j->arrivals, arrival_key(&a, v->package, v->files[0]));
+    bool holds = v->build || json_integer_value(arrival) <= v->serial;
+    for (unsigned i = 0; holds && i < v->file_count; i++)
+        holds = !file_get(j, &a, v->files[i]->path, &row) || row.modified_ms == v->files[i]->changed_ms;
     arena_release(&a);
-    return e;
+    return holds;
 }

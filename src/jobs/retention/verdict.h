@@ -25,9 +25,10 @@ struct verdict { /* about a version, or about one build of a version */
     bool goes;
     bool spared; /* it stays although a rule fits it */
     const char *reason;
+    int64_t serial; /* retention_serial before its files were read */
     /* private */
     unsigned own_count;        /* the files after these are derived from the version */
-    int64_t version_change_ms; /* the last change of the version's own files */
+    int64_t version_change_ms; /* the last order_ms of the version's own files */
     const char *belongs_to;
     bool incomplete; /* file_identity.completed_by is missing */
 };
@@ -51,6 +52,8 @@ struct judge { /* of one repository */
     const char *store_name;
     json_t *doomed; /* {package: {path: true}}: what would go if no other package needed it */
     struct link_index *links;
+    json_t *arrivals; /* {version's key: serial of its newest file}, for the files since judge_init */
+    int64_t arrivals_serial;
 };
 
 void judge_init(struct judge *j, struct job *job, const struct retention *rules, int64_t now_ms);
@@ -59,10 +62,15 @@ void judge_release(struct judge *j);
  * document could not be read: the versions that it might protect stay. */
 enum err verdicts_of(struct judge *j, struct arena *a, const char *package, struct verdicts *ret,
                      struct why *why);
-/* Call it just before a deletion. *ret_holds is false if the version has changed or got a name since. */
-enum err verdict_confirm(struct judge *j, const struct verdict *v, bool *ret_holds, struct why *why);
+/* Call it just before a deletion. False: the version has changed or got another file since its verdict. */
+bool verdict_holds(struct judge *j, const struct verdict *v);
+/* {version: reason} for the versions that a tag or a place leads to, in the arena of `all`. Pure. */
+json_t *judge_named(const struct judge *j, const struct releases *all);
 
-/* --- for links.c --- */
+/* --- for links.c and parts_graph.c --- */
+MUST_USE enum err judge_step(struct judge *j, struct why *why); /* CANCELED: nobody waits for the result */
+/* Makes the store `name` the judge's `store`, and closes the former one. */
+MUST_USE enum err judge_open(struct judge *j, const char *name, struct why *why);
 /* Reads a file of any repository into `ret`, which the caller frees, also after an error. */
 enum err judge_read(struct judge *j, const char *path, const struct artifact_row *row, struct buf *ret,
                     struct why *why);

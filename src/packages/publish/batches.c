@@ -11,14 +11,18 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/background.h"
 #include "pantera/registry/restore.h"
 #include "src/packages/publish/publication.h"
 
 static struct commit *batch_new(struct publication *p)
 {
     const struct repo *repo = repo_ref_get(p->worker->registry, &p->repo);
+    struct commit *c = repo ? commit_new(p->worker, repo, p->req) : NULL;
 
-    return repo ? commit_new(p->worker, repo, p->req) : NULL;
+    if (c && p->is_background)
+        commit_in_background(c);
+    return c;
 }
 
 /* --- what is written already --- */

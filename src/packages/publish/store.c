@@ -11,6 +11,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/packages/suite.h"
+#include "pantera/registry/background.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/restore.h"
@@ -353,6 +354,8 @@ static void files_add(void *arg, struct commit *c)
 
     if (p->imported)
         commit_imported(c, p->imported, NULL, NULL, NULL);
+    if (p->is_background)
+        commit_in_background(c);
     commit_origin(c, p->origin);
     batches_expect(p, c);
     for (unsigned i = 0; i < p->name_count; i++) {
@@ -380,7 +383,7 @@ static void on_attempt_ended(enum err e, const struct why *why, void *arg)
     } else if ((e == ERR_PRECONDITION && ++p->tries < TRIES) || (!e && p->upload.again)) {
         p->deleted_count = p->deleted_before;
         publication_enter(p, COMPARE);
-    } else if (!e && p->queued) {
+    } else if (!e && p->queued && !p->is_background) {
         publication_enter(p, INDEX);
     } else {
         publication_end(p, e == ERR_PRECONDITION ? ERR_CONFLICT : e, why);

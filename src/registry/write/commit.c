@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/background.h"
 #include "pantera/registry/copy.h"
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/mend.h"
@@ -215,6 +216,11 @@ void commit_or_again(struct commit *c)
 void commit_session(struct commit *c, const char *id)
 {
     json_object_set_new(c->args, "session", json_string(id));
+}
+
+void commit_in_background(struct commit *c)
+{
+    json_object_set_new(c->args, "background", json_true());
 }
 
 void commit_origin(struct commit *c, const json_t *origin)

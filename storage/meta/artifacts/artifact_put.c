@@ -9,6 +9,8 @@
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/search/search.h"
 #include "pantera/meta/artifacts/contents_queue.h"
+#include "pantera/meta/time.h"
+#include "storage/meta/artifacts/file_use.h"
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
@@ -214,8 +216,10 @@ static enum err put_check(struct txn *t, struct put *p, const struct current *c,
 static void row_write(struct txn *t, struct put *p, const struct current *c, int64_t blob)
 {
     const char *name, *version;
-    int64_t modified = c->exists && txn_now(t) == c->created_ms ? txn_now(t) + 1 : txn_now(t);
+    int64_t modified = txn_date(t);
 
+    while (c->exists && (modified == c->created_ms || modified == c->modified_ms))
+        modified++; /* the date tells that the file was replaced */
     artifact_name_of(txn_arena(t), p->path, &name, &version);
     if (p->name && *p->name) {
         name = p->name;
@@ -227,13 +231,16 @@ static void row_write(struct txn *t, struct put *p, const struct current *c, int
                       "owner = ?, name = ?, version = ? WHERE repo_id = ? AND path = ?",
                       "iisisssis", blob, p->size, p->content_type, modified, p->owner, name, version,
                       p->repo_id, p->path));
+        if (!p->hidden) /* older schemas lack the column */
+            (void)sql_do(t, "UPDATE artifact SET replaced_serial = ? WHERE repo_id = ? AND path = ?", "iis",
+                         counter_next(t, "artifact_doc"), p->repo_id, p->path);
         return;
     }
     check(!sql_do(t,
                   "INSERT INTO artifact (repo_id, path, blob_id, size, content_type, created_ms, "
                   "modified_ms, owner, name, version, doc) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, "
                   "nullif(?, 0))",
-                  "isiisiisssi", p->repo_id, p->path, blob, p->size, p->content_type, txn_now(t), modified,
+                  "isiisiisssi", p->repo_id, p->path, blob, p->size, p->content_type, modified, modified,
                   p->owner, name, version, p->hidden ? 0 : counter_next(t, "artifact_doc")));
 }
 
@@ -393,8 +400,10 @@ static enum err item_restore(struct txn *t, struct put *p, struct why *why)
     enum err e;
 
     current_get(t, p, &c);
-    if (c.exists)
+    if (c.exists) {
+        file_use_note(t, p->repo_id, p->path);
         return OK;
+    }
     q = sql_txn(t, "SELECT blob_id, size, content_type, owner, name, version, hidden, created_ms "
                    "FROM deleted_artifact WHERE repo_id = ? AND path = ? ORDER BY id DESC LIMIT 1");
     sql_bind(q, "is", p->repo_id, p->path);
@@ -421,6 +430,23 @@ static enum err item_restore(struct txn *t, struct put *p, struct why *why)
                   p->repo_id, p->path);
 }
 
+/* With an `_audit` of its own, the item is logged like the operation artifact.delete. */
+static enum err path_delete_logged(struct txn *t, const json_t *item, const struct put *p, struct why *why)
+{
+    json_t *envelope = json_object_get(item, "_audit");
+    struct audit_trace trace;
+
+    if (!envelope)
+        return path_delete(t, p->repo_id, p->path, why);
+    json_t *args =
+        json_pack("{s:I, s:s, s:O}", "repo_id", (json_int_t)p->repo_id, "path", p->path, "_audit", envelope);
+    audit_begin(t, "artifact.delete", args, &trace);
+    enum err e = path_delete(t, p->repo_id, p->path, why);
+    audit_end(t, args, NULL, e == OK, &trace);
+    json_decref(args);
+    return e;
+}
+
 static enum err item_delete(struct txn *t, const json_t *item, const struct put *p, struct why *why)
 {
     struct current c;
@@ -431,7 +457,8 @@ static enum err item_delete(struct txn *t, const json_t *item, const struct put 
         return OK;
     if ((c.exists || p->again) && (e = conditions_check(p, &c, why)))
         return e;
-    return path_delete(t, p->repo_id, p->path, why);
+    e = file_use_check(t, p->repo_id, item, why);
+    return e ? e : path_delete_logged(t, item, p, why);
 }
 
 static enum err item_expect(struct txn *t, const json_t *item, const struct put *p, struct why *why)
@@ -442,7 +469,10 @@ static enum err item_expect(struct txn *t, const json_t *item, const struct put 
     current_get(t, p, &c);
     if (exists != c.exists)
         return fail(why, ERR_PRECONDITION, "'%.200s' %s", p->path, exists ? "is not there" : "exists");
-    return exists ? conditions_check(p, &c, why) : OK;
+    if (!exists)
+        return OK;
+    file_use_note(t, p->repo_id, p->path);
+    return conditions_check(p, &c, why);
 }
 
 static enum err item_put(struct txn *t, const json_t *args, const json_t *item, struct why *why)
@@ -481,7 +511,7 @@ static enum err item_inherit(struct txn *t, const json_t *item, const struct put
     return sql_do(t,
                   "UPDATE artifact SET (owner, created_ms) = (SELECT owner, created_ms FROM artifact "
                   "WHERE repo_id = ?1 AND path = ?2) WHERE repo_id = ?3 AND path = ?4 AND modified_ms >= ?5",
-                  "isisi", original.repo_id, original.path, p->repo_id, p->path, txn_now(t));
+                  "isisi", original.repo_id, original.path, p->repo_id, p->path, txn_date(t));
 }
 
 /* Runs a commit that only takes files from its repository, so no quota applies. */
@@ -549,6 +579,23 @@ static enum err item_run(struct txn *t, const json_t *args, const json_t *item, 
     return fail(why, ERR_BAD_REQUEST, "artifact.commit: bad item");
 }
 
+/* With `in_steps`, the commit ends when the budget is spent, and its result tells how many items are left. */
+static enum err items_run(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const json_t *items = json_object_get(args, "items");
+    bool in_steps = json_is_true(json_object_get(args, "in_steps"));
+    enum err e = OK;
+
+    for (size_t i = 0; e == OK && i < json_array_size(items); i++) {
+        if (in_steps && i > 0 && txn_spent(t)) {
+            *ret_result = json_pack("{s:I}", "left", (json_int_t)(json_array_size(items) - i));
+            break;
+        }
+        e = item_run(t, args, json_array_get(items, i), why);
+    }
+    return e;
+}
+
 /* The import was done before, so the new bytes become garbage. */
 static enum err commit_already(struct txn *t, const json_t *items, json_t **ret_result, struct why *why)
 {
@@ -580,11 +627,10 @@ static enum err commit_imported(struct txn *t, const json_t *import, const json_
 
 enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    const json_t *items = json_object_get(args, "items"), *item, *import = json_object_get(args, "import");
+    const json_t *items = json_object_get(args, "items"), *import = json_object_get(args, "import");
     const char *session = arg_text(args, "session");
     enum err e = OK;
     bool done = false;
-    size_t i;
 
     if (import)
         e = import_begin(t, import, &done, why);
@@ -596,9 +642,8 @@ enum err op_artifact_commit(struct txn *t, const json_t *args, json_t **ret_resu
         e = session_begin_end(t, session, why);
     if (!e)
         deleted_documents(t, arg_int(args, "repo_id", 0), items);
-    json_array_foreach ((json_t *)items, i, item)
-        if (!e)
-            e = item_run(t, args, item, why);
+    if (!e)
+        e = items_run(t, args, ret_result, why);
     if (!e && import)
         e = commit_imported(t, import, items, why);
     if (!e && session)

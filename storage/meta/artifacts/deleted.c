@@ -7,6 +7,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -125,13 +126,14 @@ bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t peri
 {
     if (!period_ms)
         return false;
+    int64_t date_ms = txn_date(t);
     check(!sql_do(t,
                   "INSERT INTO deleted_artifact (id, repo_id, path, blob_id, size, content_type, created_ms, "
                   "owner, name, version, hidden, deleted_ms, until_ms) "
                   "SELECT ?3, repo_id, path, blob_id, size, content_type, created_ms, owner, name, version, "
                   "doc IS NULL, ?4, ?5 FROM artifact WHERE repo_id = ?1 AND path = ?2 "
                   "AND (doc IS NOT NULL OR ?6)",
-                  "isiiii", repo_id, path, counter_next(t, "deleted"), txn_now(t), txn_now(t) + period_ms,
+                  "isiiii", repo_id, path, counter_next(t, "deleted"), date_ms, date_ms + period_ms,
                   (int64_t)hidden));
     return sql_changes(t) > 0;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/artifacts/origin.h"
 #include "storage/meta/ops.h"
@@ -112,7 +113,7 @@ static enum err session_write(struct txn *t, const json_t *args, const json_t *s
                   (const void *)(md5.there ? md5.bytes : NULL), md5.size, (int64_t)told,
                   (int64_t)json_is_true(json_object_get(session, "metadata_only")), type,
                   arg_text(session, "name"), arg_text(session, "version"), arg_text(args, "owner"),
-                  arg_text(session, "by"), txn_now(t)));
+                  arg_text(session, "by"), txn_date(t)));
     if (json_object_get(session, "origin") && txn_has(t, ORIGIN_SCHEMA))
         check(!sql_do(t, "UPDATE import_session SET had_origin = 1 WHERE key = ?", "s", key));
     time_set(t, "UPDATE import_session SET artifact_created_ms = ? WHERE key = ?", session, "created_ms",

@@ -16,6 +16,7 @@
 #include "pantera/meta/repositories/format.h"
 #include "pantera/meta/repositories/read_only.h"
 #include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -178,6 +179,8 @@ unsigned retention_packages(struct meta_reader *r, struct arena *a, const struct
 {
     unsigned n = 0;
 
+    if (*t->folder)
+        return retention_part_owners(r, a, t, "", after, limit, ret);
     for (; n < limit; n++) { /* one seek for each package, however many files it has */
         struct sql *q = sql_read(r, "SELECT min(name) FROM artifact WHERE repo_id = ? AND name > ? "
                                     "AND doc IS NOT NULL");
@@ -230,15 +233,6 @@ static void names_downloaded(struct names *n, struct meta_reader *r, int64_t rep
     names_take(n, q);
 }
 
-static void names_marked(struct names *n, struct meta_reader *r, int64_t repo_id)
-{
-    struct sql *q = sql_read(r, "SELECT name FROM artifact WHERE repo_id = ?1 AND path > ?2 "
-                                "AND path < ?2 || char(127) AND doc IS NULL");
-
-    sql_bind(q, "is", repo_id, RETENTION_MARKS);
-    names_take(n, q);
-}
-
 static int by_name(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
@@ -264,7 +258,6 @@ const char **retention_changed(struct meta_reader *r, struct arena *a, const str
             names_downloaded(&n, r, t->repo_id, from - rule->unused_ms, now_ms - rule->unused_ms);
         }
     }
-    names_marked(&n, r, t->repo_id);
     if (n.count)
         qsort(n.list, n.count, sizeof *n.list, by_name);
     for (unsigned i = 0; i < n.count; i++)
@@ -352,7 +345,8 @@ int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t
     sql_bind(q, "is", t->repo_id, t->text);
     done = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    return notes_came_of_age(t, done, now_ms) ? 0 : done;
+    /* A part becomes free when others are deleted, and no date tells that. */
+    return *t->folder || notes_came_of_age(t, done, now_ms) ? 0 : done;
 }
 
 bool retention_wanted(struct meta_reader *r)
@@ -372,7 +366,12 @@ int64_t retention_waits_until(struct meta_reader *r, int64_t repo_id)
     sql_bind(q, "i", repo_id);
     int64_t until_ms = sql_row(q) ? sql_int(q, 0) + DAY_MS : 0;
     sql_end(q);
-    return until_ms;
+    /* The settled time runs at most twice as fast as the real one, so two days of it are a day or more. */
+    q = sql_read(r, "SELECT changed_settled_ms FROM retention WHERE repo_id = ?");
+    sql_bind(q, "i", repo_id);
+    int64_t changed_ms = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    return changed_ms && time_settled(r) >= changed_ms + 2 * DAY_MS ? 0 : until_ms;
 }
 
 int64_t retention_next_run(struct meta_reader *r, struct arena *a, const char *repo, int64_t wall_ms)
@@ -398,13 +397,16 @@ void retention_note_change(struct txn *t, int64_t repo_id, const json_t *old, co
 {
     const json_t *rules = json_object_get(json_object_get(config, "repo"), "retention");
 
-    if (json_array_size(rules) &&
-        !json_equal(rules, json_object_get(json_object_get(old, "repo"), "retention")) &&
-        txn_has(t, "retention"))
-        check(sql_do(t,
-                     "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, '', ?2) "
-                     "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2",
-                     "ii", repo_id, txn_now(t)) == OK);
+    if (!json_array_size(rules) || !txn_has(t, "retention") ||
+        json_equal(rules, json_object_get(json_object_get(old, "repo"), "retention")))
+        return;
+    check(sql_do(t,
+                 "INSERT INTO retention (repo_id, rules, done_ms) VALUES (?1, '', ?2) "
+                 "ON CONFLICT (repo_id) DO UPDATE SET rules = '', done_ms = ?2",
+                 "ii", repo_id, txn_date(t)) == OK);
+    /* Older schemas lack the column. */
+    (void)sql_do(t, "UPDATE retention SET changed_settled_ms = ? WHERE repo_id = ?", "ii", txn_settled(t),
+                 repo_id);
 }
 
 enum err op_retention_done(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
@@ -440,10 +442,10 @@ int64_t download_day(struct meta_reader *r, int64_t repo_id, const char *path)
 enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const json_t *files = json_object_get(args, "files"), *file;
-    int64_t day = arg_int(args, "day", 0);
+    int64_t date_ms = txn_date(t), day = date_ms / DAY_MS; /* the reporter's clock could be wrong */
     size_t i;
 
-    if (day < 1 || day > txn_now(t) / DAY_MS + 1 || json_array_size(files) > DOWNLOAD_NOTES)
+    if (json_array_size(files) > DOWNLOAD_NOTES)
         return fail(why, ERR_BAD_REQUEST, "download.note: bad arguments");
     check(!sql_do(t, "INSERT OR IGNORE INTO counter (name, value) VALUES ('download_since', ?)", "i", day));
     json_array_foreach ((json_t *)files, i, file) {
@@ -455,8 +457,8 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
                           "ON CONFLICT DO UPDATE SET day = max(day, ?3), count = count + ?4",
                           "isii", json_integer_value(json_array_get(file, 0)), path, day, count));
         if (path && txn_has(t, EVICTION_SCHEMA))
-            check(!sql_do(t, "UPDATE download SET used_ms = ? WHERE repo_id = ? AND path = ?", "iis",
-                          txn_now(t), json_integer_value(json_array_get(file, 0)), path));
+            check(!sql_do(t, "UPDATE download SET used_ms = ? WHERE repo_id = ? AND path = ?", "iis", date_ms,
+                          json_integer_value(json_array_get(file, 0)), path));
     }
     return sql_do(t,
                   "DELETE FROM download WHERE (repo_id, path) IN "

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The files that retention judges, with their dates
  * (pantera/meta/artifacts/retention.h). */
+#include <stdlib.h>
+
+#include "pantera/base/json.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "storage/meta/sql.h"
 
@@ -8,18 +11,19 @@
  * "b/tool/1.0/tool-1.0.bin". */
 #define FOLDER "iif(a.version = '', a.path, substr(a.path, 1, instr(a.path, '/' || a.version || '/')))"
 #define FILES "a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL AND instr(a.path, ?3) > 0"
+#define SELECT_FILES(replaced_serial)                                                                        \
+    "SELECT a.path, a.version, " FOLDER " AS folder, a.size, a.created_ms, a.modified_ms, "                  \
+    "(SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), a.blob_id, "                    \
+    "a.doc, " replaced_serial " FROM artifact a WHERE "
+#define PACKAGE_FILES(replaced_serial)                                                                       \
+    SELECT_FILES(replaced_serial) FILES " ORDER BY folder, a.version, a.doc"
 
-/* The last day on which somebody has downloaded the file `a`. A tag is a second name of a file, which clients
- * then fetch by its own name. */
-#define LAST_DAY                                                                                             \
-    "max(ifnull((SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), 0), "                \
-    "ifnull((SELECT max(d.day) FROM artifact b JOIN download d ON d.repo_id = b.repo_id "                    \
-    "AND d.path = b.path "                                                                                   \
-    "WHERE ?3 <> '' AND b.blob_id = a.blob_id AND b.repo_id = a.repo_id AND b.name = a.name), 0))"
+enum { REPLACED_SERIAL_SCHEMA = 45 };
 
-#define SELECT_FILES                                                                                         \
-    "SELECT a.path, a.version, " FOLDER " AS folder, a.size, a.created_ms, a.modified_ms, " LAST_DAY         \
-    " FROM artifact a WHERE "
+static int64_t earlier(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
 
 static struct retention_file *files_take(struct sql *q, struct arena *a, unsigned *ret_count)
 {
@@ -27,50 +31,125 @@ static struct retention_file *files_take(struct sql *q, struct arena *a, unsigne
     unsigned count = 0;
 
     while (sql_row(q)) {
+        bool has_serial = !sql_null(q, 9);
         list = arena_grow(a, list, count, sizeof *list);
-        list[count++] = (struct retention_file){ .path = sql_str(q, 0, a),
-                                                 .version = sql_str(q, 1, a),
-                                                 .folder = sql_str(q, 2, a),
-                                                 .size = sql_int(q, 3),
-                                                 .created_ms = sql_int(q, 4),
-                                                 .changed_ms = sql_int(q, 5),
-                                                 .downloaded_ms = sql_int(q, 6) * DAY_MS };
+        list[count++] = (struct retention_file){
+            .path = sql_str(q, 0, a),
+            .version = sql_str(q, 1, a),
+            .folder = sql_str(q, 2, a),
+            .size = sql_int(q, 3),
+            .created_ms = sql_int(q, 4),
+            .changed_ms = sql_int(q, 5),
+            .order_ms = sql_int(q, 5),
+            .downloaded_ms = sql_int(q, 6) * DAY_MS,
+            .blob = sql_int(q, 7),
+            .serial = sql_int(q, has_serial ? 9 : 8),
+            .is_serial_exact = has_serial || sql_int(q, 4) == sql_int(q, 5),
+        };
     }
     sql_end(q);
     *ret_count = count;
     return list;
 }
 
+static int last_commit_first(const void *left, const void *right)
+{
+    int64_t a = (*(struct retention_file *const *)left)->serial;
+    int64_t b = (*(struct retention_file *const *)right)->serial;
+
+    return (a < b) - (a > b);
+}
+
+/* A file cannot be newer than one that was committed after it, whatever the clock said. */
+static void dates_order(struct arena *a, struct retention_file *files, unsigned count)
+{
+    struct retention_file **sorted = arena_alloc(a, (count + 1) * sizeof(struct retention_file *));
+    int64_t next_ms = INT64_MAX;
+
+    for (unsigned i = 0; i < count; i++)
+        sorted[i] = &files[i];
+    qsort((void *)sorted, count, sizeof(struct retention_file *), last_commit_first);
+    for (unsigned i = 0; i < count; i++) {
+        struct retention_file *file = sorted[i];
+        if (file->is_serial_exact)
+            file->order_ms = earlier(file->order_ms, next_ms - 1);
+        file->created_ms = earlier(file->created_ms, file->order_ms);
+        next_ms = earlier(next_ms, file->order_ms);
+    }
+}
+
+/* A tag is a second name of a file, which clients then fetch by its own name. So a download counts for all
+ * files of the package with the same bytes. */
+static void downloads_share(struct meta_reader *r, struct arena *a, const struct retention *t,
+                            const char *package, struct retention_file *files, unsigned count)
+{
+    struct sql *q =
+        sql_read(r, "SELECT a.blob_id, max(d.day) FROM artifact a CROSS JOIN download d "
+                    "ON d.repo_id = a.repo_id AND d.path = a.path "
+                    "WHERE a.repo_id = ? AND a.name = ? AND a.doc IS NOT NULL GROUP BY +a.blob_id");
+    json_t *days = json_object();
+
+    sql_bind(q, "is", t->repo_id, package);
+    while (sql_row(q))
+        json_object_set_new(days, sql_str(q, 0, NULL), json_integer(sql_int(q, 1)));
+    sql_end(q);
+    for (unsigned i = 0; i < count; i++) {
+        const json_t *day = json_object_get(days, arena_printf(a, "%lld", (long long)files[i].blob));
+        files[i].downloaded_ms = json_integer_value(day) * DAY_MS;
+    }
+    json_decref(days);
+}
+
 struct retention_file *retention_files(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *package, unsigned *ret_count)
 {
-    struct sql *q = sql_read(r, SELECT_FILES FILES " ORDER BY folder, a.version, a.doc");
+    bool has_serial = meta_reader_schema(r) >= REPLACED_SERIAL_SCHEMA;
+    struct sql *q = sql_read(r, has_serial ? PACKAGE_FILES("a.replaced_serial") : PACKAGE_FILES("NULL"));
 
     sql_bind(q, "iss", t->repo_id, package, t->folder);
-    return files_take(q, a, ret_count);
+    struct retention_file *files = files_take(q, a, ret_count);
+    dates_order(a, files, *ret_count);
+    if (*t->folder)
+        downloads_share(r, a, t, package, files, *ret_count);
+    return files;
 }
 
 struct retention_file *retention_below(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *folder, unsigned *ret_count)
 {
     /* '0' is the byte after '/'. The plus signs make SQLite search by path. */
-    struct sql *q = sql_read(r, SELECT_FILES "a.repo_id = ?1 AND a.path > ?2 || '/' AND a.path < ?2 || '0' "
-                                             "AND +a.doc IS NOT NULL ORDER BY +a.doc");
+    struct sql *q =
+        sql_read(r, SELECT_FILES("NULL") "a.repo_id = ?1 AND a.path > ?2 || '/' AND a.path < ?2 || '0' "
+                                         "AND +a.doc IS NOT NULL ORDER BY +a.doc");
 
-    sql_bind(q, "iss", t->repo_id, folder, t->folder);
+    sql_bind(q, "is", t->repo_id, folder);
     return files_take(q, a, ret_count);
 }
 
-int64_t retention_last_change(struct meta_reader *r, const struct retention *t, const char *package,
-                              const struct retention_file *file)
+int64_t retention_serial(struct meta_reader *r)
 {
-    struct sql *q = sql_read(r, "SELECT max(+a.modified_ms) FROM artifact a WHERE " FILES
-                                " AND a.version = ?4 AND " FOLDER " = ?5");
+    struct sql *q = sql_read(r, "SELECT value FROM counter WHERE name = 'artifact_doc'");
+    int64_t serial = sql_row(q) ? sql_int(q, 0) : 0;
 
-    sql_bind(q, "issss", t->repo_id, package, t->folder, file->version, file->folder);
-    int64_t changed_ms = sql_row(q) ? sql_int(q, 0) : 0;
     sql_end(q);
-    return changed_ms;
+    return serial;
+}
+
+void retention_arrivals(struct meta_reader *r, const struct retention *t, int64_t after_serial,
+                        retention_arrival_fn *each, void *arg)
+{
+    struct sql *q =
+        sql_read(r, "SELECT a.name, a.version, " FOLDER ", a.doc FROM artifact a "
+                    "INDEXED BY artifact_by_doc WHERE a.doc > ? AND a.repo_id = ? ORDER BY a.doc");
+
+    sql_bind(q, "ii", after_serial, t->repo_id);
+    while (sql_row(q)) {
+        const struct retention_file file = { .version = sql_str(q, 1, NULL),
+                                             .folder = sql_str(q, 2, NULL),
+                                             .serial = sql_int(q, 3) };
+        each(sql_str(q, 0, NULL), &file, arg);
+    }
+    sql_end(q);
 }
 
 bool retention_next(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *suffix,

@@ -12,11 +12,13 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
 {
     struct retention_part *list = NULL;
     unsigned n = 0;
-    struct sql *q = sql_read(r, "SELECT a.path, b.store, b.key, a.size, a.modified_ms, a.blob_id, "
-                                "a.doc IS NULL, instr(a.path, ?4) > 0, ifnull(d.day, 0) FROM artifact a "
-                                "JOIN blob b ON b.id = a.blob_id "
-                                "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
-                                "WHERE a.repo_id = ?1 AND a.path > ?2 AND a.path < ?3 ORDER BY a.path");
+    struct sql *q =
+        sql_read(r, "SELECT a.path, b.store, b.key, a.size, a.modified_ms, a.blob_id, "
+                    "a.doc IS NULL, instr(a.path, ?4) > 0, ifnull(d.day, 0), ifnull(d.used_ms, 0) "
+                    "FROM artifact a "
+                    "JOIN blob b ON b.id = a.blob_id "
+                    "LEFT JOIN download d ON d.repo_id = a.repo_id AND d.path = a.path "
+                    "WHERE a.repo_id = ?1 AND a.path > ?2 AND a.path < ?3 ORDER BY a.path");
     /* '`' is the byte after '_' */
     sql_bind(q, "isss", t->repo_id, arena_printf(a, "%s/_", package), arena_printf(a, "%s/`", package),
              t->folder);
@@ -26,16 +28,58 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
                                     .key = sql_str(q, 2, a),
                                     .size = sql_int(q, 3),
                                     .changed_ms = sql_int(q, 4),
+                                    .downloaded_ms = sql_int(q, 8) * DAY_MS,
+                                    .used_ms = sql_int(q, 9),
                                     .blob = sql_int(q, 5),
                                     .hidden = sql_int(q, 6) != 0,
                                     .version = sql_int(q, 7) != 0 };
-        struct retention_facts facts = { p.path, INT64_MAX, p.changed_ms, sql_int(q, 8) * DAY_MS };
-        p.rested = facts.changed_ms < now_ms - DAY_MS && facts.downloaded_ms + DAY_MS < now_ms;
-        p.ripe = !p.version && p.rested && retention_rule_for(t, &facts, now_ms);
+        struct retention_facts facts = { p.path, INT64_MAX, p.changed_ms, p.downloaded_ms };
+        p.rested = p.changed_ms < now_ms - DAY_MS && p.used_ms < now_ms - DAY_MS &&
+                   p.downloaded_ms + DAY_MS < now_ms;
+        p.rule = !p.version && p.rested ? retention_rule_for(t, &facts, now_ms) : NULL;
         list = arena_grow(a, list, n, sizeof *list);
         list[n++] = p;
     }
     sql_end(q);
     *ret = list;
     return n;
+}
+
+/* Layers are hidden and have no package's name, so this goes by paths: PACKAGE/_... */
+unsigned retention_part_owners(struct meta_reader *r, struct arena *a, const struct retention *t,
+                               const char *prefix, const char *after, unsigned limit, const char **ret)
+{
+    /* Folders of the server begin with '.', and '/' is the byte after it. No UTF-8 text has the byte 0xff. */
+    const char *from = *after ? arena_printf(a, "%s%s/`", prefix, after) : arena_printf(a, "%s/", prefix);
+    const char *to = arena_printf(a, "%s\xff", prefix);
+    unsigned count = 0;
+
+    while (count < limit) { /* one seek for each package, however many files it has */
+        struct sql *q =
+            sql_read(r, "SELECT min(path) FROM artifact WHERE repo_id = ? AND path > ? AND path < ?");
+        sql_bind(q, "iss", t->repo_id, from, to);
+        from = sql_row(q) ? sql_str(q, 0, a) : NULL;
+        sql_end(q);
+        if (!from)
+            break;
+        const char *name = from + strlen(prefix), *end = strstr(name, "/_");
+        if (!end)
+            continue;
+        ret[count] = arena_strndup(a, name, (size_t)(end - name));
+        from = arena_printf(a, "%s%s/`", prefix, ret[count++]);
+    }
+    return count;
+}
+
+const char *retention_named_part(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                 const char *package, int64_t blob)
+{
+    struct sql *q = sql_read(r, "SELECT path FROM artifact INDEXED BY artifact_by_blob WHERE blob_id = ?1 "
+                                "AND repo_id = ?2 AND path > ?3 || '/_' AND path < ?3 || ?4 "
+                                "AND doc IS NOT NULL LIMIT 1");
+
+    sql_bind(q, "iiss", blob, t->repo_id, package, t->folder); /* parts sort before the folder of versions */
+    const char *path = sql_row(q) ? sql_str(q, 0, a) : NULL;
+    sql_end(q);
+    return path;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/text.h"
+#include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
@@ -106,7 +107,7 @@ static enum err owner_check(struct txn *t, int64_t repo_id, const char *owner, s
     sql_end(q);
     if (!oldest)
         return OK;
-    if (txn_now(t) - touched_ms < SESSION_IDLE_MS)
+    if (txn_date(t) - touched_ms < SESSION_IDLE_MS)
         return fail(why, ERR_TOO_MANY,
                     "%d of your uploads into this repository are open: finish or cancel "
                     "some",
@@ -137,7 +138,7 @@ enum err op_session_open(struct txn *t, const json_t *args, json_t **ret_result,
     check(!sql_do(t,
                   "INSERT INTO upload_session (id, repo_id, scope, owner, size, chunks, created_ms, "
                   "touched_ms) VALUES (?, ?, ?, ?, 0, 0, ?, ?)",
-                  "sissii", id, repo_id, scope, arg_text(args, "owner"), txn_now(t), txn_now(t)));
+                  "sissii", id, repo_id, scope, arg_text(args, "owner"), txn_date(t), txn_date(t)));
     return OK;
 }
 
@@ -212,7 +213,7 @@ enum err op_session_append(struct txn *t, const json_t *args, json_t **ret_resul
     check(!sql_do(t,
                   "UPDATE upload_session SET size = size + ?, chunks = chunks + 1, touched_ms = ? "
                   "WHERE id = ?",
-                  "iis", p.size, txn_now(t), p.id));
+                  "iis", p.size, txn_date(t), p.id));
     return OK;
 }
 
@@ -256,7 +257,7 @@ enum err session_begin_end(struct txn *t, const char *id, struct why *why)
         check(!sql_do(t,
                       "INSERT INTO upload (key, store, node, incarnation, created_ms) "
                       "VALUES (?, ?, 0, ?, ?)",
-                      "sssi", o->key, o->store, id, txn_now(t)));
+                      "sssi", o->key, o->store, id, txn_date(t)));
     rows_delete(t, id);
     return OK;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "pantera/base/json.h"
+#include "pantera/meta/time.h"
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/audit/audit.h"
 #include "storage/meta/ops.h"
@@ -158,7 +159,7 @@ static bool settle(struct txn *t, struct indicator *i)
                   reason        ? "blocked"
                   : *i->verdict ? "cleared"
                                 : "reported",
-                  i->reporters, i->risk, txn_now(t), i->id));
+                  i->reporters, i->risk, txn_date(t), i->id));
     block_set(t, i, reason);
     return reason != NULL;
 }
@@ -213,7 +214,7 @@ static enum err indicator_open(struct txn *t, const json_t *args, struct indicat
                                .category = category ? category : "malware",
                                .verdict = "" };
     return sql_do(t, "INSERT INTO indicator (" COLUMNS ") VALUES (?, ?, ?, ?, ?, ?, '', '', '', 0, 0, ?, 0)",
-                  "isssssi", ret->id, s.kind, s.key, s.package, s.versions, value, txn_now(t));
+                  "isssssi", ret->id, s.kind, s.key, s.package, s.versions, value, txn_date(t));
 }
 
 static enum err report_add(struct txn *t, const char *reporter, const json_t *report, struct indicator *ret,
@@ -231,7 +232,7 @@ static enum err report_add(struct txn *t, const char *reporter, const json_t *re
              : sql_do(t,
                       "INSERT INTO threat_report VALUES (?1, ?2, ?3, ?4, ?5) "
                       "ON CONFLICT DO UPDATE SET risk = ?3, details = ?4, created_ms = ?5",
-                      "isisi", ret->id, reporter, risk, details ? details : "", txn_now(t));
+                      "isisi", ret->id, reporter, risk, details ? details : "", txn_date(t));
 }
 
 enum err op_threat_report(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Retention and restoring on a cluster, by the command line, and when the leader is killed."""
+import contextlib
 import json
 import os
 import sqlite3
@@ -11,7 +12,7 @@ from oci import EMPTY, OCI_INDEX, OCI_MANIFEST, expect, make_repo, manifest, pus
 from pantera import Client, scale, wait_until
 from backups import wait_job
 from command_line import Cli
-from fake_clock import Clock
+from fake_clock import Clock, backdate, stopped_replica
 
 
 def put_rules(admin, name, rules, **more):
@@ -99,12 +100,11 @@ def test_the_command_line(cluster, tmp_path):
     cli("repo", "restore", "builds", "tool/1.7", code=4)
 
 
-def test_images_without_a_tag(make_node, tmp_path):
+def test_images_without_a_tag(make_node):
     """Manifests that no tag leads to go with their layers. What a tag needs stays: images of an index, their
     signatures, shared layers."""
-    clock = Clock(tmp_path)
-    node = make_node({"gc": {"interval": "100ms"}}, env=clock.env)
-    client = node.client()  # with a password: a token would not be valid yet
+    node = make_node({"gc": {"interval": "100ms"}})
+    client = node.client()
     make_repo(client, "images", retention=[{"older_than": "5d", "keep_versions": 2}])
 
     def settled():
@@ -119,12 +119,14 @@ def test_images_without_a_tag(make_node, tmp_path):
         return {"mediaType": OCI_MANIFEST, "digest": sha(data), "size": len(data)}
 
     wait_until("the cluster's time", settled)
-    clock.set("-10d")
+    # After this run, the daily one is not due when the node starts again.
+    wait_job([node], client.must("POST", "/retention", status=(202,))["id"], client.authorization)
     child, old = image(b"child"), image(b"old", "latest")
     index = json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": [child]}).encode()
     push_manifest(client, "images/app", index, "all", OCI_INDEX)
     signature = image(b"signature", subject=child)
-    clock.set("+0")
+    backdate(node, 10)
+    client.close()
     new = image(b"new", "latest")
     job = client.must("POST", "/retention", status=(202,))
     row = wait_job([node], job["id"], client.authorization)
@@ -166,3 +168,52 @@ def test_the_daily_run_waits_a_day_for_changed_rules(make_node, tmp_path):
     assert left_after_daily_run("+23h") == 3
     put_rules(admin, "builds", [{"keep_versions": 2}])
     assert left_after_daily_run("+48h") == 2
+
+
+def test_a_clock_that_is_behind_makes_nothing_old(make_node, tmp_path):
+    """Also if the node starts with it: uploads, downloads, deleted files and unfinished uploads."""
+    clock = Clock(tmp_path)
+    node = make_node({"gc": {"interval": "100ms"}}, env=clock.env)
+    client = node.client()
+
+    def value(query):
+        with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
+            return (db.execute(query).fetchone() or [None])[0]
+
+    settled = "SELECT value FROM counter WHERE name = 'settled_ms'"
+    put_rules(client, "builds", [], keep_deleted="14d")
+    make_repo(client, "images")
+    client.put("/builds/deleted", b"x")
+    before = wait_until("the cluster's time", lambda: value(settled))
+    node.stop()
+    client.close()
+    clock.set("-90d")
+    node.start()
+    wait_until("the cluster's time goes back", lambda: value(settled) < before)
+    client.put("/builds/new", b"new")
+    client.get("/builds/new")
+    assert client.repo("DELETE", "/builds/deleted").status == 204
+    expect(client, "POST", "/v2/images/app/blobs/uploads/", 202)
+    assert wait_until("the note", lambda: value("SELECT used_ms FROM download")) >= before
+    for column, table in (("modified_ms", "artifact"), ("deleted_ms", "deleted_artifact"),
+                          ("touched_ms", "upload_session")):
+        assert value(f"SELECT min({column}) FROM {table}") >= before, table
+
+
+def test_rules_that_were_saved_under_a_clock_that_was_ahead_apply_two_days_later(make_node, tmp_path):
+    clock = Clock(tmp_path)
+    node = make_node({"gc": {"interval": "100ms"}}, env=clock.env)
+    client = node.client()
+    put_rules(client, "builds", [])
+    for number in range(2):
+        client.put(path_of("app", number), b"%d" % number)
+    draft = "/repositories/builds/retention?rules=%5B%7B%22keep_versions%22:1%7D%5D"
+    wait_until("the cluster's time", lambda: client.must("GET", draft)["items"])
+    clock.set("+365d")
+    put_rules(client, "builds", [{"keep_versions": 1}])
+    with stopped_replica(node) as db:
+        clock.set("+3d")
+        db.execute("UPDATE counter SET value = value + 3 * 86400000 WHERE name = 'settled_ms'")
+        db.execute("DELETE FROM job")  # the jump may have started a run
+    client.close()
+    wait_until("the daily run", lambda: client.repo("GET", path_of("app", 0)).status == 404)

@@ -2,6 +2,7 @@
 /* Which versions the retention rules delete, and that a later run only looks at what can have changed. */
 #include "pantera/meta/artifacts/retention.h"
 
+#include "pantera/meta/time.h"
 #include "src/jobs/retention/verdict.h"
 #include "tests/unit/storage/fx_meta.h"
 
@@ -22,9 +23,9 @@ static void begin(struct fixture *f, json_t *rules)
     fx_meta_open(&f->fx);
     fx_meta_basics(&f->fx);
     assert_int_equal(fx_repo(&f->fx, "files", config), OK);
+    f->fx.now_ms = DAYS(600);
+    assert_int_equal(fx_run(&f->fx, "download.note", json_pack("{s:[]}", "files"), NULL), OK);
     f->now = f->fx.now_ms = DAYS(1000);
-    assert_int_equal(fx_run(&f->fx, "download.note", json_pack("{s:i, s:[]}", "day", 600, "files"), NULL),
-                     OK);
 }
 
 static void store_at(struct fixture *f, int64_t day, const char *path)
@@ -33,6 +34,12 @@ static void store_at(struct fixture *f, int64_t day, const char *path)
 
     f->fx.now_ms = DAYS(day);
     assert_int_equal(fx_store(&f->fx, 1, path, ++content), OK);
+}
+
+static void download_at(struct fixture *f, int64_t day, const char *path)
+{
+    f->fx.now_ms = DAYS(day);
+    assert_int_equal(fx_run(&f->fx, "download.note", json_pack("{s:[[i, s]]}", "files", 1, path), NULL), OK);
 }
 
 /* The caller releases f->judge. */
@@ -110,16 +117,8 @@ static void downloads_keep_a_version(void **state)
     begin(&f, json_pack("[{s:s}]", "unused_for", "30d"));
     store_at(&f, 700, "tool/1.0/tool-1.0.bin");
     store_at(&f, 700, "tool/1.1/tool-1.1.bin");
-    assert_int_equal(fx_run(&f.fx, "download.note",
-                            json_pack("{s:i, s:[[i, s]]}", "day", 1000, "files", 1, "tool/1.0/tool-1.0.bin"),
-                            NULL),
-                     ERR_BAD_REQUEST); /* a day in the future */
-    f.fx.now_ms = DAYS(1000);
-    for (int day = 980; day > 900; day -= 70) /* the later one counts */
-        assert_int_equal(
-            fx_run(&f.fx, "download.note",
-                   json_pack("{s:i, s:[[i, s]]}", "day", day, "files", 1, "tool/1.0/tool-1.0.bin"), NULL),
-            OK);
+    download_at(&f, 980, "tool/1.0/tool-1.0.bin");
+    download_at(&f, 910, "tool/1.0/tool-1.0.bin"); /* the later day counts */
     assert_string_equal(judged(&f, "tool"), "1.1");
     f.now = DAYS(1012);
     assert_string_equal(judged(&f, "tool"), "1.1 1.0");
@@ -161,17 +160,15 @@ static void the_first_notes_come_of_age(void **state)
 static void a_version_that_changes_stays(void **state)
 {
     struct fixture f;
-    bool holds;
 
     begin(&f, json_pack("[{s:s}]", "older_than", "100d"));
     store_at(&f, 800, "tool/1/tool-1.bin");
     struct verdicts all = verdicts(&f, "tool");
     assert_true(all.count == 1 && all.list->goes);
-    assert_int_equal(verdict_confirm(&f.judge, all.list, &holds, NULL), OK);
-    assert_true(holds);
+    store_at(&f, 1000, "tool/2/tool-2.bin");
+    assert_true(verdict_holds(&f.judge, all.list));
     store_at(&f, 1000, "tool/1/tool-1.txt");
-    assert_int_equal(verdict_confirm(&f.judge, all.list, &holds, NULL), OK);
-    assert_false(holds);
+    assert_false(verdict_holds(&f.judge, all.list));
     judge_release(&f.judge);
     fx_meta_close(&f.fx);
 }
@@ -186,11 +183,109 @@ static void a_signature_stays_as_long_as_its_file(void **state)
     store_at(&f, 700, "used/tool.tar.sig");
     store_at(&f, 700, "unused/tool.tar");
     store_at(&f, 700, "unused/tool.tar.sig");
-    f.fx.now_ms = DAYS(1000);
-    assert_int_equal(fx_run(&f.fx, "download.note",
-                            json_pack("{s:i, s:[[i, s]]}", "day", 999, "files", 1, "used/tool.tar"), NULL),
-                     OK);
+    download_at(&f, 999, "used/tool.tar");
     assert_string_equal(judged(&f, "tool.tar.sig"), "unused/tool.tar.sig");
+    fx_meta_close(&f.fx);
+}
+
+static void versions_rank_by_commit_after_a_clock_was_ahead(void **state)
+{
+    struct fixture f;
+
+    begin(&f, json_pack("[{s:i}]", "keep_versions", 2));
+    store_at(&f, 700, "tool/0/tool-0.bin");
+    store_at(&f, 1365, "tool/1/tool-1.bin");
+    store_at(&f, 1366, "tool/2/tool-2.bin");
+    store_at(&f, 990, "tool/3/tool-3.bin");
+    assert_string_equal(judged(&f, "tool"), "1 0");
+    store_at(&f, 1367, "tool/4/tool-4.bin");
+    store_at(&f, 1368, "tool/5/tool-5.bin");
+    store_at(&f, 991, "tool/0/tool-0.bin"); /* as a tag that moves */
+    assert_string_equal(judged(&f, "tool"), "3 2 1");
+    fx_meta_close(&f.fx);
+}
+
+static void settle_at(struct fixture *f, int64_t now_ms)
+{
+    f->fx.now_ms = now_ms;
+    assert_int_equal(fx_run(&f->fx, "time.settle", json_pack("{s:i}", "elapsed_ms", TIME_SETTLE_MS), NULL),
+                     OK);
+}
+
+static int64_t day_of_last_file(struct fixture *f)
+{
+    return fx_int(&f->fx, "SELECT modified_ms FROM artifact ORDER BY doc DESC LIMIT 1") / DAY_MS;
+}
+
+static void a_clock_that_is_behind_dates_nothing_for_a_week(void **state)
+{
+    struct fixture f;
+    int64_t elapsed_ms = 0;
+
+    begin(&f, json_pack("[{s:s}]", "unused_for", "30d"));
+    store_at(&f, 700, "tool/0/tool-0.bin");
+    settle_at(&f, DAYS(1000));
+    store_at(&f, 910, "tool/1/tool-1.bin");
+    download_at(&f, 910, "tool/0/tool-0.bin");
+    assert_string_equal(judged(&f, "tool"), "");
+    for (; elapsed_ms < DAYS(6); elapsed_ms += (int64_t)TIME_SETTLE_MS)
+        settle_at(&f, DAYS(910) + elapsed_ms);
+    store_at(&f, 916, "tool/2/tool-2.bin");
+    assert_int_equal(day_of_last_file(&f), 1006);
+    for (; elapsed_ms < DAYS(7); elapsed_ms += (int64_t)TIME_SETTLE_MS)
+        settle_at(&f, DAYS(910) + elapsed_ms);
+    store_at(&f, 917, "tool/3/tool-3.bin");
+    assert_int_equal(day_of_last_file(&f), 917);
+    fx_meta_close(&f.fx);
+}
+
+static enum err commit(struct fixture *f, int64_t repo_id, json_t *item)
+{
+    return fx_run(&f->fx, "artifact.commit",
+                  json_pack("{s:I, s:s, s:[o]}", "repo_id", (json_int_t)repo_id, "store", "", "items", item),
+                  NULL);
+}
+
+static json_t *deletion_of(const char *path, int64_t modified_ms, int64_t used_ms)
+{
+    return json_pack("{s:s, s:s, s:I, s:I}", "do", "delete", "path", path, "if_modified_ms",
+                     (json_int_t)modified_ms, "if_used_ms", (json_int_t)used_ms);
+}
+
+static void a_deletion_fails_after_a_change_or_a_use(void **state)
+{
+    struct fixture f;
+
+    begin(&f, json_pack("[{s:s}]", "older_than", "30d"));
+    store_at(&f, 700, "changed");
+    store_at(&f, 700, "used");
+    store_at(&f, 700, "idle");
+    store_at(&f, 1000, "changed");
+    download_at(&f, 1000, "used");
+    assert_int_equal(commit(&f, 1, deletion_of("changed", DAYS(700), 0)), ERR_PRECONDITION);
+    assert_int_equal(commit(&f, 1, deletion_of("used", DAYS(700), 0)), ERR_PRECONDITION);
+    assert_int_equal(commit(&f, 1, deletion_of("idle", DAYS(700), 0)), OK);
+    assert_int_equal(commit(&f, 1, deletion_of("used", DAYS(700), -1)), OK);
+    fx_meta_close(&f.fx);
+}
+
+static void a_commit_in_steps_ends_with_the_budget(void **state)
+{
+    struct fixture f;
+    json_t *result = NULL;
+
+    begin(&f, json_pack("[{s:s}]", "older_than", "30d"));
+    store_at(&f, 700, "a");
+    store_at(&f, 700, "b");
+    store_at(&f, 700, "c");
+    f.fx.meta->budget.rows = 1;
+    json_t *args =
+        json_pack("{s:i, s:s, s:b, s:[o, o, o]}", "repo_id", 1, "store", "", "in_steps", true, "items",
+                  deletion_of("a", -1, -1), deletion_of("b", -1, -1), deletion_of("c", -1, -1));
+    assert_int_equal(fx_run(&f.fx, "artifact.commit", args, &result), OK);
+    assert_int_equal(json_integer_value(json_object_get(result, "left")), 2);
+    assert_int_equal(fx_int(&f.fx, "SELECT count(*) FROM artifact"), 2);
+    json_decref(result);
     fx_meta_close(&f.fx);
 }
 
@@ -226,6 +321,10 @@ int main(void)
         cmocka_unit_test(the_first_notes_come_of_age),
         cmocka_unit_test(a_version_that_changes_stays),
         cmocka_unit_test(a_signature_stays_as_long_as_its_file),
+        cmocka_unit_test(versions_rank_by_commit_after_a_clock_was_ahead),
+        cmocka_unit_test(a_clock_that_is_behind_dates_nothing_for_a_week),
+        cmocka_unit_test(a_deletion_fails_after_a_change_or_a_use),
+        cmocka_unit_test(a_commit_in_steps_ends_with_the_budget),
         cmocka_unit_test(impossible_rules_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

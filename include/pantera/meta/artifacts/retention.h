@@ -6,8 +6,10 @@
  * Words: a version is what the files of a package with the same version have in common. A file without a
  *        version is one by itself. It is as old as its last change.
  * Cost:  retention_changed finds the packages in which a rule can fit since a time, by indexes. A run costs
- *        what has changed or has come of age, not what the repository holds.
- * Ops:   download.note {day, files: [[repo_id, path, count?], ...]}: these files were downloaded so often
+ *        what has changed or has come of age, not what the repository holds. Only where versions share parts,
+ *        each run reads the rows of all packages.
+ * Ops:   download.note {day, files: [[repo_id, path, count?], ...]}: these files were downloaded so often;
+ *        only older leaders read `day`
  *        retention.done {repo_id, rules, done_ms}: the rules are applied up to then
  * Time:  `now_ms` is the settled time (meta/time.h), because a clock that jumps must not delete anything. */
 #ifndef PANTERA_META_RETENTION_H
@@ -43,6 +45,10 @@ struct retention_file {
     const char *folder;         /* tells packages of the same name apart; without a version it is `path` */
     int64_t size, created_ms, changed_ms;
     int64_t downloaded_ms; /* the day; 0: not known */
+    int64_t blob;          /* equal for equal bytes */
+    int64_t serial;        /* rises with each commit of a file (retention_serial) */
+    bool is_serial_exact;  /* false: an older release may have replaced the file after this serial */
+    int64_t order_ms;      /* changed_ms, lowered if a later commit has an earlier date; only for ranks */
 };
 
 /* What the rules ask about a version, a build or a part. */
@@ -69,7 +75,7 @@ int64_t retention_done(struct meta_reader *r, const struct retention *t, int64_t
 /* The first `limit` packages after the name `after` (""): all of them, page by page. */
 unsigned retention_packages(struct meta_reader *r, struct arena *a, const struct retention *t,
                             const char *after, unsigned limit, const char **ret);
-/* The packages in which a rule can fit now that did not fit at `since_ms`, and those with marks. */
+/* The packages in which a rule can fit now that did not fit at `since_ms`. */
 const char **retention_changed(struct meta_reader *r, struct arena *a, const struct retention *t,
                                int64_t since_ms, int64_t now_ms, unsigned *ret_count);
 /* The files of a package's versions, by folder and version, and then in the order of publication. */
@@ -78,9 +84,12 @@ struct retention_file *retention_files(struct meta_reader *r, struct arena *a, c
 /* The files below a folder, in the order of publication. */
 struct retention_file *retention_below(struct meta_reader *r, struct arena *a, const struct retention *t,
                                        const char *folder, unsigned *ret_count);
-/* When a file of the version that has `file` was changed last. */
-int64_t retention_last_change(struct meta_reader *r, const struct retention *t, const char *package,
-                              const struct retention_file *file);
+/* The serial of the last file that was committed to any repository. */
+int64_t retention_serial(struct meta_reader *r);
+/* Calls `each` for the files that are new since that serial. They have only version, folder and serial. */
+typedef void retention_arrival_fn(const char *package, const struct retention_file *file, void *arg);
+void retention_arrivals(struct meta_reader *r, const struct retention *t, int64_t after_serial,
+                        retention_arrival_fn *each, void *arg);
 /* A place in the list of a repository's files by their last change. Zeroed: before the first file. */
 struct retention_cursor {
     int64_t changed_ms;
@@ -96,21 +105,31 @@ const struct retention_rule *retention_rule_for(const struct retention *t, const
 const char *retention_objection(struct arena *a, const struct retention *t, const struct retention_facts *f,
                                 int64_t now_ms);
 
-/* Before retention deletes a version that consists of parts, it gives the version's bytes a hidden second
- * path, RETENTION_MARKS PACKAGE/_released/SHA256, with the package's name. The mark stays until the parts are
- * gone too. */
+/* A mark says that retention has deleted the version that a part belonged to. It is a hidden copy of a part
+ * that names others, at RETENTION_MARKS and the part's path, and stays until those others are gone too. Marks
+ * of release 0.4.0 have other paths, and find their part by its bytes. */
 #define RETENTION_MARKS ".retention/"
 /* A file that can belong to several versions, such as a layer of an image, or a version's name. */
 struct retention_part {
     const char *path, *store, *key;
     int64_t size, changed_ms, blob; /* blob: equal for equal bytes */
+    int64_t downloaded_ms, used_ms; /* the day and the moment of the last use; 0: not known */
     bool hidden, version;
     bool rested; /* neither changed nor downloaded for a day, so no push or pull is under way */
-    bool ripe;   /* it has rested and a rule fits it: it goes if no version needs it */
+    const struct retention_rule *rule; /* NULL unless it has rested and a rule fits it */
 };
 /* The parts and versions of a package, by path. */
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
                          const char *package, int64_t now_ms, struct retention_part **ret);
+/* As retention_packages, for the packages that have any part below `prefix`: "" or RETENTION_MARKS. */
+unsigned retention_part_owners(struct meta_reader *r, struct arena *a, const struct retention *t,
+                               const char *prefix, const char *after, unsigned limit, const char **ret);
+/* The path of the visible part that a version with these bytes names, or NULL. */
+const char *retention_named_part(struct meta_reader *r, struct arena *a, const struct retention *t,
+                                 const char *package, int64_t blob);
+/* True if the file exists, and nobody has changed or used it within the last hour. A commit that expects such
+ * a part notes a use, which keeps retention from it for a day. */
+bool file_is_idle(struct meta_reader *r, int64_t repo_id, const char *path, int64_t now_ms);
 /* "older than 90d, not among the newest 5" */
 const char *retention_reason(struct arena *a, const struct retention_rule *rule);
 bool retention_wanted(struct meta_reader *r); /* a repository has rules */

@@ -4,6 +4,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
+#include "pantera/registry/reuse.h"
 #include "src/formats/huggingface/write/write.h"
 
 /* The client asks for all URLs first, so the last one must outlast the uploads of the other files. */
@@ -119,7 +120,7 @@ void lfs_expire(struct upload *u, struct worker *w, const struct repo *repo)
         OK)
         return;
     for (unsigned i = 0; i < count && expired < EXPIRED_AT_ONCE; i++) {
-        if (files[i].modified_ms > u->released_ms - WAITING_MS)
+        if (files[i].modified_ms > registry_settled_ms(w) - WAITING_MS)
             continue;
         upload_delete(u, arena_printf(&u->arena, LFS_WAITING "/%s", files[i].name), true);
         expired++;

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Commits that no client waits for.
+ * Threads: the worker's loop. */
+#ifndef PANTERA_REGISTRY_BACKGROUND_H
+#define PANTERA_REGISTRY_BACKGROUND_H
+
+#include "pantera/registry/stage.h"
+
+/* Lets the commit yield to the writes of users. */
+void commit_in_background(struct commit *c);
+
+#endif

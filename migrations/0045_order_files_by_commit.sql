@@ -1,0 +1,6 @@
+-- A date can be wrong, so retention also orders files by commit. `doc` has that order for new files. A file
+-- that is replaced gets another number of the same counter here.
+ALTER TABLE artifact ADD COLUMN replaced_serial INTEGER;
+
+-- The settled time at which the rules were changed. It ends their waiting time if the wall clock was ahead.
+ALTER TABLE retention ADD COLUMN changed_settled_ms INTEGER;

@@ -1,0 +1,295 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides which parts of a package go, and in which order (parts_plan.h). */
+#include "src/jobs/retention/parts_plan.h"
+
+#include <string.h>
+
+#include "pantera/base/digest.h"
+
+/* --- packages in which nothing goes --- */
+
+/* Reading all manifests each day would cost a request to the store for each. The plan depends only on the
+ * rows, so the process remembers a hash of the rows that gave an empty plan. Two packages that share a slot
+ * are just read again. */
+enum { IDLE_SLOTS = 1 << 18 };
+static _Atomic uint64_t idle_packages[IDLE_SLOTS];
+
+static uint64_t rows_hash(const struct parts_plan *plan)
+{
+    struct sha256_state state;
+    unsigned char digest[32];
+    uint64_t hash;
+
+    sha256_begin(&state);
+    for (unsigned i = 0; i < plan->count; i++) {
+        const struct part_node *node = &plan->nodes[i];
+        const int64_t facts[] = { node->part.blob, node->part.rested, node->part.rule != NULL,
+                                  node->is_marked, node->is_gone,     node->is_newer_than_mark };
+        sha256_more(&state, node->part.path, strlen(node->part.path) + 1);
+        sha256_more(&state, facts, sizeof facts);
+    }
+    sha256_end(&state, digest);
+    memcpy(&hash, digest, sizeof hash);
+    return hash;
+}
+
+/* --- sets --- */
+
+static bool is_in(const struct part_node *node, enum part_set set)
+{
+    return (node->sets & set) != 0;
+}
+
+/* Only a release passes through a part that is gone. */
+static void set_add(struct arena *a, struct node_list *pending, struct part_node *node, enum part_set set)
+{
+    if (is_in(node, set) || (node->is_gone && set != PART_RELEASED))
+        return;
+    node->sets |= set;
+    node_list_add(a, pending, node);
+}
+
+/* Fills the set with its roots, all that they need, and their companions. */
+static void set_fill(struct parts_plan *plan, enum part_set set,
+                     bool (*is_root)(const struct part_node *node))
+{
+    struct node_list pending = { 0 };
+    struct arena a;
+
+    arena_init(&a);
+    for (unsigned i = 0; i < plan->count; i++)
+        if (is_root(&plan->nodes[i]))
+            set_add(&a, &pending, &plan->nodes[i], set);
+    for (unsigned i = 0; i < pending.count; i++) {
+        const struct part_node *node = pending.list[i];
+        for (unsigned k = 0; k < node->needs.count; k++)
+            set_add(&a, &pending, node->needs.list[k], set);
+        for (unsigned k = 0; k < node->companions.count; k++)
+            set_add(&a, &pending, node->companions.list[k], set);
+    }
+    arena_release(&a);
+}
+
+static bool is_marked(const struct part_node *node)
+{
+    return node->is_marked;
+}
+
+static bool must_stay(const struct part_node *node)
+{
+    bool is_companion_version = node->part.version && node->subject;
+
+    return !node->part.rested || !(node->part.rule || is_in(node, PART_RELEASED) || is_companion_version);
+}
+
+static bool holds_parts(const struct part_node *node)
+{
+    return must_stay(node) && !is_in(node, PART_RELEASED);
+}
+
+static bool is_doomed(const struct part_node *node)
+{
+    return !node->is_gone && !is_in(node, PART_NEEDED);
+}
+
+/* --- the order --- */
+
+struct order_frame {
+    struct part_node *node;
+    unsigned next_user;
+};
+
+static bool waits_for_order(const struct part_node *node)
+{
+    return node && is_doomed(node) && !is_in(node, PART_ORDERED);
+}
+
+/* The next part that must go before the frame's: its subject, or a user that is not its own companion. A
+ * restored image gets only the companions back that were deleted after it. */
+static struct part_node *predecessor_next(struct order_frame *frame)
+{
+    const struct part_node *node = frame->node;
+
+    if (waits_for_order(node->subject))
+        return node->subject;
+    while (frame->next_user < node->users.count) {
+        struct part_node *user = node->users.list[frame->next_user++];
+        if (user->subject != node && waits_for_order(user))
+            return user;
+    }
+    return NULL;
+}
+
+/* Appends the node after all its predecessors. A chain of parts can be too long for recursion. */
+static void order_append(struct parts_plan *plan, struct order_frame *stack, struct part_node *node)
+{
+    unsigned depth = 0;
+
+    for (node = waits_for_order(node) ? node : NULL; node || depth > 0;) {
+        if (node) {
+            node->sets |= PART_ORDERED;
+            stack[depth++] = (struct order_frame){ .node = node };
+        } else {
+            plan->doomed[plan->doomed_count++] = stack[--depth].node;
+        }
+        node = depth > 0 ? predecessor_next(&stack[depth - 1]) : NULL;
+    }
+}
+
+/* Companions follow their subject closely, because nothing leads to them once it is gone. */
+static void order_find(struct parts_plan *plan)
+{
+    struct arena a;
+
+    arena_init(&a);
+    struct order_frame *stack = arena_alloc(&a, (plan->count + 1) * sizeof *stack);
+    plan->doomed_count = 0;
+    for (unsigned i = 0, followed = 0; i < plan->count; i++) {
+        order_append(plan, stack, &plan->nodes[i]);
+        for (; followed < plan->doomed_count; followed++)
+            for (unsigned k = 0; k < plan->doomed[followed]->companions.count; k++)
+                order_append(plan, stack, plan->doomed[followed]->companions.list[k]);
+    }
+    arena_release(&a);
+}
+
+static void decide(struct parts_plan *plan)
+{
+    for (unsigned i = 0; i < plan->count; i++)
+        plan->nodes[i].sets &= PART_RELEASED;
+    set_fill(plan, PART_NEEDED, must_stay);
+    set_fill(plan, PART_HELD, holds_parts);
+    order_find(plan);
+}
+
+/* --- marks --- */
+
+static bool is_named(const struct part_node *node)
+{
+    for (unsigned i = 0; i < node->users.count; i++) {
+        const struct part_node *user = node->users.list[i];
+        if (user->part.version && !user->is_gone && user->subject != node)
+            return true;
+    }
+    return false;
+}
+
+/* A manifest that only an index holds stays released, so that it goes when a client deletes that index. */
+static bool depends_on_mark(const struct part_node *node)
+{
+    if (node->is_gone)
+        return false;
+    return node->part.hidden ? !is_in(node, PART_HELD) : !is_named(node);
+}
+
+static bool any_depends_on_mark(const struct node_list *nodes)
+{
+    for (unsigned i = 0; i < nodes->count; i++)
+        if (depends_on_mark(nodes->list[i]))
+            return true;
+    return false;
+}
+
+bool part_mark_is_spent(const struct part_node *node)
+{
+    if (!node->is_marked)
+        return node->is_newer_than_mark;
+    if (!node->is_gone)
+        return !depends_on_mark(node);
+    return !any_depends_on_mark(&node->needs) && !any_depends_on_mark(&node->companions);
+}
+
+/* --- the plan --- */
+
+/* The versions count as deleted and marked, as they will be when the job comes to their parts. */
+static void going_apply(struct parts_plan *plan, const struct verdicts *going)
+{
+    for (unsigned i = 0; going && i < going->count; i++) {
+        struct part_node *node =
+            going->list[i].goes ? parts_graph_find(plan, going->list[i].facts.path) : NULL;
+        if (node)
+            node->is_gone = node->is_marked = true;
+    }
+}
+
+static bool has_candidates(const struct parts_plan *plan)
+{
+    for (unsigned i = 0; i < plan->count; i++)
+        if (plan->nodes[i].part.rule || plan->nodes[i].is_marked || plan->nodes[i].is_newer_than_mark)
+            return true;
+    return false;
+}
+
+static bool has_work(const struct parts_plan *plan)
+{
+    for (unsigned i = 0; i < plan->count; i++)
+        if (part_mark_is_spent(&plan->nodes[i]))
+            return true;
+    return plan->doomed_count > 0;
+}
+
+enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena *a, const char *package,
+                         const struct verdicts *going, struct why *why)
+{
+    *plan = (struct parts_plan){ .judge = j, .arena = a, .package = package };
+    if (!j->format || !j->format->needs || !*j->rules->folder)
+        return OK;
+    parts_graph_list(plan);
+    going_apply(plan, going);
+    uint64_t hash = rows_hash(plan);
+    bool is_idle = !has_candidates(plan) || atomic_load(&idle_packages[hash % IDLE_SLOTS]) == hash;
+    enum err e = is_idle ? OK : parts_graph_link(plan, why);
+    if (is_idle || e != OK) {
+        plan->count = 0;
+        return e;
+    }
+    plan->doomed = arena_alloc(a, plan->count * sizeof(struct part_node *));
+    set_fill(plan, PART_RELEASED, is_marked);
+    decide(plan);
+    if (!has_work(plan))
+        atomic_store(&idle_packages[hash % IDLE_SLOTS], hash);
+    return OK;
+}
+
+void parts_plan_spare(struct parts_plan *plan, struct part_node *node)
+{
+    node->part.rested = false;
+    decide(plan);
+}
+
+bool parts_plan_dooms(const struct parts_plan *plan, const char *path)
+{
+    const struct part_node *node = parts_graph_find(plan, path);
+
+    return node && is_doomed(node);
+}
+
+static void claim_all(struct arena *a, struct node_list *claimed, const struct node_list *nodes)
+{
+    for (unsigned i = 0; i < nodes->count; i++) {
+        struct part_node *node = nodes->list[i];
+        if (node->is_claimed || !is_doomed(node))
+            continue;
+        node->is_claimed = true;
+        node_list_add(a, claimed, node);
+    }
+}
+
+void parts_plan_claim(struct parts_plan *plan, const char *path,
+                      void (*each)(const struct retention_part *part, void *arg), void *arg)
+{
+    struct part_node *first = parts_graph_find(plan, path);
+    struct node_list claimed = { 0 };
+
+    if (!first)
+        return;
+    first->is_claimed = true;
+    node_list_add(plan->arena, &claimed, first);
+    for (unsigned i = 0; i < claimed.count; i++) {
+        struct part_node *node = claimed.list[i];
+        if (node != first)
+            each(&node->part, arg);
+        claim_all(plan->arena, &claimed, &node->needs);
+        claim_all(plan->arena, &claimed, &node->companions);
+    }
+}

@@ -1,0 +1,67 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Decides which parts of a package go, such as manifests without a tag and their layers, for the job and for
+ * its preview.
+ *
+ * A part can go if it has rested, and either a rule fits it or retention has deleted a version that it
+ * belonged to (RETENTION_MARKS). It does go unless a part or a version that stays needs it. A companion, such
+ * as a signature, stays and goes with its subject.
+ * Threads: a job's, because reading waits for the stores. */
+#ifndef JOBS_RETENTION_PARTS_PLAN_H
+#define JOBS_RETENTION_PARTS_PLAN_H
+
+#include "src/jobs/retention/verdict.h"
+
+struct node_list {
+    struct part_node **list;
+    unsigned count;
+};
+
+enum part_set {
+    PART_RELEASED = 1 << 0, /* it belonged to a version that retention deletes */
+    PART_NEEDED = 1 << 1,   /* it stays */
+    PART_HELD = 1 << 2,     /* it stays, and not just until something has rested */
+    PART_ORDERED = 1 << 3,
+};
+
+struct part_node { /* a part or a version */
+    struct retention_part part;
+    struct node_list needs, users, companions;
+    struct part_node *subject; /* of a companion; or NULL */
+    const char *list;          /* a hidden file that goes with it; or NULL */
+    bool is_gone;              /* it is deleted, and at most its mark is left */
+    bool is_marked, is_claimed;
+    bool is_newer_than_mark; /* somebody has pushed or restored it since, so the mark does not count */
+    unsigned sets;
+};
+
+struct parts_plan { /* everything is the arena's */
+    struct judge *judge;
+    struct arena *arena;
+    const char *package;
+    struct part_node *nodes; /* by path */
+    unsigned count;
+    struct part_node **doomed; /* each one before the parts that it needs, and before its companions */
+    unsigned doomed_count;
+};
+
+/* --- parts_plan.c --- */
+/* `going`: verdicts that are not carried out yet, or NULL. The plan is empty if the format has no parts, and
+ * after an error, which means that a part could not be read. */
+enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena *a, const char *package,
+                         const struct verdicts *going, struct why *why);
+/* Decides again, because somebody has just changed or used this part. */
+void parts_plan_spare(struct parts_plan *plan, struct part_node *node);
+bool parts_plan_dooms(const struct parts_plan *plan, const char *path);
+/* True if the node has a mark, and no part depends on that any more. */
+bool part_mark_is_spent(const struct part_node *node);
+/* Calls `each` for the doomed parts that `path` leads to and that no earlier call has claimed. */
+void parts_plan_claim(struct parts_plan *plan, const char *path,
+                      void (*each)(const struct retention_part *part, void *arg), void *arg);
+
+/* --- parts_graph.c --- */
+void parts_graph_list(struct parts_plan *plan);                      /* makes the nodes, from the rows */
+enum err parts_graph_link(struct parts_plan *plan, struct why *why); /* reads the parts that name others */
+struct part_node *parts_graph_find(const struct parts_plan *plan, const char *path); /* or NULL */
+void node_list_add(struct arena *a, struct node_list *nodes, struct part_node *node);
+
+#endif

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of the job `retention`, and the steps that delete what the verdicts name.
+ * Threads: the job's. */
+#ifndef JOBS_RETENTION_RUN_H
+#define JOBS_RETENTION_RUN_H
+
+#include "src/jobs/retention/verdict.h"
+
+struct doomed_version {
+    struct verdict verdict;
+    bool stays;       /* it has changed or got a name since the verdict, or its document cannot be changed */
+    json_t *unlisted; /* the paths that its document has named, with hidden ones; or NULL */
+};
+
+struct version_batch { /* of one or more packages */
+    struct arena arena;
+    struct doomed_version *list;
+    unsigned count;
+};
+
+struct run {
+    struct job *job;
+    const struct retention *rules; /* of the current repository */
+    int64_t now_ms;
+    struct judge judge;
+    struct version_batch batch;
+    bool waiting; /* a version stays for a reason that can end without a change of its files */
+    unsigned failed;
+    struct why why; /* of the last failure */
+    bool stopped;   /* the job was canceled, or the repository has other rules now or is read-only */
+};
+
+/* --- retention.c --- */
+bool run_goes_on(struct run *r); /* reports the progress, and sets `stopped` */
+void run_fail(struct run *r, const char *what, enum err e, const struct why *why);
+const char *run_request_id(const struct run *r, struct arena *a); /* for the audit log */
+
+/* --- versions.c --- */
+/* Copies the verdict into the batch, and deletes the batch if it is full. */
+void versions_add(struct run *r, const struct verdict *v);
+void versions_delete(struct run *r); /* empties the batch */
+
+/* --- unlist.c --- */
+struct unlisting;
+/* Removes the versions of the batch from their documents, and sets `stays` or `unlisted` of each. The result
+ * is in the batch's arena. */
+struct unlisting *unlisting_begin(struct run *r);
+/* Call it when the files are deleted. It removes the versions that somebody has published again in between,
+ * because such an upload has relied on the old files. */
+void unlisting_end(struct unlisting *u);
+
+/* --- parts.c --- */
+/* Deletes the parts of a package that no version needs. */
+void parts_sweep(struct run *r, const char *package);
+
+/* --- deletions.c: a deletion is a JSON object for a few files that go together --- */
+enum deletion_log {
+    DELETION_LOGGED_BY_FILE, /* as artifact.delete */
+    DELETION_LOGGED_WHOLE,   /* as artifact.commit */
+};
+enum { ANY_DATE = -1 };
+struct file_dates_seen {
+    int64_t modified_ms, used_ms; /* or ANY_DATE */
+};
+json_t *deletion_append(const struct run *r, json_t *deletions); /* the array owns the result */
+void deletion_add(json_t *deletion, const char *path, struct file_dates_seen seen);
+/* Gives a part its mark (RETENTION_MARKS), unless it has one. */
+void deletion_mark(const struct run *r, json_t *deletion, const char *package, const char *part);
+void deletions_log(const struct run *r, json_t *deletions, enum deletion_log log);
+/* Commits some deletions from the index *at on, in order, and moves *at behind them. An error belongs to the
+ * deletion at *at. PRECONDITION: one of its files has other dates by now. */
+enum err deletions_step(struct run *r, const json_t *deletions, size_t *at, struct why *why);
+
+#endif

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Notes that a client will rely on a stored file, by a commit that expects it (pantera/registry/reuse.h). */
+#include "pantera/registry/reuse.h"
+
+#include "pantera/base/clock.h"
+#include "pantera/http/tether.h"
+#include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/time.h"
+#include "pantera/registry/stage.h"
+#include "pantera/worker.h"
+
+struct reuse {
+    struct http_request *req; /* NULL: the client is gone */
+    registry_reuse_cb *done;
+    void *arg;
+};
+
+static void on_noted(enum err e, const struct why *why, void *arg)
+{
+    struct reuse reuse = *(struct reuse *)arg;
+
+    tether_free(arg);
+    if (reuse.req)
+        reuse.done(e == ERR_PRECONDITION, reuse.arg);
+}
+
+int64_t registry_settled_ms(struct worker *w)
+{
+    return time_settled(w->reader);
+}
+
+bool registry_reuse(struct http_request *req, const struct repo *repo, const char *path,
+                    registry_reuse_cb *done, void *arg)
+{
+    struct worker *w = worker_of(req);
+    int64_t wall_ms = clock_wall_ms(), settled_ms = time_settled(w->reader);
+
+    if (!file_is_idle(w->reader, repo->id, path, wall_ms > settled_ms ? wall_ms : settled_ms))
+        return false;
+    struct reuse *reuse = tether_new(sizeof *reuse);
+    reuse->done = done;
+    reuse->arg = arg;
+    tether_tie(reuse, req, &reuse->req);
+    struct commit *c = commit_new(w, repo, NULL);
+    commit_expect(c, path, true, NULL);
+    commit_run(c, on_noted, reuse);
+    return true;
+}

@@ -1,0 +1,270 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Retention frees all manifests and layers that nothing needs, and none that a push relies on."""
+import contextlib
+import json
+import sqlite3
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from backups import wait_job
+from fake_clock import backdate, stopped_replica
+from oci import (
+    DEST,
+    EMPTY,
+    OCI_INDEX,
+    OCI_MANIFEST,
+    ONE,
+    SRC,
+    Skopeo,
+    call,
+    expect,
+    make_repo,
+    manifest,
+    push_blob,
+    push_manifest,
+    sha,
+    tags,
+)
+from pantera import wait_until
+
+OLD = [{"older_than": "5d"}]
+OLD_TAGS = [{"match": "*/_tags/*", "older_than": "5d"}]
+
+
+def descriptor(data, kind="application/octet-stream"):
+    return {"mediaType": kind, "digest": sha(data), "size": len(data)}
+
+
+def image_of(*layers, **more):
+    config = descriptor(EMPTY, "application/vnd.oci.image.config.v1+json")
+    return manifest(config, [descriptor(layer) for layer in layers], **more)
+
+
+def index_of(*images):
+    return json.dumps({"schemaVersion": 2, "mediaType": OCI_INDEX,
+                       "manifests": [descriptor(image, OCI_MANIFEST) for image in images]}).encode()
+
+
+def path_of(kind, data):
+    return f"app/_{kind}/{sha(data).replace(':', '/')}"
+
+
+class Registry:
+    """One node with the repository "images"."""
+
+    def __init__(self, node):
+        self.node, self.client = node, node.admin()
+        make_repo(self.client, "images")
+        settled = "SELECT 1 FROM counter WHERE name = 'settled_ms'"
+        wait_until("the cluster's time", lambda: self.select(settled))
+        self.run([])  # now the daily run is not due
+
+    def select(self, query):
+        with contextlib.closing(sqlite3.connect(f"file:{self.node.data}/replica.db?mode=ro", uri=True)) as db:
+            return db.execute(query).fetchall()
+
+    def paths(self):
+        """From the rows, because a request would count as a use."""
+        return {path for (path,) in self.select("SELECT path FROM artifact")}
+
+    def push(self, tag, *layers, name="app", **more):
+        for data in (EMPTY, *layers):
+            push_blob(self.client, f"images/{name}", data)
+        image = image_of(*layers, **more)
+        push_manifest(self.client, f"images/{name}", image, tag)
+        return image
+
+    def push_many(self, layers):
+        """An untagged image for each layer."""
+        def push(share):
+            client = self.client.at(self.node)
+            for layer in share:
+                push_blob(client, "images/app", layer)
+                push_manifest(client, "images/app", image_of(layer))
+        push_blob(self.client, "images/app", EMPTY)
+        with ThreadPoolExecutor(8) as pool:
+            list(pool.map(push, [layers[n::8] for n in range(8)]))
+
+    def age(self):
+        backdate(self.node, 10)
+        self.client.close()
+
+    def start(self, rules):
+        make_repo(self.client, "images", retention=rules)
+        return self.client.must("POST", "/retention", status=(202,))["id"]
+
+    def wait(self, job):
+        row = wait_job([self.node], job, self.client.authorization)
+        assert row["state"] == "done", row
+        return row["progress"]
+
+    def run(self, rules):
+        return self.wait(self.start(rules))
+
+    def run_as_previewed(self, rules):
+        """Checks that the run deletes exactly the files and bytes of its preview, and returns that."""
+        make_repo(self.client, "images", retention=rules)
+        before, items = self.paths(), self.client.must("GET", "/repositories/images/retention")["items"]
+        progress = self.run(rules)
+        shown = [path for item in items for path in (item["path"], *item.get("parts", ()))]
+        assert sorted(shown) == sorted(path for path in before - self.paths() if not path.startswith("."))
+        assert sum(item["files"] for item in items) == len(shown)
+        assert sum(item["size"] for item in items) == progress.get("bytes", 0)
+        return items
+
+
+@pytest.fixture(name="registry")
+def registry_fixture(make_node):
+    return Registry(make_node({"gc": {"interval": "100ms"}}))
+
+
+def test_what_skopeo_leaves_behind_goes(registry, tmp_path):
+    """Also after a run that had nothing to do. The image that stays can be pulled."""
+    skopeo, url = Skopeo(tmp_path / "skopeo"), f"docker://127.0.0.1:{registry.node.port}/images"
+    for tag in ("kept", "deleted"):
+        skopeo.make_image("local", tag)
+        skopeo.run("copy", *DEST, f"oci:local:{tag}", f"{url}/{tag}:latest")
+    registry.age()
+    assert registry.run_as_previewed(OLD) == []
+    skopeo.run("delete", *ONE, f"{url}/deleted:latest")
+    assert len(registry.run_as_previewed(OLD)) == 2  # the configuration and the layer
+    assert {path.split("/")[0] for path in registry.paths()} == {"kept"}
+    skopeo.run("copy", *SRC, f"{url}/kept:latest", "dir:pulled")
+
+
+def test_blobs_without_a_manifest_and_images_without_a_tag_go(registry):
+    names = ("app", "app-2", "app/0", "app/z")  # their paths sort before, around and after those of "app"
+    for name in names:
+        registry.push("latest", b"layer", name=name)
+        push_blob(registry.client, f"images/{name}/broken", b"of a push that broke off")
+    registry.age()
+    assert len(registry.run_as_previewed(OLD)) == len(names)
+    for name in names:
+        expect(registry.client, "DELETE", f"/v2/images/{name}/manifests/latest", 202)
+    assert [item["files"] for item in registry.run_as_previewed(OLD)] == [3] * len(names)
+    assert registry.paths() == set()
+
+
+@pytest.mark.parametrize("rules", [OLD, OLD_TAGS], ids=["by age", "by tag"])
+def test_a_tag_takes_its_platforms_and_signatures_along(registry, rules):
+    registry.push("latest", b"shared")
+    kept = registry.paths()
+    index = index_of(registry.push(None, b"shared", b"amd64"), registry.push(None, b"shared", b"arm64"))
+    push_manifest(registry.client, "images/app", index, "1.0", OCI_INDEX)
+    registry.push(None, b"sbom", subject=descriptor(index, OCI_INDEX))
+    registry.push(sha(index).replace(":", "-") + ".sig", b"signature")
+    registry.age()
+    assert [item["version"] for item in registry.run_as_previewed(rules)] == ["1.0"]
+    assert registry.paths() == kept
+
+
+def test_manifests_go_before_what_they_need(registry):
+    images = [registry.push(None, b"base", b"%d" % n) for n in range(8)]
+    push_manifest(registry.client, "images/app", index_of(*images), None, OCI_INDEX)
+    registry.age()
+    make_repo(registry.client, "images", retention=OLD, keep_deleted="1d")
+    registry.wait(registry.client.must("POST", "/retention", status=(202,))["id"])
+    order = [path for (path,) in registry.select("SELECT path FROM deleted_artifact ORDER BY id")]
+    assert order[0] == path_of("manifests", index_of(*images))
+    for n, image in enumerate(images):
+        layers = [order.index(path_of("blobs", layer)) for layer in (EMPTY, b"base", b"%d" % n)]
+        assert order.index(path_of("manifests", image)) < min(layers)
+
+
+def test_a_layer_that_outlasts_its_manifest_goes_later(registry):
+    """No rule fits the layer's own path."""
+    registry.push("1.0", b"layer")
+    registry.age()
+    expect(registry.client, "HEAD", f"/v2/images/app/blobs/{sha(b'layer')}", 200)
+    registry.run_as_previewed(OLD_TAGS)
+    assert {path for path in registry.paths() if path.startswith("app/")} == {path_of("blobs", b"layer")}
+    registry.age()
+    registry.run_as_previewed(OLD_TAGS)
+    assert registry.paths() == set()
+
+
+@pytest.mark.parametrize("has_image", [True, False])
+def test_a_mark_of_release_0_4_counts(registry, has_image):
+    image = registry.push("1.0", b"layer")
+    registry.age()
+    with stopped_replica(registry.node) as db:
+        db.execute("UPDATE artifact SET path = ?, doc = NULL WHERE path = 'app/_tags/1.0'",
+                   (f".retention/app/_released/{sha(image).removeprefix('sha256:')}",))
+    registry.client.close()
+    if not has_image:
+        registry.client.must("DELETE", "/repositories/images/packages", {"path": "app"}, status=(200, 204))
+    registry.run_as_previewed(OLD_TAGS)
+    assert registry.paths() == set()
+
+
+def test_a_push_keeps_what_it_has_found_or_mounted(registry):
+    child = registry.push(None, b"of the child")
+    registry.push(None, b"found", b"mounted", b"unwanted")
+    push_blob(registry.client, "images/other", b"mounted")
+    registry.age()
+    expect(registry.client, "HEAD", f"/v2/images/app/blobs/{sha(b'found')}", 200)
+    expect(registry.client, "HEAD", f"/v2/images/app/manifests/{sha(child)}", 200)
+    mount = f"mount={sha(b'mounted')}&from=images/other"
+    expect(registry.client, "POST", f"/v2/images/app/blobs/uploads/?{mount}", 201)
+    registry.run(OLD)
+    assert path_of("blobs", b"unwanted") not in registry.paths()
+    push_manifest(registry.client, "images/app", image_of(b"found", b"mounted"))
+    push_manifest(registry.client, "images/app", index_of(child), "all", OCI_INDEX)
+    assert path_of("blobs", b"of the child") in registry.paths()
+
+
+@pytest.mark.parametrize("kind", [OCI_MANIFEST, OCI_INDEX])
+def test_pushes_during_a_run_get_all_their_layers_or_are_refused(registry, kind):
+    """They name old layers or manifests without asking for them first. All others go in that run."""
+    layers = [b"layer %d" % n for n in range(600)]
+    registry.push_many(layers)
+    registry.push("latest")
+    registry.age()
+    waiting, accepted, is_over = layers[:], [], threading.Event()
+
+    def push():
+        client = registry.client.at(registry.node)
+        while waiting and not is_over.is_set():
+            layer = waiting.pop()
+            data = index_of(image_of(layer)) if kind == OCI_INDEX else image_of(layer, annotations={"n": "2"})
+            if call(client, "PUT", f"/v2/images/app/manifests/{sha(data)}", data,
+                    {"Content-Type": kind}).status == 201:
+                accepted.append(layer)
+
+    with ThreadPoolExecutor(1) as pool:
+        pushing = pool.submit(push)
+        wait_until("the first push", lambda: accepted)
+        try:
+            registry.run(OLD)
+        finally:
+            is_over.set()
+        pushing.result()
+    paths = registry.paths()
+    assert {layer for layer in layers if path_of("blobs", layer) in paths} == set(accepted)
+    if kind == OCI_INDEX:
+        assert all(path_of("manifests", image_of(layer)) in paths for layer in accepted)
+
+
+@pytest.mark.long
+def test_one_run_frees_thousands_of_images(registry):
+    registry.push_many([b"layer %d" % n for n in range(4200)])
+    registry.age()
+    assert len(registry.run_as_previewed(OLD)) == 4200
+    assert registry.paths() == set()
+
+
+def test_many_tags_go_in_few_writes_with_a_row_each_in_the_audit_log(registry):
+    image = registry.push("latest", b"layer")
+    for first in range(0, 600, 60):
+        query = "&".join(f"tag=t{n}" for n in range(first, first + 60))
+        push_manifest(registry.client, "images/app", image, f"{sha(image)}?{query}")
+    registry.age()
+    before = registry.client.must("GET", "/cluster")["applied"]
+    job = registry.start(OLD)
+    assert registry.wait(job)["versions"] == 600
+    assert registry.client.must("GET", "/cluster")["applied"] - before < 300
+    assert tags(registry.client, "images/app") == ["latest"]
+    assert registry.select(f"SELECT action, count(*) FROM audit WHERE request_id = 'retention-{job}' "
+                           "GROUP BY action") == [("artifact.delete", 600)]
