@@ -254,6 +254,7 @@ static json_t *deletion_of(const char *path, int64_t modified_ms, int64_t used_m
 
 static void a_deletion_fails_after_a_change_or_a_use(void **state)
 {
+    const int64_t stored_ms = DAYS(700) + 1; /* each operation takes a millisecond */
     struct fixture f;
 
     begin(&f, json_pack("[{s:s}]", "older_than", "30d"));
@@ -262,10 +263,10 @@ static void a_deletion_fails_after_a_change_or_a_use(void **state)
     store_at(&f, 700, "idle");
     store_at(&f, 1000, "changed");
     download_at(&f, 1000, "used");
-    assert_int_equal(commit(&f, 1, deletion_of("changed", DAYS(700), 0)), ERR_PRECONDITION);
-    assert_int_equal(commit(&f, 1, deletion_of("used", DAYS(700), 0)), ERR_PRECONDITION);
-    assert_int_equal(commit(&f, 1, deletion_of("idle", DAYS(700), 0)), OK);
-    assert_int_equal(commit(&f, 1, deletion_of("used", DAYS(700), -1)), OK);
+    assert_int_equal(commit(&f, 1, deletion_of("changed", stored_ms, 0)), ERR_PRECONDITION);
+    assert_int_equal(commit(&f, 1, deletion_of("used", stored_ms, 0)), ERR_PRECONDITION);
+    assert_int_equal(commit(&f, 1, deletion_of("idle", stored_ms, 0)), OK);
+    assert_int_equal(commit(&f, 1, deletion_of("used", stored_ms, -1)), OK);
     fx_meta_close(&f.fx);
 }
 
