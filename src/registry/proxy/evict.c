@@ -105,6 +105,8 @@ static void on_evicted(struct periodic_run *run)
     for (unsigned i = 0; i < e->item_count; i++)
         if (json_is_true(json_array_get(done, i)))
             item_done(e, &e->items[i]);
+    if (json_is_true(json_object_get(run->proposal.result, "more"))) /* the next batch begins with the rest */
+        e->next = (unsigned)(e->items[json_array_size(done)].copy - e->candidates);
     batch_begin(run);
 }
 

@@ -112,7 +112,10 @@ enum err op_cache_evict(struct txn *t, const json_t *args, json_t **ret_result, 
     json_array_foreach (copies, i, copy) {
         bool changed = json_object_get(copy, "keep_ms") ? copy_keep(t, copy) : copy_evict(t, copy);
         json_array_append_new(done, json_boolean(changed));
+        if (txn_spent(t))
+            break;
     }
-    *ret_result = json_pack("{s:o}", "done", done);
+    *ret_result =
+        json_pack("{s:o, s:b}", "done", done, "more", json_array_size(done) < json_array_size(copies));
     return OK;
 }

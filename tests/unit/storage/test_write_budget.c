@@ -319,6 +319,25 @@ static void matches_count_as_seen_only_when_all_are_stored(void **state)
     assert_int_equal(fx_int(&fx, "SELECT value FROM counter WHERE name = 'matched_advisory'"), 7);
 }
 
+static void an_eviction_says_how_far_it_got(void **state)
+{
+    json_t *result = NULL;
+
+    assert_int_equal(fx_repo(&fx, "npmjs", parsed("{'repo': {'type': 'npm-proxy', 'storage': 'default'}}")),
+                     OK);
+    assert_int_equal(fx_store(&fx, 2, "a", 1), OK);
+    assert_int_equal(fx_store(&fx, 2, "b", 2), OK);
+    fx.meta->budget.time_us = 0;
+    json_t *args = parsed("{'copies': [{'repo_id': 2, 'path': 'a', 'used_ms': 9999}, "
+                          "{'repo_id': 2, 'path': 'b', 'used_ms': 9999}]}");
+    assert_int_equal(fx_run(&fx, "cache.evict", args, &result), OK);
+    json_t *expected = parsed("{'done': [true], 'more': true}");
+    assert_true(json_equal(result, expected));
+    assert_int_equal(fx_int(&fx, "SELECT count(*) FROM artifact"), 1);
+    json_decref(expected);
+    json_decref(result);
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, setup, teardown)
 
 int main(void)
@@ -336,6 +355,7 @@ int main(void)
         TEST(a_review_ends_with_and_without_its_position),
         TEST(each_secret_is_sealed_again_once),
         TEST(a_restart_gives_up_its_keys_in_steps),
+        TEST(an_eviction_says_how_far_it_got),
         TEST(matches_count_as_seen_only_when_all_are_stored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,9 +3,9 @@
  * Not here: when to evict, and how much (src/registry/proxy/evict.c).
  * Use:      a copy was last used when it was stored, or when download.note last named it. No index orders the
  *           copies by use, because every fetch and every note would have to update it.
- * Ops:      cache.evict {copies: [{repo_id, path, used_ms, keep_ms?}, …]} → {done: [true or false, …]}:
+ * Ops:      cache.evict {copies: [{repo_id, path, used_ms, keep_ms?}, …]} → {done: [true or false, …], more}:
  *             deletes each copy that has not been used after `used_ms`. With `keep_ms` the copy stays
- *             instead, and eviction_candidates leaves it out for so long.
+ *             instead, and eviction_candidates leaves it out for so long. more: `done` ends early.
  * Threads:  the reader's. */
 #ifndef PANTERA_META_EVICTION_H
 #define PANTERA_META_EVICTION_H
