@@ -84,8 +84,8 @@ static bool file_give(struct txn *t, int64_t repo_id, int64_t from, int64_t to)
     return sql_changes(t) > 0;
 }
 
-/* Gives the files of a repository with the blob `from` the blob `to`, as far as the budget goes. Returns their
- * number. The job comes back for the others. */
+/* Gives the files of a repository with the blob `from` the blob `to`, as far as the budget goes. Returns
+ * their number. The job comes back for the others. */
 static int64_t files_give(struct txn *t, int64_t repo_id, int64_t from, int64_t to)
 {
     int64_t n = 0;

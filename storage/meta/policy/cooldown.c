@@ -270,7 +270,7 @@ static struct cooldown_rule rule_of_repository(struct txn *t, int64_t repo_id)
 }
 
 /* Reviews the blocks of the repositories from `first_id` to `last_id`, behind the position `after`. Returns
- * {more, after}. `after` is NULL if the caller is a node of 0.4.0, whose steps all begin at the first block. */
+ * {more, after}. `after` is NULL if the caller is a node of 0.4.0, whose steps all begin anew. */
 static json_t *blocks_review(struct txn *t, int64_t first_id, int64_t last_id, const json_t *after)
 {
     enum { VISITS_PER_CHANGE = 16 };
