@@ -20,7 +20,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366, SWEEP_ROWS = 500 };
+enum { KEEP_DAYS = 400, UNUSED_DAYS_MOST = 366 };
 /* Raise it when the same rules begin to delete more, so that the next run looks at all packages again. */
 enum { RULES_MEANING = 2 };
 
@@ -460,8 +460,8 @@ enum err op_download_note(struct txn *t, const json_t *args, json_t **ret_result
             check(!sql_do(t, "UPDATE download SET used_ms = ? WHERE repo_id = ? AND path = ?", "iis", date_ms,
                           json_integer_value(json_array_get(file, 0)), path));
     }
-    return sql_do(t,
-                  "DELETE FROM download WHERE (repo_id, path) IN "
-                  "(SELECT repo_id, path FROM download WHERE day < ? LIMIT ?)",
-                  "ii", txn_settled(t) / DAY_MS - KEEP_DAYS, (int64_t)SWEEP_ROWS);
+    sql_repeat(
+        t, "DELETE FROM download WHERE (repo_id, path) = (SELECT repo_id, path FROM download WHERE day < ?)",
+        "i", txn_settled(t) / DAY_MS - KEEP_DAYS);
+    return OK;
 }
