@@ -6,7 +6,7 @@ import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
 import {number, percent, size, t, translated} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
-import {emptyState, progressBar} from '../../ui/parts.js';
+import {card, emptyState, progressBar} from '../../ui/parts.js';
 
 import {periodicWork} from './periodic.js';
 
@@ -110,6 +110,7 @@ export async function jobs(_, query, reader) {
   ];
   const empty =
       emptyState({icon: 'activity', title: t('none.jobs'), next: [t('backups'), '/console/system/backups']});
-  const content = await Promise.all([jobList(reader, () => true, empty), periodicWork()]);
-  return screen({title: t('jobs'), lead: t('about jobs'), actions}, ...content);
+  const [recent, periodic] = await Promise.all([jobList(reader, () => true, empty), periodicWork()]);
+  recent.className = 'flush';
+  return screen({title: t('jobs'), lead: t('about jobs'), actions}, card(null, recent), periodic);
 }

@@ -18,19 +18,18 @@ const TONES = {
 const isBad = (work) => TONES[work.state] === 'bad';
 
 /** @param {Json} work */
-function nameCell(work) {
+function lastError(work) {
+  const retry = work.failures > 0 && t('periodic retry', {pause: duration(work.backoff_ms / 1000)});
   return h(
-      'span', {class: 'stack'}, translated(`periodic.${work.name}`) ?? work.description,
-      h('small', null, work.name));
+      'small', {class: isBad(work) && 'error'}, `${t('periodic error')} (`, time(work.last_failure),
+      `): ${work.last_error}`, retry && ` · ${retry}`);
 }
 
 /** @param {Json} work */
-function errorCell(work) {
-  if (!work.last_error) return null;
-  const retry = work.failures > 0 && t('periodic retry', {pause: duration(work.backoff_ms / 1000)});
+function nameCell(work) {
   return h(
-      'span', {class: 'stack'}, h('span', {class: isBad(work) ? 'error' : 'quiet'}, work.last_error),
-      h('small', null, time(work.last_failure), retry && ` · ${retry}`));
+      'span', {class: 'stack'}, translated(`periodic.${work.name}`) ?? work.description,
+      h('small', null, work.name), work.last_error && lastError(work));
 }
 
 /** @type {() => Promise<HTMLElement>} */
@@ -43,7 +42,6 @@ export async function periodicWork() {
     {title: t('state'), cell: (work) => tag(t(`periodic state.${work.state}`), TONES[work.state])},
     {title: t('periodic interval'), cell: (work) => duration(work.interval_ms / 1000), minor: true},
     {title: t('periodic success'), cell: (work) => time(work.last_success), minor: true},
-    {title: t('periodic error'), cell: errorCell},
   ];
   const sorted = [...items.filter(isBad), ...items.filter((work) => !isBad(work))];
   return card(

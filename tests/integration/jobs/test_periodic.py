@@ -12,6 +12,7 @@ from datetime import datetime
 import pytest
 
 from backups import wait_job
+from browser import use
 from command_line import Cli
 from deb_kit import put_repo, small_deb
 from fake_clock import Clock
@@ -98,6 +99,16 @@ def test_every_row_is_shown_and_explained(make_node, tmp_path):
     manual = pathlib.Path(ROOT, "docs/operate/monitoring.md").read_text(encoding="utf-8")
     texts = pathlib.Path(ROOT, "console/screens/system/en.json").read_text(encoding="utf-8")
     assert [name for name in NAMES if f"`{name}`" not in manual or f'"periodic.{name}"' not in texts] == []
+
+
+@pytest.mark.long
+def test_the_console_shows_failing_work_first(make_node, tmp_path):
+    node = make_node(env={"PANTERA_FAULTS": faults(["tokens"])})
+    admin = node.admin()
+    admin.put_repo("builds")
+    admin.put("/builds/file", b"1")
+    wait_row(admin, "tokens", "failing")
+    use("periodic", [node], tmp_path)
 
 
 @pytest.mark.parametrize("groups", [

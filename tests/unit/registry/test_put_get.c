@@ -232,6 +232,7 @@ static void put_chunked_is_bounded_too(void **state)
 static void gc_start(struct fx_registry *f)
 {
     static const struct periodic_row rows[] = {
+        { "repositories", repositories_sweep, PERIODIC_LEADER, PERIODIC_GC_INTERVAL, 20, "" },
         { "garbage", garbage_collect, PERIODIC_LEADER, PERIODIC_GC_INTERVAL, 20, "" },
         { "upload_keys", upload_keys_return, PERIODIC_EVERY_NODE, PERIODIC_GC_INTERVAL, 20, "" },
     };

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+// An administrator follows the home page's warning to the periodic work that fails.
+import assert from 'node:assert/strict';
+import { follow, heading, home, inspect, page, run, see, signIn } from './browser.mjs';
+
+await run(async () => {
+  await page.goto(`${home}/console/`);
+  await signIn();
+  await follow('Periodic work fails');
+  await heading('Jobs');
+  await see('a test has set the fault periodic.tokens');
+  const rows = page.getByRole('region', { name: 'Periodic work' }).locator('tbody tr');
+  assert.match(await rows.first().textContent(), /Remove ended tokens.*fails/);
+  assert.match(await rows.last().textContent(), /works/);
+  await inspect('periodic-work');
+});
