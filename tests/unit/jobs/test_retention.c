@@ -254,13 +254,13 @@ static json_t *deletion_of(const char *path, int64_t modified_ms, int64_t used_m
 
 static void a_deletion_fails_after_a_change_or_a_use(void **state)
 {
-    const int64_t stored_ms = DAYS(700) + 1; /* each operation takes a millisecond */
     struct fixture f;
 
     begin(&f, json_pack("[{s:s}]", "older_than", "30d"));
     store_at(&f, 700, "changed");
     store_at(&f, 700, "used");
     store_at(&f, 700, "idle");
+    int64_t stored_ms = fx_int(&f.fx, "SELECT max(modified_ms) FROM artifact"); /* of all three */
     store_at(&f, 1000, "changed");
     download_at(&f, 1000, "used");
     assert_int_equal(commit(&f, 1, deletion_of("changed", stored_ms, 0)), ERR_PRECONDITION);
