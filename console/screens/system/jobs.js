@@ -6,7 +6,7 @@ import {h} from '../../dom.js';
 import {formDialog} from '../../form.js';
 import {number, percent, size, t, translated} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
-import {card, emptyState, progressBar} from '../../ui/parts.js';
+import {emptyState, progressBar} from '../../ui/parts.js';
 
 import {periodicWork} from './periodic.js';
 
@@ -111,6 +111,6 @@ export async function jobs(_, query, reader) {
   const empty =
       emptyState({icon: 'activity', title: t('none.jobs'), next: [t('backups'), '/console/system/backups']});
   const [recent, periodic] = await Promise.all([jobList(reader, () => true, empty), periodicWork()]);
-  recent.className = 'flush';
-  return screen({title: t('jobs'), lead: t('about jobs'), actions}, card(null, recent), periodic);
+  recent.className = 'spaced';
+  return screen({title: t('jobs'), lead: t('about jobs'), actions}, recent, periodic);
 }
