@@ -18,12 +18,17 @@ PATIENCE_SECONDS = 3600
 
 def start_filled(cluster, artifacts=ARTIFACTS):
     """Fills only the first node; the others join and copy its replica. Returns the administrator."""
-    first, *others = cluster.nodes
+    first = cluster.nodes[0]
     del first.config["cluster"]["peers"][1:]
     make_repositories(first.start().admin())
     first.stop()
     fill(os.path.join(first.data, "replica.db"), rows(artifacts, flat=0))
     first.program = TODAY
+    return join_others(cluster)
+
+
+def join_others(cluster):
+    first, *others = cluster.nodes
     admin = first.start().admin()
     for node in others:
         admin.must("POST", "/cluster/members", {"id": node.id, "address": f"127.0.0.1:{node.peer_port}"})
