@@ -35,6 +35,12 @@ COMMAND_LINES = {
               "provider unlink oidc linked", "user delete linked", "migrate plan",
               "migrate verify --repo moved-first", "migrate passwords", "backup verify backups",
               "retention show tidy --kept"],
+    "0.4.0": ["version", "advisory import osv.zip", "advisory list npm:risky", "advisory show CVE-2024-1",
+              "advisory sources", "advisory matches", "advisory preview npm-proxy refuse_from=high",
+              "advisory waivers", "advisory unwaive none", "affected npm:risky@1.0.0", "backup status",
+              "cooldown releases", "cooldown unrelease npm-proxy none 1.0.0", "user roles ann",
+              "config schema", "config diff -f registry.json", "config apply -f registry.json",
+              "package delete advised none 1.0.0", "package yank pypi-hosted none 1.0.0"],
 }
 SETTING = re.compile(r'^(?:KEY|STORE|ENV)\("([^"]+)",\s*(\w+),(?:\s*[a-z][\w.]*,)?(?:\s*(?:NULL|"([^"]*)"),)?'
                      r"\s*(\d+),\s*(\d+),", re.M)

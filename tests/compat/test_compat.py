@@ -13,6 +13,7 @@ from types import SimpleNamespace
 import pytest
 
 import compat_accounts as accounts
+import compat_advisories as advisories
 import compat_automation as automation
 import compat_dialects as dialects
 import compat_moving as moving
@@ -29,6 +30,7 @@ from oci import sha
 from old_servers import Artifactory
 from pantera import PASSWORD, ROOT, USER, Node, wait_until
 from people import totp
+from shipping import wait_shipped
 from slapd import Slapd
 from upstream import Upstream
 
@@ -64,7 +66,7 @@ def installation(tmp_path_factory, name, release):
 
 
 def look(site):
-    seen = {}
+    seen = advisories.look(site) if site.release.at_least("0.4.0") else {}
     if site.release.at_least("0.3.0"):
         seen |= automation.look(site) | promotion.look(site) | moving.look(site)
     seen |= packages.look(site) | accounts.look(site) | policies.look(site) | policies.look_at_marks(site)
@@ -88,6 +90,9 @@ def use(site, upstream, issuer, directory, old_server):
         promotion.fill(site, issuer)
         promotion.tour(site, issuer)
         moving.tour(site)
+    if site.release.at_least("0.4.0"):
+        advisories.fill(site)
+        advisories.tour(site)
     tour.tour(site, issuer)
     tour.knock(site)
     used = SimpleNamespace(site=site, cached=packages.cached_files(site), data=look(site),
@@ -375,6 +380,32 @@ def test_a_migration_that_the_release_began_can_be_finished(upgraded, old_server
         site.must_run(command)
     ben = site.client(user="ben", password=old_server.passwords["ben"])
     assert ben.get("/moved-later/a/b.txt").body == b"moved-later"
+
+
+@since("0.4.0")
+def test_the_configuration_documents_of_the_release_show_no_drift(upgraded):
+    upgraded.site.must_run("config diff -f registry.json")
+
+
+@since("0.4.0")
+def test_the_shipped_log_of_the_release_restores(release, tmp_path_factory):
+    with (installation(tmp_path_factory, "shipping", release) as first,
+          installation(tmp_path_factory, "successor", release) as successor):
+        storage = policies.backup_storage(first)
+        first.start(release.program).admin.must("PUT", "/storages/backups", storage)
+        first.admin.put("/files/in-the-base", b"1")
+        first.must_run("settings set backup period=7d storage=backups")
+        wait_shipped(first.admin)
+        first.admin.put("/files/in-the-log", b"2")
+        token = first.admin.must("POST", "/auth/token/generate", {"label": "in the log"})["token"]
+        wait_shipped(first.admin)
+        first.node.kill()
+
+        successor.start().admin.must("PUT", "/storages/backups", storage)
+        successor.must_run(f"backup restore backups --keep-storages --key-file '{first.node.data}/cluster.key'")
+        client = successor.client(token=token)
+        assert [client.get(f"/files/in-the-{place}").body for place in ("base", "log")] == [b"1", b"2"]
+        assert [t["label"] for t in successor.sign_in(USER).must("GET", "/auth/tokens")["tokens"]] == ["in the log"]
 
 
 def test_the_release_refuses_a_newer_schema(release, tmp_path):

@@ -1,0 +1,56 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What came with 0.4.0: advisories, waivers, the record of downloads, releases from the cooldown, and
+configuration documents."""
+import json
+import pathlib
+
+from compat_packages import DRIVERS, publish
+from osv_feeds import CRITICAL, import_records, osv_record, osv_zip
+from pantera import wait_until
+
+PACKAGE, ADVISORY, WAIVED = "risky", "GHSA-aaaa-bbbb-cccc", "GHSA-dddd-eeee-ffff"
+AFFECTED = f"/affected?q=npm:{PACKAGE}@1.0.0"
+DOCUMENT = {"source": "platform", "repositories": {"from-git": {"type": "npm", "quota": "50GB"}},
+            "roles": {"from-git": {"permissions": {"adapter_basic_permissions": {"from-git": ["read"]}}}}}
+
+
+def fill(site):
+    admin, npm, folder = site.admin, DRIVERS["npm"], pathlib.Path(site.node.dir)
+    site.put_repository("advised", "npm")
+    publish(admin, npm, "advised", PACKAGE, "1.0.0")
+    assert npm.download(admin, "advised", PACKAGE, "1.0.0").status == 200
+    import_records(admin, osv_record(ADVISORY, PACKAGE, "introduced 0, fixed 1.0.1", severity=CRITICAL,
+                                     aliases=["CVE-2024-1"]), osv_record(WAIVED, PACKAGE))
+    admin.must("POST", "/waivers", {"advisory": WAIVED, "reason": "not reachable"})
+    wait_until("the record of the download", lambda: site.unrecorded().must("GET", AFFECTED)["downloads"]["total"],
+               pause=0.2)
+    (folder / "registry.json").write_text(json.dumps(DOCUMENT))
+    (folder / "osv.zip").write_bytes(osv_zip([osv_record("GHSA-gggg-hhhh-jjjj", "unused")]))
+    site.must_run("config apply -f registry.json")
+
+
+def look(site):
+    return site.pages([f"/advisories/{ADVISORY}", "/advisories/CVE-2024-1", "/waivers", "/cooldown/releases",
+                       "/config/objects", "/repositories/from-git"]) | {
+        "downloads of a version": site.admin.must("GET", AFFECTED)["downloads"]}
+
+
+def tour(site):
+    admin, version = site.admin, {"artifact": "brief", "version": "1.0.0"}
+    waiver = admin.must("POST", "/waivers", {"advisory": ADVISORY, "reason": "brief"})
+    admin.must("DELETE", f"/waivers/{waiver['id']}")
+    admin.must("POST", "/repositories/released-proxy/cooldown/unblock", version)
+    admin.must("POST", "/repositories/released-proxy/cooldown/unrelease", version)
+    admin.must("DELETE", "/config/objects/role/from-git")
+    site.must_run("config apply -f registry.json")
+    admin.must("POST", "/cluster/upgrade/hold")
+    admin.must("POST", "/cluster/upgrade/finalize")
+    admin.repo("PATCH", "/artifactory/api/metadata/released/other/b.txt", b'{"props": {"team": "x"}}')
+    admin.must("PUT", "/repositories/advised/storages/brief", {"type": "fs", "path": f"{site.node.dir}/brief"})
+    provider = f"/auth-providers/{admin.must('GET', '/auth-providers')['providers'][0]['id']}"
+    admin.must("PUT", provider, admin.must("GET", provider))
+    site.pages(["/settings/cooldown", "/settings/http_client", "/advisories", "/advisory-sources",
+                "/advisory-matches", "/repositories/npm-proxy/advisory-preview?refuse_from=high", "/cluster/view",
+                "/backups/continuous", "/presets/office", "/storages/second",
+                "/repositories/advised/storages/brief"])
+    admin.must("DELETE", "/repositories/advised/storages/brief")
