@@ -5,7 +5,8 @@
  *
  *   queue → EXECUTING (the writer) → IN FLIGHT (raft) → FENCING (the replicas) → answered
  *
- * Only one batch executes or is in flight at a time: this also avoids libraft's starvation (guard.h, rule 4). */
+ * Only one batch executes or is in flight at a time. This also avoids libraft's starvation (guard.h,
+ * rule 4). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

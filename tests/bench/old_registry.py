@@ -20,6 +20,7 @@ from writes import direct_cluster
 ARTIFACTS = int(option("artifacts", 10 ** 6))
 DOOMED_FILES, EXPIRED_TOKENS, TAGS, KEPT_TAGS = ARTIFACTS // 10, ARTIFACTS // 5, ARTIFACTS // 50, 10
 ISSUER, PROXY, DAY_MS = "https://ci.example", "go-proxy", 86400000
+AGE_MS = 60 * DAY_MS
 MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 
 
@@ -56,13 +57,14 @@ def make_old(path):
     """Copies the one real token of a job, dates the image back, and gives each cached file its origin."""
     now_ms = int(time.time() * 1000)
     with contextlib.closing(sqlite3.connect(path, isolation_level=None)) as db:
-        changed = {"id": "hex(randomblob(32))", "expires_ms": f"{now_ms} - i * {13 * DAY_MS // EXPIRED_TOKENS}"}
+        changed = {"id": "hex(randomblob(32))",
+                   "expires_ms": f"{now_ms} - i * {13 * DAY_MS // EXPIRED_TOKENS}"}
         columns = ", ".join(changed.get(name, name) for _, name, *_ in db.execute("PRAGMA table_info(token)"))
         db.executescript(f"""
             PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF; PRAGMA cache_size = -1000000;
             WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {EXPIRED_TOKENS})
                 INSERT INTO token SELECT {columns} FROM n, (SELECT * FROM token WHERE user = 'ci' LIMIT 1);
-            UPDATE artifact SET created_ms = created_ms - {60 * DAY_MS}, modified_ms = modified_ms - {60 * DAY_MS}
+            UPDATE artifact SET created_ms = created_ms - {AGE_MS}, modified_ms = modified_ms - {AGE_MS}
                 WHERE repo_id = (SELECT id FROM repository WHERE name = 'images');
             INSERT INTO upstream (repo_id, path, remote, released_ms, checked_ms)
                 SELECT repo_id, path, 'remote', {now_ms}, {now_ms} FROM artifact
@@ -78,7 +80,8 @@ def start_old(cluster):
     add_ci_account(admin)
     push_image(admin)
     first.stop()
-    doomed = (("doomed", f"job{n // 100}", str(n), f"job{n // 100}/{n}/build.tar") for n in range(DOOMED_FILES))
+    doomed = (("doomed", f"job{n // 100}", str(n), f"job{n // 100}/{n}/build.tar")
+              for n in range(DOOMED_FILES))
     path = os.path.join(first.data, "replica.db")
     fill(path, itertools.chain(doomed, rows(ARTIFACTS - DOOMED_FILES, flat=0)))
     make_old(path)
@@ -91,12 +94,13 @@ def number(node, query):
 
 
 def wait_until_gone(node, selection):
-    wait_until(f"the end of {selection}", lambda: not number(node, f"SELECT EXISTS (SELECT 1 FROM {selection})"),
-               PATIENCE_SECONDS, 0.1)
+    query = f"SELECT NOT EXISTS (SELECT 1 FROM {selection})"
+    wait_until(f"the end of {selection}", lambda: number(node, query), PATIENCE_SECONDS, 0.1)
 
 
 def files_of(admin, repository):
-    return f"artifact WHERE repo_id = {number(admin.node, f'SELECT id FROM repository WHERE name = {repository!r}')}"
+    repo_id = number(admin.node, f"SELECT id FROM repository WHERE name = '{repository}'")
+    return f"artifact WHERE repo_id = {repo_id}"
 
 
 # --- the four actions; each returns when its rows are gone ---
@@ -131,7 +135,8 @@ def delete_account(admin, tokens):
 
 def measure(admin, nodes, action, selection, file_numbers):
     say(action.__name__)
-    before, term = number(admin.node, f"SELECT count(*) FROM {selection}"), admin.must("GET", "/cluster")["term"]
+    count = f"SELECT count(*) FROM {selection}"
+    before, term = number(admin.node, count), admin.must("GET", "/cluster")["term"]
     traffic = Traffic(admin, nodes, clients=4, pause_seconds=0.02)
     traffic.files = file_numbers
     with traffic:
@@ -141,10 +146,11 @@ def measure(admin, nodes, action, selection, file_numbers):
         duration = time.monotonic() - began
     for failure in traffic.failures[:10]:
         say(failure)
-    deleted, seconds = before - number(admin.node, f"SELECT count(*) FROM {selection}"), sorted(traffic.seconds)
+    deleted, seconds = before - number(admin.node, count), sorted(traffic.seconds)
     return {"deleted": deleted, "duration_s": round(duration, 1), "deleted_per_s": round(deleted / duration),
             "elections": admin.must("GET", "/cluster")["term"] - term, "requests": len(seconds),
-            "failed_requests": len(traffic.failures), "p99_ms": round(1000 * seconds[len(seconds) * 99 // 100]),
+            "failed_requests": len(traffic.failures),
+            "p99_ms": round(1000 * seconds[len(seconds) * 99 // 100]),
             "slowest_ms": round(1000 * seconds[-1]), "lost_writes": len(traffic.lost())}
 
 

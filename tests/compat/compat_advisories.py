@@ -22,8 +22,8 @@ def fill(site):
     import_records(admin, osv_record(ADVISORY, PACKAGE, "introduced 0, fixed 1.0.1", severity=CRITICAL,
                                      aliases=["CVE-2024-1"]), osv_record(WAIVED, PACKAGE))
     admin.must("POST", "/waivers", {"advisory": WAIVED, "reason": "not reachable"})
-    wait_until("the record of the download", lambda: site.unrecorded().must("GET", AFFECTED)["downloads"]["total"],
-               pause=0.2)
+    wait_until("the record of the download",
+               lambda: site.unrecorded().must("GET", AFFECTED)["downloads"]["total"], pause=0.2)
     (folder / "registry.json").write_text(json.dumps(DOCUMENT))
     (folder / "osv.zip").write_bytes(osv_zip([osv_record("GHSA-gggg-hhhh-jjjj", "unused")]))
     site.must_run("config apply -f registry.json")
@@ -46,11 +46,11 @@ def tour(site):
     admin.must("POST", "/cluster/upgrade/hold")
     admin.must("POST", "/cluster/upgrade/finalize")
     admin.repo("PATCH", "/artifactory/api/metadata/released/other/b.txt", b'{"props": {"team": "x"}}')
-    admin.must("PUT", "/repositories/advised/storages/brief", {"type": "fs", "path": f"{site.node.dir}/brief"})
+    storage = "/repositories/advised/storages/brief"
+    admin.must("PUT", storage, {"type": "fs", "path": f"{site.node.dir}/brief"})
     provider = f"/auth-providers/{admin.must('GET', '/auth-providers')['providers'][0]['id']}"
     admin.must("PUT", provider, admin.must("GET", provider))
     site.pages(["/settings/cooldown", "/settings/http_client", "/advisories", "/advisory-sources",
-                "/advisory-matches", "/repositories/npm-proxy/advisory-preview?refuse_from=high", "/cluster/view",
-                "/backups/continuous", "/presets/office", "/storages/second",
-                "/repositories/advised/storages/brief"])
-    admin.must("DELETE", "/repositories/advised/storages/brief")
+                "/advisory-matches", "/repositories/npm-proxy/advisory-preview?refuse_from=high",
+                "/cluster/view", "/backups/continuous", "/presets/office", "/storages/second", storage])
+    admin.must("DELETE", storage)

@@ -402,10 +402,12 @@ def test_the_shipped_log_of_the_release_restores(release, tmp_path_factory):
         first.node.kill()
 
         successor.start().admin.must("PUT", "/storages/backups", storage)
-        successor.must_run(f"backup restore backups --keep-storages --key-file '{first.node.data}/cluster.key'")
+        key_file = f"{first.node.data}/cluster.key"
+        successor.must_run(f"backup restore backups --keep-storages --key-file '{key_file}'")
         client = successor.client(token=token)
         assert [client.get(f"/files/in-the-{place}").body for place in ("base", "log")] == [b"1", b"2"]
-        assert [t["label"] for t in successor.sign_in(USER).must("GET", "/auth/tokens")["tokens"]] == ["in the log"]
+        tokens = successor.sign_in(USER).must("GET", "/auth/tokens")["tokens"]
+        assert [listed["label"] for listed in tokens] == ["in the log"]
 
 
 def test_the_release_refuses_a_newer_schema(release, tmp_path):
