@@ -3,20 +3,15 @@
  * progress: rewrite, rows, percent. */
 #include <string.h>
 
-#include "pantera/base/clock.h"
 #include "pantera/meta/upgrade.h"
 #include "src/jobs/job.h"
 
-/* Pauses for as long as the step took, so that clients have at least half of the writer's time. */
 static enum err rewrite_step(struct job *j, struct why *why)
 {
-    uint64_t began_ms = clock_mono_ms();
     enum err e = job_propose(j, "rewrite.step", json_object(), NULL, why);
 
     if (e != OK && e != ERR_NOT_LEADER && e != ERR_OUTCOME_UNKNOWN)
         return e;
-    uv_update_time(&j->worker.loop.uv);
-    job_pause(j, (unsigned)(clock_mono_ms() - began_ms));
     return job_step(j, why);
 }
 

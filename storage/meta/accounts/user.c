@@ -12,6 +12,7 @@
 #include "pantera/base/typed.h"
 #include "pantera/meta/accounts/role.h"
 #include "pantera/meta/accounts/trust.h"
+#include "pantera/meta/time.h"
 #include "storage/meta/accounts/admin.h"
 #include "storage/meta/accounts/sessions.h"
 #include "storage/meta/accounts/token_end.h"
@@ -363,7 +364,7 @@ enum err op_user_enable(struct txn *t, const json_t *args, json_t **ret_result, 
 
 enum err op_user_erase(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
-    int64_t due = txn_now(t) + arg_int(args, "after_ms", 0);
+    int64_t due = txn_date(t) + arg_int(args, "after_ms", 0);
     json_t *disable = json_pack("{s:O?, s:b}", "name", json_object_get(args, "name"), "enabled", 0);
     enum err e = op_user_enable(t, disable, ret_result, why);
     json_decref(disable);
