@@ -205,7 +205,7 @@ static void execute_one(const struct batch *b, struct meta *meta, struct outcome
 {
     uint64_t began_us = clock_mono_us();
     /* The operation changes its arguments, and it may have to run again in another batch. */
-    o->err = meta_batch_run(meta, o->op, json_copy(o->args), b->now_ms, b->key, &o->result, &o->why);
+    o->err = meta_batch_run(meta, o->op, json_deep_copy(o->args), b->now_ms, b->key, &o->result, &o->why);
     uint64_t took_us = clock_mono_us() - began_us;
     if (took_us >= SLOW_OPERATION_US)
         log_warn("cluster", "%s took %llu ms; other writes had to wait", o->op,

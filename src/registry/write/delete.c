@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Deletes an artifact or a folder. gc.c deletes objects that have no name
+/* Deletes an artifact or a folder. garbage.c deletes objects that have no name
  * any more. */
 #include <stdlib.h>
 

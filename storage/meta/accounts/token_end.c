@@ -2,12 +2,11 @@
 /* Ends many tokens with one row. A busy service account has hundreds of thousands of tokens, and its access
  * must end at once. So each token carries the value that a counter had when the token was made. An end raises
  * the counter, and stores the new value for the user or the trust rule: all tokens below it are revoked.
- * token_sweep.c changes the rows of the tokens later.
- *
- * While an upgrade is held, older nodes know no ends, so each row is changed at once. */
+ * token_sweep.c changes the rows of the tokens later. */
 #include "storage/meta/accounts/token_end.h"
 
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/internal.h"
 
 struct sql *token_query_read(struct meta_reader *r, const char *text, const char *old_text)
 {
@@ -19,9 +18,15 @@ struct sql *token_query_txn(struct txn *t, const char *text, const char *old_tex
     return sql_txn(t, txn_has(t, "token_end") ? text : old_text);
 }
 
+/* While an upgrade is held, older nodes know no ends. A restore has no budget, and compares plain rows. */
+static bool changes_each_row(struct txn *t)
+{
+    return !txn_has(t, "token_end") || !t->meta;
+}
+
 void tokens_end(struct txn *t, const char *user, const char *family)
 {
-    if (!txn_has(t, "token_end")) {
+    if (changes_each_row(t)) {
         check(sql_do(t,
                      "UPDATE token SET revoked_ms = ?1 WHERE user = ?2 AND ?3 IN ('', family) "
                      "AND revoked_ms IS NULL AND ifnull(expires_ms > ?1, true)",
@@ -38,7 +43,7 @@ void tokens_end(struct txn *t, const char *user, const char *family)
 
 void tokens_forget(struct txn *t, const char *user)
 {
-    if (!txn_has(t, "token_end")) {
+    if (changes_each_row(t)) {
         /* No list shows the expired tokens of jobs, so they can wait for the sweep. */
         check(sql_do(t,
                      "DELETE FROM token WHERE user = ? AND (family GLOB 'trust/*' AND expires_ms <= ?) IS "

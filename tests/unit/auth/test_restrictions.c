@@ -123,6 +123,8 @@ static const struct example {
       "", REVOKED " OR id = 'r2'", "r1", NULL },
     { NEW_TOKEN "('ann', 'a', 'access', NULL, 2, 9000, 2), ('ann', 'g1', 'refresh', 'g', 2, 9000, 3)",
       "an access token of 'ann' was revoked", REVOKED, "a,g1", NULL },
+    { "INSERT INTO token_end VALUES ('ann', 'trust/r', 1, 2, 0, false)", "", REVOKED, "job",
+      NEW_TOKEN "('ann', 'job', 'api', 'trust/r', 1, 9000, NULL)" },
     { "UPDATE signing_key SET kid = 'k2'", "the key that signs tokens was replaced",
       "SELECT group_concat(kid) FROM signing_key", "k2", NULL },
     { "UPDATE repo_key SET id = 'K2'", "the signing key K1 of 'libs' was deleted",
