@@ -89,6 +89,8 @@ static void write_value(void *arg)
                                      .home = &c->node->home,
                                      .on_done = on_done,
                                      .arg = c };
+    if (chance(4) == 0)
+        json_object_set_new(c->proposal.args, "background", json_true());
     if (c->node->group)
         groups_fence(c->proposal.args, c->epoch);
     cluster_propose(c->node->cluster, &c->proposal);
