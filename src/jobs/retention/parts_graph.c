@@ -81,12 +81,11 @@ static void subject_set(struct parts_plan *plan, struct part_node *companion, co
     need_add(plan, companion, companion->subject);
 }
 
-static int by_blob(const void *left, const void *right)
+static int by_digest(const void *left, const void *right)
 {
-    int64_t a = (*(struct part_node *const *)left)->part.blob;
-    int64_t b = (*(struct part_node *const *)right)->part.blob;
+    const struct part_node *a = *(struct part_node *const *)left, *b = *(struct part_node *const *)right;
 
-    return (a > b) - (a < b);
+    return memcmp(a->part.sha256, b->part.sha256, sizeof a->part.sha256);
 }
 
 static bool is_name(const struct part_node *node)
@@ -101,9 +100,9 @@ static void names_link(struct parts_plan *plan)
 
     for (unsigned i = 0; i < plan->count; i++)
         nodes[i] = &plan->nodes[i];
-    qsort((void *)nodes, plan->count, sizeof(struct part_node *), by_blob);
+    qsort((void *)nodes, plan->count, sizeof(struct part_node *), by_digest);
     for (unsigned first = 0, end = 0; first < plan->count; first = end) {
-        while (end < plan->count && nodes[end]->part.blob == nodes[first]->part.blob)
+        while (end < plan->count && by_digest((void *)&nodes[end], (void *)&nodes[first]) == 0)
             end++;
         for (unsigned part = first; part < end; part++)
             for (unsigned name = first; !is_name(nodes[part]) && name < end; name++)

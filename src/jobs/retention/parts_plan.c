@@ -23,9 +23,10 @@ static uint64_t rows_hash(const struct parts_plan *plan)
     sha256_begin(&state);
     for (unsigned i = 0; i < plan->count; i++) {
         const struct part_node *node = &plan->nodes[i];
-        const int64_t facts[] = { node->part.blob, node->part.rested, node->part.rule != NULL,
-                                  node->is_marked, node->is_gone,     node->is_newer_than_mark };
+        const int64_t facts[] = { node->part.rested, node->part.rule != NULL, node->is_marked, node->is_gone,
+                                  node->is_newer_than_mark };
         sha256_more(&state, node->part.path, strlen(node->part.path) + 1);
+        sha256_more(&state, node->part.sha256, sizeof node->part.sha256);
         sha256_more(&state, facts, sizeof facts);
     }
     sha256_end(&state, digest);

@@ -8,6 +8,7 @@
 #include "pantera/meta/artifacts/contents_queue.h"
 #include "pantera/meta/policy/notation.h"
 #include "pantera/meta/policy/range.h"
+#include "storage/meta/artifacts/same_bytes.h"
 #include "storage/meta/sql.h"
 
 /* Of a repository r and an artifact a. */
@@ -29,11 +30,13 @@ static bool is_platform_of_index(struct meta_reader *r, const struct contents_ho
     return found;
 }
 
+#define EQUAL_BLOBS BLOBS_WITH("(SELECT sha256 FROM blob WHERE id = ?1)")
+
 static void tags_read(struct meta_reader *r, struct arena *a, int64_t blob_id, struct contents_holder *h)
 {
     struct sql *q =
         sql_read(r, "SELECT substr(path, length(?3) + 1) FROM artifact INDEXED BY artifact_by_blob "
-                    "WHERE blob_id = ?1 AND repo_id = ?2 AND path > ?3 AND path < ?3 || '~'");
+                    "WHERE blob_id IN " EQUAL_BLOBS " AND repo_id = ?2 AND path > ?3 AND path < ?3 || '~'");
 
     sql_bind(q, "iis", blob_id, h->repo_id, arena_printf(a, "%s%s", h->name, type_versions(h->type)));
     while (sql_row(q)) {

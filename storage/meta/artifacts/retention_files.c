@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "pantera/base/json.h"
+#include "pantera/base/text.h"
 #include "pantera/meta/artifacts/retention.h"
 #include "storage/meta/sql.h"
 
@@ -13,7 +14,8 @@
 #define FILES "a.repo_id = ?1 AND a.name = ?2 AND a.doc IS NOT NULL AND instr(a.path, ?3) > 0"
 #define SELECT_FILES(replaced_serial)                                                                        \
     "SELECT a.path, a.version, " FOLDER " AS folder, a.size, a.created_ms, a.modified_ms, "                  \
-    "(SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), a.blob_id, "                    \
+    "(SELECT day FROM download WHERE repo_id = a.repo_id AND path = a.path), "                               \
+    "(SELECT sha256 FROM blob WHERE id = a.blob_id), "                                                       \
     "a.doc, " replaced_serial " FROM artifact a WHERE "
 #define PACKAGE_FILES(replaced_serial)                                                                       \
     SELECT_FILES(replaced_serial) FILES " ORDER BY folder, a.version, a.doc"
@@ -42,10 +44,10 @@ static struct retention_file *files_take(struct sql *q, struct arena *a, unsigne
             .changed_ms = sql_int(q, 5),
             .order_ms = sql_int(q, 5),
             .downloaded_ms = sql_int(q, 6) * DAY_MS,
-            .blob = sql_int(q, 7),
             .serial = sql_int(q, has_serial ? 9 : 8),
             .is_serial_exact = has_serial || sql_int(q, 4) == sql_int(q, 5),
         };
+        sql_digest(q, 7, list[count - 1].sha256, sizeof list->sha256);
     }
     sql_end(q);
     *ret_count = count;
@@ -80,13 +82,13 @@ static void dates_order(struct arena *a, struct retention_file *files, unsigned 
 
 /* A tag is a second name of a file, which clients then fetch by its own name. So a download counts for all
  * files of the package with the same bytes. */
-static void downloads_share(struct meta_reader *r, struct arena *a, const struct retention *t,
-                            const char *package, struct retention_file *files, unsigned count)
+static void downloads_share(struct meta_reader *r, const struct retention *t, const char *package,
+                            struct retention_file *files, unsigned count)
 {
     struct sql *q =
-        sql_read(r, "SELECT a.blob_id, max(d.day) FROM artifact a CROSS JOIN download d "
-                    "ON d.repo_id = a.repo_id AND d.path = a.path "
-                    "WHERE a.repo_id = ? AND a.name = ? AND a.doc IS NOT NULL GROUP BY +a.blob_id");
+        sql_read(r, "SELECT lower(hex(b.sha256)), max(d.day) FROM artifact a CROSS JOIN download d "
+                    "ON d.repo_id = a.repo_id AND d.path = a.path CROSS JOIN blob b ON b.id = a.blob_id "
+                    "WHERE a.repo_id = ? AND a.name = ? AND a.doc IS NOT NULL GROUP BY b.sha256");
     json_t *days = json_object();
 
     sql_bind(q, "is", t->repo_id, package);
@@ -94,8 +96,9 @@ static void downloads_share(struct meta_reader *r, struct arena *a, const struct
         json_object_set_new(days, sql_str(q, 0, NULL), json_integer(sql_int(q, 1)));
     sql_end(q);
     for (unsigned i = 0; i < count; i++) {
-        const json_t *day = json_object_get(days, arena_printf(a, "%lld", (long long)files[i].blob));
-        files[i].downloaded_ms = json_integer_value(day) * DAY_MS;
+        char hex[65];
+        hex_encode(files[i].sha256, sizeof files[i].sha256, hex);
+        files[i].downloaded_ms = json_integer_value(json_object_get(days, hex)) * DAY_MS;
     }
     json_decref(days);
 }
@@ -110,7 +113,7 @@ struct retention_file *retention_files(struct meta_reader *r, struct arena *a, c
     struct retention_file *files = files_take(q, a, ret_count);
     dates_order(a, files, *ret_count);
     if (*t->folder)
-        downloads_share(r, a, t, package, files, *ret_count);
+        downloads_share(r, t, package, files, *ret_count);
     return files;
 }
 

@@ -5,6 +5,7 @@
 
 #include "pantera/meta/artifacts/retention.h"
 #include "storage/meta/artifacts/objects.h"
+#include "storage/meta/artifacts/same_bytes.h"
 #include "storage/meta/ops.h"
 
 unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct retention *t,
@@ -13,7 +14,7 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
     struct retention_part *list = NULL;
     unsigned n = 0;
     struct sql *q =
-        sql_read(r, "SELECT a.path, b.store, b.key, a.size, a.modified_ms, a.blob_id, "
+        sql_read(r, "SELECT a.path, b.store, b.key, a.size, a.modified_ms, b.sha256, "
                     "a.doc IS NULL, instr(a.path, ?4) > 0, ifnull(d.day, 0), ifnull(d.used_ms, 0) "
                     "FROM artifact a "
                     "JOIN blob b ON b.id = a.blob_id "
@@ -30,9 +31,9 @@ unsigned retention_parts(struct meta_reader *r, struct arena *a, const struct re
                                     .changed_ms = sql_int(q, 4),
                                     .downloaded_ms = sql_int(q, 8) * DAY_MS,
                                     .used_ms = sql_int(q, 9),
-                                    .blob = sql_int(q, 5),
                                     .hidden = sql_int(q, 6) != 0,
                                     .version = sql_int(q, 7) != 0 };
+        sql_digest(q, 5, p.sha256, sizeof p.sha256);
         struct retention_facts facts = { p.path, INT64_MAX, p.changed_ms, p.downloaded_ms };
         p.rested = p.changed_ms < now_ms - DAY_MS && p.used_ms < now_ms - DAY_MS &&
                    p.downloaded_ms + DAY_MS < now_ms;
@@ -72,13 +73,15 @@ unsigned retention_part_owners(struct meta_reader *r, struct arena *a, const str
 }
 
 const char *retention_named_part(struct meta_reader *r, struct arena *a, const struct retention *t,
-                                 const char *package, int64_t blob)
+                                 const char *package, const unsigned char sha256[32])
 {
-    struct sql *q = sql_read(r, "SELECT path FROM artifact INDEXED BY artifact_by_blob WHERE blob_id = ?1 "
-                                "AND repo_id = ?2 AND path > ?3 || '/_' AND path < ?3 || ?4 "
-                                "AND doc IS NOT NULL LIMIT 1");
+    struct sql *q =
+        sql_read(r, "SELECT path FROM artifact INDEXED BY artifact_by_blob "
+                    "WHERE repo_id = ?2 AND path > ?3 || '/_' AND path < ?3 || ?4 AND doc IS NOT NULL "
+                    "AND blob_id IN " BLOBS_WITH("?1") " LIMIT 1");
 
-    sql_bind(q, "iiss", blob, t->repo_id, package, t->folder); /* parts sort before the folder of versions */
+    /* Parts sort before the folder of versions. */
+    sql_bind(q, "biss", (const void *)sha256, (size_t)32, t->repo_id, package, t->folder);
     const char *path = sql_row(q) ? sql_str(q, 0, a) : NULL;
     sql_end(q);
     return path;

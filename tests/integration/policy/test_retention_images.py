@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from backups import wait_job
+from backups import folder_storage, wait_job
 from fake_clock import backdate, stopped_replica
 from oci import (
     DEST,
@@ -91,8 +91,16 @@ class Registry:
         backdate(self.node, 10)
         self.client.close()
 
+    def configure(self, **config):
+        self.client.must("PATCH", "/repositories/images", {"repo": config})
+
+    def change_storage(self, tmp_path):
+        """The files that exist stay in the old storage."""
+        folder_storage(self.client, tmp_path, "second")
+        self.configure(storage="second")
+
     def start(self, rules):
-        make_repo(self.client, "images", retention=rules)
+        self.configure(retention=rules)
         return self.client.must("POST", "/retention", status=(202,))["id"]
 
     def wait(self, job):
@@ -105,7 +113,7 @@ class Registry:
 
     def run_as_previewed(self, rules):
         """Checks that the run deletes exactly the files and bytes of its preview, and returns that."""
-        make_repo(self.client, "images", retention=rules)
+        self.configure(retention=rules)
         before, items = self.paths(), self.client.must("GET", "/repositories/images/retention")["items"]
         progress = self.run(rules)
         shown = [path for item in items for path in (item["path"], *item.get("parts", ()))]
@@ -197,6 +205,37 @@ def test_a_mark_of_release_0_4_counts(registry, has_image):
         registry.client.must("DELETE", "/repositories/images/packages", {"path": "app"}, status=(200, 204))
     registry.run_as_previewed(OLD_TAGS)
     assert registry.paths() == set()
+
+
+def split_tag(registry, tmp_path):
+    """Leaves the tag 1.0 in another storage than its manifest, as a relocation that was cancelled can."""
+    image = registry.push("rc", b"layer")
+    registry.change_storage(tmp_path)
+    registry.push("1.0", b"layer", name="other")
+    with stopped_replica(registry.node) as db:
+        db.execute("UPDATE artifact SET path = 'app/_tags/1.0', name = 'app' WHERE path = 'other/_tags/1.0'")
+    registry.client.close()
+    registry.client.must("DELETE", "/repositories/images/packages", {"path": "other"}, status=(200, 204))
+    registry.age()
+    return image
+
+
+def test_a_tag_in_another_storage_keeps_and_releases_its_manifest(registry, tmp_path):
+    split_tag(registry, tmp_path)
+    before = registry.paths()
+    registry.run_as_previewed([{"match": "*/_tags/rc", "older_than": "5d"}])
+    assert {path for path in registry.paths() if path.startswith("app/")} == before - {"app/_tags/rc"}
+    registry.run_as_previewed(OLD_TAGS)
+    assert registry.paths() == set()
+
+
+def test_a_pull_by_digest_counts_for_a_tag_in_another_storage(registry, tmp_path):
+    image = split_tag(registry, tmp_path)
+    expect(registry.client, "GET", f"/v2/images/app/manifests/{sha(image)}", 200)
+    wait_until("the download", lambda: registry.select("SELECT 1 FROM download WHERE count > 0"))
+    registry.configure(retention=OLD_TAGS)
+    items = registry.client.must("GET", "/repositories/images/retention")["items"]
+    assert {item["version"] for item in items if item["downloaded"]} == {"rc", "1.0"}
 
 
 def test_a_push_keeps_what_it_has_found_or_mounted(registry):

@@ -45,10 +45,10 @@ struct retention_file {
     const char *folder;         /* tells packages of the same name apart; without a version it is `path` */
     int64_t size, created_ms, changed_ms;
     int64_t downloaded_ms; /* the day; 0: not known */
-    int64_t blob;          /* equal for equal bytes */
     int64_t serial;        /* rises with each commit of a file (retention_serial) */
     bool is_serial_exact;  /* false: an older release may have replaced the file after this serial */
     int64_t order_ms;      /* changed_ms, lowered if a later commit has an earlier date; only for ranks */
+    unsigned char sha256[32];
 };
 
 /* What the rules ask about a version, a build or a part. */
@@ -112,7 +112,8 @@ const char *retention_objection(struct arena *a, const struct retention *t, cons
 /* A file that can belong to several versions, such as a layer of an image, or a version's name. */
 struct retention_part {
     const char *path, *store, *key;
-    int64_t size, changed_ms, blob; /* blob: equal for equal bytes */
+    unsigned char sha256[32];
+    int64_t size, changed_ms;
     int64_t downloaded_ms, used_ms; /* the day and the moment of the last use; 0: not known */
     bool hidden, version;
     bool rested; /* neither changed nor downloaded for a day, so no push or pull is under way */
@@ -126,7 +127,7 @@ unsigned retention_part_owners(struct meta_reader *r, struct arena *a, const str
                                const char *prefix, const char *after, unsigned limit, const char **ret);
 /* The path of the visible part that a version with these bytes names, or NULL. */
 const char *retention_named_part(struct meta_reader *r, struct arena *a, const struct retention *t,
-                                 const char *package, int64_t blob);
+                                 const char *package, const unsigned char sha256[32]);
 /* True if the file exists, and nobody has changed or used it within the last hour. A commit that expects such
  * a part notes a use, which keeps retention from it for a day. */
 bool file_is_idle(struct meta_reader *r, int64_t repo_id, const char *path, int64_t now_ms);
