@@ -101,18 +101,42 @@ unsigned voters_answering_but(struct cluster *c, int id)
     return count;
 }
 
+static bool voter_is_sound(struct cluster *c, int id)
+{
+    const struct peer *p = peer_find(c, id);
+
+    if (!voter_answers(c, id) || member_stands_aside(c, id) ||
+        health_of(c, id)->inspection == INSPECTION_FLAWED)
+        return false;
+    return id == c->options->id || (!p->hello.diverged && !p->chain.forked_at && !p->pace.hangs);
+}
+
 int sound_voter_but(struct cluster *c, int id)
 {
-    for (unsigned i = 0; i < c->raft.configuration.n; i++) {
-        int other = member_id(c, i);
-        const struct peer *p = peer_find(c, other);
-        if (other == id || !voter_answers(c, other) || member_stands_aside(c, other) ||
-            health_of(c, other)->inspection == INSPECTION_FLAWED)
-            continue;
-        if (other == c->options->id || (!p->hello.diverged && !p->chain.forked_at))
-            return other;
-    }
+    for (unsigned i = 0; i < c->raft.configuration.n; i++)
+        if (member_id(c, i) != id && voter_is_sound(c, member_id(c, i)))
+            return member_id(c, i);
     return 0;
+}
+
+static bool would_lead_sooner(const struct peer *p, const struct peer *other)
+{
+    return p->pace.slow != other->pace.slow ? !p->pace.slow : p->applied > other->applied;
+}
+
+/* libraft would choose by the log, which stays current even if a member's writer stands still. */
+int successor_choose(struct cluster *c)
+{
+    const struct peer *best = NULL;
+
+    for (unsigned i = 0; i < c->raft.configuration.n; i++) {
+        int id = member_id(c, i);
+        if (id == c->options->id || !voter_is_sound(c, id))
+            continue;
+        if (!best || would_lead_sooner(peer_find(c, id), best))
+            best = peer_find(c, id);
+    }
+    return best ? best->id : 0;
 }
 
 /* --- standing aside --- */
@@ -166,7 +190,7 @@ static void hand_over_if_unfit(struct cluster *c)
 
     if (!reason || c->change_busy || clock_mono_us() < c->hand_over_at_us)
         return;
-    int successor = sound_voter_but(c, c->options->id);
+    int successor = successor_choose(c);
     if (!successor)
         return;
     log_warn("cluster", "node %d shall lead, because %s", successor, reason);

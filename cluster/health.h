@@ -39,6 +39,7 @@ bool peer_is_voter(struct cluster *c, const struct peer *p); /* and not this nod
 bool voter_answers(struct cluster *c, int id);
 unsigned voters_answering_but(struct cluster *c, int id);
 int sound_voter_but(struct cluster *c, int id); /* one that answers and can serve; 0: none */
+int successor_choose(struct cluster *c);        /* the sound voter that should lead next; 0: none */
 bool member_stands_aside(struct cluster *c, int id);
 bool member_takes_no_log(struct cluster *c, int id);
 

@@ -129,6 +129,7 @@ struct peer {
     bool leaving;
     struct pace {
         bool slow;                   /* gets no lease because it delays writes (pace.c) */
+        bool hangs;                  /* it reports that its writer does (writer.c) */
         uint64_t index, proposed_us; /* the entry whose time is being measured; index 0: none */
         uint64_t usual_us;           /* the moving average of those times */
         uint64_t debt_us;
@@ -387,6 +388,7 @@ void forward_answer(struct cluster *c, struct proposal *p);
 void pace_committed(struct cluster *c, uint64_t index, uint64_t proposed_us);
 void pace_applied(struct cluster *c, struct peer *p, uint64_t now_us); /* after p->applied has grown */
 void pace_step(struct cluster *c, uint64_t now_us);
+bool pace_withholds_lease(struct cluster *c, const struct peer *p);
 
 /* lease.c */
 void lease_elected(struct cluster *c);

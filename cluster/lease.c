@@ -216,12 +216,14 @@ bool lease_pong(struct cluster *c, int from, const void *data, size_t size)
     p->promise_until_us = our_time + shorter(promise_us(c));
     p->hello.health.disk = disk;
     agreement_report_read(c, p, &at);
+    p->pace.hangs = cursor_left(&at) > 0 && cursor_u8(&at); /* older versions do not send it */
     if (applied > p->applied && !p->chain.forked_at)
         p->applied = applied;
     pace_applied(c, p, clock_mono_us());
     lease_refresh(c);
     if (!lease_leader_valid(c) || !agreement_confirms_leader(c) || !node_is_member(c, from, NULL) ||
-        upgrade_pauses_reads(c) || p->pace.slow || p->chain.forked_at || member_stands_aside(c, from))
+        upgrade_pauses_reads(c) || pace_withholds_lease(c, p) || p->chain.forked_at ||
+        member_stands_aside(c, from))
         return true;
     uint64_t reached = agreement_is_on(c) ? p->chain.matched : p->applied;
     if (reached >= c->acked_index)
@@ -272,7 +274,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     uint64_t term = cursor_u64(&at), leader_time = cursor_u64(&at);
     if (at.bad)
         return false;
-    if (!node_follows(c, from, term) || writer_hangs(c)) /* writes do not wait for a silent member */
+    if (!node_follows(c, from, term))
         return true;
     if (c->lease_term != term) { /* a new term ends older leases */
         atomic_store(&c->current_until_us, 0);
@@ -289,6 +291,7 @@ bool lease_ping(struct cluster *c, int from, const void *data, size_t size)
     buf_u64(&b, node_applied(c));
     buf_u8(&b, (uint8_t)disk_state(c->disk));
     agreement_report_write(c, &b);
+    buf_u8(&b, writer_hangs(c));
     peer_send(c, from, FRAME_PONG, b.data, b.length);
     buf_free(&b);
     return true;

@@ -345,6 +345,7 @@ static void on_transferred(struct raft_transfer *req)
 static bool transfer_possible(struct cluster *c, int id, struct why *why)
 {
     const struct raft_configuration *conf = &c->raft.configuration;
+    const struct peer *p = peer_find(c, id);
     bool there = false;
     unsigned voters = 0;
     for (unsigned i = 0; i < conf->n; i++) {
@@ -357,7 +358,7 @@ static bool transfer_possible(struct cluster *c, int id, struct why *why)
         fail(why, ERR_CONFLICT, "node %d leads already", id);
     else if (id && !there)
         fail(why, ERR_CONFLICT, "node %d is not a member that could lead", id);
-    else if (id && (!peer_find(c, id) || !peer_find(c, id)->up || member_stands_aside(c, id)))
+    else if (id && (!p || !p->up || p->pace.hangs || member_stands_aside(c, id)))
         fail(why, ERR_CONFLICT, "node %d cannot lead now: see `pantera cluster status`", id);
     else
         return true;
@@ -401,8 +402,9 @@ void members_hand_over(struct cluster *c)
             handing_ends(c, fail(&why, ERR_CONFLICT, "a write is under way and does not end"), &why);
     } else {
         c->handing = false;
+        int successor = c->handing_to ? c->handing_to : successor_choose(c);
         lease_release(c);
-        int status = guard_transfer(&c->guard, (raft_id)c->handing_to, on_transferred);
+        int status = guard_transfer(&c->guard, (raft_id)successor, on_transferred);
         if (status == 0)
             return;
         c->transferring = false;

@@ -621,7 +621,7 @@ void node_stop_step(struct cluster *c)
         if (!c->transferring) {
             c->transferring = true;
             lease_release(c);
-            if (guard_transfer(&c->guard, 0, on_transferred))
+            if (guard_transfer(&c->guard, (raft_id)successor_choose(c), on_transferred))
                 c->transferring = false;
         }
         return;

@@ -9,7 +9,9 @@
  *   debt reaches 2 s → slow: gets no more leases, and answers 503 when its last one has run out
  *   debt is 0 again  → gets leases
  *
- * This never happens to more members than a majority can do without: every write waits for a majority, so it
+ * A member whose writer hangs gets no lease either, without any measuring.
+ *
+ * Neither happens to more members than a majority can do without: every write waits for a majority, so it
  * would only take them away from clients. */
 #include "cluster/internal.h"
 #include "pantera/base/log.h"
@@ -111,4 +113,18 @@ void pace_step(struct cluster *c, uint64_t now_us)
         slow += p->pace.slow;
     }
     atomic_store(&c->f_slow, slow);
+}
+
+static bool majority_can_write(struct cluster *c)
+{
+    unsigned count = !writer_hangs(c);
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        count += peer_is_voter(c, p) && voter_answers(c, p->id) && !p->pace.hangs;
+    return 2 * count > voters_count(c);
+}
+
+bool pace_withholds_lease(struct cluster *c, const struct peer *p)
+{
+    return p->pace.slow || (p->pace.hangs && majority_can_write(c));
 }

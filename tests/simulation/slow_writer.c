@@ -5,6 +5,7 @@
 #include "tests/simulation/scenario.h"
 
 enum { WAKE_UP_MAX = 150, SLOW_WRITE = 3 * SECOND, HANGING_WRITE = 14 * SECOND, HANDED_OVER = 9 * SECOND };
+enum { DEBT_FORGIVEN = 6 * SECOND }; /* a member that was slow under the last fault has a lease again */
 
 /* --- the thread --- */
 
@@ -109,7 +110,7 @@ static void check_hanging_write(struct machine *leader)
 
 void writer_check_stalls(void)
 {
-    run_until(world.now_us + SECOND);
+    run_until(world.now_us + DEBT_FORGIVEN);
     struct machine *leader = member_find(true);
 
     if (!leader) {

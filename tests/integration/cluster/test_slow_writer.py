@@ -12,6 +12,7 @@ from pantera import Patient, wait_until
 from replicas import check_replicas
 
 SLOW_SECONDS = 3
+HANGS_AFTER_SECONDS = 8
 ROLE = {"permissions": {}}
 
 
@@ -89,3 +90,30 @@ def test_a_leader_whose_writer_hangs_hands_over(cluster, admin):
     assert admin.get("/files/later").body == b"later"
     assert b"a write to the replica of this node does not end" in hanging.log()
     check_replicas(cluster)
+
+
+def test_reads_go_on_while_every_writer_hangs(cluster, admin):
+    term = admin.must("GET", "/cluster")["term"]
+
+    with ThreadPoolExecutor() as pool, contextlib.ExitStack() as stack:
+        for node in cluster.others(admin.node):
+            stack.enter_context(write_lock(node))
+        pool.submit(strict(admin, admin.node).api, "PUT", "/roles/first", ROLE)
+        read_for(admin, cluster.nodes, 1)
+        stack.enter_context(write_lock(admin.node))
+        pool.submit(strict(admin, admin.node).api, "PUT", "/roles/second", ROLE)
+        read_for(admin, cluster.nodes, HANGS_AFTER_SECONDS + SLOW_SECONDS)
+
+    assert admin.must("GET", "/cluster")["term"] == term
+    check_replicas(cluster)
+
+
+@pytest.mark.parametrize("position", [0, 1])
+def test_a_stalled_follower_is_not_chosen_to_lead(cluster, admin, position):
+    followers = cluster.others(admin.node)
+    stalled = followers.pop(position)
+
+    with write_lock(stalled):
+        admin.must("PUT", "/roles/first", ROLE)
+        admin.must("POST", "/cluster/transfer", {})
+        assert admin.at(followers[0]).must("GET", "/cluster")["leader"] == followers[0].id
