@@ -92,6 +92,7 @@ static void answer(struct cluster *c, struct batch *b, enum err all)
         if (all) {
             proposal_finish(c, o->proposal, all, NULL, NULL, 0);
         } else {
+            o->proposal->has_changed = b->changes_size > 0;
             proposal_finish(c, o->proposal, o->err, &o->why, o->result, b->index);
             o->result = NULL;
         }

@@ -27,6 +27,7 @@ void cluster_propose(struct cluster *c, struct proposal *p)
     p->why.text[0] = 0;
     p->result = NULL;
     p->index = 0;
+    p->has_changed = false;
     p->deadline_ms = clock_mono_ms() + (p->timeout_ms ? p->timeout_ms : 10000);
     p->task.run = on_propose;
     atomic_fetch_add(&c->proposals, 1);

@@ -86,8 +86,9 @@ struct proposal {
     /* out */
     enum err err;
     struct why why;
-    json_t *result; /* yours; may be NULL */
-    uint64_t index; /* of the log entry; 0 if nothing had to change */
+    json_t *result;   /* yours; may be NULL */
+    uint64_t index;   /* a replica that has applied this entry shows the outcome */
+    bool has_changed; /* this node has led, and the operation's batch has changed rows */
     /* private */
     struct task task;
     struct proposal *next;

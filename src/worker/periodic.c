@@ -139,7 +139,7 @@ void periodic_again(struct periodic_run *run)
 
 void periodic_again_if_changed(struct periodic_run *run)
 {
-    if (run->proposal.index)
+    if (run->proposal.has_changed)
         periodic_again(run);
     else
         periodic_done(run);

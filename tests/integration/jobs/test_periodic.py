@@ -91,7 +91,7 @@ def test_every_row_is_shown_and_explained(make_node, tmp_path):
     cli = Cli(tmp_path, f"http://127.0.0.1:{node.api_port}")
     cli.login()
     assert len(NAMES) == TABLE.count("\nPERIODIC(")
-    assert wait_row(node.admin(), "tokens", "failing")["interval_ms"] == 30000
+    assert wait_row(node.admin(), "tokens", "failing")["interval_ms"] == 1000
     assert [row["name"] for row in cli.json("job", "periodic")] == NAMES
     lines = {line.split()[0]: line for line in cli("job", "periodic").splitlines()}
     assert "failing" in lines["tokens"] and "a test has set the fault" in lines["tokens"]
@@ -154,6 +154,20 @@ def test_an_idle_node_reports_once(make_node):
     first = wait_row(admin, "jobs", "ok")
     time.sleep(2.5)
     assert rows_of(admin)["jobs"] == first
+
+
+def test_a_sweep_that_changes_nothing_waits_for_its_interval(make_node, tmp_path):
+    admin = make_node().admin()
+    admin.must("PUT", "/storages/old", {"type": "fs", "path": str(tmp_path)})
+    admin.must("PUT", "/repositories/old", {"repo": {"type": "file", "storage": "old"}})
+    admin.put("/old/file", b"garbage keeps the deleted storage alive")
+    admin.must("DELETE", "/repositories/old")
+    admin.must("DELETE", "/storages/old")
+    wait_until("the repository is gone", lambda: not sql(admin.node, "SELECT 1 FROM repo_sweep"))
+
+    before, began = figure_of(admin, "pantera_cluster_operations_total"), time.monotonic()
+    time.sleep(2)
+    assert figure_of(admin, "pantera_cluster_operations_total") - before < 10 * (time.monotonic() - began)
 
 
 def test_indexes_that_cannot_be_written_are_visible_and_caught_up(make_node):
