@@ -31,7 +31,6 @@ struct deletion {
 struct collector {
     struct periodic_run *run;
     json_t *store_failures; /* maps the name of a store to a count */
-    unsigned stuck;         /* objects that the run has stepped over */
     enum err err;           /* the first one */
     struct why why;
     /* the batch */
@@ -136,7 +135,6 @@ static void failure_note(struct collector *c, const struct garbage_row *row, enu
     json_int_t failures = e == ERR_STORE_DOWN ? STORE_FAILURES_MAX : store_failures(c, row->store) + 1;
 
     json_object_set_new(c->store_failures, row->store, json_integer(failures));
-    c->stuck++;
     if (c->err == OK)
         c->err = fail(&c->why, e, "object %s cannot be deleted: %s", row->key, why_text(why, e));
 }
@@ -164,10 +162,8 @@ static void deletion_start(struct collector *c, struct deletion *d, const struct
     struct why why = { "" };
     struct store *store;
 
-    if (store_failures(c, row->store) >= STORE_FAILURES_MAX) {
-        c->stuck++;
+    if (store_failures(c, row->store) >= STORE_FAILURES_MAX)
         return;
-    }
     enum err e = store_ref(registry, row->store, &store, &why);
     if (e != OK) {
         failure_note(c, row, e, &why);
@@ -210,8 +206,14 @@ static void batch_begin(struct periodic_run *run)
         periodic_skip(run);
         return;
     }
+    struct garbage_row last = { 0 };
+    if (c->count) {
+        last = c->rows[c->count - 1];
+        last.key = arena_strdup(&run->arena, last.key);
+    }
     arena_reset(&c->arena);
-    garbage_list(run->worker->reader, &c->arena, before_ms, c->stuck, BATCH_OBJECTS, &c->rows, &c->count);
+    garbage_list(run->worker->reader, &c->arena, before_ms, last.key ? &last : NULL, BATCH_OBJECTS, &c->rows,
+                 &c->count);
     c->next = 0;
     c->deleted_keys = json_in(&c->arena, json_array());
     deletions_start(c);

@@ -8,7 +8,7 @@
  * Threads:   the worker's loop. Callbacks never run inside the call that caused them.
  * Lifetimes: stages and commits do not belong to a request, and continue if the client goes away.
  *            If yours must end with the request, drop it in http_on_end (or use tether.h).
- * Crashes:   the garbage collector deletes objects that never got a name (gc.c).
+ * Crashes:   the garbage collector deletes objects that never got a name (garbage.c).
  *
  *     body → stage_body → [stage_look] → commit_new, commit_put, commit_delete … → commit_run */
 #ifndef PANTERA_STAGE_H

@@ -62,18 +62,20 @@ enum err op_garbage_adopt(struct txn *t, const json_t *args, json_t **ret_result
     return OK;
 }
 
-void garbage_list(struct meta_reader *r, struct arena *a, int64_t before_ms, unsigned skip, unsigned limit,
-                  struct garbage_row **ret, unsigned *ret_count)
+void garbage_list(struct meta_reader *r, struct arena *a, int64_t before_ms, const struct garbage_row *after,
+                  unsigned limit, struct garbage_row **ret, unsigned *ret_count)
 {
-    struct sql *q = sql_read(r, "SELECT key, store FROM garbage WHERE since_ms < ? "
-                                "ORDER BY since_ms LIMIT ? OFFSET ?");
+    struct sql *q = sql_read(r, "SELECT key, store, since_ms FROM garbage WHERE (since_ms, key) > (?, ?) "
+                                "AND since_ms < ? ORDER BY since_ms, key LIMIT ?");
     struct garbage_row *rows = arena_alloc(a, (limit + 1) * sizeof *rows);
     unsigned n = 0;
 
-    sql_bind(q, "iii", before_ms, (int64_t)limit, (int64_t)skip);
+    sql_bind(q, "isii", after ? after->since_ms : INT64_MIN, after ? after->key : "", before_ms,
+             (int64_t)limit);
     while (n < limit && sql_row(q)) {
         rows[n].key = sql_str(q, 0, a);
-        rows[n++].store = sql_str(q, 1, a);
+        rows[n].store = sql_str(q, 1, a);
+        rows[n++].since_ms = sql_int(q, 2);
     }
     sql_end(q);
     *ret = rows;

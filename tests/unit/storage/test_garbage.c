@@ -128,7 +128,7 @@ static void step_collect(struct model *m)
     struct garbage_row *rows;
     unsigned n;
 
-    garbage_list(m->fx.reader, &m->fx.arena, INT64_MAX, 0, 3, &rows, &n);
+    garbage_list(m->fx.reader, &m->fx.arena, INT64_MAX, NULL, 3, &rows, &n);
     for (unsigned i = 0; i < n; i++) {
         assert_int_equal(fx_run(&m->fx, "garbage.done", json_pack("{s:[s]}", "keys", rows[i].key), NULL), OK);
         for (unsigned k = 0; k < m->count; k++)
@@ -183,8 +183,8 @@ static void upload_reserve_is_idempotent(void **state)
     assert_int_equal(fx_reserve(fx, "a", "nowhere", "blobs/00/2"), ERR_NOT_FOUND);
 }
 
-/* Garbage is listed oldest first, not before its grace, and with a skip. */
-static void garbage_list_respects_age_and_skip(void **state)
+/* Garbage is listed oldest first, not before its grace, and behind a given row. */
+static void garbage_list_respects_age_and_position(void **state)
 {
     struct fx_meta *fx = *state;
     struct garbage_row *rows;
@@ -198,14 +198,14 @@ static void garbage_list_respects_age_and_skip(void **state)
         assert_int_equal(fx_reserve(fx, "a", "default", key), OK);
         assert_int_equal(fx_run(fx, "upload.abandon", json_pack("{s:[s]}", "keys", key), NULL), OK);
     }
-    garbage_list(fx->reader, &fx->arena, 12500, 0, 10, &rows, &n);
+    garbage_list(fx->reader, &fx->arena, 12500, NULL, 10, &rows, &n);
     assert_int_equal(n, 3);
     assert_string_equal(rows[0].key, "blobs/00/0");
     assert_string_equal(rows[2].store, "default");
-    garbage_list(fx->reader, &fx->arena, 12500, 2, 10, &rows, &n);
+    garbage_list(fx->reader, &fx->arena, 12500, &rows[1], 10, &rows, &n);
     assert_int_equal(n, 1);
     assert_string_equal(rows[0].key, "blobs/00/2");
-    garbage_list(fx->reader, &fx->arena, 10000, 0, 10, &rows, &n);
+    garbage_list(fx->reader, &fx->arena, 10000, NULL, 10, &rows, &n);
     assert_int_equal(n, 0);
 }
 
@@ -229,7 +229,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_are_in_one_place_through_random_steps),
         cmocka_unit_test_setup_teardown(upload_reserve_is_idempotent, setup, teardown),
-        cmocka_unit_test_setup_teardown(garbage_list_respects_age_and_skip, setup, teardown),
+        cmocka_unit_test_setup_teardown(garbage_list_respects_age_and_position, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -251,7 +251,7 @@ static void alias_stays_while_objects_live_in_it(void **state)
     assert_int_equal(fx_run(fx, "repo.sweep", json_pack("{}"), NULL), OK);
     assert_int_equal(alias_of_store(fx->reader, &fx->arena, "default", &row), OK);
     assert_int_equal(fx_alias(fx, 0, "default", fs("/elsewhere")), ERR_CONFLICT); /* garbage */
-    garbage_list(fx->reader, &fx->arena, INT64_MAX, 0, 9, &rows, &n);
+    garbage_list(fx->reader, &fx->arena, INT64_MAX, NULL, 9, &rows, &n);
     for (unsigned i = 0; i < n; i++)
         assert_int_equal(fx_run(fx, "garbage.done", json_pack("{s:[s]}", "keys", rows[i].key), NULL), OK);
     assert_int_equal(fx_run(fx, "repo.sweep", json_pack("{}"), NULL), OK);

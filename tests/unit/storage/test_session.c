@@ -68,7 +68,7 @@ static unsigned garbage(void)
     struct garbage_row *rows;
     unsigned n;
 
-    garbage_list(fx.reader, &fx.arena, 1 << 30, 0, 100, &rows, &n);
+    garbage_list(fx.reader, &fx.arena, 1 << 30, NULL, 100, &rows, &n);
     return n;
 }
 
