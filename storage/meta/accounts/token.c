@@ -328,10 +328,13 @@ enum err op_token_revoke(struct txn *t, const json_t *args, json_t **ret_result,
         /* Only a revoked access token has a row, until after its expiry. */
         if (!arg_int(args, "expires_ms", 0))
             return fail(why, ERR_BAD_REQUEST, "expires_ms is missing");
-        return sql_do(t,
-                      "INSERT INTO token (user, id, type, created_ms, expires_ms, revoked_ms)"
-                      " VALUES (?1, ?2, 'access', ?3, ?4, ?3) ON CONFLICT DO NOTHING",
-                      "ssii", user, id, txn_now(t), arg_int(args, "expires_ms", 0));
+        e = sql_do(t,
+                   "INSERT INTO token (user, id, type, created_ms, expires_ms, revoked_ms)"
+                   " VALUES (?1, ?2, 'access', ?3, ?4, ?3) ON CONFLICT DO NOTHING",
+                   "ssii", user, id, txn_now(t), arg_int(args, "expires_ms", 0));
+        if (!e && sql_changes(t))
+            token_set_generation(t, user, id);
+        return e;
     }
     if (!token_is_unrevoked(t, user, id, type ? type : "api"))
         return fail(why, ERR_NOT_FOUND, "Token not found");

@@ -14,7 +14,7 @@ enum { STATEMENTS_MOST = 5, NO_FORK = -1 };
 static const struct restriction_rule {
     const char *table, *find, *apply[STATEMENTS_MOST];
     meta_op *operation;
-    int schema;
+    int schema, newest_schema;
     bool can_lock_out, across_forks;
 } rules[] = {
 #define RULE(name, ...) { .table = name, __VA_ARGS__ },
@@ -179,23 +179,25 @@ static enum err copies_open(struct txn *t, const char *path, const char *newest_
     return OK;
 }
 
-static int common_schema(struct txn *t)
+static void schemas_read(struct txn *t, int *ret_common, int *ret_newest)
 {
-    struct sql *q = sql_txn(t, "SELECT min(o.value + 0, n.value + 0) FROM local_state o "
+    struct sql *q = sql_txn(t, "SELECT min(o.value + 0, n.value + 0), n.value + 0 FROM local_state o "
                                "JOIN newest.local_state n USING (name) WHERE name = 'schema'");
-    int schema = sql_row(q) ? (int)sql_int(q, 0) : 0;
+    bool found = sql_row(q);
 
+    *ret_common = found ? (int)sql_int(q, 0) : 0;
+    *ret_newest = found ? (int)sql_int(q, 1) : 0;
     sql_end(q);
-    return schema;
 }
 
 static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct why *why)
 {
     sqlite3 *db = t->connection->db;
-    int schema = common_schema(t);
+    int schema, newest_schema;
     int64_t fork_ms = fork_time(t);
     enum err e = OK;
 
+    schemas_read(t, &schema, &newest_schema);
     if (schema < V0_2) /* the first release with backups */
         return fail(why, ERR_NOT_IMPLEMENTED, "schema %d is too old for a comparison with the newest state",
                     schema);
@@ -203,7 +205,8 @@ static enum err rules_carry(struct txn *t, bool applies, json_t *undone, struct 
           SQLITE_OK);
     connection_exec(db, "BEGIN");
     for (size_t i = 0; e == OK && i < sizeof rules / sizeof *rules; i++)
-        if (rules[i].schema <= schema && (fork_ms == NO_FORK || rules[i].across_forks))
+        if (rules[i].schema <= schema && rules[i].newest_schema <= newest_schema &&
+            (fork_ms == NO_FORK || rules[i].across_forks))
             e = rule_carry(t, &rules[i], undone, why);
     if (e != OK || !applies)
         return e; /* closing the connection rolls back */

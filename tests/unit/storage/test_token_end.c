@@ -161,9 +161,12 @@ static void a_deleted_account_leaves_nothing(void **state)
         job_runs("app", "e");
         assert_string_equal(valid_ids(), "e");
         assert_int_equal(listed_count(), 0);
+        run("token.revoke", json_pack("{s:s, s:s, s:s, s:i}", "user", "ci", "id", "signed-out", "type",
+                                      "access", "expires_ms", LATER_MS));
         sweep_all();
         assert_string_equal(valid_ids(), "e");
-        assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token"), 1);
+        assert_int_equal(token_get(fx.reader, &fx.arena, "ci", "signed-out", &token, NULL), OK);
+        assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token"), 2);
         if (age != HELD)
             assert_int_equal(fx_int(&fx, "SELECT count(*) FROM token_end"), 0);
         fx_meta_close(&fx);
