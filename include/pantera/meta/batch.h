@@ -12,8 +12,10 @@ enum op_flag {
     /* One step of long work. It gets a batch of its own, and yields to other writes. The argument
      * `"background": true` gives this flag to any operation. */
     OP_BACKGROUND = 1 << 0,
-    OP_FREES_SPACE = 1 << 1, /* It runs even if a member's disk is full. */
-    OP_MAY_GATHER = 1 << 2,  /* It may wait a moment for other uploads (ADR 0018). */
+    /* It runs even if a member's disk is full, because it deletes, ends access, or is a small write that a
+     * deletion needs. */
+    OP_FREES_SPACE = 1 << 1,
+    OP_MAY_GATHER = 1 << 2, /* It may wait a moment for other uploads (ADR 0018). */
 };
 unsigned meta_op_flags(const char *op, const json_t *args);
 

@@ -6,6 +6,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from backups import wait_job
+from npm_kit import publish
 from pantera import wait_until
 from replicas import change_replica, check_replicas
 from upstream import Upstream
@@ -113,6 +115,12 @@ def test_all_kinds_of_deletion_work_on_a_full_disk(make_node, small_disk, upstre
     admin.put("/files/folder/a.txt", b"a")
     admin.must("PUT", "/repositories/jars", {"repo": {"type": "maven", "storage": "default"}})
     admin.put("/jars/org/tool/1.0/tool-1.0.jar", b"jar")
+    admin.must("PUT", "/repositories/lib", {"repo": {"type": "npm", "storage": "default"}})
+    for version in "1.0.0", "2.0.0":
+        publish(admin, "ui", version, "lib")
+    admin.must("PUT", "/users/ann", {"pass": "a long enough password", "roles": []})
+    assert node.stop() == 0  # A new process has reserved no key for the shorter index.
+    node.start()
 
     def is_full():
         """Leaves 10 MiB, again after the node has deleted its reserve."""
@@ -126,6 +134,11 @@ def test_all_kinds_of_deletion_work_on_a_full_disk(make_node, small_disk, upstre
     admin.must("DELETE", "/repositories/files/packages", {"path": "folder"})
     admin.must("DELETE", "/repositories/jars/packages/org:tool?version=1.0")
     admin.must("DELETE", "/repositories/cache/cache")
+    admin.must("DELETE", "/repositories/lib/packages/ui?version=1.0.0")
+    admin.must("POST", "/admin/revoke-user/ann")
+    admin.must("POST", "/users/ann/disable")
+    retention = admin.must("POST", "/retention", status=(200, 201, 202))
+    assert wait_job([node], retention["id"], admin.authorization)["state"] == "done"
     admin.get("/files/folder/a.txt", 404)
     admin.get("/jars/org/tool/1.0/tool-1.0.jar", 404)
     assert not is_cached(admin)
