@@ -109,8 +109,8 @@ static void stale_documents_replace(struct txn *t)
         "DELETE FROM local_search_name WHERE id IN (SELECT n.id FROM local_search_stale s "
         "CROSS JOIN local_search_name n ON n.name = s.name WHERE NOT EXISTS "
         "(SELECT 1 FROM artifact a WHERE a.name = s.name COLLATE NOCASE AND a.doc IS NOT NULL))",
-        "INSERT OR IGNORE INTO local_search_name (name) "
-        "SELECT a.name FROM local_search_stale s CROSS JOIN artifact a USING (doc)",
+        ("INSERT OR IGNORE INTO local_search_name (name) "
+         "SELECT a.name FROM local_search_stale s CROSS JOIN artifact a USING (doc)"),
         "DELETE FROM local_search_stale",
     };
 
