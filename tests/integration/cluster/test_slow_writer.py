@@ -112,8 +112,10 @@ def test_reads_go_on_while_every_writer_hangs(cluster, admin):
 def test_a_stalled_follower_is_not_chosen_to_lead(cluster, admin, position):
     followers = cluster.others(admin.node)
     stalled = followers.pop(position)
+    term = admin.must("GET", "/cluster")["term"]
 
     with write_lock(stalled):
         admin.must("PUT", "/roles/first", ROLE)
         admin.must("POST", "/cluster/transfer", {})
-        assert admin.at(followers[0]).must("GET", "/cluster")["leader"] == followers[0].id
+        status = admin.at(followers[0]).must("GET", "/cluster")
+        assert (status["leader"], status["term"]) == (followers[0].id, term + 1)
