@@ -225,7 +225,7 @@ static void refuse(struct http_request *req, enum err e, const struct why *why)
         oci_fail(req, 403, "DENIED",
                  "the tag exists, and the repository's write_policy is once; write_policy_except can free "
                  "tags, such as cosign's sha256-*");
-    else if (e == ERR_CONFLICT)
+    else if (e == ERR_CONFLICT && strstr(why_text(why, e), "exists"))
         oci_fail(req, 403, "DENIED", "the tag exists, and you may not overwrite it");
     else if (e != ERR_NOT_FOUND || oci_repo(req->context))
         oci_fail_as(req, e, why, "MANIFEST_BLOB_UNKNOWN");

@@ -12,6 +12,8 @@ struct named { /* a name that the commit gives to bytes */
     struct upload_file file;
     unsigned char sha256[32];
     bool held;           /* the path has these bytes, or others that stay */
+    bool is_elsewhere;   /* held in another store than the repository's, so no link can use it */
+    bool is_renewed;     /* the path has these bytes, and is written again for a new date */
     struct stage *stage; /* of file.data */
     const char *from;    /* of upload_adopt: a path that has the bytes; else NULL */
 };

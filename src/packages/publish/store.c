@@ -10,6 +10,10 @@
 #include "pantera/base/budget.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
+#include "pantera/meta/artifacts/retention.h"
+#include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/time.h"
 #include "pantera/packages/suite.h"
 #include "pantera/registry/background.h"
 #include "pantera/registry/if_match.h"
@@ -195,6 +199,54 @@ enum err upload_claim_name(struct upload *u, const char *package, struct why *wh
     return reach_has(reach, NULL, package) ? OK : reach_refusal(reach, NULL, package, why);
 }
 
+static bool is_in_other_store(struct publication *p, const struct repo *repo, const char *path)
+{
+    struct repository_row repository;
+    struct artifact_row file;
+
+    return repository_get(p->worker->reader, &p->upload.arena, repo->name, &repository) == OK &&
+           artifact_get(p->worker->reader, &p->upload.arena, repo->id, path, &file) == OK &&
+           strcmp(file.store, repository.store) != 0;
+}
+
+/* Retention must not delete what a client has just pushed again. So a tag gets a new date, and an idle part
+ * needs a commit that expects it, which notes a use. Imports change nothing when they are repeated.
+ * Returns true if the held file needs a commit. */
+static bool held_refresh(struct publication *p, const struct repo *repo, struct named *n)
+{
+    const char *tags_folder = type_versions(repo->type);
+
+    if (!*tags_folder || !p->req || p->origin)
+        return false;
+    if (strstr(n->file.path, tags_folder)) {
+        n->held = false;
+        n->is_renewed = true;
+        return true;
+    }
+    int64_t wall_ms = clock_wall_ms(), settled_ms = time_settled(p->worker->reader);
+    return file_is_idle(p->worker->reader, repo->id, n->file.path,
+                        wall_ms > settled_ms ? wall_ms : settled_ms);
+}
+
+/* Decides what the commit does with a file. Sets *needs_commit unless there is nothing to do. */
+static enum err named_compare(struct publication *p, const struct repo *repo, struct named *n,
+                              bool *needs_commit)
+{
+    enum err e = replacement_check(p, repo, n->file.path);
+
+    n->is_renewed = false;
+    if (e == OK)
+        e = file_compare(p, repo, n, &p->why);
+    if (e == OK && n->from && !n->held)
+        e = adopted_find(p, repo, n, &p->why);
+    if (e != OK)
+        return e;
+    if (!n->held || held_refresh(p, repo, n))
+        *needs_commit = true;
+    n->is_elsewhere = n->held && is_in_other_store(p, repo, n->file.path);
+    return OK;
+}
+
 void compare_enter(struct publication *p)
 {
     const struct repo *repo = publication_repo(p);
@@ -214,16 +266,10 @@ void compare_enter(struct publication *p)
         publication_end(p, ERR_FORBIDDEN, &p->why);
         return;
     }
-    bool held = !p->deleted_count && !p->taking;
-    for (unsigned i = 0; !e && !u->already && i < p->name_count; i++) {
-        e = replacement_check(p, repo, p->names[i].file.path);
-        if (!e)
-            e = file_compare(p, repo, &p->names[i], &p->why);
-        if (!e && p->names[i].from && !p->names[i].held)
-            e = adopted_find(p, repo, &p->names[i], &p->why);
-        held = held && p->names[i].held;
-    }
-    u->already = u->already || (held && !u->document);
+    bool needs_commit = p->deleted_count || p->taking || u->document;
+    for (unsigned i = 0; !e && !u->already && i < p->name_count; i++)
+        e = named_compare(p, repo, &p->names[i], &needs_commit);
+    u->already = u->already || (!e && !needs_commit);
     if (!e && u->already && !cluster_current(p->worker->cluster))
         e = ERR_NOT_CURRENT;
     p->err = e;
@@ -240,8 +286,11 @@ void compare_enter(struct publication *p)
 /* An earlier file with the same bytes, which are then stored only once. */
 static const struct named *twin_of(const struct publication *p, const struct named *n)
 {
+    if (n->stage) /* an earlier attempt had no twin */
+        return NULL;
     for (const struct named *twin = p->names; twin < n; twin++)
-        if (twin->file.rule != FILE_KEEP && memcmp(twin->sha256, n->sha256, sizeof n->sha256) == 0)
+        if (twin->file.rule != FILE_KEEP && !twin->is_elsewhere &&
+            memcmp(twin->sha256, n->sha256, sizeof n->sha256) == 0)
             return twin;
     return NULL;
 }
@@ -305,10 +354,12 @@ void named_add(struct publication *p, struct commit *c, const struct named *n)
                                 .name = p->upload.package,
                                 .version = f->version ? f->version : p->upload.release.version,
                                 .hidden = f->hidden,
-                                .if_absent = f->rule != FILE_REPLACE };
+                                .if_absent = f->rule != FILE_REPLACE && !n->is_renewed };
     char hex[65];
 
     hex_encode(n->sha256, 32, hex);
+    if (n->is_renewed) /* the client may lack the right to replace other bytes */
+        commit_expect(c, f->path, true, hex);
     if (n->held)
         commit_expect(c, f->path, true, f->rule == FILE_KEEP ? NULL : hex);
     else if (from && repo)

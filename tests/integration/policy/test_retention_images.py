@@ -238,6 +238,36 @@ def test_a_pull_by_digest_counts_for_a_tag_in_another_storage(registry, tmp_path
     assert {item["version"] for item in items if item["downloaded"]} == {"rc", "1.0"}
 
 
+def test_a_manifest_in_another_storage_gets_new_tags(registry, tmp_path):
+    image = registry.push("rc", b"layer")
+    registry.change_storage(tmp_path)
+    push_manifest(registry.client, "images/app", image, "1.0")
+    push_manifest(registry.client, "images/app", image, f"{sha(image)}?tag=rc&tag=1.0&tag=1")
+    for tag in ("rc", "1.0", "1"):
+        assert expect(registry.client, "GET", f"/v2/images/app/manifests/{tag}", 200).body == image
+
+
+def test_a_manifest_that_is_pushed_again_waits_for_its_index(registry):
+    child = registry.push(None, b"amd64")
+    registry.age()
+    push_manifest(registry.client, "images/app", child)
+    assert registry.run_as_previewed(OLD) == []
+    push_manifest(registry.client, "images/app", index_of(child), "1.0", OCI_INDEX)
+
+
+@pytest.mark.parametrize("rules", [OLD, [{"keep_versions": 1}]], ids=["by age", "by number"])
+def test_a_tag_that_is_pushed_again_is_new(registry, rules):
+    """Also where tags cannot move."""
+    registry.configure(write_policy="once")
+    image = registry.push("stable", b"stable")
+    registry.push("later", b"later")
+    registry.age()
+    push_manifest(registry.client, "images/app", image, "stable")
+    registry.run_as_previewed(rules)
+    assert "stable" in tags(registry.client, "images/app")
+    assert path_of("blobs", b"stable") in registry.paths()
+
+
 def test_a_push_keeps_what_it_has_found_or_mounted(registry):
     child = registry.push(None, b"of the child")
     registry.push(None, b"found", b"mounted", b"unwanted")
