@@ -10,7 +10,9 @@ import pytest
 from backups import back_up, folder_storage, keys, wait_job
 from command_line import FAILED, NOT_FOUND, USAGE, Cli
 from compat_releases import RELEASES
+from fake_clock import backdate
 from membership import members
+from oci import make_repo, manifest, push_blob, push_manifest, sha
 from pantera import ROOT, figure, figure_of, wait_until
 from upgrades import HOLD_VARIABLE, PREVIOUS, TODAY, Traffic, make_leader, replace, run_previous, wait_state
 
@@ -259,3 +261,31 @@ def test_a_stale_mapping_does_not_grant_the_new_role(mapped, holders, updated_ms
     db = migrated([("auth_provider", provider), ("role", role),
                    *(("user_role", {"user": user, "role": "developer"}) for user in holders)])
     assert db.execute("SELECT enabled FROM role").fetchall() == [(enabled,)]
+
+
+def test_retention_frees_layers_only_after_the_upgrade(held_node):
+    """A node of 0.4.0 does not note that a push has found a layer."""
+    admin, layer = held_node.admin(), b"layer"
+    make_repo(admin, "images")
+    push_blob(admin, "images/app", layer)
+    config = {"mediaType": "application/octet-stream", "digest": sha(layer), "size": len(layer)}
+    push_manifest(admin, "images/app", manifest(config, []), "1.0")
+    backdate(held_node, 10)
+    admin = held_node.admin()
+    make_repo(admin, "images", retention=[{"match": "*/_tags/*", "older_than": "5d"}])
+
+    def preview():
+        return admin.must("GET", "/repositories/images/retention")
+
+    def run():
+        job = admin.must("POST", "/retention", status=(202,))
+        return wait_job([held_node], job["id"], admin.authorization)["progress"]
+
+    wait_until("the cluster's time", lambda: preview()["items"])
+    assert [item["files"] for item in preview()["items"]] == [1]
+    assert "manifests and layers stay" in preview()["warnings"][0]
+    assert not run().get("parts")
+    admin.must("POST", "/cluster/upgrade/finalize")
+    wait_until("the new version", lambda: settled_schema(admin) == SCHEMA)
+    assert preview()["warnings"] == []
+    assert run()["parts"] == 2

@@ -1,31 +1,67 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* src/formats/docker/needs.c: what a manifest needs, for retention and sweep.c. Every digest in its
- * text counts, also in unknown media types. So a layer goes only if no manifest of the image mentions it. */
+ * text counts, also in unknown media types. So a layer goes only if no manifest of the image mentions it.
+ * The exception is the annotation that names a base image: the manifest lists that image's layers itself. */
 #include <string.h>
 
 #include "pantera/base/json.h"
 #include "pantera/format.h"
 #include "src/formats/docker/docker.h"
 
+#define BASE_ANNOTATION "\"org.opencontainers.image.base.digest\":\""
+
+static void path_add(struct arena *a, const char *path, struct format_needs *ret)
+{
+    ret->paths = arena_grow(a, ret->paths, ret->count, sizeof *ret->paths);
+    ret->paths[ret->count++] = path;
+}
+
+static void digest_add(struct arena *a, const char *image, const char *text, struct format_needs *ret)
+{
+    struct oci_digest digest;
+
+    if (!text || !oci_digest_parse(text, &digest))
+        return;
+    path_add(a, manifest_path(a, image, &digest), ret);
+    path_add(a, blob_path(a, image, &digest), ret);
+}
+
+static bool names_base_image(const char *text, const char *digest)
+{
+    size_t length = strlen(BASE_ANNOTATION);
+
+    return (size_t)(digest - text) >= length && memcmp(digest - length, BASE_ANNOTATION, length) == 0;
+}
+
 static void digests_add(struct arena *a, const char *image, const char *text, const char *algorithm,
                         size_t length, struct format_needs *ret)
 {
-    struct oci_digest d;
-
-    for (const char *at = strstr(text, algorithm); at; at = strstr(at + 1, algorithm)) {
-        if (!oci_digest_parse(arena_strndup(a, at, length), &d))
-            continue;
-        ret->paths = arena_grow(a, ret->paths, ret->count, sizeof *ret->paths);
-        ret->paths[ret->count++] = manifest_path(a, image, &d);
-        ret->paths = arena_grow(a, ret->paths, ret->count, sizeof *ret->paths);
-        ret->paths[ret->count++] = blob_path(a, image, &d);
-    }
+    for (const char *at = strstr(text, algorithm); at; at = strstr(at + 1, algorithm))
+        if (!names_base_image(text, at))
+            digest_add(a, image, arena_strndup(a, at, length), ret);
 }
 
 void oci_digests_need(struct arena *a, const char *image, const char *text, struct format_needs *ret)
 {
     digests_add(a, image, text, "sha256:", 7 + 64, ret);
     digests_add(a, image, text, "sha512:", 7 + 128, ret);
+}
+
+static const char *descriptor_digest(const json_t *descriptor)
+{
+    return json_string_value(json_object_get(descriptor, "digest"));
+}
+
+static void own_parts_add(struct arena *a, const char *image, const json_t *root, struct format_needs *ret)
+{
+    static const char *const lists[] = { "layers", "manifests", "blobs" };
+
+    digest_add(a, image, descriptor_digest(json_object_get(root, "config")), ret);
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+        const json_t *list = json_object_get(root, lists[i]);
+        for (size_t k = 0; k < json_array_size(list); k++)
+            digest_add(a, image, descriptor_digest(json_array_get(list, k)), ret);
+    }
 }
 
 bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret)
@@ -40,9 +76,26 @@ bool oci_needs(struct arena *a, const char *path, const char *data, size_t size,
     if (!root)
         return false;
     oci_digests_need(a, image, json_text(a, json_incref(root)), ret); /* without the sender's escapes */
-    subject = json_string_value(json_object_get(json_object_get(root, "subject"), "digest"));
+    subject = descriptor_digest(json_object_get(root, "subject"));
     if (subject && oci_digest_parse(subject, &digest))
         ret->belongs_to = manifest_path(a, image, &digest);
+    json_decref(root);
+    return true;
+}
+
+bool oci_part_needs(struct arena *a, const char *path, const char *data, size_t size,
+                    struct format_needs *ret)
+{
+    const char *image;
+    struct oci_digest digest;
+
+    if (!oci_needs(a, path, data, size, ret))
+        return false;
+    if (!oci_manifest_at(a, path, &image, &digest))
+        return true;
+    json_t *root = json_read(data, size, 0, NULL);
+    path_add(a, path, ret);
+    own_parts_add(a, image, root, ret);
     json_decref(root);
     return true;
 }

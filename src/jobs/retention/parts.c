@@ -20,9 +20,9 @@ static struct part_node *part_to_mark(struct part_node *node)
         return NULL;
     if (!node->part.version)
         return node;
-    for (unsigned i = 0; i < node->needs.count; i++)
-        if (node->needs.list[i] != node->subject && !node->needs.list[i]->part.hidden)
-            return node->needs.list[i];
+    for (unsigned i = 0; i < node->own.count; i++)
+        if (!node->own.list[i]->part.hidden)
+            return node->own.list[i];
     return NULL;
 }
 

@@ -72,6 +72,12 @@ static void need_add(struct parts_plan *plan, struct part_node *user, struct par
     node_list_add(plan->arena, &needed->users, user);
 }
 
+static void own_add(struct parts_plan *plan, struct part_node *owner, struct part_node *part)
+{
+    if (part && part != owner)
+        node_list_add(plan->arena, &owner->own, part);
+}
+
 static void subject_set(struct parts_plan *plan, struct part_node *companion, const char *subject_path)
 {
     companion->subject = parts_graph_find(plan, subject_path);
@@ -106,9 +112,22 @@ static void names_link(struct parts_plan *plan)
             end++;
         for (unsigned part = first; part < end; part++)
             for (unsigned name = first; !is_name(nodes[part]) && name < end; name++)
-                if (is_name(nodes[name]))
+                if (is_name(nodes[name])) {
                     need_add(plan, nodes[name], nodes[part]);
+                    own_add(plan, nodes[name], nodes[part]);
+                }
     }
+}
+
+/* The format lists all needs, then the part itself, and then again those needs that are the part's own. */
+static void needs_link(struct parts_plan *plan, struct part_node *node, const struct format_needs *needs)
+{
+    unsigned i = 0;
+
+    for (; i < needs->count && strcmp(needs->paths[i], node->part.path) != 0; i++)
+        need_add(plan, node, parts_graph_find(plan, needs->paths[i]));
+    for (; i < needs->count; i++)
+        own_add(plan, node, parts_graph_find(plan, needs->paths[i]));
 }
 
 static enum err content_link(struct parts_plan *plan, struct part_node *node, int fd, struct why *why)
@@ -122,8 +141,7 @@ static enum err content_link(struct parts_plan *plan, struct part_node *node, in
     enum err e = look_read(fd, &content, why);
     if (e == OK && !(plan->judge->format->needs)(&a, node->part.path, content.data, content.length, &needs))
         e = fail(why, ERR_BAD_REQUEST, "it is damaged");
-    for (unsigned i = 0; i < needs.count; i++)
-        need_add(plan, node, parts_graph_find(plan, needs.paths[i]));
+    needs_link(plan, node, &needs);
     subject_set(plan, node, needs.belongs_to);
     node->list = arena_strdup_or_null(plan->arena, needs.list);
     buf_free(&content);

@@ -50,7 +50,7 @@ static void set_add(struct arena *a, struct node_list *pending, struct part_node
     node_list_add(a, pending, node);
 }
 
-/* Fills the set with its roots, all that they need, and their companions. */
+/* Fills the set with its roots, all that they need, and their companions. A release takes only own parts. */
 static void set_fill(struct parts_plan *plan, enum part_set set,
                      bool (*is_root)(const struct part_node *node))
 {
@@ -63,8 +63,9 @@ static void set_fill(struct parts_plan *plan, enum part_set set,
             set_add(&a, &pending, &plan->nodes[i], set);
     for (unsigned i = 0; i < pending.count; i++) {
         const struct part_node *node = pending.list[i];
-        for (unsigned k = 0; k < node->needs.count; k++)
-            set_add(&a, &pending, node->needs.list[k], set);
+        const struct node_list *parts = set == PART_RELEASED ? &node->own : &node->needs;
+        for (unsigned k = 0; k < parts->count; k++)
+            set_add(&a, &pending, parts->list[k], set);
         for (unsigned k = 0; k < node->companions.count; k++)
             set_add(&a, &pending, node->companions.list[k], set);
     }
@@ -197,7 +198,7 @@ bool part_mark_is_spent(const struct part_node *node)
         return node->is_newer_than_mark;
     if (!node->is_gone)
         return !depends_on_mark(node);
-    return !any_depends_on_mark(&node->needs) && !any_depends_on_mark(&node->companions);
+    return !any_depends_on_mark(&node->own) && !any_depends_on_mark(&node->companions);
 }
 
 /* --- the plan --- */
@@ -229,11 +230,21 @@ static bool has_work(const struct parts_plan *plan)
     return plan->doomed_count > 0;
 }
 
+static bool has_parts(const struct judge *j)
+{
+    return j->format && j->format->needs && *j->rules->folder;
+}
+
+bool parts_wait_for_upgrade(const struct judge *j)
+{
+    return has_parts(j) && meta_reader_schema(j->job->worker.reader) < V0_5;
+}
+
 enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena *a, const char *package,
                          const struct verdicts *going, struct why *why)
 {
     *plan = (struct parts_plan){ .judge = j, .arena = a, .package = package };
-    if (!j->format || !j->format->needs || !*j->rules->folder)
+    if (!has_parts(j) || parts_wait_for_upgrade(j))
         return OK;
     parts_graph_list(plan);
     going_apply(plan, going);
@@ -290,7 +301,7 @@ void parts_plan_claim(struct parts_plan *plan, const char *path,
         struct part_node *node = claimed.list[i];
         if (node != first)
             each(&node->part, arg);
-        claim_all(plan->arena, &claimed, &node->needs);
+        claim_all(plan->arena, &claimed, &node->own);
         claim_all(plan->arena, &claimed, &node->companions);
     }
 }

@@ -4,7 +4,8 @@
  *
  * A part can go if it has rested, and either a rule fits it or retention has deleted a version that it
  * belonged to (RETENTION_MARKS). It does go unless a part or a version that stays needs it. A companion, such
- * as a signature, stays and goes with its subject.
+ * as a signature, stays and goes with its subject. A deleted version releases only its own parts and their
+ * companions.
  * Threads: a job's, because reading waits for the stores. */
 #ifndef JOBS_RETENTION_PARTS_PLAN_H
 #define JOBS_RETENTION_PARTS_PLAN_H
@@ -26,6 +27,7 @@ enum part_set {
 struct part_node { /* a part or a version */
     struct retention_part part;
     struct node_list needs, users, companions;
+    struct node_list own; /* the needs that go with it: not its subject, or parts that it only mentions */
     struct part_node *subject; /* of a companion; or NULL */
     const char *list;          /* a hidden file that goes with it; or NULL */
     bool is_gone;              /* it is deleted, and at most its mark is left */
@@ -45,6 +47,9 @@ struct parts_plan { /* everything is the arena's */
 };
 
 /* --- parts_plan.c --- */
+/* True while the cluster can have nodes of 0.4.0. They do not note that a push relies on a part, so all parts
+ * stay. The marks of deleted versions release them after the upgrade. */
+bool parts_wait_for_upgrade(const struct judge *j);
 /* `going`: verdicts that are not carried out yet, or NULL. The plan is empty if the format has no parts, and
  * after an error, which means that a part could not be read. */
 enum err parts_plan_make(struct parts_plan *plan, struct judge *j, struct arena *a, const char *package,

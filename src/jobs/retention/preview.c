@@ -149,6 +149,12 @@ static void page_fill(struct preview *p)
     unsigned count = retention_packages(reader, a, rules, p->after, PAGE_PACKAGES, names);
     judge_init(&judge, &p->job, rules, time_settled(reader));
     judge.abandoned = &p->abandoned;
+    if (parts_wait_for_upgrade(&judge))
+        json_array_append_new(
+            p->page.warnings,
+            json_sprintf("manifests and layers stay until the cluster version is %s. Until then, "
+                         "an older leader deletes them by its own rules",
+                         release_for_schema(V0_5)));
     while (done < count && p->going.count < PAGE_GOING && p->kept.count < PAGE_KEPT &&
            !atomic_load(&p->abandoned))
         package_add(p, &judge, names[done++]);

@@ -168,6 +168,34 @@ def test_a_tag_takes_its_platforms_and_signatures_along(registry, rules):
     assert registry.paths() == kept
 
 
+BASE = "org.opencontainers.image.base.digest"
+
+
+@pytest.mark.parametrize("key", [BASE, "com.example.built-from", "subject"])
+def test_a_tag_does_not_take_along_an_image_that_it_mentions(registry, key):
+    deployed = registry.push(None, b"deployed")
+    kept = registry.paths()
+    if key == "subject":
+        registry.push("pr-1", b"report", subject=descriptor(deployed, OCI_MANIFEST))
+    else:
+        registry.push("pr-1", b"deployed", b"change", annotations={key: sha(deployed)})
+    registry.age()
+    registry.run_as_previewed(OLD_TAGS)
+    assert kept <= registry.paths()
+    assert not {"app/_tags/pr-1", path_of("blobs", b"change")} & registry.paths()
+
+
+@pytest.mark.parametrize("key", [BASE, "com.example.needs"])
+def test_a_mention_keeps_an_image_unless_that_is_the_base(registry, key):
+    first = registry.push("1", b"shared", b"first")
+    registry.push("2", b"shared", annotations={key: sha(first)})
+    before = registry.paths()
+    registry.age()
+    registry.run_as_previewed([{"keep_versions": 1}])
+    freed = {path_of("manifests", first), path_of("blobs", b"first")} if key == BASE else set()
+    assert before - registry.paths() == {"app/_tags/1"} | freed
+
+
 def test_manifests_go_before_what_they_need(registry):
     images = [registry.push(None, b"base", b"%d" % n) for n in range(8)]
     push_manifest(registry.client, "images/app", index_of(*images), None, OCI_INDEX)
