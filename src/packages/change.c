@@ -122,11 +122,13 @@ const char *package_at(struct meta_reader *r, struct arena *a, int64_t repo_id,
 }
 
 struct upload *package_change_in_background(struct http_request *req, const struct repo *repo,
-                                            registry_done_cb *done)
+                                            const json_t *deletions, registry_done_cb *done)
 {
     struct upload *u = package_change(req, repo, done);
+    struct publication *p = container_of(u, struct publication, upload);
 
-    container_of(u, struct publication, upload)->is_background = true;
+    p->is_background = true;
+    p->deletions = deletions;
     return u;
 }
 

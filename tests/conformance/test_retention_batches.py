@@ -4,14 +4,17 @@ import json
 
 import pytest
 
+from backups import wait_job
 from drivers import FORMATS
 from npm_kit import document, tgz
+from pantera import wait_until
 from test_retention_in_use import KINDS, running_site_fixture, site_fixture
 
 __all__ = ["running_site_fixture", "site_fixture"]
 DEFAULT_CONDITION = "one node"
 VERSIONS = [f"1.{minor}.0" for minor in range(24)]
 VERSIONED = [kind.name for kind in FORMATS if kind.has_versions]
+WITH_DOCUMENTS = [name for name in VERSIONED if name not in ("docker", "go", "gradle", "maven")]
 
 
 def objects(site):
@@ -74,6 +77,87 @@ def test_many_packages_share_a_change_of_the_index_of_their_repository(site, nam
     own_documents = 0 if name == "helm" else len(packages)
     assert run_storing(site) <= own_documents + 3 * for_one
     assert all(kind.versions(site.client, site.repo, package) == {VERSIONS[1]} for package in packages)
+
+
+def visible_paths(site):
+    rows = site.select("SELECT a.path FROM artifact a JOIN repository r ON r.id = a.repo_id "
+                       "WHERE r.name = ? AND a.doc IS NOT NULL", site.repo)
+    return {path for path, in rows}
+
+
+def run_until_first_deletion(site):
+    """Returns the id of the job."""
+    count = len(visible_paths(site))
+    job = site.client.must("POST", "/retention", status=(202,))
+    wait_until("the first deletion", lambda: len(visible_paths(site)) < count, pause=0.001)
+    return job["id"]
+
+
+def restore_all(site, deleted):
+    for folder in {path.split("/")[0] for path in deleted}:
+        while site.client.must("POST", f"/repositories/{site.repo}/restore", {"path": folder})["more"]:
+            pass
+
+
+def stop_by_read_only(site, job):
+    site.client.must("PUT", f"/repositories/{site.repo}/read-only", {})
+    row = wait_job([site.node], job, site.client.authorization)
+    site.client.must("DELETE", f"/repositories/{site.repo}/read-only")
+    assert row["state"] == "done" or f"stopped early in repository '{site.repo}'" in row["message"], row
+    site.configure(keep_deleted="7d")
+
+
+def stop_by_kill(site, job):
+    site.configure(keep_deleted="7d")  # or the run would continue after the start
+    site.node.kill()
+    site.node.start()
+    site.client.close()
+    wait_job([site.node], job, site.client.authorization)
+
+
+@pytest.mark.parametrize("name", WITH_DOCUMENTS)
+def test_an_interrupted_run_leaves_each_version_whole_or_restorable(site, name):
+    kind, versions = KINDS[name], {f"1.{minor}.0" for minor in range(60)}
+    site.create(name)
+    site.publish(*sorted(versions))
+    before = visible_paths(site)
+    for stop in (stop_by_read_only, stop_by_kill):
+        site.configure(keep_deleted="7d", retention=[{"keep_versions": 1}])
+        stop(site, run_until_first_deletion(site))
+        left = visible_paths(site)
+        whole = {version for version in versions if kind.file(kind.packages[0], version) in left}
+        wait_until("an index of the versions that have files", lambda whole=whole: site.versions() == whole)
+        restore_all(site, before - left)
+        assert site.versions() == versions
+        assert visible_paths(site) >= before
+
+
+def test_versions_of_several_commits_come_back_after_a_publication_in_between(site):
+    versions = [f"1.{minor}.0" for minor in range(421)]
+    site.create("npm", keep_deleted="7d", retention=[{"keep_versions": 1}])
+    site.publish(*versions[:-1])
+    before = visible_paths(site)
+    job = run_until_first_deletion(site)
+    site.publish(versions[-1])
+    assert wait_job([site.node], job, site.client.authorization)["progress"]["versions"] == 419
+    assert site.select("SELECT count(*) FROM audit WHERE request_id = ?", f"retention-{job}") == [(419,)]
+    restore_all(site, before)
+    assert site.versions() == set(versions)
+
+
+def test_a_version_with_more_files_than_a_commit_takes_goes_and_comes_back(site):
+    site.create("conan", keep_deleted="7d", retention=[{"keep_versions": 1}])
+    url = KINDS["conan"].requests(site.client, site.repo, KINDS["conan"].packages[0], VERSIONS[0])[0][1]
+    for number in range(410):
+        site.client.put(f"{url.rsplit('/', 1)[0]}/f{number}", b"x")
+    site.publish(VERSIONS[0])
+    before = visible_paths(site)
+    site.publish(VERSIONS[1])
+    assert site.run()["progress"]["versions"] == 1
+    assert not before & visible_paths(site)
+    restore_all(site, before)
+    assert site.versions() == set(VERSIONS[:2])
+    assert before <= visible_paths(site)
 
 
 def test_a_snapshot_with_many_builds_is_deleted_in_few_writes(site):

@@ -8,5 +8,8 @@
 
 /* Lets the commit yield to the writes of users. */
 void commit_in_background(struct commit *c);
+/* Adds copies of `deletions`: NULL, or an array of arguments of artifact.commit. Each one gets its own row in
+ * the audit log. */
+void commit_deletions(struct commit *c, const json_t *deletions);
 
 #endif

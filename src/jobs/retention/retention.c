@@ -165,6 +165,8 @@ static enum err repository_run(struct run *r, struct why *why)
     }
     json_object_set_new(r->job->progress, "repository", json_string(r->rules->repo));
     apply(r, since_ms);
+    if (r->stopped)
+        r->unfinished = arena_strdup(&r->job->arena, r->rules->repo);
     e = job_step(r->job, why);
     if (e || r->failed || r->stopped || r->waiting) /* the next run looks at these packages again */
         return e;
@@ -210,8 +212,13 @@ enum err job_retention(struct job *j, struct why *why)
         arena_release(&a);
     }
     json_object_del(j->progress, "repository");
-    if (e || !r.failed)
-        return e;
-    return fail(why, ERR_UNAVAILABLE, "%u versions could not be deleted, the last one because: %.300s",
-                r.failed, r.why.text);
+    if (e == OK && r.failed)
+        return fail(why, ERR_UNAVAILABLE, "%u versions could not be deleted, the last one because: %.300s",
+                    r.failed, r.why.text);
+    if (e == OK && r.unfinished)
+        return fail(
+            why, ERR_CONFLICT,
+            "the run stopped early in repository '%s', because it became read-only or its rules changed",
+            r.unfinished);
+    return e;
 }

@@ -8,14 +8,17 @@
 
 struct doomed_version {
     struct verdict verdict;
-    bool stays;       /* it has changed or got a name since the verdict, or its document cannot be changed */
-    json_t *unlisted; /* the paths that its document has named, with hidden ones; or NULL */
+    bool stays; /* it has changed or got a name since the verdict, or its document cannot be changed */
 };
 
-struct version_batch { /* of one or more packages */
+/* One commit takes all versions that a batch has of one document. So this limit bounds the time of that
+ * commit, and a higher one would store the document less often. Hidden files come on top. */
+enum { BATCH_FILES_MAX = 400 };
+
+struct version_batch { /* of one or more packages; a version with more files than the limit is alone */
     struct arena arena;
     struct doomed_version *list;
-    unsigned count;
+    unsigned count, file_count;
 };
 
 struct run {
@@ -26,8 +29,9 @@ struct run {
     struct version_batch batch;
     bool waiting; /* a version stays for a reason that can end without a change of its files */
     unsigned failed;
-    struct why why; /* of the last failure */
-    bool stopped;   /* the job was canceled, or the repository has other rules now or is read-only */
+    struct why why;         /* of the last failure */
+    bool stopped;           /* the job was canceled, or the repository has other rules now or is read-only */
+    const char *unfinished; /* the last repository in which the run has stopped; or NULL */
 };
 
 /* --- retention.c --- */
@@ -36,18 +40,15 @@ void run_fail(struct run *r, const char *what, enum err e, const struct why *why
 const char *run_request_id(const struct run *r, struct arena *a); /* for the audit log */
 
 /* --- versions.c --- */
-/* Copies the verdict into the batch, and deletes the batch if it is full. */
+/* Copies the verdict into the batch. If it does not fit, the batch is deleted first. */
 void versions_add(struct run *r, const struct verdict *v);
+void versions_confirm(
+    struct run *r);                  /* sets `stays` of the versions that have changed since their verdicts */
 void versions_delete(struct run *r); /* empties the batch */
 
 /* --- unlist.c --- */
-struct unlisting;
-/* Removes the versions of the batch from their documents, and sets `stays` or `unlisted` of each. The result
- * is in the batch's arena. */
-struct unlisting *unlisting_begin(struct run *r);
-/* Call it when the files are deleted. It removes the versions that somebody has published again in between,
- * because such an upload has relied on the old files. */
-void unlisting_end(struct unlisting *u);
+/* Deletes the versions of the batch that a document lists, with their files, or sets their `stays`. */
+void listed_versions_delete(struct run *r);
 
 /* --- parts.c --- */
 /* Deletes the parts of a package that no version needs. */

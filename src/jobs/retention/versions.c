@@ -1,18 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Deletes the versions that the verdicts name, in batches.
  *
- *   confirm the verdicts → change each document once (unlist.c) → delete the files (deletions.c)
- *
- * So no index names a missing file. After a crash, files remain that no index lists, and the next run finds
- * them by their rows. */
+ *   confirm the verdicts → one commit for each document, with the files of its versions (unlist.c)
+ *                        → the files that no document lists (deletions.c) */
 #include "pantera/base/json.h"
 #include "src/jobs/retention/run.h"
 
-enum {
-    BATCH_WITH_DOCUMENTS = 2000, /* versions; each batch stores its documents again */
-    BATCH_WITHOUT_DOCUMENTS = 200,
-    DELETION_FILES_MAX = 20, /* a larger version goes in several deletions */
-};
+enum { DELETION_FILES_MAX = 20 }; /* a larger version goes in several deletions */
 
 static struct verdict verdict_copy(struct arena *a, const struct verdict *v)
 {
@@ -39,30 +33,22 @@ static struct verdict verdict_copy(struct arena *a, const struct verdict *v)
 void versions_add(struct run *r, const struct verdict *v)
 {
     struct version_batch *batch = &r->batch;
-    unsigned full = model_has_document(r->judge.model) ? BATCH_WITH_DOCUMENTS : BATCH_WITHOUT_DOCUMENTS;
 
+    if (batch->file_count + v->file_count > BATCH_FILES_MAX)
+        versions_delete(r);
     batch->list = arena_grow(&batch->arena, batch->list, batch->count, sizeof *batch->list);
     batch->list[batch->count++] = (struct doomed_version){ .verdict = verdict_copy(&batch->arena, v) };
-    if (batch->count == full)
-        versions_delete(r);
+    batch->file_count += v->file_count;
 }
 
-/* --- the files --- */
-
-/* {path: the date that the verdict saw, or ANY_DATE}, in the order of deletion. The document's order comes
- * first, because there each hidden file follows the file that it describes. */
-static json_t *files_of(const struct doomed_version *doomed)
+void versions_confirm(struct run *r)
 {
-    const struct verdict *v = &doomed->verdict;
-    json_t *files = json_object();
-
-    for (size_t i = 0; i < json_array_size(doomed->unlisted); i++)
-        json_object_set_new(files, json_string_value(json_array_get(doomed->unlisted, i)),
-                            json_integer(ANY_DATE));
-    for (unsigned i = 0; i < v->file_count; i++)
-        json_object_set_new(files, v->files[i]->path, json_integer(v->files[i]->changed_ms));
-    return files;
+    for (unsigned i = 0; i < r->batch.count; i++)
+        if (!verdict_holds(&r->judge, &r->batch.list[i].verdict))
+            r->batch.list[i].stays = true;
 }
+
+/* --- the files that no document lists --- */
 
 /* The mark lets parts_sweep delete the parts of the version, whatever the rules say about their paths. */
 static void parts_release(struct run *r, json_t *deletion, const struct verdict *v)
@@ -75,26 +61,22 @@ static void parts_release(struct run *r, json_t *deletion, const struct verdict 
         deletion_mark(r, deletion, v->package, part);
 }
 
-/* A hidden file can be restored only if it goes together with a visible one. */
-static void deletions_append(struct run *r, json_t *deletions, const struct doomed_version *doomed)
+static void deletions_append(struct run *r, json_t *deletions, const struct verdict *v)
 {
-    json_t *files = files_of(doomed), *deletion = NULL, *date;
+    json_t *deletion = NULL;
     unsigned count = 0;
     struct artifact_row row;
-    const char *path;
 
-    json_object_foreach (files, path, date) {
-        if (artifact_get(r->job->worker.reader, &r->batch.arena, r->rules->repo_id, path, &row) != OK)
+    for (unsigned i = 0; i < v->file_count; i++) {
+        const struct retention_file *file = v->files[i];
+        if (artifact_get(r->job->worker.reader, &r->batch.arena, r->rules->repo_id, file->path, &row) != OK)
             continue;
-        if (!deletion || (count >= DELETION_FILES_MAX && !row.hidden)) {
+        if (count++ % DELETION_FILES_MAX == 0) {
             deletion = deletion_append(r, deletions);
-            parts_release(r, deletion, &doomed->verdict);
-            count = 0;
+            parts_release(r, deletion, v);
         }
-        deletion_add(deletion, path, (struct file_dates_seen){ json_integer_value(date), ANY_DATE });
-        count++;
+        deletion_add(deletion, file->path, (struct file_dates_seen){ file->changed_ms, ANY_DATE });
     }
-    json_decref(files);
 }
 
 /* The audit log gets the rows that a client's deletion would cause. */
@@ -113,8 +95,8 @@ static void version_count(struct run *r, const struct doomed_version *doomed)
     job_add(r->job, "bytes", doomed->verdict.bytes);
 }
 
-/* Versions that no document lists any more are deleted even if the run stops, or nobody would find them. */
-static void files_delete(struct run *r, bool are_unlisted)
+/* Also counts the versions that have gone with a change of their document. */
+static void files_delete(struct run *r)
 {
     struct version_batch *batch = &r->batch;
     json_t *deletions = json_in(&batch->arena, json_array());
@@ -123,14 +105,14 @@ static void files_delete(struct run *r, bool are_unlisted)
 
     for (unsigned i = 0; i < batch->count; i++) {
         if (!batch->list[i].stays)
-            deletions_append(r, deletions, &batch->list[i]);
+            deletions_append(r, deletions, &batch->list[i].verdict);
         ends[i] = json_array_size(deletions);
     }
     deletions_log(r, deletions, log_of(r->judge.model));
     for (unsigned done = 0;;) {
         for (; done < batch->count && ends[done] <= at; done++)
             version_count(r, &batch->list[done]);
-        if (done == batch->count || (!run_goes_on(r) && !are_unlisted))
+        if (done == batch->count || !run_goes_on(r))
             return;
         struct why why = { "" };
         enum err e = deletions_step(r, deletions, &at, &why);
@@ -150,16 +132,14 @@ void versions_delete(struct run *r)
     struct version_batch *batch = &r->batch;
 
     if (batch->count > 0 && run_goes_on(r)) {
-        for (unsigned i = 0; i < batch->count; i++)
-            batch->list[i].stays = !verdict_holds(&r->judge, &batch->list[i].verdict);
-        struct unlisting *unlisting = model_has_document(r->judge.model) ? unlisting_begin(r) : NULL;
-        files_delete(r, unlisting != NULL);
-        if (unlisting)
-            unlisting_end(unlisting);
+        versions_confirm(r);
+        if (model_has_document(r->judge.model))
+            listed_versions_delete(r);
+        files_delete(r);
     }
     for (unsigned i = 0; i < batch->count; i++)
         r->waiting = r->waiting || batch->list[i].stays;
     arena_reset(&batch->arena);
     batch->list = NULL;
-    batch->count = 0;
+    batch->count = batch->file_count = 0;
 }

@@ -68,6 +68,7 @@ struct publication {
     unsigned name_count, link_count, deleted_count, expected_count, tries;
     unsigned stored_count; /* of the names that STORE has dealt with */
     struct batches batches;
+    const json_t *deletions; /* of package_change_in_background; or NULL */
     bool is_background;      /* package_change_in_background */
     bool taking;             /* one of `expected` is taken */
     const char *queued;      /* the package whose entries in the indexes of the repository must change */

@@ -418,6 +418,7 @@ static void files_add(void *arg, struct commit *c)
         if (!batches_wrote(p, p->links[i].path, p->links[i].sha256))
             linked_add(p, c, &p->links[i]);
     deletions_add(p, c);
+    commit_deletions(c, p->deletions);
     commit_if_match(c, p->if_match);
     for (unsigned i = 0; i < p->expected_count; i++)
         expected_add(c, &p->expected[i]);
@@ -429,7 +430,7 @@ static void on_attempt_ended(enum err e, const struct why *why, void *arg)
 {
     struct publication *p = arg;
 
-    if (e == ERR_PRECONDITION && p->if_match) {
+    if (e == ERR_PRECONDITION && (p->if_match || p->deletions)) {
         publication_end(p, e, why);
     } else if ((e == ERR_PRECONDITION && ++p->tries < TRIES) || (!e && p->upload.again)) {
         p->deleted_count = p->deleted_before;

@@ -223,6 +223,20 @@ void commit_in_background(struct commit *c)
     json_object_set_new(c->args, "background", json_true());
 }
 
+/* The items of the first deletion become the commit's own. Only a commit that deletes a file itself keeps the
+ * former bytes of its document for a restore. */
+void commit_deletions(struct commit *c, const json_t *deletions)
+{
+    for (size_t i = 0; i < json_array_size(deletions); i++) {
+        json_t *deletion = json_deep_copy(json_array_get(deletions, i));
+        if (i == 0)
+            json_array_extend(c->items, json_object_get(deletion, "items"));
+        else
+            commit_add(c, json_pack("{s:O}", "commit", deletion), "join");
+        json_decref(deletion);
+    }
+}
+
 void commit_origin(struct commit *c, const json_t *origin)
 {
     if (origin)
