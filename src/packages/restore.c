@@ -8,6 +8,7 @@
 
 #include <string.h>
 
+#include "pantera/base/budget.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/artifacts/deleted.h"
@@ -26,6 +27,7 @@ struct restore {
     unsigned file_count;
     struct buf before; /* the document before the deletion */
     struct package_restoring restoring;
+    const struct restore_way *way; /* the request's memory */
     registry_restored_cb *done;
 };
 
@@ -47,11 +49,11 @@ struct answer { /* the request's memory */
 static void on_committed(struct http_request *req, enum err e, const struct why *why)
 {
     struct answer *a = req->context;
-    struct deleted_row row;
+    struct deleted_row *rows = arena_alloc(&req->arena, FILES * sizeof *rows);
+    unsigned count = deleted_list(worker_of(req)->reader, &req->arena, a->repo.id, a->path, "", FILES, rows);
 
-    a->result.more = !e &&
-                     deleted_list(worker_of(req)->reader, &req->arena, a->repo.id, a->path, "", 1, &row) &&
-                     !row.hidden;
+    for (unsigned i = 0; e == OK && i < count; i++)
+        a->result.more = a->result.more || !rows[i].hidden;
     a->done(req, e, why, &a->result);
 }
 
@@ -151,25 +153,55 @@ static void restore_commit(struct restore *r)
 
 /* --- the document before the deletion --- */
 
+/* Leaves out the files that the document does not list. It is then the document of an earlier deletion,
+ * because the one of their own deletion is lost. Only an import can list such files again. */
+static enum err unlisted_files_skip(struct restore *r, struct why *why)
+{
+    struct releases before;
+    struct arena a;
+    unsigned count = 0;
+
+    arena_init(&a);
+    json_t *listed = json_in(&a, json_object());
+    budget_begin(r->before.length);
+    enum err e =
+        package_read_releases(r->model, &a, r->package, r->before.data, r->before.length, &before, why);
+    e = budget_end(e, "the kept index", why);
+    for (unsigned i = 0; e == OK && i < before.count; i++)
+        for (unsigned f = 0; f < before.list[i].file_count; f++)
+            json_object_set_new(listed, before.list[i].files[f].path, json_true());
+    for (unsigned i = 0; i < r->file_count; i++)
+        if (json_object_get(listed, r->files[i]))
+            r->files[count++] = r->files[i];
+    r->file_count = count;
+    arena_release(&a);
+    return e;
+}
+
+/* Pool thread. */
 static enum err document_look(int fd, struct why *why, void *arg)
 {
     struct restore *r = arg;
+    enum err e = look_read(fd, &r->before, why);
 
-    return look_read(fd, &r->before, why);
+    return e == OK && r->model->kind == MODEL_DOCUMENT ? unlisted_files_skip(r, why) : e;
 }
 
 static void on_document(enum err e, const struct why *why, void *arg)
 {
     struct restore *r = arg;
+    struct http_request *req = r->task.req;
+    const struct repo *repo = req ? task_repo(&r->task) : NULL;
 
-    if (!r->task.req) {
-        restore_free(r);
-    } else if (e) {
-        r->done(r->task.req, e, why, NULL);
-        restore_free(r);
-    } else {
+    if (repo && e == OK && r->file_count) {
         restore_commit(r);
+        return;
     }
+    if (repo && e == OK)
+        registry_restore(req, repo, arena_strdup(&req->arena, r->path), r->way, r->done);
+    else if (req)
+        r->done(req, e == OK ? ERR_NOT_FOUND : e, why, NULL);
+    restore_free(r);
 }
 
 /* --- the files --- */
@@ -223,6 +255,7 @@ void package_restore(struct http_request *req, const struct repo *repo, const ch
 
     r->model = package_model(repo->type);
     r->path = arena_strdup(&r->task.arena, path);
+    r->way = way;
     r->done = done;
     buf_init(&r->before, r->model->limit);
     if (model_has_package_documents(r->model))

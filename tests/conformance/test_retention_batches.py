@@ -6,6 +6,7 @@ import pytest
 
 from backups import wait_job
 from drivers import FORMATS
+from fake_clock import stopped_replica
 from npm_kit import document, tgz
 from pantera import wait_until
 from test_retention_in_use import KINDS, running_site_fixture, site_fixture
@@ -158,6 +159,20 @@ def test_a_version_with_more_files_than_a_commit_takes_goes_and_comes_back(site)
     restore_all(site, before)
     assert site.versions() == set(VERSIONS[:2])
     assert before <= visible_paths(site)
+
+
+@pytest.mark.parametrize("name", ["npm", "pypi"])
+def test_a_restore_lists_a_version_whose_kept_document_is_lost(site, name):
+    site.create(name, keep_deleted="7d", retention=[{"keep_versions": 1}])
+    for version in VERSIONS[:4]:
+        site.publish(version)
+        site.run()
+    with stopped_replica(site.node) as db:  # the remaining document lacks the third version
+        db.execute("DELETE FROM deleted_artifact WHERE id IN (SELECT id FROM deleted_artifact "
+                   "WHERE path LIKE '.%.json' ORDER BY id DESC LIMIT 2)")
+    site.client.close()
+    restore_all(site, visible_paths(site))
+    assert site.versions() == set(VERSIONS[:4])
 
 
 def test_a_snapshot_with_many_builds_is_deleted_in_few_writes(site):
