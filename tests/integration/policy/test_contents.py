@@ -110,7 +110,8 @@ def test_every_kind_of_attachment_is_read_and_other_images_are_unknown(bench):
 
     expect("all is read", lambda: unknown(admin, repo), ["bare", "cut", "empty", "half", "provenance"])
     wanted = [(name, "contains") for name in [*listing, "sbom", "att", "buildx", "half"]]
-    assert holders(admin, "npm:@a/bad@1.2.3", repo) == sorted([*wanted, ("unversioned", "may_resolve_to")])
+    expect("the holders", lambda: holders(admin, "npm:@a/bad@1.2.3", repo),
+           sorted([*wanted, ("unversioned", "may_resolve_to")]))
 
 
 def test_declared_ranges_mean_what_the_clients_make_of_them(bench, tmp_path):
