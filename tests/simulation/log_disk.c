@@ -149,6 +149,8 @@ static void on_written(void *arg)
 {
     struct log_disk *d = arg;
     struct write *w = d->writes;
+    if (d->closed) /* io_close has finished the writes, while the process still waits for its writer */
+        return;
     d->writes = w->next;
     if (d->writes)
         at(delay(d), d->machine, on_written, d);
