@@ -20,5 +20,6 @@ enum err write_policy_check(const json_t *repo, struct why *why);
 /* For formats with the key `redeploy`. True: the format passes a changed release on, and the leader
  * decides. */
 bool write_policy_redeploys(const json_t *repo);
+bool write_policy_is_never(const json_t *repo);
 
 #endif

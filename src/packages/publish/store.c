@@ -19,6 +19,7 @@
 #include "pantera/registry/if_match.h"
 #include "pantera/registry/reach.h"
 #include "pantera/registry/restore.h"
+#include "pantera/registry/write_policy.h"
 #include "src/packages/publish/publication.h"
 
 enum { TRIES = 8 };   /* a client can send a file and its four checksums at once */
@@ -219,6 +220,8 @@ static bool held_refresh(struct publication *p, const struct repo *repo, struct 
     if (!*tags_folder || !p->req || p->origin)
         return false;
     if (strstr(n->file.path, tags_folder)) {
+        if (write_policy_is_never(json_object_get(repo->config, "repo")))
+            return false; /* the leader would refuse the write, but a repeated push is no error */
         n->held = false;
         n->is_renewed = true;
         return true;

@@ -30,3 +30,8 @@ bool write_policy_redeploys(const json_t *repo)
 {
     return key_is(repo, "redeploy", "allow") || key_is(repo, "write_policy", "allow") || has_exceptions(repo);
 }
+
+bool write_policy_is_never(const json_t *repo)
+{
+    return key_is(repo, "write_policy", "never");
+}

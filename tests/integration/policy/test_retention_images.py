@@ -296,6 +296,13 @@ def test_a_tag_that_is_pushed_again_is_new(registry, rules):
     assert path_of("blobs", b"stable") in registry.paths()
 
 
+def test_a_repeated_push_is_no_error_where_nothing_may_be_written(registry):
+    image = registry.push("stable", b"stable")
+    registry.age()
+    registry.configure(write_policy="never")
+    push_manifest(registry.client, "images/app", image, "stable")
+
+
 def test_a_push_keeps_what_it_has_found_or_mounted(registry):
     child = registry.push(None, b"of the child")
     registry.push(None, b"found", b"mounted", b"unwanted")
