@@ -25,6 +25,8 @@ struct swept {
 struct format_needs {   /* strings are the arena's */
     const char **paths; /* the parts of the same package that a part needs; they may be missing */
     unsigned count;
+    const char **own_paths; /* those of `paths` that go with it: not parts that it only mentions */
+    unsigned own_count;
     const char *belongs_to; /* it stays as long as this part does; or NULL */
     const char *list;       /* a hidden file that is deleted with it; or NULL */
 };

@@ -171,10 +171,6 @@ void oci_manifest_put(struct oci_call *c, const struct repo *repo);    /* push.c
 void oci_manifest_delete(struct oci_call *c, const struct repo *repo); /* unpush.c */
 struct format_needs;
 bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret);
-/* For retention: ret->paths has those of oci_needs, then `path` itself, and then the manifest's own config,
- * layers and children, which alone go with it. */
-bool oci_part_needs(struct arena *a, const char *path, const char *data, size_t size,
-                    struct format_needs *ret);
 /* Adds the manifest and the blob of each digest in the text to ret->paths, except that of a base image. */
 void oci_digests_need(struct arena *a, const char *image, const char *text, struct format_needs *ret);
 void oci_restored(struct http_request *req, const struct repo *repo, const char *const *paths, unsigned count,

@@ -52,16 +52,19 @@ static const char *descriptor_digest(const json_t *descriptor)
     return json_string_value(json_object_get(descriptor, "digest"));
 }
 
-static void own_parts_add(struct arena *a, const char *image, const json_t *root, struct format_needs *ret)
+static void own_parts_set(struct arena *a, const char *image, const json_t *root, struct format_needs *ret)
 {
     static const char *const lists[] = { "layers", "manifests", "blobs" };
+    struct format_needs own = { 0 };
 
-    digest_add(a, image, descriptor_digest(json_object_get(root, "config")), ret);
+    digest_add(a, image, descriptor_digest(json_object_get(root, "config")), &own);
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         const json_t *list = json_object_get(root, lists[i]);
         for (size_t k = 0; k < json_array_size(list); k++)
-            digest_add(a, image, descriptor_digest(json_array_get(list, k)), ret);
+            digest_add(a, image, descriptor_digest(json_array_get(list, k)), &own);
     }
+    ret->own_paths = own.paths;
+    ret->own_count = own.count;
 }
 
 bool oci_needs(struct arena *a, const char *path, const char *data, size_t size, struct format_needs *ret)
@@ -76,26 +79,10 @@ bool oci_needs(struct arena *a, const char *path, const char *data, size_t size,
     if (!root)
         return false;
     oci_digests_need(a, image, json_text(a, json_incref(root)), ret); /* without the sender's escapes */
+    own_parts_set(a, image, root, ret);
     subject = descriptor_digest(json_object_get(root, "subject"));
     if (subject && oci_digest_parse(subject, &digest))
         ret->belongs_to = manifest_path(a, image, &digest);
-    json_decref(root);
-    return true;
-}
-
-bool oci_part_needs(struct arena *a, const char *path, const char *data, size_t size,
-                    struct format_needs *ret)
-{
-    const char *image;
-    struct oci_digest digest;
-
-    if (!oci_needs(a, path, data, size, ret))
-        return false;
-    if (!oci_manifest_at(a, path, &image, &digest))
-        return true;
-    json_t *root = json_read(data, size, 0, NULL);
-    path_add(a, path, ret);
-    own_parts_add(a, image, root, ret);
     json_decref(root);
     return true;
 }

@@ -119,15 +119,12 @@ static void names_link(struct parts_plan *plan)
     }
 }
 
-/* The format lists all needs, then the part itself, and then again those needs that are the part's own. */
 static void needs_link(struct parts_plan *plan, struct part_node *node, const struct format_needs *needs)
 {
-    unsigned i = 0;
-
-    for (; i < needs->count && strcmp(needs->paths[i], node->part.path) != 0; i++)
+    for (unsigned i = 0; i < needs->count; i++)
         need_add(plan, node, parts_graph_find(plan, needs->paths[i]));
-    for (; i < needs->count; i++)
-        own_add(plan, node, parts_graph_find(plan, needs->paths[i]));
+    for (unsigned i = 0; i < needs->own_count; i++)
+        own_add(plan, node, parts_graph_find(plan, needs->own_paths[i]));
 }
 
 static enum err content_link(struct parts_plan *plan, struct part_node *node, int fd, struct why *why)
