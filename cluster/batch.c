@@ -41,8 +41,8 @@ struct batch {
     const void *changes; /* of the open transaction */
     size_t changes_size;
     bool is_background;
-    bool is_abandoned; /* its proposals have gone back while the writer was running it */
-    bool waited;       /* its answers had to wait for a member */
+    atomic_bool is_abandoned; /* its proposals have gone back while the writer was running it */
+    bool waited;              /* its answers had to wait for a member */
     atomic_uint executed;
     unsigned count;
     struct outcome outcomes[];
@@ -71,16 +71,23 @@ bool batch_is_under_way(const struct cluster *c)
     return (c->executing || c->in_flight || c->fencing) && !writer_hangs(c);
 }
 
+/* Call it before the answers, after which only the proposers' threads may touch the arguments. */
+static void arguments_release(struct batch *b)
+{
+    for (unsigned i = 0; i < b->count; i++) {
+        json_decref(b->outcomes[i].args);
+        b->outcomes[i].args = NULL;
+    }
+}
+
 /* After a background step, other writes come first for as long as the step has taken. */
 static void batch_free(struct cluster *c, struct batch *b)
 {
     uint64_t now = clock_mono_us();
     if (b->is_background)
         c->background_at_us = now + (now - b->began_us);
-    for (unsigned i = 0; i < b->count; i++) {
-        json_decref(b->outcomes[i].args);
+    for (unsigned i = 0; i < b->count; i++)
         json_decref(b->outcomes[i].result);
-    }
     free(b);
 }
 
@@ -219,13 +226,15 @@ static void execute_run(struct cluster *c, struct meta *meta)
 {
     struct batch *b = c->executing;
     meta_batch_begin(meta);
-    do {
+    while (b->executed < b->count && !b->is_abandoned) {
         struct outcome *o = &b->outcomes[b->executed];
         execute_one(b, meta, o);
         if (o->err == ERR_TOO_BIG && b->executed > 0)
             break; /* it may fit into an entry of its own */
         b->executed++;
-    } while (b->executed < b->count && !meta_batch_is_spent(meta));
+        if (meta_batch_is_spent(meta))
+            break;
+    }
     meta_batch_changeset(meta, &b->changes, &b->changes_size);
     if (b->changes_size == 0)
         meta_batch_rollback(meta);
@@ -239,7 +248,6 @@ static void return_operations(struct cluster *c, struct batch *b, unsigned count
     while (b->count > count) {
         struct outcome *o = &b->outcomes[--b->count];
         proposal_queue_return(c, o->proposal);
-        json_decref(o->args);
         json_decref(o->result);
     }
 }
@@ -249,6 +257,7 @@ static void execute_done(struct cluster *c)
 {
     struct batch *b = c->executing;
     c->executing = NULL;
+    arguments_release(b);
     if (b->is_abandoned) {
         batch_free(c, b);
         return;
