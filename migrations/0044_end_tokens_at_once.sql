@@ -56,14 +56,16 @@ END;
 CREATE TRIGGER token_deleted AFTER DELETE ON token BEGIN
     DELETE FROM local_unrevoked_token WHERE kind = iif(old.family GLOB 'trust/*', old.family, old.type)
         AND user = old.user AND valid_until_ms = ifnull(old.expires_ms, 1 << 62) AND id = old.id;
-    DELETE FROM local_revoked_permanent_token WHERE revoked_ms = old.revoked_ms AND user = old.user AND id = old.id;
+    DELETE FROM local_revoked_permanent_token WHERE revoked_ms = old.revoked_ms
+        AND user = old.user AND id = old.id;
 END;
 
 CREATE TRIGGER token_updated AFTER UPDATE OF expires_ms, revoked_ms, generation ON token
 WHEN new.generation NOT NULL BEGIN
     DELETE FROM local_unrevoked_token WHERE kind = iif(old.family GLOB 'trust/*', old.family, old.type)
         AND user = old.user AND valid_until_ms = ifnull(old.expires_ms, 1 << 62) AND id = old.id;
-    DELETE FROM local_revoked_permanent_token WHERE revoked_ms = old.revoked_ms AND user = old.user AND id = old.id;
+    DELETE FROM local_revoked_permanent_token WHERE revoked_ms = old.revoked_ms
+        AND user = old.user AND id = old.id;
     INSERT INTO local_unrevoked_token
         SELECT iif(new.family GLOB 'trust/*', new.family, new.type), new.user,
             ifnull(new.expires_ms, 1 << 62), new.id, new.generation

@@ -24,7 +24,7 @@ struct garbage_row {
     const char *key, *store;
     int64_t since_ms;
 };
-/* Lists garbage from before `before_ms`, oldest first. It begins behind the row `after`, which may be NULL. */
+/* Lists garbage from before `before_ms`, oldest first, behind the row `after`, which may be NULL. */
 void garbage_list(struct meta_reader *r, struct arena *a, int64_t before_ms, const struct garbage_row *after,
                   unsigned limit, struct garbage_row **ret, unsigned *ret_count);
 /* Finds the object in that store whose bytes have that SHA-256. NOT_FOUND. */
