@@ -12,7 +12,7 @@ import random
 import threading
 import time
 
-from pantera import Client, figure
+from pantera import Client, figure, figure_of, wait_until
 from faults import Counters, Faults, all_ready, seconds_of
 from register import ask
 from replicas import check_replicas
@@ -169,6 +169,10 @@ def survive(cluster, faults, seed, seconds):
     for t in threads:
         t.join()
     assert not violations(), (violations()[:5], faults.log)
+    # A node that has just been found slow is still ready until its lease ends.
+    wait_until("no slow node", lambda: not any(figure_of(node.client(), "pantera_cluster_slow_members")
+                                               for node in cluster.nodes))
+    all_ready(cluster)
     clients = [Client(n, token=token) for n in cluster.nodes]
     for register in counters.registers:
         register.check_end(clients)

@@ -190,6 +190,8 @@ def test_a_stop_loses_nothing_and_a_kill_leaves_a_gap(make_node):
 
 def test_a_dropped_download_leaves_a_gap(make_node):
     admin = make_node(env={"PANTERA_FAULTS": "downloads.room=ENOSPC:1"}).admin()
+    wait_until("the record has begun",
+               lambda: stored_number(admin.node, "SELECT count(*) FROM download_reporter"))
     dropped = fetch_new_file(admin, "dropped")
     downloads(admin, fetch_new_file(admin, "kept"), 1)
     wait_until("the gap", lambda: period(admin)["gaps"])
