@@ -14,7 +14,17 @@ from fake_clock import backdate
 from membership import members
 from oci import make_repo, manifest, push_blob, push_manifest, sha
 from pantera import ROOT, figure, figure_of, wait_until
-from upgrades import HOLD_VARIABLE, PREVIOUS, TODAY, Traffic, make_leader, replace, run_previous, wait_state
+from upgrades import (
+    HOLD_VARIABLE,
+    PREVIOUS,
+    TODAY,
+    Traffic,
+    make_leader,
+    replace,
+    run_previous,
+    run_release,
+    wait_state,
+)
 
 MIGRATIONS = sorted(pathlib.Path(ROOT, "migrations").glob("*.sql"))
 SCHEMA = int(MIGRATIONS[-1].name[:4])
@@ -64,8 +74,6 @@ def test_without_a_hold_the_upgrade_finishes(make_cluster):
 def test_a_hold_under_an_old_leader_lasts_until_all_nodes_are_new_and_present(make_cluster):
     first, second, last = make_cluster(prepare=run_previous).nodes
     admin, cli = first.admin(), cli_at(first)
-    cli("cluster", "upgrade", "hold", code=NOT_FOUND)
-    assert HOLD_VARIABLE in cli.err
     cli("cluster", "upgrade", "undo", code=USAGE)
     replace(first, TODAY)
     make_leader(admin, last)
@@ -120,7 +128,20 @@ def fixture_held_node(make_node):
     return node
 
 
-def test_webhooks_work_before_and_after_they_get_a_format(held_node):
+@pytest.mark.long
+def test_a_release_without_holds_is_told_to_use_the_variable(make_node):
+    node = make_node(start=False)
+    run_release(node, "0.3.0")
+    cli = cli_at(node.start())
+    cli("cluster", "upgrade", "hold", code=NOT_FOUND)
+    assert HOLD_VARIABLE in cli.err
+
+
+@pytest.mark.long
+def test_webhooks_work_before_and_after_they_get_a_format(make_node):
+    held_node = make_node(start=False)
+    run_release(held_node, "0.3.0")
+    replace(held_node.start(), TODAY, hold=True)
     admin, hook = held_node.admin(), {"url": f"http://127.0.0.1:{held_node.port}", "enabled": False}
     admin.must("PUT", "/webhooks/chat", hook | {"format": "standard"})
     tag = admin.api("GET", "/webhooks/chat").headers["ETag"]

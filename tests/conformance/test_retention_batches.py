@@ -9,7 +9,7 @@ from drivers import FORMATS
 from fake_clock import stopped_replica
 from npm_kit import document, tgz
 from pantera import wait_until
-from test_retention_in_use import KINDS, running_site_fixture, site_fixture
+from retention_site import KINDS, running_site_fixture, site_fixture
 
 __all__ = ["running_site_fixture", "site_fixture"]
 DEFAULT_CONDITION = "one node"

@@ -29,6 +29,12 @@ def _(s):
     assert job in [item["id"] for item in items]
 
 
+@case("GET /periodic-work", "200")
+def _(s):
+    items = s.expect(200, "GET", "/periodic-work").json()["items"]
+    assert {"garbage", "tokens"} <= {item["name"] for item in items}
+
+
 @case("GET /jobs/:id", "200, 404")
 def _(s):
     ended(s, start(s, "/check", {"quick": True}))

@@ -26,6 +26,11 @@ def run_previous(node):
     node.program = PREVIOUS.program
 
 
+def run_release(node, version):
+    """For what only an earlier release lacks. Such a test is long, because it must build that release."""
+    node.program = next(release for release in RELEASES if release.version == version).program
+
+
 def replace(node, program, hold=False):
     assert node.stop() == 0
     node.program = program

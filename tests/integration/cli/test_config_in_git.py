@@ -16,7 +16,7 @@ from command_line import FAILED, OK, UNAVAILABLE, USAGE, Cli
 from pantera import PASSWORD, ROOT, Node
 from slapd import PASSWORD as DIRECTORY_PASSWORD
 from slapd import Slapd
-from upgrades import run_previous
+from upgrades import run_release
 
 DIFFERS = 6
 SECRET = "whsec_bWFueS13YWxudXQtdHJlZXMtZ3Jvdy1oZXJl"
@@ -319,9 +319,10 @@ def test_a_bad_file_changes_nothing(full, text, message):
     assert message in full.refused(text)
 
 
+@pytest.mark.long
 def test_a_server_without_dry_runs_is_left_alone(make_node, tmp_path, between):
     node = make_node(start=False)
-    run_previous(node)
+    run_release(node, "0.3.0")
     site = Site(node.start(), tmp_path / "home", between)
     site.diff("repositories: {a: {type: file}}", code=FAILED)
     assert "0.4.0" in site.err

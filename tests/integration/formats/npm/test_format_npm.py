@@ -217,7 +217,7 @@ def test_publish_is_judged(make_node):
     bad = json.dumps(document("a", "1.0.0", good)).replace('"data": "', '"data": "!')
     refused(bad.encode(), 400, "base64")
     big = document("a", "1.0.0", good)
-    big["readme"] = "x" * (17 << 20)
+    big["readme"] = "x" * (65 << 20)
     refused(big, 413, "larger than")
     admin.close()  # the rest of that body is nobody's
     assert admin.get("/npm/a", 404).json() == {"error": "package 'a' not found"}

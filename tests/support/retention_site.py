@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One node for a file of retention tests, on which what a test publishes can be made old afterwards."""
+import contextlib
+import os
+import sqlite3
+import time
+from pathlib import Path
+
+import pytest
+
+from backups import wait_job
+from drivers import FORMATS
+from fake_clock import backdate
+from pantera import Node, wait_until
+
+KINDS = {kind.name: kind for kind in FORMATS}
+
+
+class Site:
+    """One node, and the repository of the current test."""
+
+    def __init__(self, folder):
+        self.node = Node(str(folder / "node"), config={"gc": {"interval": "100ms"}})
+        self.node.start()
+        self.client = self.node.client()
+        self.client.folder = str(folder)
+        self.count, self.repo, self.kind = 0, "", ""
+        self.create("file")
+        wait_until("the cluster's time", self.is_settled)
+        self.run()  # now the daily run is not due
+
+    def select(self, query, *values):
+        replica = f"file:{os.path.join(self.node.data, 'replica.db')}?mode=ro"
+        with contextlib.closing(sqlite3.connect(replica, uri=True)) as db:
+            return db.execute(query, values).fetchall()
+
+    def is_settled(self):
+        return self.select("SELECT 1 FROM counter WHERE name = 'settled_ms'")
+
+    def create(self, kind, **keys):
+        self.count += 1
+        self.repo, self.kind = f"r{self.count}", kind
+        self.configure(**keys)
+        return self.repo
+
+    def configure(self, **keys):
+        self.client.must("PUT", f"/repositories/{self.repo}",
+                         {"repo": {"type": self.kind, "storage": "default", **keys}})
+
+    @contextlib.contextmanager
+    def long_ago(self):
+        since_ms = time.time_ns() // 1_000_000
+        yield
+        backdate(self.node, 10, since_ms)
+        self.client.close()
+
+    def send(self, method, path, body=None, headers=None):
+        answer = self.client.repo(method, f"/{self.repo}/{path}", body, headers or {})
+        assert answer.status < 300, answer
+        return answer
+
+    def has(self, path):
+        return self.client.repo("GET", f"/{self.repo}/{path}").status == 200
+
+    def publish(self, *versions):
+        kind = KINDS[self.kind]
+        for version in versions:
+            answer = kind.publish(self.client, self.repo, kind.packages[0], version)
+            assert answer.status < 300, answer
+
+    def versions(self):
+        kind = KINDS[self.kind]
+        return kind.versions(self.client, self.repo, kind.packages[0])
+
+    def show(self, query=""):
+        return self.client.must("GET", f"/repositories/{self.repo}/retention{query}")
+
+    def spared(self):
+        return {row["version"]: row["reason"] for row in self.show()["kept"]}
+
+    def run(self, state="done"):
+        job = self.client.must("POST", "/retention", status=(202,))
+        row = wait_job([self.node], job["id"], self.client.authorization)
+        assert row["state"] == state, row
+        return row
+
+    def garble(self, pattern):
+        """Overwrites the stored bytes of the files whose path fits. Returns their paths."""
+        rows = self.select("SELECT a.path, b.key FROM artifact a JOIN repository r ON r.id = a.repo_id "
+                           "JOIN blob b ON b.id = a.blob_id WHERE r.name = ? AND a.path GLOB ?",
+                           self.repo, pattern)
+        for _, key in rows:
+            (file,) = Path(self.node.data, "blobs").rglob(os.path.basename(key))
+            file.write_bytes(b"?" * file.stat().st_size)
+        return [path for path, _ in rows]
+
+    def delete(self, path):
+        self.client.must("DELETE", f"/repositories/{self.repo}/artifacts", {"path": path}, status=(200, 204))
+
+    def restore(self, path):
+        self.client.must("POST", f"/repositories/{self.repo}/restore", {"path": path})
+
+
+@pytest.fixture(scope="module", name="running_site")
+def running_site_fixture(tmp_path_factory):
+    started = Site(tmp_path_factory.mktemp("retention"))
+    yield started
+    started.node.stop()
+
+
+@pytest.fixture(name="site")
+def site_fixture(running_site):
+    yield running_site
+    running_site.configure()  # without rules, so that later runs leave the repository alone
