@@ -91,7 +91,7 @@ struct position {
     const char *name;
 };
 
-/* Moves on to the next secret, and returns it. NULL: there is none. */
+/* Moves on to the next secret and returns it. Returns NULL after the last secret. */
 static const char *secret_next(struct txn *t, struct position *at)
 {
     for (; at->place < sizeof places / sizeof *places; *at = (struct position){ at->place + 1, 0, "" }) {

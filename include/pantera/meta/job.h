@@ -31,7 +31,7 @@ struct job_row {
 /* True if a stored time lies further in the future than the clocks of two nodes may differ. A clock was wrong
  * then, so schedules and alerts must not wait for that time. */
 bool time_is_ahead(int64_t wall_ms);
-/* When the last job of a kind was created. 0: there is none, or its time is ahead. */
+/* Returns when the last job of a kind was created, or 0 if no job exists or its date is in the future. */
 int64_t job_latest(struct meta_reader *r, const char *kind);
 /* Newest first, at most JOB_KEEP. */
 void job_list(struct meta_reader *r, struct arena *a, struct job_row **ret, unsigned *ret_count);
