@@ -116,6 +116,19 @@ void backups_verify_post(struct http_request *req)
         job_start(req, "verify", api_with_body(req, json_object()));
 }
 
+/* The warnings of the last job `base`, which no user has waited for. */
+static json_t *base_warnings(struct http_request *req)
+{
+    const struct worker *w = worker_of(req);
+    struct job_outcome last;
+    struct job_row row;
+
+    job_outcome(w->reader, "base", &last);
+    if (!last.warnings || !shipping_period_ms(w) || job_get(w->reader, &req->arena, last.id, &row) != OK)
+        return json_array();
+    return json_incref(json_object_get(json_in(&req->arena, json_loads(row.progress, 0, NULL)), "warnings"));
+}
+
 void backups_continuous_get(struct http_request *req)
 {
     const struct worker *w = worker_of(req);
@@ -128,13 +141,13 @@ void backups_continuous_get(struct http_request *req)
         now.state = SHIPPING_STARTING;
     json_t *problem =
         *now.problem.text ? json_text_foreign(now.problem.text, strlen(now.problem.text)) : NULL;
-    reply_json(req, 200,
-               json_pack("{s:s, s:s, s:I, s:f, s:I, s:s?, s:o?, s:b}", "state",
-                         shipping_state_name(now.state), "storage", shipping_storage(w), "period_seconds",
-                         (json_int_t)(period_ms / 1000), "lag_seconds", shipping_lag_seconds(&now), "entry",
-                         (json_int_t)now.index, "earliest",
-                         now.earliest_ms ? clock_rfc3339_ms(now.earliest_ms, earliest) : NULL, "problem",
-                         problem, "key_from_file", w->config->seal_key_file != NULL));
+    reply_json(
+        req, 200,
+        json_pack("{s:s, s:s, s:I, s:f, s:I, s:s?, s:o?, s:b, s:o*}", "state", shipping_state_name(now.state),
+                  "storage", shipping_storage(w), "period_seconds", (json_int_t)(period_ms / 1000),
+                  "lag_seconds", shipping_lag_seconds(&now), "entry", (json_int_t)now.index, "earliest",
+                  now.earliest_ms ? clock_rfc3339_ms(now.earliest_ms, earliest) : NULL, "problem", problem,
+                  "key_from_file", w->config->seal_key_file != NULL, "warnings", base_warnings(req)));
 }
 
 void restore_post(struct http_request *req)
@@ -215,9 +228,9 @@ static json_t *backup_json(const struct backup_entry *b)
         version = json_object_get(b->manifest, "version");
     if (b->vanished) /* nothing else is known */
         return json_pack("{s:s}", "name", b->name);
-    return json_pack("{s:s, s:b, s:b, s:b, s:s*, s:s*}", "name", b->name, "base", b->is_base, "complete",
-                     b->complete, "metadata_only", b->metadata_only, "made", made, "version",
-                     json_string_value(version));
+    return json_pack("{s:s, s:b, s:b, s:b, s:b, s:s*, s:s*}", "name", b->name, "base", b->is_base, "complete",
+                     b->complete, "archived", b->archived, "metadata_only", b->metadata_only, "made", made,
+                     "version", json_string_value(version));
 }
 
 static json_t *backups_json(const struct catalog *c)
@@ -262,5 +275,5 @@ void backups_list(struct http_request *req)
     l = tether_new(sizeof *l);
     l->store = store;
     tether_tie(l, req, &l->req);
-    catalog_read(&worker_of(req)->loop, store, &l->catalog, on_listed);
+    catalog_read(&worker_of(req)->loop, store, CATALOG_ALL, &l->catalog, on_listed);
 }

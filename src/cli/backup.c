@@ -60,7 +60,7 @@ int cli_backup_list(struct cli *cli, int argc, char **argv)
     json_decref(answer);
     return cli_show(cli, backups,
                     (const char *const[]){ "NAME:name", "COMPLETE:complete", "METADATA ONLY:metadata_only",
-                                           "VERSION:version", NULL });
+                                           "VERSION:version", "ARCHIVED:archived", NULL });
 }
 
 int cli_backup_status(struct cli *cli, int argc, char **argv)

@@ -25,6 +25,8 @@ static const char *progress_text(struct cli *cli, const json_t *job)
             strbuf_printf(&text, "%s%s %lld", comma, name, (long long)json_integer_value(value));
         else if (json_is_string(value))
             strbuf_printf(&text, "%s%s %s", comma, name, json_string_value(value));
+        else if (strcmp(name, "warnings") == 0)
+            strbuf_printf(&text, "%s%s %zu", comma, name, json_array_size(value));
     }
     return text.text;
 }
@@ -102,6 +104,7 @@ static int ended(struct cli *cli, const json_t *job)
     if (strcmp(json_get_text(job, "state"), "done") == 0 || json_get_nested(job, "progress.lost"))
         reached_show(cli, json_object_get(job, "progress"));
     notes_show(json_object_get(job, "progress"));
+    cli_warn(cli, json_get_nested(job, "progress.warnings"));
     bool done = strcmp(json_get_text(job, "state"), "done") == 0;
     if (done && json_integer_value(json_object_get(json_object_get(job, "progress"), "lost")) == 0) {
         show(cli, job);
@@ -144,6 +147,7 @@ static int restored(struct cli *cli, int code, json_t *progress)
     if (code != CLI_SIGN_IN)
         return code;
     reached_show(cli, progress);
+    cli_warn(cli, json_object_get(progress, "warnings"));
     if (!*losses) {
         cli->result = json_in(&cli->arena, json_pack("{s:s, s:s, s:O}", "state", "done", "message", RESTORED,
                                                      "progress", progress));
@@ -249,6 +253,7 @@ int cli_job_show(struct cli *cli, int argc, char **argv)
         return CLI_USAGE;
     if (job)
         show(cli, job);
+    cli_warn(cli, json_get_nested(job, "progress.warnings"));
     json_decref(job);
     return code;
 }

@@ -38,6 +38,15 @@ static void on_listed(struct blob_list *l, enum err e, const struct why *why)
     wait_over(l->arg, e, why);
 }
 
+enum err store_list_page(struct job *j, struct blob_store *s, const char *folder, const char *name,
+                         struct blob_list *ret, struct why *why)
+{
+    struct wait w = { .done = false };
+
+    blob_list(s, ret, folder, name, on_listed, &w);
+    return wait_for(j, &w, why);
+}
+
 enum err store_list(struct job *j, struct blob_store *s, const char *folder, struct blob_list *ret,
                     struct why *why)
 {
@@ -54,9 +63,7 @@ enum err store_list_after(struct job *j, struct blob_store *s, const char *folde
     *ret = (struct blob_list){ .count = 0 };
     snprintf(after, sizeof after, "%s", name);
     do {
-        struct wait w = { .done = false };
-        blob_list(s, &page, folder, after, on_listed, &w);
-        e = wait_for(j, &w, why);
+        e = store_list_page(j, s, folder, after, &page, why);
         if (!e && page.count) {
             ret->entries = realloc(ret->entries, (ret->count + page.count) * sizeof *ret->entries);
             check(ret->entries != NULL);

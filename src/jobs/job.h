@@ -47,6 +47,9 @@ void job_add(struct job *j, const char *name, int64_t more);
 void job_lose(struct job *j, const char *fmt, ...) PRINTF_LIKE(2, 3);
 int64_t job_lost(const struct job *j); /* how many */
 const char *job_losses(struct job *j); /* the message, in the job's arena; NULL: nothing was lost */
+/* Reports a problem that does not make the job fail. The list `warnings` of the progress keeps the first
+ * texts, each once, and the log has all of them. */
+void job_warn(struct job *j, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* True for the errors of a transfer whose source is missing or damaged. */
 static inline bool err_is_loss(enum err e)
@@ -119,6 +122,9 @@ enum err store_list(struct job *j, struct blob_store *s, const char *folder, str
                     struct why *why);
 enum err store_list_after(struct job *j, struct blob_store *s, const char *folder, const char *name,
                           struct blob_list *ret, struct why *why);
+/* Lists one page of the objects after `name`. */
+enum err store_list_page(struct job *j, struct blob_store *s, const char *folder, const char *name,
+                         struct blob_list *ret, struct why *why);
 enum err store_delete(struct job *j, struct blob_store *s, const char *key, struct why *why);
 /* Deletes the objects of a folder for which `wanted` returns false, several at a time. */
 enum err store_sift(struct job *j, struct blob_store *s, const char *folder,

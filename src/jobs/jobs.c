@@ -6,11 +6,13 @@
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "pantera/base/clock.h"
 #include "pantera/base/ids.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/strbuf.h"
 #include "pantera/meta/job.h"
@@ -18,7 +20,7 @@
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/job.h"
 
-enum { REPORT_EVERY_MS = 1000, LOST_NAMED = 20 };
+enum { REPORT_EVERY_MS = 1000, LOST_NAMED = 20, WARNINGS_KEPT = 20, WARNING_BYTES = 1024 };
 
 static const struct kind {
     const char *name;
@@ -142,7 +144,29 @@ void job_add(struct job *j, const char *name, int64_t more)
     job_note(j, name, json_integer_value(json_object_get(j->progress, name)) + more);
 }
 
-/* --- losses --- */
+/* --- warnings and losses --- */
+
+void job_warn(struct job *j, const char *fmt, ...)
+{
+    json_t *warnings = json_object_get(j->progress, "warnings");
+    char text[WARNING_BYTES];
+    va_list args;
+
+    va_start(args, fmt);
+    vsnprintf(text, sizeof text, fmt, args);
+    va_end(args);
+    if (json_has_text(warnings, text))
+        return;
+    log_warn("jobs", "%s (job %lld): %s", j->kind, (long long)j->id, text);
+    if (!j->progress) /* The shipper has no row. */
+        return;
+    if (!warnings)
+        json_object_set_new(j->progress, "warnings", warnings = json_array());
+    if (json_array_size(warnings) < WARNINGS_KEPT)
+        json_array_append_new(warnings, json_text_foreign(text, strlen(text)));
+    else if (json_array_size(warnings) == WARNINGS_KEPT)
+        json_array_append_new(warnings, json_string("the log of the leader has more warnings"));
+}
 
 void job_lose(struct job *j, const char *fmt, ...)
 {

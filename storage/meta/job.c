@@ -86,13 +86,16 @@ void job_outcome(struct meta_reader *r, const char *series, struct job_outcome *
     *ret = (struct job_outcome){ .ended_ms = 0 };
     if (!reader_has(r, "job"))
         return;
-    struct sql *q = sql_read(r, "SELECT state = 'done', updated_ms FROM job "
-                                "WHERE state IN ('done', 'failed') AND " SERIES " = ? ORDER BY id DESC");
+    struct sql *q =
+        sql_read(r, "SELECT state = 'done', updated_ms, id, json_array_length(progress, '$.warnings') "
+                    "FROM job WHERE state IN ('done', 'failed') AND " SERIES " = ? ORDER BY id DESC");
     sql_bind(q, "s", series);
     while (!ret->succeeded_ms && sql_row(q)) {
         if (!ret->ended_ms) {
             ret->ended_ms = sql_int(q, 1);
             ret->failed = !sql_int(q, 0);
+            ret->id = sql_int(q, 2);
+            ret->warnings = (unsigned)sql_int(q, 3);
         }
         if (sql_int(q, 0) && !time_is_ahead(sql_int(q, 1)))
             ret->succeeded_ms = sql_int(q, 1);

@@ -16,8 +16,9 @@ enum { BACKUP_NAME = 40, BACKUP_CLUSTER = 8 };
 struct backup_entry {
     char name[BACKUP_NAME];
     char cluster[BACKUP_CLUSTER + 1]; /* the end of the name: the first digits of the cluster's id */
-    json_t *manifest;                 /* NULL: it is not JSON, or has vanished since the listing */
+    json_t *manifest; /* NULL: it is not JSON, is archived, or has vanished since the listing */
     bool vanished;
+    bool archived;       /* The store has moved the manifest to a class that cannot be read. */
     bool foreign_format; /* a newer version wrote the backup */
     bool metadata_only;
     bool marked;   /* a job has found damage */
@@ -35,9 +36,11 @@ struct catalog {
     size_t count;
 };
 
+enum catalog_scope { CATALOG_ALL, CATALOG_BASES };
+
 /* Fills *ret and calls on_done once, later. Borrows `store` and `ret` until then. Release the catalog also
  * after an error. */
-void catalog_read(struct loop *loop, struct blob_store *store, struct catalog *ret,
+void catalog_read(struct loop *loop, struct blob_store *store, enum catalog_scope scope, struct catalog *ret,
                   void (*on_done)(struct catalog *c, enum err e, const struct why *why));
 void catalog_release(struct catalog *c);
 

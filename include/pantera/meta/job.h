@@ -41,6 +41,8 @@ enum err job_get(struct meta_reader *r, struct arena *a, int64_t id, struct job_
 struct job_outcome {
     int64_t ended_ms, succeeded_ms; /* when a job last ended, and last succeeded; 0: never */
     bool failed;                    /* the last one */
+    int64_t id;                     /* of the last one */
+    unsigned warnings;              /* of the last one */
 };
 void job_outcome(struct meta_reader *r, const char *series, struct job_outcome *ret);
 /* The active job of a kind. NOT_FOUND. */

@@ -26,8 +26,12 @@ struct line;
 enum err backup_make(struct job *j, const struct line *line, struct why *why);
 
 /* --- backup_read.c --- */
-/* Waits for catalog_read. Release the catalog always. */
+/* True if a read failed because the bucket has moved the object to an archive. */
+bool err_is_archived(enum err e, const struct why *why);
+/* Waits for catalog_read, and warns of archived backups. Release the catalog always. */
 enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why);
+/* Reads only the bases, and gives no warning. */
+enum err catalog_load_bases(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why);
 /* Gives the named backup, or else the newest one that is no base. Fails if its manifest is unusable. */
 enum err catalog_choose(const struct catalog *c, const char *name, struct backup_entry **ret,
                         struct why *why);
@@ -54,6 +58,9 @@ enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, str
 
 /* --- prune.c --- */
 enum err backup_delete(struct job *j, struct blob_store *s, const char *name, struct why *why);
+/* Turns a failure of pruning into a warning, because the new backup is complete anyway. Only CANCELED stays
+ * an error. */
+enum err pruning_end(struct job *j, enum err e, const struct why *why);
 /* Keeps the newest `keep` complete backups of a cluster that are of the kind `metadata_only`. Deletes older
  * backups and the objects that no other backup needs. With `metadata_only`, backups with artifacts stay. */
 enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, bool metadata_only,

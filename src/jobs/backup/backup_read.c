@@ -12,6 +12,15 @@
 #include "pantera/meta/scrub.h"
 #include "src/jobs/backup/backup.h"
 
+#define S3_ARCHIVED "InvalidObjectState"
+
+/* Downloads must treat an archived object like a store that is down, so only S3's code in the text tells the
+ * two apart. */
+bool err_is_archived(enum err e, const struct why *why)
+{
+    return e == ERR_STORE_DOWN && strstr(why_text(why, e), S3_ARCHIVED) != NULL;
+}
+
 struct loading {
     struct catalog catalog;
     volatile bool done;
@@ -28,11 +37,12 @@ static void on_loaded(struct catalog *c, enum err e, const struct why *why)
     l->done = true;
 }
 
-enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why)
+static enum err catalog_wait(struct job *j, struct blob_store *s, enum catalog_scope scope,
+                             struct catalog *ret, struct why *why)
 {
     struct loading l = { .done = false };
 
-    catalog_read(&j->worker.loop, s, &l.catalog, on_loaded);
+    catalog_read(&j->worker.loop, s, scope, &l.catalog, on_loaded);
     loop_run_until(&j->worker.loop, &l.done);
     *ret = l.catalog;
     if (l.err)
@@ -40,8 +50,44 @@ enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, 
     return l.err;
 }
 
+static void archived_warn(struct job *j, const struct catalog *c)
+{
+    const char *newest = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < c->count; i++) {
+        if (!c->entries[i].archived)
+            continue;
+        newest = c->entries[i].name;
+        count++;
+    }
+    if (count == 1)
+        job_warn(j, "backup %s is archived, so it cannot be used", newest);
+    else if (count)
+        job_warn(j, "%zu backups are archived, so they cannot be used; the newest is %s", count, newest);
+}
+
+enum err catalog_load(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why)
+{
+    enum err e = catalog_wait(j, s, CATALOG_ALL, ret, why);
+
+    if (e == OK)
+        archived_warn(j, ret);
+    return e;
+}
+
+enum err catalog_load_bases(struct job *j, struct blob_store *s, struct catalog *ret, struct why *why)
+{
+    return catalog_wait(j, s, CATALOG_BASES, ret, why);
+}
+
 static enum err manifest_usable(const struct backup_entry *b, struct why *why)
 {
+    if (b->archived)
+        return fail(why, ERR_STORE_DOWN,
+                    "backup %s is archived (" S3_ARCHIVED
+                    "): retrieve its objects from the archive, or name another backup",
+                    b->name);
     if (b->foreign_format)
         return fail(why, ERR_NOT_IMPLEMENTED, "backup %s has a format that this version does not know",
                     b->name);

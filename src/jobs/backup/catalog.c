@@ -17,6 +17,7 @@ enum { MANIFEST_BYTES = MIB(1) };
 struct reading {
     struct loop *loop;
     struct blob_store *store;
+    enum catalog_scope scope;
     struct catalog *catalog;
     void (*on_done)(struct catalog *c, enum err e, const struct why *why);
     struct blob_list page;
@@ -81,6 +82,7 @@ static void on_fetched(struct transfer *t, enum err e, const struct why *why)
     struct reading *r = f->reading;
 
     f->entry->vanished = e == ERR_NOT_FOUND;
+    f->entry->archived = err_is_archived(e, why);
     if (!e && lseek(t->to_fd, 0, SEEK_SET) == 0) {
         FILE *text = fdopen(t->to_fd, "r");
         check(text != NULL);
@@ -90,7 +92,7 @@ static void on_fetched(struct transfer *t, enum err e, const struct why *why)
     } else {
         close(t->to_fd);
     }
-    if (e && e != ERR_NOT_FOUND && !r->err)
+    if (e && !f->entry->vanished && !f->entry->archived && !r->err)
         r->err = fail(&r->why, e, "%s", why_text(why, e));
     free(f);
     r->busy--;
@@ -156,11 +158,14 @@ static void entries_make(struct reading *r)
         const char *name = r->files[i].name, *suffix = strrchr(name, '.');
         if (!suffix || strcmp(suffix, ".json") != 0 || suffix == name || suffix - name >= BACKUP_NAME)
             continue;
+        bool is_base = strstr(name, BASE_MARK "-") != NULL;
+        if (r->scope == CATALOG_BASES && !is_base)
+            continue;
         struct backup_entry *b = &c->entries[c->count++];
         snprintf(b->name, sizeof b->name, "%.*s", (int)(suffix - name), name);
         if (suffix - name > BACKUP_CLUSTER)
             memcpy(b->cluster, suffix - BACKUP_CLUSTER, BACKUP_CLUSTER);
-        b->is_base = strstr(b->name, BASE_MARK "-") != NULL;
+        b->is_base = is_base;
         b->manifest_bytes = r->files[i].size;
         b->db_bytes = file_bytes(r, b->name, "db");
         b->objects_bytes = file_bytes(r, b->name, "objects");
@@ -191,14 +196,14 @@ static void on_page(struct blob_list *page, enum err e, const struct why *why)
     fetch_more(r);
 }
 
-void catalog_read(struct loop *loop, struct blob_store *store, struct catalog *ret,
+void catalog_read(struct loop *loop, struct blob_store *store, enum catalog_scope scope, struct catalog *ret,
                   void (*on_done)(struct catalog *c, enum err e, const struct why *why))
 {
     struct reading *r = malloc(sizeof *r);
 
     check(r != NULL);
     *ret = (struct catalog){ .count = 0 };
-    *r = (struct reading){ .loop = loop, .store = store, .catalog = ret, .on_done = on_done };
+    *r = (struct reading){ .loop = loop, .store = store, .scope = scope, .catalog = ret, .on_done = on_done };
     blob_list(store, &r->page, BACKUPS, "", on_page, NULL);
 }
 

@@ -3,7 +3,8 @@
  * objects that no remaining backup names.
  *
  * Only complete backups count, and each kind counts on its own: a backup of the metadata never takes the
- * place of one with artifacts. An incomplete backup stays until it is older than all that are kept. */
+ * place of one with artifacts. An incomplete backup stays until it is older than all that are kept.
+ * An archived backup stays, and so do all objects, because nothing tells which of them it needs. */
 #include <stdio.h>
 #include <string.h>
 
@@ -21,6 +22,7 @@ struct prune {
     size_t kept_count;
     const char **old; /* the names of the backups that go, newest first */
     size_t old_count;
+    const char *archived; /* a backup that stays, and whose list of objects cannot be read */
 };
 
 enum err backup_delete(struct job *j, struct blob_store *s, const char *name, struct why *why)
@@ -37,6 +39,14 @@ enum err backup_delete(struct job *j, struct blob_store *s, const char *name, st
         return e;
     log_info("jobs", "backup %s is deleted: there are enough newer ones", name);
     job_add(j, "pruned", 1);
+    return OK;
+}
+
+enum err pruning_end(struct job *j, enum err e, const struct why *why)
+{
+    if (e == OK || e == ERR_CANCELED)
+        return e;
+    job_warn(j, "old backups could not be deleted, so the next backup tries again: %s", why_text(why, e));
     return OK;
 }
 
@@ -59,6 +69,10 @@ static enum err keep_backup(struct prune *p, struct backup_entry *b, struct why 
 {
     enum err e = backup_objects(p->job, p->store, b, &p->kept[p->kept_count++], why);
 
+    if (err_is_archived(e, why)) {
+        p->archived = b->name;
+        return OK;
+    }
     if (!err_is_loss(e)) {
         p->room -= b->complete && b->metadata_only == p->metadata_only;
         return e;
@@ -84,11 +98,32 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
                         "nothing was pruned: the manifest of backup %s is listed, "
                         "but cannot be read",
                         b->name);
-        if (p->room <= 0 && !b->foreign_format && (b->metadata_only || !p->metadata_only))
+        bool is_known = !b->foreign_format && !b->archived;
+        if (p->room <= 0 && is_known && (b->metadata_only || !p->metadata_only))
             p->old[p->old_count++] = b->name;
         else
             e = keep_backup(p, b, why);
         e = e ? e : job_step(p->job, why);
+    }
+    return e;
+}
+
+static enum err delete_old(struct prune *p, struct why *why)
+{
+    struct place place = { p->store, p->cluster };
+    char folder[32];
+    enum err e = OK;
+
+    for (size_t i = p->old_count; i-- && !e;)
+        e = backup_delete(p->job, p->store, p->old[i], why);
+    if (p->archived) {
+        job_warn(p->job, "no copies of artifacts are pruned, because the archived backup %s may need them",
+                 p->archived);
+        return e;
+    }
+    for (unsigned first = 0; first < 256 && !e; first++) {
+        place_folder(&place, first, folder);
+        e = store_sift(p->job, p->store, folder, is_wanted, p, why);
     }
     return e;
 }
@@ -99,19 +134,13 @@ enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster,
     struct prune p = {
         .job = j, .store = s, .cluster = cluster, .metadata_only = metadata_only, .room = keep
     };
-    struct place place = { s, cluster };
     struct catalog catalog;
-    char folder[32];
     enum err e = catalog_load(j, s, &catalog, why);
 
     e = e ? e : choose(&p, &catalog, why);
     e = e ? e : job_confirm(j, why); /* another attempt may be copying objects that no list names yet */
-    for (size_t i = p.old_count; i-- && !e;)
-        e = backup_delete(j, s, p.old[i], why);
-    for (unsigned first = 0; p.old_count && first < 256 && !e; first++) {
-        place_folder(&place, first, folder);
-        e = store_sift(j, s, folder, is_wanted, &p, why);
-    }
+    if (e == OK && p.old_count)
+        e = pruning_end(j, delete_old(&p, why), why);
     for (size_t i = 0; i < p.kept_count; i++)
         object_list_close(&p.kept[i]);
     catalog_release(&catalog);

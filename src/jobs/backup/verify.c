@@ -74,8 +74,12 @@ enum err backups_mark_lost(const struct copying *c, struct catalog *catalog, str
         if (!b->complete || strcmp(b->cluster, c->to.cluster) != 0)
             continue;
         e = backup_objects(c->job, c->to.store, b, &needed, why);
-        if (err_is_loss(e) || (!e && needs_lost(&needed, c)))
+        if (err_is_archived(e, why)) {
+            job_warn(c->job, "the archived backup %s may need the lost objects too", b->name);
+            e = OK;
+        } else if (err_is_loss(e) || (!e && needs_lost(&needed, c))) {
             e = backup_mark(c->job, c->to.store, b, true, why);
+        }
         object_list_close(&needed);
         e = e ? e : job_step(c->job, why);
     }
@@ -215,7 +219,7 @@ static enum err verify_chosen(struct job *j, struct blob_store *s, const struct 
     if (e)
         return e;
     e = catalog_choose(c, name, &backup, why);
-    if (e == ERR_NOT_FOUND && base)
+    if ((e == ERR_NOT_FOUND || err_is_archived(e, why)) && base)
         return OK;
     return e ? e : verify(j, s, backup, why);
 }

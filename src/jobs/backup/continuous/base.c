@@ -75,12 +75,12 @@ static enum err prune(struct job *j, struct blob_store *s, struct why *why)
 
     if (deletions_held(j->worker.reader) || !shipping_period_ms(&j->worker))
         return OK;
-    enum err e = catalog_load(j, s, &catalog, why);
+    enum err e = catalog_load_bases(j, s, &catalog, why);
     const struct backup_entry *needed = e ? NULL : oldest_needed(&catalog, period_begin_ms(&j->worker));
     if (needed)
         e = prune_before(j, s, &catalog, needed, why);
     catalog_release(&catalog);
-    return e;
+    return pruning_end(j, e, why);
 }
 
 enum err job_base(struct job *j, struct why *why)

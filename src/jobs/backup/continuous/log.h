@@ -60,6 +60,10 @@ bool piece_name_read(const char *name, struct piece_name *ret);
 /* Lists the pieces that end with the entry `index` or later, in the order of their ends. */
 enum err pieces_list(struct job *j, struct blob_store *s, const struct line *l, uint64_t index,
                      struct blob_list *ret, struct why *why);
+/* Advances the index *at as far as the names on one page of the listing lead without a gap. Sets *ret_more
+ * if another call may come further. */
+enum err pieces_reach(struct job *j, struct blob_store *s, const struct line *l, uint64_t *at, bool *ret_more,
+                      struct why *why);
 const char *piece_key(const struct line *l, const char *name, char ret[96]);
 /* Stores the entries that follow *at, and then advances *at to the last one. */
 enum err piece_put(struct job *j, struct blob_store *s, const struct line *l, const struct shipment *shipment,

@@ -35,6 +35,24 @@ const char *piece_key(const struct line *l, const char *name, char ret[96])
     return ret;
 }
 
+enum err pieces_reach(struct job *j, struct blob_store *s, const struct line *l, uint64_t *at, bool *ret_more,
+                      struct why *why)
+{
+    uint64_t begin = *at;
+    struct piece_name piece;
+    struct blob_list page;
+    char folder[64], from[24];
+
+    snprintf(from, sizeof from, SORTED_INDEX, begin + 1);
+    enum err e = store_list_page(j, s, line_folder(l, folder), from, &page, why);
+    for (size_t i = 0; e == OK && i < page.count; i++)
+        if (piece_name_read(page.entries[i].name, &piece) && piece.after <= *at && piece.last > *at)
+            *at = piece.last;
+    *ret_more = *at > begin && page.more;
+    blob_list_free(&page);
+    return e;
+}
+
 enum err pieces_list(struct job *j, struct blob_store *s, const struct line *l, uint64_t index,
                      struct blob_list *ret, struct why *why)
 {

@@ -4,7 +4,7 @@
  *   find the end of the stored log, or begin a new line (only at first, and after a gap)
  *   → store what the outbox has → order a base if one is due → report to the members and the collector
  *
- * An idle round asks the storage nothing. */
+ * Once a minute, also while idle, it checks that the storage still has the line, its base and its pieces. */
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,9 +38,11 @@ struct shipper {
     bool has_line, is_foreign;
     struct line line;
     struct meta_history shipped;
-    /* The shipper last looked at the storage at this time and entry, and after this job `verify`. */
-    uint64_t reviewed_ms, reviewed_index;
+    /* The shipper last looked at the storage at this time, and after this job `verify`. */
+    uint64_t reviewed_ms;
     int64_t verify_ended_ms;
+    uint64_t listed_index; /* The next review lists the pieces after this entry. */
+    uint64_t gap_index;    /* Pieces before this entry are missing, so older bases do not count. */
 
     struct meta_history base; /* The index of the line's newest base is 0 until there is one. */
     int64_t oldest_base_ms;
@@ -87,7 +89,7 @@ static enum err store_refresh(struct shipper *s, struct why *why)
 static enum err bases_read(struct shipper *s, struct why *why)
 {
     struct catalog c;
-    enum err e = catalog_load(s->job, s->store, &c, why);
+    enum err e = catalog_load_bases(s->job, s->store, &c, why);
 
     if (e == OK) {
         s->base.index = 0;
@@ -100,7 +102,7 @@ static enum err bases_read(struct shipper *s, struct why *why)
             continue;
         if (!s->oldest_base_ms)
             s->oldest_base_ms = batch_id_time(b->history.batch_id);
-        if (b->line == s->line.number && b->history.index > s->base.index)
+        if (b->line == s->line.number && b->history.index > s->base.index && b->history.index >= s->gap_index)
             s->base = b->history;
     }
     catalog_release(&c);
@@ -226,13 +228,15 @@ static enum err ship(struct shipper *s, bool is_last, struct why *why)
     return e;
 }
 
+/* Even an idle cluster renews its base daily, because a rule of the bucket may expire old objects. */
 static bool base_is_due(const struct shipper *s)
 {
     int64_t age_ms =
         llabs(clock_wall_ms() - batch_id_time(s->base.batch_id)); /* The clock may have jumped. */
-    bool is_old = age_ms > shipping_period_ms(&s->job->worker) || age_ms > BASE_EVERY_MS_MOST;
 
-    return !s->base.index || (is_old && s->changed_index > s->base.index);
+    if (!s->base.index || age_ms > BASE_EVERY_MS_MOST)
+        return true;
+    return age_ms > shipping_period_ms(&s->job->worker) && s->changed_index > s->base.index;
 }
 
 static bool base_job_runs(const struct shipper *s)
@@ -273,6 +277,25 @@ static enum err base_tend(struct shipper *s, struct why *why)
     return e;
 }
 
+/* Gives up the base if the pieces no longer lead from there to the last shipped entry. Each review lists only
+ * one page, because shipping waits meanwhile. */
+static enum err pieces_review(struct shipper *s, struct why *why)
+{
+    uint64_t at = s->listed_index > s->base.index ? s->listed_index : s->base.index;
+    bool more;
+    enum err e = pieces_reach(s->job, s->store, &s->line, &at, &more, why);
+
+    if (e)
+        return e;
+    s->listed_index = more ? at : 0;
+    if (!more && at < s->shipped.index) {
+        log_warn("jobs", "continuous backup: pieces of the log are missing, so a new base is made");
+        s->gap_index = s->shipped.index;
+        s->base.index = 0;
+    }
+    return OK;
+}
+
 /* A rule of the bucket may have deleted the backup, or a successor may have taken it over. */
 static enum err line_review(struct shipper *s, struct why *why)
 {
@@ -280,8 +303,7 @@ static enum err line_review(struct shipper *s, struct why *why)
     struct line newest;
 
     job_outcome(s->job->worker.reader, "verify", &verified);
-    bool is_stale =
-        s->shipped.index != s->reviewed_index && clock_mono_ms() - s->reviewed_ms > REVIEW_EVERY_MS;
+    bool is_stale = clock_mono_ms() - s->reviewed_ms > REVIEW_EVERY_MS;
     if (s->reviewed_ms && !is_stale && verified.ended_ms == s->verify_ended_ms)
         return OK;
     enum err e = line_newest(s->job, s->store, &newest, why);
@@ -290,9 +312,8 @@ static enum err line_review(struct shipper *s, struct why *why)
         return e;
     s->has_line = line_is_ours(s->job, &newest) && newest.number == s->line.number;
     s->reviewed_ms = clock_mono_ms();
-    s->reviewed_index = s->shipped.index;
     s->verify_ended_ms = verified.ended_ms;
-    return OK;
+    return s->has_line && s->base.index ? pieces_review(s, why) : OK;
 }
 
 static enum err round_run(struct shipper *s, struct why *why)
