@@ -10,6 +10,8 @@
 #include "pantera/base/text.h"
 #include "pantera/format/pattern_doubt.h"
 #include "pantera/meta/policy/notation.h"
+#include "pantera/meta/repositories/repository.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/registry/document.h"
 
 static void pattern_advise(struct http_request *req, const char *field, const char *type,
@@ -140,6 +142,21 @@ void advise_repository(struct http_request *req, const json_t *repo)
         age_advise(req, i + 1, rule, "older_than");
         age_advise(req, i + 1, rule, "unused_for");
     }
+}
+
+void advise_storage_change(struct http_request *req, const char *name, const char *storage)
+{
+    struct meta_reader *reader = worker_of(req)->reader;
+    struct repository_row row;
+
+    if (!storage || !may_see(req->principal, name) || repository_get(reader, &req->arena, name, &row) != OK)
+        return;
+    if (row.storage && strcmp(row.storage, storage) != 0 && repository_has_files(reader, row.id))
+        reply_warn(
+            req,
+            "only new files go to the storage '%s'; the existing ones stay where they are until you run "
+            "`pantera repo relocate %s %s`",
+            storage, name, storage);
 }
 
 void advise_block(struct http_request *req, const json_t *args)

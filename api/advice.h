@@ -12,6 +12,8 @@ void advise_role(struct http_request *req, const json_t *permissions);
 void advise_scope(struct http_request *req, const json_t *repositories);
 /* The member "repo" of a configuration. */
 void advise_repository(struct http_request *req, const json_t *repo);
+/* `storage` is about to become the storage of the repository `name`; it is NULL for a group. */
+void advise_storage_change(struct http_request *req, const char *name, const char *storage);
 /* The arguments of block.add. */
 void advise_block(struct http_request *req, const json_t *args);
 /* `repo` is NULL for an exemption in all proxies. */

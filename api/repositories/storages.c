@@ -14,6 +14,7 @@
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
 #include "pantera/http/tether.h"
+#include "pantera/meta/repositories/store_usage.h"
 #include "pantera/meta/secret.h"
 #include "pantera/registry.h"
 
@@ -27,6 +28,18 @@ static json_t *config_json(struct http_request *req, int64_t repo_id, const stru
     return config ? config : json_object();
 }
 
+static json_t *item_json(struct http_request *req, int64_t repo_id, const struct alias_row *row)
+{
+    json_t *item = json_pack("{s:s, s:o}", "name", row->name, "config", config_json(req, repo_id, row));
+    struct store_usage usage;
+
+    if (store_usage_get(worker_of(req)->reader, alias_store(&req->arena, repo_id, row->name), &usage)) {
+        json_object_set_new(item, "files", json_integer(usage.files));
+        json_object_set_new(item, "bytes", json_integer(usage.bytes));
+    }
+    return item;
+}
+
 static void list(struct http_request *req, int64_t repo_id)
 {
     json_t *items = json_array();
@@ -35,8 +48,7 @@ static void list(struct http_request *req, int64_t repo_id)
 
     alias_list(worker_of(req)->reader, &req->arena, repo_id, &rows, &n);
     for (unsigned i = 0; i < n; i++)
-        json_array_append_new(items, json_pack("{s:s, s:o}", "name", rows[i].name, "config",
-                                               config_json(req, repo_id, &rows[i])));
+        json_array_append_new(items, item_json(req, repo_id, &rows[i]));
     reply_json(req, 200, items);
 }
 

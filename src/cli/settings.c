@@ -201,8 +201,9 @@ int cli_advisory_preview(struct cli *cli, int argc, char **argv)
 
 int cli_storage_list(struct cli *cli, int argc, char **argv)
 {
-    return cli_get(cli, "/storages", NULL,
-                   (const char *const[]){ "NAME:name", "CONFIGURATION:config", NULL });
+    return cli_get(
+        cli, "/storages", NULL,
+        (const char *const[]){ "NAME:name", "FILES:files", "BYTES:bytes", "CONFIGURATION:config", NULL });
 }
 
 int cli_storage_put(struct cli *cli, int argc, char **argv)

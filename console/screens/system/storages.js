@@ -5,7 +5,7 @@ import {carefully, row, rows, screen, tag, tell} from '../../components.js';
 import {h} from '../../dom.js';
 import {form} from '../../form.js';
 import {sourceTags, Stored} from '../../stored.js';
-import {t} from '../../texts.js';
+import {number, size, t} from '../../texts.js';
 import {icon} from '../../ui/icons.js';
 import {linkButton} from '../../ui/parts.js';
 
@@ -35,11 +35,13 @@ const FIELDS = {
 const storageApi = (name) => `/storages/${encodeURIComponent(name)}`;
 
 /** @type {(sourceTag: SourceTag) => (storage: Json) => HTMLElement} */
-const storageRow = (sourceTag) => ({name, config}) =>
+const storageRow = (sourceTag) => ({name, config, files, bytes}) =>
     row(h('span', {class: 'symbol'}, icon(config.type === 's3' ? 'cloud' : 'folder')),
         h('span', {class: 'stack grow'},
           h('a', {class: 'plain', href: `${LIST}/${encodeURIComponent(name)}`}, name),
           h('small', null, config.path ?? config.bucket)),
+        files !== undefined &&
+            h('small', null, t('storage.usage', {files: number(files), size: size(bytes)})),
         sourceTag(name), config.shared && tag(t('shared')), tag(t(`storage.${config.type}`)));
 
 /** @type {ScreenMaker} */

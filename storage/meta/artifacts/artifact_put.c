@@ -226,11 +226,13 @@ static void row_write(struct txn *t, struct put *p, const struct current *c, int
         version = p->version ? p->version : "";
     }
     if (c->exists) {
+        store_count_file(t, p->repo_id, p->path, -1);
         check(!sql_do(t,
                       "UPDATE artifact SET blob_id = ?, size = ?, content_type = ?, modified_ms = ?, "
                       "owner = ?, name = ?, version = ? WHERE repo_id = ? AND path = ?",
                       "iisisssis", blob, p->size, p->content_type, modified, p->owner, name, version,
                       p->repo_id, p->path));
+        store_count_file(t, p->repo_id, p->path, 1);
         if (!p->hidden) /* older schemas lack the column */
             (void)sql_do(t, "UPDATE artifact SET replaced_serial = ? WHERE repo_id = ? AND path = ?", "iis",
                          counter_next(t, "artifact_doc"), p->repo_id, p->path);
@@ -242,6 +244,7 @@ static void row_write(struct txn *t, struct put *p, const struct current *c, int
                   "nullif(?, 0))",
                   "isiisiisssi", p->repo_id, p->path, blob, p->size, p->content_type, modified, modified,
                   p->owner, name, version, p->hidden ? 0 : counter_next(t, "artifact_doc")));
+    store_count_file(t, p->repo_id, p->path, 1);
 }
 
 /* Lets the path name the blob. The caller has already added the reference. */
@@ -331,6 +334,7 @@ enum err path_delete(struct txn *t, int64_t repo_id, const char *path, struct wh
     retired_add(t, repo_id, retired_type(t, repo_id), path, name);
     int64_t period = deleted_period(t, repo_id, &hidden);
     bool kept = deleted_keep(t, repo_id, path, period, hidden);
+    store_count_file(t, repo_id, path, -1);
     check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
     contents_changed(t, repo_id, path);
     if (!kept) {

@@ -126,16 +126,18 @@ bool deleted_keep(struct txn *t, int64_t repo_id, const char *path, int64_t peri
 {
     if (!period_ms)
         return false;
-    int64_t date_ms = txn_date(t);
+    int64_t date_ms = txn_date(t), id = counter_next(t, "deleted");
     check(!sql_do(t,
                   "INSERT INTO deleted_artifact (id, repo_id, path, blob_id, size, content_type, created_ms, "
                   "owner, name, version, hidden, deleted_ms, until_ms) "
                   "SELECT ?3, repo_id, path, blob_id, size, content_type, created_ms, owner, name, version, "
                   "doc IS NULL, ?4, ?5 FROM artifact WHERE repo_id = ?1 AND path = ?2 "
                   "AND (doc IS NOT NULL OR ?6)",
-                  "isiiii", repo_id, path, counter_next(t, "deleted"), date_ms, date_ms + period_ms,
-                  (int64_t)hidden));
-    return sql_changes(t) > 0;
+                  "isiiii", repo_id, path, id, date_ms, date_ms + period_ms, (int64_t)hidden));
+    if (!sql_changes(t))
+        return false;
+    store_count_deleted(t, id, 1);
+    return true;
 }
 
 static bool is_hidden(struct txn *t, int64_t repo_id, const char *path, bool hidden)
@@ -194,6 +196,7 @@ static bool forget(struct txn *t, struct sql *q)
     while (!is_spent && sql_row(q)) {
         int64_t id = sql_int(q, 0), blob = sql_int(q, 1);
         properties_forget(t, id);
+        store_count_deleted(t, id, -1);
         check(!sql_do(t, "DELETE FROM deleted_artifact WHERE id = ?", "i", id));
         blob_unref(t, blob);
         is_spent = txn_spent(t);

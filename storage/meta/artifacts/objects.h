@@ -44,6 +44,14 @@ int64_t counter_next(struct txn *t, const char *name);
  * difference (repository_stats; dashboard.c). */
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes);
 void stats_drop(struct txn *t, int64_t repo_id);
+/* store_usage.c: call these with 1 after inserting a row of `artifact` or `deleted_artifact`, and with -1
+ * before deleting one. A change of the row's blob needs both calls. */
+void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change);
+void store_count_deleted(struct txn *t, int64_t id, int64_t change);
+bool stores_are_counted(struct txn *t);
+/* Returns a hosted repository with a live or restorable file in the store, or NULL. Until stores_are_counted,
+ * this can read all files of the store. */
+const char *store_needed_by(struct txn *t, const char *store);
 /* Steps of repo.sweep: each deletes one family of rows of a deleted repository, within the budget of the
  * write. True: more may be left. */
 bool cooldown_forget(struct txn *t, int64_t repo_id);
@@ -135,6 +143,8 @@ void properties_copy(struct txn *t, int64_t from_repo, const char *from, int64_t
 void properties_forget(struct txn *t, int64_t deleted_id);
 /* Deletes hidden aliases whose stores are empty. */
 void alias_purge(struct txn *t);
+/* Brings back the deleted aliases that hold files of hosted repositories. */
+void alias_reveal(struct txn *t);
 /* Hides the aliases of a deleted repository. */
 void alias_hide_all(struct txn *t, int64_t repo_id);
 

@@ -70,18 +70,35 @@ static int64_t blob_of(struct txn *t, const char *store, const unsigned char sha
 /* False: no file of the repository has the blob `from` any more. */
 static bool file_give(struct txn *t, int64_t repo_id, int64_t from, int64_t to)
 {
-    check(
-        !sql_do(t,
-                "UPDATE artifact SET blob_id = ?1 WHERE repo_id = ?2 AND path = "
-                "(SELECT path FROM artifact INDEXED BY artifact_by_blob WHERE blob_id = ?3 AND repo_id = ?2)",
-                "iii", to, repo_id, from));
-    if (sql_changes(t))
-        return true;
-    check(!sql_do(t,
-                  "UPDATE deleted_artifact SET blob_id = ?1 WHERE id = (SELECT id FROM deleted_artifact "
-                  "INDEXED BY deleted_artifact_by_blob WHERE blob_id = ?3 AND repo_id = ?2)",
-                  "iii", to, repo_id, from));
-    return sql_changes(t) > 0;
+    struct sql *q =
+        sql_txn(t, "SELECT path FROM artifact INDEXED BY artifact_by_blob WHERE blob_id = ? AND repo_id = ?");
+
+    sql_bind(q, "ii", from, repo_id);
+    const char *path = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    if (!path)
+        return false;
+    store_count_file(t, repo_id, path, -1);
+    check(!sql_do(t, "UPDATE artifact SET blob_id = ? WHERE repo_id = ? AND path = ?", "iis", to, repo_id,
+                  path));
+    store_count_file(t, repo_id, path, 1);
+    return true;
+}
+
+static bool deleted_give(struct txn *t, int64_t repo_id, int64_t from, int64_t to)
+{
+    struct sql *q = sql_txn(t, "SELECT id FROM deleted_artifact INDEXED BY deleted_artifact_by_blob "
+                               "WHERE blob_id = ? AND repo_id = ?");
+
+    sql_bind(q, "ii", from, repo_id);
+    int64_t id = sql_row(q) ? sql_int(q, 0) : 0;
+    sql_end(q);
+    if (!id)
+        return false;
+    store_count_deleted(t, id, -1);
+    check(!sql_do(t, "UPDATE deleted_artifact SET blob_id = ? WHERE id = ?", "ii", to, id));
+    store_count_deleted(t, id, 1);
+    return true;
 }
 
 /* Gives the files of a repository with the blob `from` the blob `to`, as far as the budget goes. Returns
@@ -90,7 +107,8 @@ static int64_t files_give(struct txn *t, int64_t repo_id, int64_t from, int64_t 
 {
     int64_t n = 0;
 
-    while ((n == 0 || !txn_spent(t)) && file_give(t, repo_id, from, to))
+    while ((n == 0 || !txn_spent(t)) &&
+           (file_give(t, repo_id, from, to) || deleted_give(t, repo_id, from, to)))
         n++;
     return n;
 }

@@ -246,7 +246,13 @@ enum err op_alias_delete(struct txn *t, const json_t *args, json_t **ret_result,
     users = users_of(t, repo_id, name);
     if (users)
         return fail(why, ERR_CONFLICT, "Cannot delete alias '%s': used by repositories: %s", name, users);
-    if (store_in_use(t, alias_store(a, repo_id, name)))
+    const char *store = alias_store(a, repo_id, name), *holder = store_needed_by(t, store);
+    if (holder)
+        return fail(why, ERR_CONFLICT,
+                    "Cannot delete alias '%.60s': it has the only copy of live or restorable files. "
+                    "Move them with `pantera repo relocate %s STORAGE`",
+                    name, holder);
+    if (store_in_use(t, store))
         check(!sql_do(t, "UPDATE storage_alias SET deleted_ms = ? WHERE repo = ? AND name = ?", "iss",
                       txn_now(t), scope, name));
     else
@@ -260,6 +266,27 @@ void alias_hide_all(struct txn *t, int64_t repo_id)
                   "UPDATE storage_alias SET deleted_ms = ? WHERE repo = ? "
                   "AND deleted_ms IS NULL",
                   "is", txn_now(t), scope_of(txn_arena(t), repo_id)));
+}
+
+/* Releases before 0.5.0 deleted such aliases, and an upload can end after the deletion. A repository's own
+ * alias stays hidden while the repository uses a global one of that name, because it would get the
+ * new files. */
+void alias_reveal(struct txn *t)
+{
+    struct arena *a = txn_arena(t);
+
+    if (!stores_are_counted(t))
+        return;
+    struct sql *q = sql_txn(t, "SELECT repo, name FROM storage_alias s WHERE deleted_ms IS NOT NULL "
+                               "AND name IS NOT (SELECT storage FROM repository WHERE id = s.repo)");
+    while (sql_row(q)) {
+        int64_t repo_id = sql_int(q, 0);
+        const char *name = sql_str(q, 1, a);
+        if (store_needed_by(t, alias_store(a, repo_id, name)))
+            check(!sql_do(t, "UPDATE storage_alias SET deleted_ms = NULL WHERE repo = ? AND name = ?", "ss",
+                          scope_of(a, repo_id), name));
+    }
+    sql_end(q);
 }
 
 void alias_purge(struct txn *t)

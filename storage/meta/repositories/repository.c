@@ -440,6 +440,7 @@ static bool files_forget(struct txn *t, int64_t repo_id, int64_t *swept)
     while (!is_spent && sql_row(q)) {
         const char *path = sql_str(q, 0, txn_arena(t));
         int64_t blob = sql_int(q, 1);
+        store_count_file(t, repo_id, path, -1);
         check(!sql_do(t, "DELETE FROM artifact WHERE repo_id = ? AND path = ?", "is", repo_id, path));
         contents_changed(t, repo_id, path);
         blob_unref(t, blob);
@@ -477,6 +478,7 @@ enum err op_repo_sweep(struct txn *t, const json_t *args, json_t **ret_result, s
 
     if (repo_id)
         repository_sweep(t, repo_id, &swept);
+    alias_reveal(t);
     alias_purge(t);
     *ret_result = json_pack("{s:I, s:b}", "swept", (json_int_t)swept, "more", repository_to_sweep(t) != 0);
     return OK;

@@ -239,14 +239,15 @@ static void alias_stays_while_objects_live_in_it(void **state)
     assert_int_equal(fx_alias(fx, 0, "default", fs("/early")), OK);
     assert_int_equal(fx_alias(fx, 0, "second", fs("/s")), OK);
     assert_int_equal(fx_repo(fx, "files", fx_file_repo("second")), OK);
+    assert_int_equal(alias_delete(fx, 0, "default"), ERR_CONFLICT);
+    assert_int_equal(fx_run(fx, "artifact.delete", json_pack("{s:i, s:s}", "repo_id", 1, "path", "a"), NULL),
+                     OK);
     assert_int_equal(alias_delete(fx, 0, "default"), OK);
     assert_int_equal(alias_get(fx->reader, &fx->arena, 0, "default", &row), ERR_NOT_FOUND);
     assert_int_equal(alias_of_store(fx->reader, &fx->arena, "default", &row), OK);
     assert_int_equal(fx_repo(fx, "x", fx_file_repo("default")), ERR_BAD_REQUEST);
     assert_int_equal(fx_reserve(fx, "a", "default", "blobs/00/x"), ERR_NOT_FOUND);
     assert_int_equal(fx_alias(fx, 0, "default", fs("/elsewhere")), ERR_CONFLICT);
-    assert_int_equal(fx_run(fx, "artifact.delete", json_pack("{s:i, s:s}", "repo_id", 1, "path", "a"), NULL),
-                     OK);
     assert_true(sweep_pending(fx->reader));
     assert_int_equal(fx_run(fx, "repo.sweep", json_pack("{}"), NULL), OK);
     assert_int_equal(alias_of_store(fx->reader, &fx->arena, "default", &row), OK);

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Counts the files of each repository in each store, so that neither a list of storages nor the deletion of
+ * one reads all files.
+ *
+ * After an upgrade, two rewrites count the existing rows in the order of their keys. Meanwhile an operation
+ * counts only the rows that the rewrite has passed, because the rewrite will find the others. */
+#include "pantera/meta/repositories/store_usage.h"
+
+#include "storage/meta/artifacts/objects.h"
+#include "storage/meta/ops.h"
+
+#define COUNTING "SELECT 1 FROM rewrite WHERE name IN ('count of files', 'count of deleted files')"
+#define IS_HOSTED "r.type NOT LIKE '%-proxy' AND r.type NOT LIKE '%-group'"
+/* The position of a rewrite is a key in SQL literals: 12,'it''s/a/path'. */
+#define AFTER_NUMBER "CAST(after AS INTEGER)"
+#define AFTER_PATH "replace(substr(substr(after, 1, length(after) - 1), instr(after, ',') + 2), '''''', '''')"
+
+/* --- reading --- */
+
+bool store_usage_get(struct meta_reader *r, const char *store, struct store_usage *ret)
+{
+    if (!reader_has(r, "store_usage"))
+        return false;
+    struct sql *q = sql_read(r, "SELECT sum(files), sum(bytes), EXISTS (" COUNTING ") FROM store_usage u "
+                                "CROSS JOIN repository r ON r.id = u.repo_id WHERE u.store = ?");
+    sql_bind(q, "s", store);
+    bool is_counted = sql_row(q) && !sql_int(q, 2);
+    if (is_counted)
+        *ret = (struct store_usage){ .files = sql_int(q, 0), .bytes = sql_int(q, 1) };
+    sql_end(q);
+    return is_counted;
+}
+
+bool repository_has_files(struct meta_reader *r, int64_t repo_id)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM artifact WHERE repo_id = ?1 UNION ALL "
+                                "SELECT 1 FROM deleted_artifact WHERE repo_id = ?1 LIMIT 1");
+
+    sql_bind(q, "i", repo_id);
+    bool found = sql_row(q);
+    sql_end(q);
+    return found;
+}
+
+/* --- for operations --- */
+
+void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change)
+{
+    if (txn_has(t, "store_usage"))
+        check(sql_do(t,
+                     "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?3 FROM artifact "
+                     "WHERE repo_id = ?1 AND path = ?2 AND NOT EXISTS (SELECT 1 FROM rewrite "
+                     "WHERE name = 'count of files' "
+                     "AND (after IS NULL OR (?1, ?2) > (" AFTER_NUMBER ", " AFTER_PATH ")))",
+                     "isi", repo_id, path, change) == OK);
+}
+
+void store_count_deleted(struct txn *t, int64_t id, int64_t change)
+{
+    if (txn_has(t, "store_usage"))
+        check(sql_do(t,
+                     "INSERT INTO store_usage_change SELECT repo_id, blob_id, ?2 FROM deleted_artifact "
+                     "WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM rewrite "
+                     "WHERE name = 'count of deleted files' AND (after IS NULL OR ?1 > " AFTER_NUMBER "))",
+                     "ii", id, change) == OK);
+}
+
+bool stores_are_counted(struct txn *t)
+{
+    return txn_has(t, "store_usage") && !sql_exists(t, COUNTING, "", NULL, NULL);
+}
+
+#define HOLDER_AMONG(table)                                                                                  \
+    "SELECT r.name FROM blob b CROSS JOIN " table " f ON f.blob_id = b.id "                                  \
+    "CROSS JOIN repository r ON r.id = f.repo_id WHERE b.store = ?1 AND " IS_HOSTED
+
+const char *store_needed_by(struct txn *t, const char *store)
+{
+    struct sql *q;
+
+    if (stores_are_counted(t))
+        q = sql_txn(t, "SELECT r.name FROM store_usage u CROSS JOIN repository r ON r.id = u.repo_id "
+                       "WHERE u.store = ?1 AND " IS_HOSTED);
+    else
+        q = sql_txn(t, HOLDER_AMONG("artifact") " UNION ALL " HOLDER_AMONG("deleted_artifact"));
+    sql_bind(q, "s", store);
+    const char *name = sql_row(q) ? sql_str(q, 0, txn_arena(t)) : NULL;
+    sql_end(q);
+    return name;
+}
