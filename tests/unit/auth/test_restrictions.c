@@ -262,6 +262,26 @@ static void the_restored_copy_may_have_an_older_schema(void **state)
     examples_check(V0_2);
 }
 
+#define SETTING_PUT(seq, name)                                                                               \
+    "INSERT INTO audit VALUES (" #seq ", 2, '', '', '', 'setting.put', 'setting', '" name                    \
+    "', NULL, NULL, '', '" name "');"
+
+static void the_settings_of_an_earlier_restore_are_no_restrictions(void **state)
+{
+    struct fx_meta older, newer;
+
+    fx_meta_open(&older);
+    fx_meta_open(&newer);
+    const char *path = copy_make(&older, SETTING_PUT(1, "shared"), SETTING_PUT(2, "undone"));
+    const char *newest = copy_make(&newer, SETTING_PUT(1, "shared"),
+                                   SETTING_PUT(3, "deletions_held") SETTING_PUT(4, "predecessors")
+                                       SETTING_PUT(5, "takeover") SETTING_PUT(6, "cooldown"));
+    assert_string_equal(sentences_of_carry(&older, path, newest, false),
+                        "after an earlier restore, the audit log had setting.put of 'cooldown'" ONLY_LISTED);
+    fx_meta_close(&older);
+    fx_meta_close(&newer);
+}
+
 static void every_table_has_a_rule_or_a_reason(void **state)
 {
     static const char *const classified[] = {
@@ -289,6 +309,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(restrictions_are_listed_and_carried),
         cmocka_unit_test(the_restored_copy_may_have_an_older_schema),
+        cmocka_unit_test(the_settings_of_an_earlier_restore_are_no_restrictions),
         cmocka_unit_test(every_table_has_a_rule_or_a_reason),
     };
 
