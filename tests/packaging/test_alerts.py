@@ -89,7 +89,10 @@ def test_times_are_judged_after_days(tmp_path):
     node = {"pantera_cluster_members": "3x120", "pantera_replica_replaced_timestamp_seconds": ONE}
     compared = "pantera_replica_compared_timestamp_seconds"
     no_backup = {'pantera_job_last_success_timestamp_seconds kind="backup"': ZERO}
+    old_backup = dict.fromkeys(no_backup, ONE)
     cases = {
+        "schedule-given-up": ([old_backup | {SHIPPING: ONE}], []),
+        "shipping-given-up-too": ([old_backup | {SHIPPING: "1x5 0x115"}], ["BackupOld"]),
         "no-backup": ([no_backup | {SHIPPING: ZERO}], ["BackupMissing"]),
         "only-continuous": ([no_backup | {SHIPPING: ONE}], []),
         "old": ([node | {compared: ONE}], ["ComparisonOld"]),

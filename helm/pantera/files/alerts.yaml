@@ -174,6 +174,7 @@ groups:
         expr: >-
           time() - max by (job) (pantera_job_last_success_timestamp_seconds{kind=~"backup|metadata_backup"} > 0)
           > 2 * 86400
+          unless on (job) max_over_time(pantera_backup_state{state="shipping"}[1h]) == 1
         labels: {severity: critical}
         annotations:
           summary: "the last complete backup is {{ $value | humanizeDuration }} old"
