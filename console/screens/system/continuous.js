@@ -46,6 +46,7 @@ export function continuousCard(status) {
   if (status.state === 'off') return card(heading);
   return card(
       heading, status.problem && notice(continuousTone(status), status.problem),
+      status.warnings?.map((/** @type {string} */ text) => notice('warn', text)),
       facts(
           [t('continuous.lag'), lagText(status)], [t('setting.backup.storage'), status.storage],
           [t('continuous.period'), duration(status.period_seconds)],
