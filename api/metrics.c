@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "api/operate/takeover.h"
 #include "api/settings.h"
 #include "pantera/auth/directory.h"
 #include "pantera/auth/trust.h"
@@ -278,6 +279,10 @@ static void render_jobs(struct buf *b, struct meta_reader *r)
         retention_wanted(r));
     one(b, "pantera_deletions_held", "gauge", "1: the cluster was restored, and deletes nothing yet.",
         deletions_held(r));
+    one(b, "pantera_copy", "gauge", "1: the cluster is a copy of another one, and sends no webhooks or mail.",
+        takeover_get(r).is_copy);
+    one(b, "pantera_storages_disputed", "gauge", "Storages that another cluster with the same origin claims.",
+        storages_disputed(r));
 }
 
 static void render_shipping(struct buf *b, struct cluster *c)

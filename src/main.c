@@ -31,6 +31,7 @@
 #include "pantera/packages/suite.h"
 #include "pantera/registry.h"
 #include "pantera/registry/download_recorder.h"
+#include "pantera/registry/owner.h"
 #include "pantera/sandbox.h"
 #include "pantera/upstream.h"
 #include "pantera/worker/periodic.h"
@@ -424,7 +425,7 @@ static void run_until_stopped(struct program *p)
 static bool settled(struct program *p)
 {
     uint64_t until = clock_mono_ms() + SETTLE_MS;
-    while (!suite_waits_idle() || !periodic_idle() || !jobs_idle() || !work_pool_idle() ||
+    while (!suite_waits_idle() || !periodic_idle() || !jobs_idle() || !owner_idle() || !work_pool_idle() ||
            !cluster_idle(p->cluster) || p->bootstrapping) {
         if (clock_mono_ms() > until)
             return false;

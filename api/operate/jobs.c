@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/internal.h"
+#include "api/operate/takeover.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/text.h"
 #include "pantera/blob.h"
@@ -141,13 +142,15 @@ void backups_continuous_get(struct http_request *req)
         now.state = SHIPPING_STARTING;
     json_t *problem =
         *now.problem.text ? json_text_foreign(now.problem.text, strlen(now.problem.text)) : NULL;
-    reply_json(
-        req, 200,
-        json_pack("{s:s, s:s, s:I, s:f, s:I, s:s?, s:o?, s:b, s:o*}", "state", shipping_state_name(now.state),
-                  "storage", shipping_storage(w), "period_seconds", (json_int_t)(period_ms / 1000),
-                  "lag_seconds", shipping_lag_seconds(&now), "entry", (json_int_t)now.index, "earliest",
-                  now.earliest_ms ? clock_rfc3339_ms(now.earliest_ms, earliest) : NULL, "problem", problem,
-                  "key_from_file", w->config->seal_key_file != NULL, "warnings", base_warnings(req)));
+    reply_json(req, 200,
+               json_pack("{s:s, s:s, s:I, s:f, s:I, s:s?, s:o?, s:b, s:o, s:b, s:o*}", "state",
+                         shipping_state_name(now.state), "storage", shipping_storage(w), "period_seconds",
+                         (json_int_t)(period_ms / 1000), "lag_seconds", shipping_lag_seconds(&now), "entry",
+                         (json_int_t)now.index, "earliest",
+                         now.earliest_ms ? clock_rfc3339_ms(now.earliest_ms, earliest) : NULL, "problem",
+                         problem, "copy", takeover_get(w->reader).is_copy, "claims",
+                         storage_claims_json(w->reader, &req->arena), "key_from_file",
+                         w->config->seal_key_file != NULL, "warnings", base_warnings(req)));
 }
 
 void restore_post(struct http_request *req)
@@ -172,14 +175,6 @@ void restore_post(struct http_request *req)
         reply_refuse(req, ERR_CONFLICT, &why);
     else if (storage_exists(req, json_get_text(body, "storage")))
         job_start(req, "restore", api_with_body(req, json_object()));
-}
-
-void restore_hold_delete(struct http_request *req)
-{
-    api_propose(
-        req, "setting.put",
-        json_pack("{s:s, s:b, s:s}", "name", HOLD_SETTING, "value", false, "by", principal_of(req)->name),
-        api_done_204);
 }
 
 void check_post(struct http_request *req)
@@ -228,9 +223,9 @@ static json_t *backup_json(const struct backup_entry *b)
         version = json_object_get(b->manifest, "version");
     if (b->vanished) /* nothing else is known */
         return json_pack("{s:s}", "name", b->name);
-    return json_pack("{s:s, s:b, s:b, s:b, s:b, s:s*, s:s*}", "name", b->name, "base", b->is_base, "complete",
-                     b->complete, "archived", b->archived, "metadata_only", b->metadata_only, "made", made,
-                     "version", json_string_value(version));
+    return json_pack("{s:s, s:b, s:b, s:b, s:b, s:b, s:s*, s:s*}", "name", b->name, "base", b->is_base,
+                     "copy", b->is_of_copy, "complete", b->complete, "archived", b->archived, "metadata_only",
+                     b->metadata_only, "made", made, "version", json_string_value(version));
 }
 
 static json_t *backups_json(const struct catalog *c)

@@ -12,6 +12,7 @@
 #include "api/internal.h"
 #include "api/operate/events.h"
 #include "api/webhooks/webhooks.h"
+#include "pantera/registry/owner.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
@@ -305,6 +306,9 @@ void webhooks_deliver(struct periodic_run *run)
     office.worker = run->worker;
     office.run = run;
     couriers_dismiss(hooks, count);
+    /* The receivers are the first cluster's. The events wait in the audit log. */
+    if (count && (owner_is_undecided(run->worker) || takeover_get(run->worker->reader).is_copy))
+        count = 0;
     for (const struct webhook *hook = hooks; count--; hook++) {
         struct courier *c = courier_of(hook->id);
         bool has_work = hook->waiting || (hook->position < last && c->scanned < last);

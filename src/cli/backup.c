@@ -44,9 +44,68 @@ int cli_backup_verify(struct cli *cli, int argc, char **argv)
                            json_pack("{s:s, s:s*}", "storage", argv[0], "backup", argc > 1 ? argv[1] : NULL));
 }
 
+/* Returns a storage whose claim has this state, or NULL. */
+static const char *storage_in_state(const json_t *status, const char *state)
+{
+    const json_t *claim;
+    size_t i;
+
+    json_array_foreach (json_object_get(status, "claims"), i, claim)
+        if (strcmp(json_get_text(claim, "state"), state) == 0)
+            return json_get_text(claim, "storage");
+    return NULL;
+}
+
+static const char *storage_of_rival(const json_t *status)
+{
+    const char *disputed = storage_in_state(status, "disputed");
+
+    return disputed ? disputed : storage_in_state(status, "yielded");
+}
+
+static void ownership_say(const json_t *status)
+{
+    if (storage_of_rival(status))
+        cli_say("another cluster with the same origin claims storage '%s', so nothing is deleted there. Run "
+                "`pantera backup take-over` on the one that is to go on",
+                storage_of_rival(status));
+    if (json_flag_at(status, "copy"))
+        cli_say(CLI_COPY_NOTE);
+}
+
 int cli_backup_allow_deletions(struct cli *cli, int argc, char **argv)
 {
-    return cli_do(cli, "DELETE", "/restore/hold", NULL);
+    int status, code = cli_do(cli, "DELETE", "/restore/hold", NULL);
+
+    if (code == CLI_OK)
+        ownership_say(json_in(&cli->arena, cli_call(cli, "GET", "/backups/continuous", NULL, &status)));
+    return code;
+}
+
+int cli_backup_take_over(struct cli *cli, int argc, char **argv)
+{
+    enum { ASK_EVERY_MS = 250, WAIT_MAX_MS = 60000 };
+    uint64_t until_ms = clock_mono_ms() + WAIT_MAX_MS;
+    int code = cli_do(cli, "POST", "/backups/take-over", NULL);
+
+    while (code == CLI_OK) {
+        json_t *status = json_in(&cli->arena, cli_must(cli, "GET", "/backups/continuous", NULL, &code));
+        const char *pending = storage_in_state(status, "taking_over");
+        if (storage_of_rival(status)) {
+            cli_say("another cluster still runs in storage '%s', so this one stays a copy. Stop that cluster "
+                    "and any replication from it, then try again",
+                    storage_of_rival(status));
+            return CLI_FAILED;
+        }
+        if (!pending)
+            break;
+        if (clock_mono_ms() > until_ms) {
+            cli_say("the cluster has taken over, except in storage '%s', which does not answer", pending);
+            return CLI_FAILED;
+        }
+        cli_pause(cli, ASK_EVERY_MS);
+    }
+    return code;
 }
 
 int cli_backup_list(struct cli *cli, int argc, char **argv)
@@ -60,7 +119,7 @@ int cli_backup_list(struct cli *cli, int argc, char **argv)
     json_decref(answer);
     return cli_show(cli, backups,
                     (const char *const[]){ "NAME:name", "COMPLETE:complete", "METADATA ONLY:metadata_only",
-                                           "VERSION:version", "ARCHIVED:archived", NULL });
+                                           "VERSION:version", "ARCHIVED:archived", "OF A COPY:copy", NULL });
 }
 
 int cli_backup_status(struct cli *cli, int argc, char **argv)
@@ -80,6 +139,7 @@ int cli_backup_status(struct cli *cli, int argc, char **argv)
         cli, json_pack("[O]", status),
         (const char *const[]){ "STATE:state", "STORAGE:storage", "LAG:lag", "EARLIEST:earliest", NULL });
     cli_print_line(problem);
+    ownership_say(status);
     return code;
 }
 

@@ -148,6 +148,8 @@ static int restored(struct cli *cli, int code, json_t *progress)
         return code;
     reached_show(cli, progress);
     cli_warn(cli, json_object_get(progress, "warnings"));
+    if (json_flag_at(progress, "copy"))
+        cli_say(CLI_COPY_NOTE);
     if (!*losses) {
         cli->result = json_in(&cli->arena, json_pack("{s:s, s:s, s:O}", "state", "done", "message", RESTORED,
                                                      "progress", progress));

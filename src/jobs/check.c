@@ -21,6 +21,7 @@
 #include "pantera/registry/mend.h"
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/check.h"
+#include "src/jobs/owners.h"
 
 enum { SHOWN = 20, ADOPTED_AT_A_TIME = 500 };
 
@@ -219,6 +220,17 @@ static enum err confirm_surplus(struct check *c, struct why *why)
     return e;
 }
 
+/* All objects of another cluster look like surplus. Up to 0.4.0, only its log shows that cluster. */
+static enum err refuse_foreign_store(struct check *c, struct why *why)
+{
+    struct line newest;
+    enum err e = line_newest(c->job, c->store, &newest, why);
+
+    e = e ? e : line_refuse_foreign(c->job, c->name, &newest, why);
+    e = e ? e : owner_refuse_shared(c->job, c->store, why);
+    return e ? e : owner_await(c->job, c->name, CLAIM_ARTIFACTS, why);
+}
+
 /* The operation looks at the rows again. The garbage collector deletes the objects later. */
 static enum err handle_surplus(struct check *c, struct why *why)
 {
@@ -226,6 +238,8 @@ static enum err handle_surplus(struct check *c, struct why *why)
     size_t count = json_array_size(c->surplus);
 
     job_add(c->job, "surplus", (int64_t)count);
+    if (e == OK && c->deletes_surplus && count)
+        e = refuse_foreign_store(c, why);
     for (size_t at = 0; c->deletes_surplus && at < count && !e; at += ADOPTED_AT_A_TIME) {
         json_t *keys = json_array();
         for (size_t i = at; i < count && i < at + ADOPTED_AT_A_TIME; i++)
@@ -265,21 +279,10 @@ static enum err check_folder(struct check *c, unsigned first, struct why *why)
 
 /* --- all --- */
 
-/* All objects of another cluster look like surplus. */
-static enum err refuse_foreign_store(struct check *c, struct why *why)
-{
-    struct line newest;
-    enum err e = line_newest(c->job, c->store, &newest, why);
-
-    return e ? e : line_refuse_foreign(c->job, c->name, &newest, why);
-}
-
 static enum err check_store(struct check *c, unsigned first, struct why *why)
 {
     enum err e = registry_store_open(&c->job->worker, c->name, &c->store, why);
 
-    if (e == OK && c->deletes_surplus)
-        e = refuse_foreign_store(c, why);
     for (; first < 256 && !e; first++) {
         json_object_set_new(c->job->progress, "store", json_string(c->name));
         job_note(c->job, "folder", first);

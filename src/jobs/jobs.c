@@ -20,7 +20,13 @@
 #include "src/jobs/backup/continuous/log.h"
 #include "src/jobs/job.h"
 
-enum { REPORT_EVERY_MS = 1000, LOST_NAMED = 20, WARNINGS_KEPT = 20, WARNING_BYTES = 1024 };
+enum {
+    REPORT_EVERY_MS = 1000,
+    LOST_NAMED = 20,
+    LOST_NAMED_BY_RESTORE = 1000,
+    WARNINGS_KEPT = 20,
+    WARNING_BYTES = 1024
+};
 
 static const struct kind {
     const char *name;
@@ -183,7 +189,8 @@ void job_lose(struct job *j, const char *fmt, ...)
               json_string_value(name));
     if (!names)
         json_object_set_new(j->progress, "lost_names", names = json_array());
-    if (json_array_size(names) < LOST_NAMED)
+    /* After a restore, the operator has to get each of these files from somewhere else. */
+    if (json_array_size(names) < (strcmp(j->kind, "restore") == 0 ? LOST_NAMED_BY_RESTORE : LOST_NAMED))
         json_array_append(names, name);
     json_decref(name);
 }

@@ -58,7 +58,8 @@ struct copying {
     /* Sets t->from and t->from_key. NOT_FOUND: there is no source. It is called in the order of folders. */
     enum err (*source)(struct copying *c, const struct object_record *r, struct transfer *t, struct why *why);
     struct place to;
-    bool one_store; /* leaves out the records of all stores but `store_index` */
+    bool is_dry_run; /* reads the sources, but writes and deletes nothing */
+    bool one_store;  /* leaves out the records of all stores but `store_index` */
     uint32_t store_index;
     /* Copies that the place has already are read in at least this share of the folders, beginning with
      * verify_folder, which then names the first folder that was not read. */

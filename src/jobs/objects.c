@@ -70,8 +70,8 @@ bool copying_lost(const struct copying *c, const struct object_record *r)
 
 static void lose(struct copying *c, const struct object_record *r, const struct why *why)
 {
-    struct arena a;
     char key[96];
+    size_t i;
 
     place_key(&(struct place){ NULL, NULL }, r->id, key);
     if (object_is_only_cached(c->metadata, key)) {
@@ -79,11 +79,13 @@ static void lose(struct copying *c, const struct object_record *r, const struct 
         job_add(c->job, "left_to_upstream", 1);
         return;
     }
-    arena_init(&a);
-    const char *user = object_user(c->metadata, &a, key);
+    json_t *users = object_users(c->metadata, key), *user;
     log_warn("jobs", "%s: object %s: %s", c->job->kind, key, why->text);
-    job_lose(c->job, "%s", user ? user : key);
-    arena_release(&a);
+    json_array_foreach (users, i, user)
+        job_lose(c->job, "%s", json_string_value(user));
+    if (json_array_size(users) == 0)
+        job_lose(c->job, "%s", key);
+    json_decref(users);
     *state_of(c, r) = LOST;
     c->lost_count++;
 }
@@ -96,11 +98,13 @@ static enum err on_ended(struct transfers *all, const struct transfer *t, enum e
 
     if (e && !err_is_loss(e))
         return e;
-    if (!t->to) {
+    if (!*t->to_key) {
         job_add(c->job, "verified", 1);
         *state_of(c, r) = e ? DAMAGED : GOOD;
     } else if (e) {
         lose(c, r, why);
+    } else if (c->is_dry_run) {
+        job_add(c->job, "to_copy", 1);
     } else {
         if (*state_of(c, r) == DAMAGED) {
             log_warn("jobs", "%s: the damaged copy %s was replaced", c->job->kind, t->to_key);
@@ -143,9 +147,9 @@ static enum err copy_one(struct pass *p, const struct object_record *r, struct w
         lose(c, r, why);
         return OK;
     }
-    t.to = c->to.store;
+    t.to = c->is_dry_run ? NULL : c->to.store;
     place_key(&c->to, r->id, t.to_key);
-    if (!e && *state_of(c, r) == DAMAGED)
+    if (!e && t.to && *state_of(c, r) == DAMAGED)
         e = store_delete(c->job, t.to, t.to_key, why);
     return e ? e : transfers_add(&p->transfers, &t, why);
 }

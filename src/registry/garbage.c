@@ -5,7 +5,7 @@
  *
  * Objects that cannot be deleted stay at the head of the list, so the run steps over them and fails at its
  * end. After a change of leader two nodes may delete the same object, which is harmless because keys are
- * never used again. */
+ * never used again. Each deletion needs the proof that no copy of the cluster uses the store. */
 #include <stdatomic.h>
 
 #include "pantera/base/clock.h"
@@ -13,6 +13,7 @@
 #include "pantera/base/log.h"
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/backup.h"
+#include "pantera/registry/owner.h"
 #include "pantera/registry/upkeep.h"
 #include "src/registry/internal.h"
 
@@ -114,9 +115,9 @@ static void batch_end(struct periodic_run *run)
         log_info("registry", "collected %zu objects", json_array_size(c->deleted_keys));
     if (c->err && has_more)
         batch_begin(run);
-    else if (c->err)
+    else if (c->err && c->err != ERR_AGAIN)
         periodic_fail(run, c->err, &c->why);
-    else if (c->next < c->count) /* A backup has begun, and holds the collector. */
+    else if (c->err || c->next < c->count) /* The collector waits for a proof, or for a backup. */
         periodic_skip(run);
     else if (has_more)
         periodic_again(run);
@@ -132,10 +133,11 @@ static json_int_t store_failures(const struct collector *c, const char *store)
 static void failure_note(struct collector *c, const struct garbage_row *row, enum err e,
                          const struct why *why)
 {
-    json_int_t failures = e == ERR_STORE_DOWN ? STORE_FAILURES_MAX : store_failures(c, row->store) + 1;
+    bool concerns_store = e == ERR_STORE_DOWN || e == ERR_CONFLICT || e == ERR_AGAIN;
+    json_int_t failures = concerns_store ? STORE_FAILURES_MAX : store_failures(c, row->store) + 1;
 
     json_object_set_new(c->store_failures, row->store, json_integer(failures));
-    if (c->err == OK)
+    if (c->err == OK || c->err == ERR_AGAIN)
         c->err = fail(&c->why, e, "object %s cannot be deleted: %s", row->key, why_text(why, e));
 }
 
@@ -164,7 +166,9 @@ static void deletion_start(struct collector *c, struct deletion *d, const struct
 
     if (store_failures(c, row->store) >= STORE_FAILURES_MAX)
         return;
-    enum err e = store_ref(registry, row->store, &store, &why);
+    enum err e = owner_check(c->run->worker, row->store, CLAIM_ARTIFACTS, &why);
+    if (e == OK)
+        e = store_ref(registry, row->store, &store, &why);
     if (e != OK) {
         failure_note(c, row, e, &why);
         return;

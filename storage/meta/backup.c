@@ -7,10 +7,12 @@
 #include <string.h>
 
 #include "pantera/base/ids.h"
+#include "pantera/base/json.h"
 #include "pantera/base/release.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/repositories/format.h"
+#include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/meta/secret.h"
 #include "pantera/meta/setting.h"
 
@@ -74,7 +76,7 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
 
 #define PATH_OF_KEY(table, mark)                                                                             \
     "SELECT r.name || '/' || a.path || '" mark "' FROM blob b JOIN " table " a ON a.blob_id = b.id "         \
-    "JOIN repository r ON r.id = a.repo_id WHERE b.key = ? LIMIT 1"
+    "JOIN repository r ON r.id = a.repo_id WHERE b.key = ?"
 
 static const char *path_of_key(struct sql *q, struct arena *a, const char *key)
 {
@@ -91,6 +93,36 @@ const char *object_user(struct meta_reader *r, struct arena *a, const char *key)
     if (user || !reader_has(r, "deleted_artifact"))
         return user;
     return path_of_key(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), a, key);
+}
+
+static void paths_append(struct sql *q, const char *key, json_t *paths)
+{
+    sql_bind(q, "s", key);
+    while (sql_row(q)) {
+        const char *path = sql_str(q, 0, NULL);
+        json_array_append_new(paths, json_text_foreign(path, strlen(path)));
+    }
+    sql_end(q);
+}
+
+json_t *object_users(struct meta_reader *r, const char *key)
+{
+    json_t *paths = json_array();
+
+    paths_append(sql_read(r, PATH_OF_KEY("artifact", "")), key, paths);
+    if (json_array_size(paths) == 0 && reader_has(r, "deleted_artifact"))
+        paths_append(sql_read(r, PATH_OF_KEY("deleted_artifact", " (deleted)")), key, paths);
+    return paths;
+}
+
+bool storage_is_named(struct meta_reader *r, const char *name)
+{
+    struct sql *q = sql_read(r, "SELECT 1 FROM repository WHERE storage = ? LIMIT 1");
+
+    sql_bind(q, "s", name);
+    bool is_named = sql_row(q);
+    sql_end(q);
+    return is_named;
 }
 
 bool object_is_only_cached(struct meta_reader *r, const char *key)
@@ -144,32 +176,23 @@ static void skip_event_ids(struct txn *t, const struct restore_order *order)
     audit_append_restore(t);
 }
 
-/* Others, such as the one for backups, stay where they are. */
-#define WITH_ARTIFACTS                                                                                       \
-    "SELECT repo, name FROM storage_alias s WHERE "                                                          \
-    "EXISTS (SELECT 1 FROM repository WHERE storage = s.name) OR "                                           \
-    "EXISTS (SELECT 1 FROM blob WHERE store = CASE repo WHEN '' THEN name ELSE repo || '/' || name END)"
-
-static enum err move_storages(struct txn *t, const struct restore_order *order, struct why *why)
+static enum err redefine_storages(struct txn *t, const struct restore_order *order, struct why *why)
 {
     struct arena *a = txn_arena(t);
-    struct sql *q = sql_txn(t, WITH_ARTIFACTS);
-    enum err e = OK;
+    const char *store;
+    json_t *clear;
 
-    while (!e && sql_row(q)) {
-        const char *repo = sql_str(q, 0, a), *name = sql_str(q, 1, a);
-        const char *store = *repo ? arena_printf(a, "%s/%s", repo, name) : name;
-        json_t *config = json_deep_copy(order->storage);
-        e = secrets_seal(a, order->key, alias_aad(a, store), config, NULL, why);
-        char *text = json_dumps(config, JSON_COMPACT);
-        check(text != NULL);
-        check(!sql_do(t, "UPDATE storage_alias SET config = ? WHERE repo = ? AND name = ?", "sss", text, repo,
-                      name));
-        free(text);
-        json_decref(config);
+    json_object_foreach (order->storages, store, clear) {
+        json_t *config = json_in(a, json_deep_copy(clear));
+        enum err e = secrets_seal(a, order->key, alias_aad(a, store), config, NULL, why);
+        if (e != OK)
+            return e;
+        check(!sql_do(t,
+                      "UPDATE storage_alias SET config = ? "
+                      "WHERE CASE repo WHEN '' THEN name ELSE repo || '/' || name END = ?",
+                      "ss", json_text(a, json_incref(config)), store));
     }
-    sql_end(q);
-    return e;
+    return OK;
 }
 
 static void forget_all(struct txn *t, const char *const tables[], struct connection *c)
@@ -192,20 +215,23 @@ static void note_job(struct txn *t, const struct job_row *job)
     check(!sql_do(t, "UPDATE counter SET value = max(value, ?) WHERE name = 'job'", "i", job->id));
 }
 
-/* The rules of the backup may be outdated, and its periods have run on since it was made. */
-static void hold_deletions(struct txn *t, int64_t now_ms)
+static void setting_write(struct txn *t, const char *name, const json_t *value)
 {
-    check(!sql_do(t, "INSERT OR REPLACE INTO setting (name, value, updated_ms) VALUES (?, 'true', ?)", "si",
-                  HOLD_SETTING, now_ms));
+    char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+
+    check(!sql_do(t, "INSERT OR REPLACE INTO setting (name, value, updated_ms) VALUES (?, ?, ?)", "ssi", name,
+                  text, txn_now(t)));
+    free(text);
 }
 
-static void note_predecessors(struct txn *t, const struct restore_order *order)
+/* The claims to artifacts stay, because they tell a takeover which storages to look at, and from which marker
+ * on. The last marker is the first cluster's, so it is a rival's now. */
+static void forget_disputes(struct txn *t)
 {
-    char *text = json_dumps(order->predecessors, JSON_COMPACT);
-
-    check(!sql_do(t, "INSERT OR REPLACE INTO setting (name, value, updated_ms) VALUES (?, ?, ?)", "ssi",
-                  PREDECESSORS_SETTING, text ? text : "[]", order->job->updated_ms));
-    free(text);
+    if (!txn_has(t, "storage_claim"))
+        return;
+    check(!sql_do(t, "DELETE FROM storage_claim WHERE subject = ?", "i", (int64_t)CLAIM_BACKUPS));
+    check(!sql_do(t, "UPDATE storage_claim SET state = ?, rival = marker", "i", (int64_t)CLAIM_OWNED));
 }
 
 enum err meta_unused(struct meta_reader *r, struct why *why)
@@ -247,14 +273,17 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
         begin_history(&t);
         forget_all(&t, of_nodes, &c);
         note_job(&t, order->job);
-        note_predecessors(&t, order);
-        hold_deletions(&t, order->job->updated_ms);
+        setting_write(&t, PREDECESSORS_SETTING, order->predecessors);
+        setting_write(&t, TAKEOVER_SETTING, order->takeover);
+        /* The rules of the backup may be outdated, and its periods have run on since it was made. */
+        setting_write(&t, HOLD_SETTING, json_true());
+        forget_disputes(&t);
         download_reporters_lose(&t, 0, order->job->updated_ms);
-        if (order->storage)
+        if (order->has_copied)
             forget_all(&t, not_copied, &c);
         if (order->without_secrets)
             forget_all(&t, sealed, &c);
-        e = order->storage ? move_storages(&t, order, why) : OK;
+        e = redefine_storages(&t, order, why);
         connection_exec(c.db, e ? "ROLLBACK" : "COMMIT");
     }
     if (!e && sqlite3_wal_checkpoint_v2(c.db, NULL, SQLITE_CHECKPOINT_TRUNCATE, NULL, NULL) != SQLITE_OK)

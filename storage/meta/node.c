@@ -24,6 +24,24 @@ static bool reserved_keys_drop(struct txn *t, int64_t node, const char *incarnat
     return is_spent;
 }
 
+/* This replica may be a snapshot whose original still runs, and has stored files under the reserved keys. Only
+ * markers would show that, and another version may write none. The objects of such keys are left to
+ * `check --delete-surplus`. True: more may be left. */
+static bool doubtful_keys_forget(struct txn *t, int64_t node, const char *incarnation, const char *version)
+{
+    struct sql *q = sql_txn(t, "SELECT 1 FROM node WHERE id = ? AND version = ?");
+
+    sql_bind(q, "is", node, version);
+    bool has_run_this_version = sql_row(q);
+    sql_end(q);
+    if (has_run_this_version && txn_has(t, "storage_claim"))
+        return false;
+    return sql_repeat(t,
+                      "DELETE FROM upload WHERE key = "
+                      "(SELECT key FROM upload WHERE node = ? AND incarnation <> ? LIMIT 1)",
+                      "is", node, incarnation);
+}
+
 enum err op_node_started(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
 {
     const char *incarnation = arg_text(args, "incarnation"), *version = arg_text(args, "version");
@@ -31,6 +49,10 @@ enum err op_node_started(struct txn *t, const json_t *args, json_t **ret_result,
 
     if (!incarnation || !version || node <= 0)
         return fail(why, ERR_BAD_REQUEST, "node.started: bad arguments");
+    if (doubtful_keys_forget(t, node, incarnation, version)) {
+        *ret_result = json_pack("{s:b}", "more", true);
+        return OK;
+    }
     check(!sql_do(t,
                   "INSERT INTO node (id, incarnation, version, started_ms) VALUES (?, ?, ?, ?) "
                   "ON CONFLICT (id) DO UPDATE SET incarnation = excluded.incarnation, "

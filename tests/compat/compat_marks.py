@@ -15,7 +15,7 @@ class Request(NamedTuple):
 # No request reaches these rows in an older cluster. tests/unit/api/test_change_needs.c asks the gate itself.
 WITHOUT_REQUEST = {
     "a node proposes it in the background": [
-        "periodic.report", "provider.report", "download.record", "download.sweep",
+        "periodic.report", "storage.claim", "provider.report", "download.record", "download.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite", "base"],
     "only a job or a sweep proposes it": [

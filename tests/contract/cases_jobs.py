@@ -73,6 +73,11 @@ def _(s):
     s.expect(404, "POST", "/backups/verify", {"storage": s.name("storage")})
 
 
+@case("POST /backups/take-over", "204, also without a dispute")
+def _(s):
+    s.expect(204, "POST", "/backups/take-over", shape="")
+
+
 @case("DELETE /restore/hold", "204, also if nothing is held")
 def _(s):
     s.expect(204, "DELETE", "/restore/hold", shape="")

@@ -21,8 +21,9 @@ struct backup_entry {
     bool archived;       /* The store has moved the manifest to a class that cannot be read. */
     bool foreign_format; /* a newer version wrote the backup */
     bool metadata_only;
-    bool marked;   /* a job has found damage */
-    bool complete; /* nothing is known that would prevent a full restore */
+    bool is_of_copy; /* Its cluster had not taken over. */
+    bool marked;     /* a job has found damage */
+    bool complete;   /* nothing is known that would prevent a full restore */
     /* The sizes of its files in the storage; -1: missing. */
     int64_t manifest_bytes, db_bytes, objects_bytes;
     /* The continuous backup has made it. The line is 0 for other backups, and if the manifest is unusable. */

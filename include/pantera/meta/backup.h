@@ -26,6 +26,9 @@ enum err meta_objects(struct meta_reader *frozen, bool only_indexes,
 /* "REPOSITORY/PATH" of a file with that object, for messages; with " (deleted)" if only `keep_deleted` holds
  * it. NULL: there is no such file. */
 const char *object_user(struct meta_reader *r, struct arena *a, const char *key);
+/* The same for all files with that object, as a new array. */
+json_t *object_users(struct meta_reader *r, const char *key);
+bool storage_is_named(struct meta_reader *r, const char *name); /* by a repository */
 /* Do only proxies have files with that object? They fetch a missing one again. */
 bool object_is_only_cached(struct meta_reader *r, const char *key);
 
@@ -57,10 +60,10 @@ void meta_set_rights_lost(meta_rights_lost *judge);
  * deletions. */
 struct restore_order {
     int cluster_schema; /* a newer backup would end a hold, and the nodes with an older program */
-    /* All storages of artifacts get this configuration, with clear secrets. Objects that are not copied
-     * (chunks of uploads, garbage) are forgotten. NULL: the storages stay as they are, with all their
-     * objects. */
-    const json_t *storage;
+    json_t *storages;   /* maps names of stores to their new configurations, with clear secrets; or NULL */
+    /* The artifacts were copied. The other objects (chunks of uploads, garbage) are forgotten. */
+    bool has_copied;
+    const json_t *takeover;     /* becomes the value of TAKEOVER_SETTING */
     const struct seal_key *key; /* the first cluster's, which the new one takes over */
     /* Drops what was sealed with the first cluster's key: `key` is another one. */
     bool without_secrets;

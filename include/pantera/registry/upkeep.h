@@ -12,6 +12,9 @@ periodic_fn settled_time_advance, repositories_sweep, tokens_sweep, imports_swee
 /* --- garbage.c --- */
 periodic_fn garbage_grace_measure, garbage_collect;
 
+/* --- owner/renewal.c --- */
+periodic_fn markers_renew;
+
 /* --- proxy/evict.c --- */
 periodic_fn caches_evict;
 

@@ -14,6 +14,7 @@
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/base/work.h"
+#include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/meta/accounts/user.h"
 #include "pantera/worker.h"
 #include "src/auth/passwords/login.h"
@@ -102,6 +103,10 @@ enum err account_recovery_begin(struct http_request *req, const char *email, str
     if (!w->config->mail_url)
         return fail(why, ERR_FORBIDDEN,
                     "this server sends no mail (meta.mail.url); ask an administrator for a new password");
+    if (takeover_get(w->reader).is_copy)
+        return fail(why, ERR_FORBIDDEN,
+                    "this server is a copy of another one, and sends no mail; ask an administrator for a new "
+                    "password");
     if (work_queue_full(WORK_MAIL))
         return fail(why, ERR_UNAVAILABLE, "too many mails wait for the mail server");
     enum err e = auth_rate(req, &to_one_address, text_lower(&req->arena, email), why);

@@ -17,13 +17,15 @@
 
 #include "pantera/base/clock.h"
 #include "pantera/base/disk.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/continuous/log.h"
+#include "src/jobs/owners.h"
 
-enum { LOST_IN_MANIFEST = 100 };
+enum { LOST_IN_MANIFEST = 100, DECISION_POLL_MS = 100 };
 enum { VERIFY_PERCENT = 5 }; /* the share of the older copies that a backup reads by default */
 
 struct backup {
@@ -253,6 +255,30 @@ static json_t *lost_keys(const struct backup *b)
     return keys;
 }
 
+/* A backup harms nobody, so it needs no ownership. But the claim shows whether this cluster is a copy, whose
+ * backup must not pass for the original's. A base decides what a restore takes, so it needs the proof. */
+static enum err origin_note(struct backup *b, struct why *why)
+{
+    struct job *j = b->job;
+    const char *storage = json_get_text(j->args, "storage");
+
+    if (b->line)
+        return owner_await(j, storage, CLAIM_ARTIFACTS, why);
+    enum err e = owner_await(j, storage, CLAIM_BACKUPS, why);
+    while (e != ERR_CANCELED && owner_is_undecided(&j->worker)) {
+        job_pause(j, DECISION_POLL_MS);
+        e = job_step(j, why);
+    }
+    if (e == ERR_CANCELED)
+        return e;
+    if (takeover_get(j->worker.reader).is_copy) {
+        json_object_set_new(b->manifest, "copy", json_true());
+        job_warn(j,
+                 "this cluster is a copy, so restores prefer other backups until `pantera backup take-over`");
+    }
+    return OK;
+}
+
 static enum err finish(struct backup *b, struct why *why)
 {
     char key[96], time[32];
@@ -279,6 +305,7 @@ static enum err backup(struct backup *b, struct why *why)
     json_object_set_new(b->job->progress, "backup", json_string(b->name));
     e = write_files(b, why);
     e = e ? e : copy_objects(b, why);
+    e = e ? e : origin_note(b, why);
     e = e ? e : finish(b, why);
     if (e || keep <= 0 || b->copying.lost_count)
         return e;

@@ -67,6 +67,7 @@ static void entry_judge(struct backup_entry *b)
 
     b->foreign_format = format > BACKUP_FORMAT;
     b->metadata_only = json_is_true(json_object_get(b->manifest, "metadata_only"));
+    b->is_of_copy = json_is_true(json_object_get(b->manifest, "copy"));
     b->complete =
         format == BACKUP_FORMAT && !b->marked && json_array_size(json_object_get(b->manifest, "lost")) == 0 &&
         size_fits(b->manifest, "db", b->db_bytes) && size_fits(b->manifest, "objects", b->objects_bytes);

@@ -8,15 +8,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 #include "pantera/base/text.h"
 #include "src/jobs/backup/backup.h"
+#include "src/jobs/owners.h"
 
 struct prune {
     struct job *job;
     struct blob_store *store;
     const char *cluster;
     bool metadata_only;
+    bool is_copy;             /* A clone's backups take the place of none of the original's. */
     int64_t room;             /* how many more complete backups stay */
     struct object_list *kept; /* of the backups that stay */
     size_t kept_count;
@@ -74,7 +77,7 @@ static enum err keep_backup(struct prune *p, struct backup_entry *b, struct why 
         return OK;
     }
     if (!err_is_loss(e)) {
-        p->room -= b->complete && b->metadata_only == p->metadata_only;
+        p->room -= b->complete && b->metadata_only == p->metadata_only && b->is_of_copy == p->is_copy;
         return e;
     }
     if (!b->marked)
@@ -98,8 +101,8 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
                         "nothing was pruned: the manifest of backup %s is listed, "
                         "but cannot be read",
                         b->name);
-        bool is_known = !b->foreign_format && !b->archived;
-        if (p->room <= 0 && is_known && (b->metadata_only || !p->metadata_only))
+        bool may_go = !b->foreign_format && !b->archived && (b->is_of_copy || !p->is_copy);
+        if (p->room <= 0 && may_go && (b->metadata_only || !p->metadata_only))
             p->old[p->old_count++] = b->name;
         else
             e = keep_backup(p, b, why);
@@ -111,8 +114,9 @@ static enum err choose(struct prune *p, struct catalog *c, struct why *why)
 static enum err delete_old(struct prune *p, struct why *why)
 {
     struct place place = { p->store, p->cluster };
+    const char *storage = json_get_text(p->job->args, "storage");
     char folder[32];
-    enum err e = OK;
+    enum err e = owner_await(p->job, storage, CLAIM_BACKUPS, why);
 
     for (size_t i = p->old_count; i-- && !e;)
         e = backup_delete(p->job, p->store, p->old[i], why);
@@ -123,7 +127,8 @@ static enum err delete_old(struct prune *p, struct why *why)
     }
     for (unsigned first = 0; first < 256 && !e; first++) {
         place_folder(&place, first, folder);
-        e = store_sift(p->job, p->store, folder, is_wanted, p, why);
+        e = owner_await(p->job, storage, CLAIM_BACKUPS, why);
+        e = e ? e : store_sift(p->job, p->store, folder, is_wanted, p, why);
     }
     return e;
 }
@@ -131,9 +136,12 @@ static enum err delete_old(struct prune *p, struct why *why)
 enum err backups_prune(struct job *j, struct blob_store *s, const char *cluster, bool metadata_only,
                        int64_t keep, struct why *why)
 {
-    struct prune p = {
-        .job = j, .store = s, .cluster = cluster, .metadata_only = metadata_only, .room = keep
-    };
+    struct prune p = { .job = j,
+                       .store = s,
+                       .cluster = cluster,
+                       .metadata_only = metadata_only,
+                       .is_copy = takeover_get(j->worker.reader).is_copy,
+                       .room = keep };
     struct catalog catalog;
     enum err e = catalog_load(j, s, &catalog, why);
 

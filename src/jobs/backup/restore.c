@@ -1,46 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Restores a backup into a new cluster.
  *
- *   build the metadata → copy the objects into this cluster's storage → replace the metadata of all nodes
+ *   build the metadata → find its storages → make sure that the first cluster does not run there
+ *   → give them the objects that they lack → replace the metadata of all nodes
  *
- * The new cluster keeps its own identity, and writes only to its own storage. So both clusters can run
- * at the same time. If the order keeps the storages of the backup, the first cluster must be gone; the
- * objects that it has deleted since the backup, such as replaced indexes, are then copied back. */
+ * The new cluster keeps its own identity. It gets copies of the objects, or keeps the storages that have them;
+ * the objects that were deleted there since the backup, such as replaced indexes, are then copied back.
+ * A dry run takes the same steps, but stores no object and ends before the last step. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "pantera/base/clock.h"
+#include "pantera/base/ids.h"
 #include "pantera/base/json.h"
 #include "pantera/base/text.h"
 #include "pantera/cluster/key.h"
 #include "pantera/meta/backup.h"
-#include "pantera/meta/repositories/alias.h"
-#include "pantera/meta/secret.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/continuous/rewind.h"
+#include "src/jobs/backup/storage_map.h"
 
 enum { SEEN_MS = 1500 }; /* so that a client that waits learns that the restart is near */
 
 struct restore {
     struct job *job;
-    struct blob_store *source, *target;
+    struct blob_store *source;
     struct rewind rewind;
     struct backup_entry *backup;
     char path[4096];
-    json_t *storage;
     struct seal_key keys[CLUSTER_KEYS_MOST]; /* The first key of this chain will seal. */
     unsigned key_count;
     struct meta_reader *metadata;
     struct object_list objects;
     struct store_names stores;
-    struct blob_store
-        *first_stores[LIST_STORES]; /* Each store of the first cluster is opened at its first use. */
+    struct storage_map map;
+    struct blob_store *first_stores[LIST_STORES]; /* further sources of objects; NULL: there is none */
     struct copying copying;
     struct blob_list folder; /* of the backup's objects: the one that the copying has reached */
     int folder_number;
     bool keep_storages, without_secrets, is_dry_run;
+    bool is_preview; /* a dry run on a cluster that is not about to be replaced */
+    bool first_cluster_runs;
     int64_t started_ms;
 };
 
@@ -89,16 +91,19 @@ static void keys_put_first(struct restore *r, const char *id)
 
 static enum err choose(struct restore *r, struct why *why)
 {
+    bool is_used = meta_unused(r->job->worker.reader, why) != OK;
+    bool means_another_cluster = json_string_at(r->job->args, "secret_key") || r->keep_storages;
+
     r->rewind = (struct rewind){ .job = r->job,
                                  .store = r->source,
                                  .keys = r->without_secrets ? NULL : r->keys,
-                                 .of_this_cluster =
-                                     r->is_dry_run && (!json_string_at(r->job->args, "secret_key") ||
-                                                       meta_unused(r->job->worker.reader, why) != OK) };
+                                 .of_this_cluster = r->is_dry_run && (is_used || !means_another_cluster) };
     enum err e = rewind_choose(&r->rewind, why);
     if (e)
         return e;
     r->backup = r->rewind.backup;
+    r->is_preview = r->is_dry_run && (is_used || is_this_cluster(r->job, r->backup->cluster));
+    r->keep_storages |= r->is_preview && r->backup->metadata_only;
     json_object_set_new(r->job->progress, "backup", json_string(r->backup->name));
     if (!r->without_secrets && !backup_key_is_in(r->backup, r->keys))
         return fail(why, ERR_FORBIDDEN,
@@ -108,23 +113,10 @@ static enum err choose(struct restore *r, struct why *why)
     return OK;
 }
 
-/* The storage that this cluster began with. */
-static enum err read_storage(struct restore *r, struct why *why)
-{
-    struct worker *w = &r->job->worker;
-    struct arena *a = &r->job->arena;
-    struct alias_row row;
-
-    if (alias_get(w->reader, a, 0, "default", &row))
-        return fail(why, ERR_CONFLICT, "this cluster has no storage 'default'");
-    r->storage = json_loads(row.config, 0, NULL);
-    enum err e = secrets_unseal(a, cluster_seal_key(w->cluster), alias_aad(a, "default"), r->storage, why);
-    return e ? e : registry_store_open(w, "default", &r->target, why);
-}
-
 /* Makes sure that a restore without --keep-storages has a source for the objects, and a place of its own. */
 static enum err copying_check(struct restore *r, struct why *why)
 {
+    struct blob_store *target = NULL;
     struct line newest;
 
     if (r->backup->metadata_only && !r->backup->is_base)
@@ -132,19 +124,18 @@ static enum err copying_check(struct restore *r, struct why *why)
                     "backup %s has no artifacts. Name a backup that has them, or use the storages of the "
                     "first cluster, which must not run any more: --keep-storages (keep_storages)",
                     r->backup->name);
-    enum err e = read_storage(r, why);
-    e = e ? e : line_newest(r->job, r->target, &newest, why);
+    enum err e = registry_store_open(&r->job->worker, "default", &target, why);
+    e = e ? e : line_newest(r->job, target, &newest, why);
+    blob_store_close(target);
     return e ? e : line_refuse_foreign(r->job, json_get_text(r->job->args, "storage"), &newest, why);
 }
 
-/* Who takes over the storages also takes over the log, which may have passed through several clusters. */
+/* A cluster that takes over also continues the log, which may have passed through several clusters. */
 static json_t *predecessors(const struct restore *r)
 {
     const struct lines *lines = &r->rewind.lines;
     json_t *clusters = json_in(&r->job->arena, json_array());
 
-    if (!r->keep_storages)
-        return clusters;
     json_array_append_new(clusters, json_string(r->backup->cluster));
     for (size_t i = 0; i < lines->count; i++)
         if (strcmp(lines->all[i].cluster, r->backup->cluster) == 0) {
@@ -154,7 +145,15 @@ static json_t *predecessors(const struct restore *r)
     return clusters;
 }
 
-static enum err prepare(struct restore *r, const json_t *storage, struct why *why)
+/* Only a restore at the first cluster's own addresses has seen that the first cluster is gone. */
+static json_t *takeover_of(const struct restore *r)
+{
+    bool is_copy = !r->map.is_in_place;
+
+    return json_in(&r->job->arena, takeover_order(is_copy, !r->keep_storages && !r->first_cluster_runs));
+}
+
+static enum err prepare(struct restore *r, json_t *storages, struct why *why)
 {
     char *progress = json_dumps(r->job->progress, JSON_COMPACT);
     struct job_row row = { .id = r->job->id,
@@ -164,7 +163,9 @@ static enum err prepare(struct restore *r, const json_t *storage, struct why *wh
                            .progress = progress,
                            .created_ms = r->started_ms,
                            .updated_ms = clock_wall_ms() };
-    struct restore_order order = { .storage = storage,
+    struct restore_order order = { .storages = storages,
+                                   .has_copied = !r->keep_storages,
+                                   .takeover = takeover_of(r),
                                    .key = r->keys,
                                    .without_secrets = r->without_secrets,
                                    .job = &row,
@@ -178,41 +179,42 @@ static enum err prepare(struct restore *r, const json_t *storage, struct why *wh
 
 /* --- the objects --- */
 
-/* Fails with FORBIDDEN if the credentials of the storage need a key that is lost. */
-static enum err first_store_open(struct restore *r, uint32_t index, struct why *why)
+static bool has_backup_with_artifacts(const struct restore *r)
 {
-    struct worker *w = &r->job->worker;
-    struct arena *a = &r->job->arena;
-    const char *name = r->stores.names[index];
-    struct blob_store_options options = { .name = name,
-                                          .loop = &w->loop,
-                                          .client = w->client,
-                                          .cache_dir = w->config->cache_dir,
-                                          .clustered = r->keep_storages && !cluster_alone(w->cluster) };
-    struct alias_row row;
+    const struct catalog *c = &r->rewind.catalog;
 
-    if (r->first_stores[index])
-        return OK;
-    if (alias_of_store(r->metadata, a, name, &row))
-        return fail(why, ERR_NOT_FOUND, "the backup has objects in storage '%.100s', but no such storage",
-                    name);
-    json_t *config = json_in(a, json_loads(row.config, 0, NULL));
-    if (secrets_unseal(a, r->keys, alias_aad(a, name), config, why) != OK)
-        return ERR_FORBIDDEN;
-    return blob_store_open(&options, config, &r->first_stores[index], why);
+    for (const struct backup_entry *b = c->entries; b < c->entries + c->count; b++)
+        if (b->complete && !b->metadata_only && strcmp(b->cluster, r->backup->cluster) == 0)
+            return true;
+    return false;
 }
 
 /* The continuous backup leaves the objects where they are, so a copy reads them from the first cluster's
- * stores. */
+ * stores. If such a store is lost, the backups with artifacts still have the older objects. */
+static enum err first_stores_open(struct restore *r, struct why *why)
+{
+    for (const struct mapped_storage *s = r->map.storages; s < r->map.storages + r->map.count; s++) {
+        if (s->object_store < 0)
+            continue;
+        enum err e = storage_source_open(&r->map, s, why);
+        if (e == OK)
+            r->first_stores[s->object_store] = s->source->store;
+        else if ((s->source->is_inherited || e == ERR_NOT_FOUND) && has_backup_with_artifacts(r))
+            job_warn(r->job, "only the backups supply the files of %s", why->text);
+        else
+            return e;
+    }
+    return OK;
+}
+
 static enum err from_first_cluster(struct restore *r, const struct object_record *record, struct transfer *t,
                                    struct why *why)
 {
-    if (r->keep_storages || !r->backup->is_base)
+    if (!r->first_stores[record->store])
         return fail(why, ERR_NOT_FOUND, "the backups have no whole copy");
-    enum err e = first_store_open(r, record->store, why);
     t->from = r->first_stores[record->store];
     place_key(&(struct place){ t->from, NULL }, record->id, t->from_key);
-    return e;
+    return OK;
 }
 
 /* All backups of a cluster share one place, so this also finds objects that only another backup has. */
@@ -238,52 +240,90 @@ static enum err from_backups(struct copying *c, const struct object_record *reco
     return OK;
 }
 
-static enum err copy_into(struct restore *r, struct blob_store *to, uint32_t store_index, struct why *why)
+/* A dry run copies nothing, so this shows whether the real run could write. */
+static enum err writing_test(struct restore *r, const struct storage_place *to, struct why *why)
 {
+    struct why ignored;
+    char name[33];
+
+    random_hex(name, 16);
+    const char *key = arena_printf(&r->job->arena, "tests/%s", name);
+    enum err e = store_write(r->job, to->store, key, "", 0, why);
+    if (e == OK)
+        (void)store_delete(r->job, to->store, key, &ignored);
+    return storage_place_fail(to, e, why);
+}
+
+static enum err copy_into(struct restore *r, struct storage_place *to, uint32_t store_index, struct why *why)
+{
+    enum err e = storage_place_open(&r->map, to, why);
+
+    if (e != OK)
+        return e;
     r->copying = (struct copying){ .job = r->job,
                                    .objects = &r->objects,
                                    .metadata = r->metadata,
                                    .source = from_backups,
-                                   .to = { to, NULL },
+                                   .to = { to->store, NULL },
+                                   .is_dry_run = r->is_dry_run,
                                    .one_store = r->keep_storages,
                                    .store_index = store_index };
-    enum err e = objects_copy(&r->copying, why);
+    e = objects_copy(&r->copying, why);
     copying_release(&r->copying);
+    if (e == OK && !r->is_preview && json_object_get(r->job->progress, "to_copy"))
+        e = writing_test(r, to, why);
     return e;
 }
 
 /* Gives a storage of the first cluster the objects that it lacks. Without the first cluster's key, the
- * credentials of a bucket are unknown, and the operator has to do this step later. */
-static enum err complete_storage(struct restore *r, uint32_t index, struct why *why)
+ * credentials of a bucket may be unknown, and the operator has to do this step later. */
+static enum err complete_storage(struct restore *r, const struct mapped_storage *s, struct why *why)
 {
-    enum err e = first_store_open(r, index, why);
-
-    if (e == ERR_FORBIDDEN && r->without_secrets) {
-        job_lose(r->job,
-                 "the indexes in storage '%s' (enter its credentials, then run `pantera check --quick "
-                 "--repair --backups STORAGE`)",
-                 r->stores.names[index]);
-        return OK;
-    }
-    return e ? e : copy_into(r, r->first_stores[index], index, why);
+    if (!s->destination->is_sealed || !r->without_secrets)
+        return copy_into(r, s->destination, (uint32_t)s->object_store, why);
+    job_lose(r->job,
+             "the indexes in storage '%s' (enter its credentials, then run `pantera check --quick "
+             "--repair --backups STORAGE`)",
+             s->inherited.name);
+    return OK;
 }
 
-/* The list comes from the metadata, because the backup's own list may have only the indexes. */
 static enum err copy_objects(struct restore *r, struct why *why)
+{
+    enum err e = OK;
+
+    if (!r->keep_storages) {
+        if (r->backup->is_base)
+            e = first_stores_open(r, why);
+        return e ? e : copy_into(r, r->map.own_default, 0, why);
+    }
+    for (unsigned i = 0; e == OK && i < r->map.count; i++)
+        if (r->map.storages[i].object_store >= 0)
+            e = complete_storage(r, &r->map.storages[i], why);
+    return e;
+}
+
+/* The list of objects comes from the metadata, because the backup's own list may have only the indexes. */
+static enum err restore_storages(struct restore *r, struct why *why)
 {
     int fd = scratch_file(r->job, why);
 
     if (fd < 0)
         return ERR_IO;
     r->metadata = meta_frozen_open(r->path);
+    r->map = (struct storage_map){ .job = r->job,
+                                   .metadata = r->metadata,
+                                   .backup = r->backup,
+                                   .keys = r->keys,
+                                   .objects = &r->objects,
+                                   .object_stores = &r->stores,
+                                   .keeps_storages = r->keep_storages };
     enum err e = object_list_make(r->job, r->metadata, false, fd, &r->objects, &r->stores, why);
     close(fd);
-    if (!e && !r->keep_storages)
-        e = copy_into(r, r->target, 0, why);
-    for (uint32_t i = 0; r->keep_storages && i < r->stores.count && !e; i++)
-        e = complete_storage(r, i, why);
-    for (uint32_t i = 0; i < r->stores.count; i++)
-        blob_store_close(r->first_stores[i]);
+    e = e ? e : storage_map_make(&r->map, why);
+    if (e == OK && !r->is_preview)
+        e = first_cluster_watch(&r->map, &r->first_cluster_runs, why);
+    e = e ? e : copy_objects(r, why);
     meta_reader_close(r->metadata);
     return e;
 }
@@ -293,16 +333,18 @@ static enum err restore(struct restore *r, struct why *why)
     enum err e = read_keys(r, why);
 
     e = e ? e : choose(r, why);
-    if (e == OK && !r->keep_storages && !r->is_dry_run)
+    if (e == OK && !r->keep_storages && !r->is_preview)
         e = copying_check(r, why);
     e = e ? e : rewind_build(&r->rewind, r->path, why);
-    if (e || r->is_dry_run)
+    if (e)
         return e;
     keys_put_first(r, r->rewind.key_id);
-    /* This tells at once if this version can't use the backup. The storages stay, as sources of objects. */
-    e = prepare(r, NULL, why);
-    e = e ? e : copy_objects(r, why);
-    e = e ? e : prepare(r, r->storage, why);
+    e = prepare(r, NULL, why); /* This tells at once if this version can't use the backup. */
+    e = e ? e : restore_storages(r, why);
+    if (e || r->is_dry_run)
+        return e;
+    json_object_set_new(r->job->progress, "copy", json_boolean(!r->map.is_in_place));
+    e = prepare(r, storage_map_changes(&r->map), why);
     if (e)
         return e;
     /* A client loses its session with the restart, so it must learn the result now. */
@@ -338,12 +380,11 @@ enum err job_restore(struct job *j, struct why *why)
     snprintf(r.path, sizeof r.path, "%s/" CLUSTER_RESTORED, cluster_data_dir(j->worker.cluster));
     e = e ? e : registry_store_open(&j->worker, storage ? storage : "", &r.source, why);
     e = e ? e : restore(&r, why);
+    storage_map_release(&r.map);
     object_list_close(&r.objects);
     blob_store_close(r.source);
-    blob_store_close(r.target);
     blob_list_free(&r.folder);
     rewind_release(&r.rewind);
-    json_decref(r.storage);
     if (e || r.is_dry_run) {
         struct why ignored;
         unlink(r.path);

@@ -123,8 +123,7 @@ static json_t *config_before(struct txn *t, const char *scope, const char *name,
     return config;
 }
 
-/* True if objects stored with `a` can be found with `b`. */
-static bool same_location(const json_t *a, const json_t *b)
+bool alias_same_location(const json_t *a, const json_t *b)
 {
     static const char *const keys[] = { "type", "path", "bucket", "prefix", "endpoint" };
 
@@ -182,7 +181,7 @@ enum err op_alias_put(struct txn *t, const json_t *args, json_t **ret_result, st
     old = config_before(t, scope, name, &hidden);
     if (!old && (e = typed_name_check(name, why)))
         goto out;
-    if (old && !same_location(old, config) && (e = relocate(t, store, why)))
+    if (old && !alias_same_location(old, config) && (e = relocate(t, store, why)))
         goto out;
     e = secrets_seal(a, txn_seal_key(t), alias_aad(a, store), config, old, why);
     if (e)

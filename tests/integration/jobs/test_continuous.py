@@ -7,61 +7,17 @@ import time
 
 import pytest
 
-from backup_site import QUICK_GC, Site, objects, spoil
+from backup_site import objects, spoil
 from backups import put_storage
 from npm_clients import Home
 from pantera import PASSWORD, Client, figure_of, wait_until
+from shared_folder import SharedFolder, present, restore
 from shipping import moment, shipping_status, wait_shipped, wait_state
-
-
-class Bucket:
-    """A folder and a key file, which outlive the nodes that use them."""
-
-    def __init__(self, make_node, folder):
-        self.make_node, self.folder, self.path = make_node, folder, folder / "bucket"
-        self.storage = {"type": "fs", "path": str(self.path), "shared": True}
-        (folder / "key").write_text(f"0123abcd {os.urandom(32).hex()}\n")
-        self.config = {**QUICK_GC, "storage": self.storage, "backup": {"period": "1h"},
-                       "secrets": {"key_file": str(folder / "key")}}
-
-    def site(self, **config):
-        return Site(self.make_node(config=self.config | config), self.folder / "backups")
-
-    def shipping_site(self, **config):
-        site = self.site(**config)
-        wait_shipped(site.admin)
-        return site
-
-    def pieces(self):
-        return sorted(self.path.glob("backups/log/*/*"))
-
-    def lines(self):
-        return sorted(self.path.glob("backups/log/*.line"))
-
-    def bases(self):
-        return sorted(self.path.glob("backups/*-base-*.json"))
-
-    def write(self, site, name):
-        """Returns the piece with the new file."""
-        site.admin.put(f"/files/{name}", name.encode())
-        wait_shipped(site.admin)
-        return self.pieces()[-1]
 
 
 @pytest.fixture(name="place")
 def _place(make_node, tmp_path):
-    return Bucket(make_node, tmp_path)
-
-
-def restore(site, *words, storage="default", code=0):
-    cli = site.cli()
-    said = cli("backup", "restore", storage, *words, code=code)
-    site.sign_in()
-    return said + cli.err
-
-
-def present(site, *names):
-    return [name for name in names if site.admin.repo("GET", f"/files/{name}").body == name.encode()]
+    return SharedFolder(make_node, tmp_path)
 
 
 def test_the_bucket_and_the_key_bring_everything_back(place):

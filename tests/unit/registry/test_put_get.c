@@ -233,6 +233,7 @@ static void gc_start(struct fx_registry *f)
 {
     static const struct periodic_row rows[] = {
         { "repositories", repositories_sweep, PERIODIC_LEADER, PERIODIC_GC_INTERVAL, 20, "" },
+        { "storage_markers", markers_renew, PERIODIC_EVERY_NODE, PERIODIC_GC_INTERVAL, 20, "" },
         { "garbage", garbage_collect, PERIODIC_LEADER, PERIODIC_GC_INTERVAL, 20, "" },
         { "upload_keys", upload_keys_return, PERIODIC_EVERY_NODE, PERIODIC_GC_INTERVAL, 20, "" },
     };
@@ -247,7 +248,7 @@ static unsigned objects_in(const char *dir)
 
     for (struct dirent *e; d && (e = readdir(d));) {
         char path[512];
-        if (e->d_name[0] == '.')
+        if (e->d_name[0] == '.' || strcmp(e->d_name, "owners") == 0)
             continue;
         snprintf(path, sizeof path, "%s/%s", dir, e->d_name);
         n += e->d_type == DT_DIR ? objects_in(path) : 1;

@@ -9,6 +9,7 @@
 #include "pantera/meta/time.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/continuous/log.h"
+#include "src/jobs/owners.h"
 
 bool base_is_before(const struct backup_entry *a, const struct backup_entry *b)
 {
@@ -60,6 +61,7 @@ static enum err prune_before(struct job *j, struct blob_store *s, const struct c
     char folder[64];
     enum err e = lines_load(j, s, &lines, why);
 
+    e = e ? e : owner_await(j, json_get_text(j->args, "storage"), CLAIM_ARTIFACTS, why);
     for (const struct backup_entry *b = c->entries; e == OK && b < needed; b++)
         if (b->is_base && !b->foreign_format && base_is_before(b, needed))
             e = backup_delete(j, s, b->name, why);

@@ -9,6 +9,7 @@
 #include "pantera/base/text.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/setting.h"
+#include "pantera/registry/owner.h"
 #include "src/jobs/backup/continuous/log.h"
 
 const char *line_folder(const struct line *l, char ret[64])
@@ -105,10 +106,29 @@ bool line_is_ours(const struct job *j, const struct line *l)
     return is_this_cluster(j, l->cluster) && l->recoveries == cluster_recoveries(j->worker.cluster);
 }
 
+/* A restore names the clusters that this one follows. A dispute shows another one. */
+static bool is_related(struct job *j, const char *storage, const char *cluster)
+{
+    struct storage_claim claim;
+    struct marker rival;
+
+    if (json_has_text(setting_now(j->worker.reader, PREDECESSORS_SETTING), cluster))
+        return true;
+    return storage_claim_get(j->worker.reader, storage, CLAIM_ARTIFACTS, &claim) &&
+           marker_read(claim.rival, &rival) && strcmp(rival.cluster, cluster) == 0;
+}
+
 enum err line_refuse_foreign(struct job *j, const char *storage, const struct line *newest, struct why *why)
 {
-    if (!newest->number || is_this_cluster(j, newest->cluster) ||
-        json_has_text(setting_now(j->worker.reader, PREDECESSORS_SETTING), newest->cluster))
+    if (!newest->number || is_this_cluster(j, newest->cluster))
+        return OK;
+    if (takeover_get(j->worker.reader).is_copy)
+        return fail(
+            why, ERR_CONFLICT,
+            "this cluster is a copy, so it leaves the log of cluster %s alone. If that cluster is gone, "
+            "run `pantera backup take-over`",
+            newest->cluster);
+    if (is_related(j, storage, newest->cluster))
         return OK;
     return fail(
         why, ERR_CONFLICT,

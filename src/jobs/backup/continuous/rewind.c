@@ -24,6 +24,16 @@ static bool counts(const struct rewind *r, const char *cluster)
 
 /* --- choosing --- */
 
+/* Replication can deliver a manifest before its metadata. An older base and the log then give the same. */
+static bool base_is_better(const struct backup_entry *b, const struct backup_entry *than)
+{
+    bool has_arrived = b->db_bytes >= 0;
+
+    if (has_arrived != (than->db_bytes >= 0))
+        return has_arrived;
+    return base_is_before(than, b);
+}
+
 /* Returns the newest base that is not later than `until_ms`, or NULL. */
 static struct backup_entry *base_until(const struct rewind *r, int64_t until_ms)
 {
@@ -31,7 +41,7 @@ static struct backup_entry *base_until(const struct rewind *r, int64_t until_ms)
 
     for (struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++)
         if (b->line && counts(r, b->cluster) && batch_id_time(b->history.batch_id) <= until_ms &&
-            (!found || base_is_before(found, b)))
+            (!found || base_is_better(b, found)))
             found = b;
     return found;
 }
@@ -86,15 +96,54 @@ static bool is_usable(const struct rewind *r, const struct backup_entry *b)
     return counts(r, b->cluster) && (!r->keys || backup_key_is_in(b, r->keys));
 }
 
-/* Clusters may share a storage, so the key tells whose state is wanted. */
+static bool has_later_backup(const struct rewind *r, const struct backup_entry *b)
+{
+    for (const struct backup_entry *later = b + 1; later < r->catalog.entries + r->catalog.count; later++)
+        if (!later->is_base && later->is_of_copy == b->is_of_copy && strcmp(later->cluster, b->cluster) == 0)
+            return true;
+    return false;
+}
+
+/* Returns the name of the newest plain backup of the wanted cluster, or NULL. Clusters may share a storage,
+ * so the key tells whose state is wanted. Copies have the same key. */
+static const char *plain_newest(const struct rewind *r)
+{
+    const struct backup_entry *newest = NULL;
+
+    for (size_t i = r->catalog.count; i--;) {
+        const struct backup_entry *b = &r->catalog.entries[i];
+        if (b->is_base || b->is_of_copy)
+            continue;
+        if (!newest)
+            newest = b;
+        /* An older backup of the same cluster is no substitute for one that needs a newer key. */
+        if ((!b->manifest || is_usable(r, b)) && !has_later_backup(r, b))
+            return b->name;
+    }
+    return newest ? newest->name : NULL;
+}
+
+/* Copies of 0.4.0 did not mark their backups, and a copy may have served without taking over. */
+static void other_clusters_warn(const struct rewind *r)
+{
+    for (const struct backup_entry *b = r->catalog.entries; b < r->catalog.entries + r->catalog.count; b++) {
+        if (b == r->backup || b->is_base || !is_usable(r, b) || has_later_backup(r, b))
+            continue;
+        if (b->is_of_copy || strcmp(b->cluster, r->backup->cluster) != 0)
+            job_warn(r->job, "this restore takes %s, and not the backup %s of %s: to get that one, name it",
+                     r->backup->name, b->name, b->is_of_copy ? "a copy" : "another cluster");
+    }
+}
+
 static enum err choose_newest(struct rewind *r, struct why *why)
 {
     struct backup_entry *base = base_until(r, NEWEST);
-    enum err e = catalog_choose(&r->catalog, NULL, &r->backup, why);
+    enum err e = catalog_choose(&r->catalog, plain_newest(r), &r->backup, why);
 
     if (!base)
         return e;
-    bool takes_plain = e == OK && is_usable(r, r->backup);
+    bool takes_plain =
+        e == OK && is_usable(r, r->backup) && !r->backup->is_of_copy && r->backup->db_bytes >= 0;
     e = OK;
     if (takes_plain && (is_usable(r, base) || strcmp(base->cluster, r->backup->cluster) == 0))
         e = log_ends_before(r, base, r->backup, &takes_plain, why);
@@ -125,7 +174,12 @@ enum err rewind_choose(struct rewind *r, struct why *why)
         return e;
     if (name)
         return choose_by_name(r, name, why);
-    return time ? choose_by_time(r, why) : choose_newest(r, why);
+    if (time)
+        return choose_by_time(r, why);
+    e = choose_newest(r, why);
+    if (e == OK)
+        other_clusters_warn(r);
+    return e;
 }
 
 /* --- replaying --- */

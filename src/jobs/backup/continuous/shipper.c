@@ -17,13 +17,14 @@
 #include "pantera/meta/backup.h"
 #include "pantera/meta/setting.h"
 #include "pantera/registry.h"
+#include "pantera/registry/owner.h"
 #include "src/jobs/backup/continuous/log.h"
 
 enum {
     ROUND_MS = 1000,
     PAUSE_STEP_MS = 50,
     REVIEW_EVERY_MS = 60000,
-    FOREIGN_LOOK_EVERY_MS = 10000,
+    FOREIGN_LOOK_EVERY_MS = 3000,
     BASE_EVERY_MS_MOST = 24 * 3600 * 1000,
     BASE_RETRY_MS_MOST = 15 * 60 * 1000,
     BOOKKEEPING_BYTES_MOST = MIB(1),
@@ -68,6 +69,14 @@ const char *shipping_storage(const struct worker *w)
     const char *saved = json_string_at(setting_now(w->reader, "backup"), "storage");
 
     return saved ? saved : w->config->backup_storage;
+}
+
+static bool goes_on(const struct shipper *s, bool is_on)
+{
+    const struct worker *w = &s->job->worker;
+
+    return !stopping && cluster_is_leader(w->cluster) && (shipping_period_ms(w) > 0) == is_on &&
+           strcmp(shipping_storage(w), s->storage) == 0;
 }
 
 /* --- finding the place to go on --- */
@@ -116,7 +125,8 @@ static void continue_if_possible(struct shipper *s, const struct meta_history *f
         s->shipped = *from;
 }
 
-static enum err continue_after_piece(struct shipper *s, const struct blob_entry *listed, struct why *why)
+static enum err continue_after_piece(struct shipper *s, const struct blob_entry *listed, bool *ret_is_whole,
+                                     struct why *why)
 {
     struct piece_reader piece;
     struct log_entry entry;
@@ -129,21 +139,23 @@ static enum err continue_after_piece(struct shipper *s, const struct blob_entry 
     if (e == OK && piece_open(key, cluster_seal_key(s->job->worker.cluster), &bytes, &piece, why) == OK) {
         while (piece_next(&piece, &entry))
             continue;
+        *ret_is_whole = true;
         continue_if_possible(s, &piece.at);
     }
     buf_free(&bytes);
     return err_is_loss(e) || e == ERR_TOO_BIG ? OK : e;
 }
 
-/* The last piece may be half written, so this also tries those before it. */
+/* The last piece may be half written, so this also tries those before it. A whole piece that does not
+ * lead to this replica may be a clone's, and a line must not fork. */
 static enum err continue_from_index(struct shipper *s, uint64_t index, struct why *why)
 {
     struct blob_list pieces;
+    bool is_whole = false;
     enum err e = pieces_list(s->job, s->store, &s->line, index, &pieces, why);
 
-    for (size_t back = 1; e == OK && !s->has_line && back <= pieces.count && back <= TAIL_PIECES_TRIED;
-         back++)
-        e = continue_after_piece(s, &pieces.entries[pieces.count - back], why);
+    for (size_t back = 1; e == OK && !is_whole && back <= pieces.count && back <= TAIL_PIECES_TRIED; back++)
+        e = continue_after_piece(s, &pieces.entries[pieces.count - back], &is_whole, why);
     if (e == OK && !index && !pieces.count && s->base.index)
         continue_if_possible(s, &s->base);
     blob_list_free(&pieces);
@@ -193,7 +205,7 @@ static enum err line_begin(struct shipper *s, struct why *why)
     return e;
 }
 
-static enum err owner_check(struct shipper *s, struct why *why)
+static enum err log_owner_check(struct shipper *s, struct why *why)
 {
     enum err e = line_newest(s->job, s->store, &s->line, why);
 
@@ -201,10 +213,29 @@ static enum err owner_check(struct shipper *s, struct why *why)
     return s->is_foreign ? ERR_CONFLICT : e;
 }
 
+/* A rival may write to the log during a dispute, so the shipper finds its place again afterwards. */
+static enum err proof_await(struct shipper *s, struct why *why)
+{
+    const struct worker *w = &s->job->worker;
+    enum err e = owner_check(w, s->storage, CLAIM_ARTIFACTS, why);
+
+    while (e == ERR_AGAIN && goes_on(s, true)) {
+        job_pause(s->job, PAUSE_STEP_MS);
+        e = owner_check(w, s->storage, CLAIM_ARTIFACTS, why);
+    }
+    s->is_foreign = e == ERR_CONFLICT;
+    if (s->is_foreign)
+        s->has_line = false;
+    return e;
+}
+
+/* The first look keeps a new cluster from claiming the storage of another one's log. */
 static enum err line_find(struct shipper *s, struct why *why)
 {
-    enum err e = owner_check(s, why);
+    enum err e = log_owner_check(s, why);
 
+    e = e ? e : proof_await(s, why);
+    e = e ? e : log_owner_check(s, why);
     if (e == OK && line_is_ours(s->job, &s->line))
         e = line_continue(s, why);
     return e || s->has_line ? e : line_begin(s, why);
@@ -324,6 +355,7 @@ static enum err round_run(struct shipper *s, struct why *why)
         e = line_review(s, why);
     if (e == OK && !s->has_line)
         e = line_find(s, why);
+    e = e ? e : proof_await(s, why);
     e = e ? e : ship(s, false, why);
     return e || !s->has_line ? e : base_tend(s, why);
 }
@@ -373,14 +405,6 @@ static void report(const struct shipper *s, enum err e, const struct why *why)
 
 /* --- the thread --- */
 
-static bool goes_on(const struct shipper *s, bool is_on)
-{
-    const struct worker *w = &s->job->worker;
-
-    return !stopping && cluster_is_leader(w->cluster) && (shipping_period_ms(w) > 0) == is_on &&
-           strcmp(shipping_storage(w), s->storage) == 0;
-}
-
 static void pause_until(const struct shipper *s, bool is_on, uint64_t until_ms)
 {
     while (goes_on(s, is_on) && clock_mono_ms() < until_ms)
@@ -412,7 +436,8 @@ static void ship_while_leading(struct shipper *s, struct why *why)
 /* The first cluster may have had the setting in its metadata, so a new one looks for a log without it too. */
 static void warn_while_foreign(struct shipper *s, struct why *why)
 {
-    while (goes_on(s, false) && store_refresh(s, why) == OK && owner_check(s, why) != OK && s->is_foreign) {
+    while (goes_on(s, false) && store_refresh(s, why) == OK && log_owner_check(s, why) != OK &&
+           s->is_foreign) {
         report(s, ERR_CONFLICT, why);
         pause_until(s, false, clock_mono_ms() + FOREIGN_LOOK_EVERY_MS);
     }

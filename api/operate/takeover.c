@@ -1,0 +1,75 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Shows whether the cluster owns its storages, and takes the operator's orders after a restore or in a
+ * dispute. The leader carries a takeover out with its next markers (src/registry/owner). */
+#include "api/operate/takeover.h"
+
+#include <string.h>
+
+#include "api/internal.h"
+#include "pantera/meta/backup.h"
+#include "pantera/meta/repositories/storage_claim.h"
+
+static json_t *setting_args(struct http_request *req, const char *name, json_t *value)
+{
+    return json_pack("{s:s, s:o, s:s}", "name", name, "value", value, "by", principal_of(req)->name);
+}
+
+static void deletions_allow(struct http_request *req, json_t *result)
+{
+    api_propose(req, "setting.put", setting_args(req, HOLD_SETTING, json_false()), api_done_204);
+}
+
+void takeover_post(struct http_request *req)
+{
+    api_propose(req, "setting.put", setting_args(req, TAKEOVER_SETTING, takeover_order(false, false)),
+                deletions_allow);
+}
+
+void restore_hold_delete(struct http_request *req)
+{
+    if (takeover_get(worker_of(req)->reader).follows_deletions)
+        takeover_post(req);
+    else
+        deletions_allow(req, NULL);
+}
+
+json_t *storage_claims_json(struct meta_reader *r, struct arena *a)
+{
+    static const char *const subjects[] = { [CLAIM_ARTIFACTS] = "artifacts", [CLAIM_BACKUPS] = "backups" };
+    static const char *const states[] = {
+        [CLAIM_OWNED] = "owned", [CLAIM_DISPUTED] = "disputed", [CLAIM_YIELDED] = "yielded"
+    };
+    struct takeover takeover = takeover_get(r);
+    struct storage_claim *claims;
+    unsigned count = storage_claim_list(r, a, &claims);
+    json_t *items = json_array();
+
+    for (unsigned i = 0; i < count; i++) {
+        const struct storage_claim *claim = &claims[i];
+        bool is_pending = claim->takeover != takeover.id || !*claim->marker;
+        const char *state = is_pending ? "taking_over" : states[claim->state];
+        if (!storage_claim_is_dormant(claim, takeover))
+            json_array_append_new(items, json_pack("{s:s, s:s, s:s}", "storage", claim->store, "subject",
+                                                   subjects[claim->subject], "state", state));
+    }
+    return items;
+}
+
+unsigned storages_disputed(struct meta_reader *r)
+{
+    struct storage_claim *claims;
+    const char *counted = NULL;
+    unsigned disputed = 0;
+    struct arena a;
+
+    arena_init(&a);
+    unsigned count = storage_claim_list(r, &a, &claims);
+    for (unsigned i = 0; i < count; i++) {
+        if (claims[i].state == CLAIM_OWNED || (counted && strcmp(counted, claims[i].store) == 0))
+            continue;
+        counted = claims[i].store;
+        disputed++;
+    }
+    arena_release(&a);
+    return disputed;
+}

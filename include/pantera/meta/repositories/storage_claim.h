@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The cluster's record of the storages that it claims, and whether it is a copy of another cluster.
+ * Not: the markers themselves, and the rules between two claimants (pantera/registry/owner.h).
+ * Op:  storage.claim {storage_claim_json, becomes_copy}. CONFLICT: the row's marker is no longer
+ *      `previous`, because another leader has renewed it. */
+#ifndef PANTERA_META_STORAGE_CLAIM_H
+#define PANTERA_META_STORAGE_CLAIM_H
+
+#include "pantera/base/arena.h"
+#include "pantera/meta.h"
+
+enum { MARKER_NAME_SIZE = 56 };
+
+/* Rows store the numbers of both enums. */
+enum claim_subject {
+    CLAIM_ARTIFACTS, /* includes the shipped log; every copy of the metadata names these objects */
+    CLAIM_BACKUPS    /* only clones share them, because a restored cluster has a folder of its own */
+};
+enum claim_state { CLAIM_OWNED, CLAIM_DISPUTED, CLAIM_YIELDED };
+
+struct storage_claim {
+    const char *store;
+    enum claim_subject subject;
+    int64_t alias_created_ms;
+    bool has_artifacts;
+    /* The other members are zero until the claim is first recorded. */
+    enum claim_state state;
+    int64_t epoch;    /* grows with each takeover; markers of a lower epoch do not count */
+    int64_t takeover; /* the id of the last takeover that was carried out or refused here */
+    char marker[MARKER_NAME_SIZE], previous[MARKER_NAME_SIZE]; /* our last two markers */
+    char rival[MARKER_NAME_SIZE];                              /* the last marker of another claimant */
+};
+
+bool storage_claims_available(struct meta_reader *r); /* false until the upgrade to 0.5.0 is finalized */
+/* Borrows `store`. Returns false if there is no such storage. */
+bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subject subject,
+                       struct storage_claim *ret);
+/* Lists the recorded claims, and those that storages with artifacts still need. */
+unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct storage_claim **ret);
+json_t *storage_claim_json(const struct storage_claim *claim);
+
+/* A restore, an operator and storage.claim write this setting. */
+#define TAKEOVER_SETTING "takeover"
+struct takeover {
+    int64_t id;             /* A new id orders the cluster to take all its storages over. */
+    bool is_copy;           /* A copy sends no webhooks or mail, and continues no other cluster's log. */
+    bool follows_deletions; /* Allowing deletions also takes over, as scripts for 0.4.0 expect. */
+};
+struct takeover takeover_get(struct meta_reader *r);
+json_t *takeover_order(bool is_copy, bool follows_deletions); /* a value for the setting, with a new id */
+
+/* A copy leaves a storage alone that it has only inherited, such as the one with the first cluster's log. */
+bool storage_claim_is_dormant(const struct storage_claim *claim, struct takeover takeover);
+
+#endif

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Proves that no copy of this cluster uses the same objects (ADR 0028). Ask before you delete an object or
+ * ship the log.
+ * Not:     the owners of package names (src/registry/policy/ownership.c).
+ * Threads: any. Only the leader has proofs. */
+#ifndef PANTERA_REGISTRY_OWNER_H
+#define PANTERA_REGISTRY_OWNER_H
+
+#include "pantera/meta/repositories/storage_claim.h"
+#include "pantera/worker.h"
+
+/* Does not wait, and begins the claim if it is new. AGAIN: the proof is under way. CONFLICT: another cluster
+ * claims the objects. STORE_DOWN: the markers cannot be read or written. */
+MUST_USE enum err owner_check(const struct worker *w, const char *store, enum claim_subject subject,
+                              struct why *why);
+/* True for some seconds after a start or a takeover, while the cluster may still turn out to be a copy. */
+bool owner_is_undecided(const struct worker *w);
+bool owner_idle(void); /* no request to a storage is under way */
+
+/* --- markers --- */
+
+/* A marker is an empty object, whose name is a file format:
+ *
+ *     owners/TIME-CLAIM-CLUSTER-EPOCH-KIND-INTERVAL-RANDOM
+ *
+ * Numbers are hexadecimal, with fixed widths. KIND is 1 if the writer is a copy. */
+#define MARKER_FOLDER "owners"
+enum { CLAIM_ID_SIZE = 12, MARKER_INTERVAL_MAX_S = 5 };
+struct marker {
+    int64_t time_ms;           /* also later than every marker of the claim that the writer has seen */
+    char claim[CLAIM_ID_SIZE]; /* equal in all clusters that know the same objects */
+    char cluster[9];           /* the first digits of the writer's id */
+    int64_t epoch;
+    bool is_of_copy;
+    unsigned interval_s; /* until the writer's next marker */
+};
+bool marker_read(const char *name, struct marker *ret);
+void marker_name_new(const struct marker *m, char ret[MARKER_NAME_SIZE]);
+enum claim_subject marker_subject(const struct marker *m);
+/* A writer with this interval counts as gone if it writes no marker for so long. */
+unsigned marker_silence_ms(unsigned interval_s);
+/* `cluster` is the id of the cluster whose metadata has the claim. */
+void claim_id(const struct storage_claim *claim, const char *cluster, char ret[CLAIM_ID_SIZE]);
+
+#endif

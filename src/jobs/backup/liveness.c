@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds out before a restore whether the first cluster still runs. It watches for new markers and compares no
+ * clocks. Release 0.4.0 writes no markers, so there the growth of the log is the only sign. */
+#include <stdio.h>
+#include <string.h>
+
+#include "pantera/base/clock.h"
+#include "src/jobs/backup/continuous/log.h"
+#include "src/jobs/backup/storage_map.h"
+
+enum { LOOK_EVERY_MS = 500 };
+
+struct watched {
+    struct storage_place *place;
+    const json_t *claims;
+    const char *after;
+    bool is_written;                                        /* The restored cluster would write here. */
+    char marker[MARKER_NAME_SIZE], piece[MARKER_NAME_SIZE]; /* the newest ones so far */
+    uint64_t until_ms;                                      /* monotonic; 0: the watch is over */
+};
+
+struct watch {
+    const struct storage_map *map;
+    const char *after; /* Listings begin here, because a bucket that refuses deletions has all markers. */
+    struct watched *places;
+    unsigned count;
+};
+
+static const char *oldest_recorded_marker(const struct storage_map *m)
+{
+    struct storage_claim *claims;
+    unsigned count = storage_claim_list(m->metadata, &m->job->arena, &claims);
+    const char *oldest = "";
+
+    for (unsigned i = 0; i < count; i++)
+        if (i == 0 || strcmp(claims[i].previous, oldest) < 0)
+            oldest = claims[i].previous;
+    return oldest;
+}
+
+static void watch_add(struct watch *w, struct storage_place *place, const json_t *claims, bool is_written)
+{
+    for (unsigned i = 0; i < w->count; i++)
+        if (w->places[i].place == place && w->places[i].claims == claims)
+            return;
+    w->places = arena_grow(&w->map->job->arena, w->places, w->count, sizeof *w->places);
+    w->places[w->count++] =
+        (struct watched){ .place = place, .claims = claims, .after = w->after, .is_written = is_written };
+}
+
+static enum err piece_newest(const struct storage_map *m, struct watched *p, struct why *why)
+{
+    struct blob_list pieces = { .count = 0 };
+    struct line line;
+    enum err e = line_newest(m->job, p->place->store, &line, why);
+
+    if (e == OK && strcmp(line.cluster, m->backup->cluster) == 0)
+        e = pieces_list(m->job, p->place->store, &line,
+                        *p->piece ? name_number(p->piece, 0) : m->backup->history.index, &pieces, why);
+    if (e == OK && pieces.count)
+        memcpy(p->piece, pieces.entries[pieces.count - 1].name, sizeof p->piece);
+    blob_list_free(&pieces);
+    return e;
+}
+
+static enum err look(const struct storage_map *m, struct watched *p, struct why *why)
+{
+    enum err e = storage_place_open(m, p->place, why);
+
+    if (e != OK)
+        return e;
+    e = marker_newest(m->job, p->place->store, p->claims, *p->marker ? p->marker : p->after, p->marker, why);
+    if (e == OK && !*p->marker && !storage_claims_available(m->metadata))
+        e = piece_newest(m, p, why);
+    return storage_place_fail(p->place, e, why);
+}
+
+static enum err look_first(const struct storage_map *m, struct watched *p, struct why *why)
+{
+    struct marker newest = { .interval_s = MARKER_INTERVAL_MAX_S };
+    enum err e = look(m, p, why);
+
+    if (e == OK && (marker_read(p->marker, &newest) || *p->piece))
+        p->until_ms = clock_mono_ms() + marker_silence_ms(newest.interval_s);
+    return e;
+}
+
+static enum err look_again(const struct storage_map *m, struct watched *p, bool *ret_runs, struct why *why)
+{
+    struct watched before = *p;
+    bool is_last = clock_mono_ms() >= p->until_ms;
+    enum err e = look(m, p, why);
+    bool has_changed = strcmp(before.marker, p->marker) != 0 || strcmp(before.piece, p->piece) != 0;
+
+    if (is_last || has_changed)
+        p->until_ms = 0;
+    *ret_runs |= has_changed;
+    if (e == OK && has_changed && (p->is_written || m->is_in_place))
+        return fail(
+            why, ERR_CONFLICT,
+            "the first cluster, or a copy of it, still writes to storage '%.40s'. Nothing was changed. "
+            "Stop it and any replication first. To rehearse, give this cluster a storage of its own "
+            "and leave out --keep-storages",
+            p->place->name);
+    return e;
+}
+
+enum err first_cluster_watch(const struct storage_map *m, bool *ret_runs, struct why *why)
+{
+    const json_t *artifacts = claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_ARTIFACTS);
+    struct watch w = { .map = m, .after = oldest_recorded_marker(m) };
+    bool goes_on = false;
+    enum err e = OK;
+
+    for (const struct mapped_storage *s = m->storages; s < m->storages + m->count; s++)
+        if (s->is_used && !s->destination->is_sealed)
+            watch_add(&w, s->destination, artifacts, true);
+    watch_add(&w, m->of_backup, artifacts, false);
+    watch_add(&w, m->of_backup, claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_BACKUPS), false);
+    *ret_runs = false;
+    for (unsigned i = 0; e == OK && i < w.count; i++) {
+        e = look_first(m, &w.places[i], why);
+        goes_on |= w.places[i].until_ms != 0;
+    }
+    while (e == OK && goes_on) {
+        job_pause(m->job, LOOK_EVERY_MS);
+        e = job_step(m->job, why);
+        goes_on = false;
+        for (unsigned i = 0; e == OK && i < w.count; i++) {
+            if (w.places[i].until_ms)
+                e = look_again(m, &w.places[i], ret_runs, why);
+            goes_on |= w.places[i].until_ms != 0;
+        }
+    }
+    return e;
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores the cluster's claims to its storages, and the order to take them over. */
+#include "pantera/meta/repositories/storage_claim.h"
+
+#include <stdio.h>
+
+#include "pantera/base/ids.h"
+#include "pantera/base/json.h"
+#include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/setting.h"
+#include "storage/meta/ops.h"
+#include "storage/meta/sql.h"
+
+#define COLUMNS "state, epoch, takeover, marker, previous, rival"
+#define OF_CLAIM " FROM storage_claim WHERE store = ? AND subject = ? AND alias_created_ms = ?"
+
+bool storage_claims_available(struct meta_reader *r)
+{
+    return reader_has(r, "storage_claim");
+}
+
+static void record_read(struct meta_reader *r, struct storage_claim *claim)
+{
+    struct sql *q = sql_read(r, "SELECT " COLUMNS OF_CLAIM);
+
+    sql_bind(q, "sii", claim->store, (int64_t)claim->subject, claim->alias_created_ms);
+    if (sql_row(q)) {
+        claim->state = (enum claim_state)sql_int(q, 0);
+        claim->epoch = sql_int(q, 1);
+        claim->takeover = sql_int(q, 2);
+        snprintf(claim->marker, sizeof claim->marker, "%s", sql_str(q, 3, NULL));
+        snprintf(claim->previous, sizeof claim->previous, "%s", sql_str(q, 4, NULL));
+        snprintf(claim->rival, sizeof claim->rival, "%s", sql_str(q, 5, NULL));
+    }
+    sql_end(q);
+}
+
+bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subject subject,
+                       struct storage_claim *ret)
+{
+    struct alias_row alias;
+    struct arena a;
+
+    *ret = (struct storage_claim){ .store = store, .subject = subject };
+    arena_init(&a);
+    bool exists = alias_of_store(r, &a, store, &alias) == OK;
+    arena_release(&a);
+    if (!exists)
+        return false;
+    ret->alias_created_ms = alias.created_ms;
+
+    struct sql *q = sql_read(r, "SELECT 1 FROM blob WHERE store = ? LIMIT 1");
+    sql_bind(q, "s", store);
+    ret->has_artifacts = sql_row(q);
+    sql_end(q);
+    if (storage_claims_available(r))
+        record_read(r, ret);
+    return true;
+}
+
+unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct storage_claim **ret)
+{
+    const char **stores = NULL;
+    unsigned store_count = 0, count = 0;
+
+    *ret = NULL;
+    if (storage_claims_available(r))
+        alias_stores(r, a, &stores, &store_count);
+    for (unsigned i = 0; i < store_count; i++) {
+        for (enum claim_subject subject = CLAIM_ARTIFACTS; subject <= CLAIM_BACKUPS; subject++) {
+            struct storage_claim claim;
+            (void)storage_claim_get(r, stores[i], subject, &claim);
+            if (*claim.marker || (subject == CLAIM_ARTIFACTS && claim.has_artifacts)) {
+                *ret = arena_grow(a, *ret, count, sizeof **ret);
+                (*ret)[count++] = claim;
+            }
+        }
+    }
+    return count;
+}
+
+bool storage_claim_is_dormant(const struct storage_claim *claim, struct takeover takeover)
+{
+    bool is_established = *claim->marker && claim->takeover == takeover.id;
+
+    return takeover.is_copy && !is_established && claim->subject == CLAIM_ARTIFACTS && !claim->has_artifacts;
+}
+
+json_t *storage_claim_json(const struct storage_claim *claim)
+{
+    return json_pack("{s:s, s:i, s:I, s:i, s:I, s:I, s:s, s:s, s:s}", "store", claim->store, "subject",
+                     (int)claim->subject, "alias_created_ms", (json_int_t)claim->alias_created_ms, "state",
+                     (int)claim->state, "epoch", (json_int_t)claim->epoch, "takeover",
+                     (json_int_t)claim->takeover, "marker", claim->marker, "previous", claim->previous,
+                     "rival", claim->rival);
+}
+
+static enum err become_copy(struct txn *t, struct why *why)
+{
+    json_t *merge = json_pack("{s:s, s:{s:b, s:b}}", "name", TAKEOVER_SETTING, "patch", "copy", true,
+                              "follows_deletions", false);
+
+    return op_setting_merge(t, json_in(txn_arena(t), merge), NULL, why);
+}
+
+enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result, struct why *why)
+{
+    const char *store = arg_text(args, "store"), *marker = arg_text(args, "marker");
+    int64_t subject = arg_int(args, "subject", 0), created_ms = arg_int(args, "alias_created_ms", 0);
+
+    if (!store || !marker)
+        return fail(why, ERR_BAD_REQUEST, "storage.claim: store or marker is missing");
+    struct sql *q = sql_txn(t, "SELECT 1" OF_CLAIM " AND marker <> ?");
+    sql_bind(q, "siis", store, subject, created_ms, json_get_text(args, "previous"));
+    bool is_outdated = sql_row(q);
+    sql_end(q);
+    if (is_outdated)
+        return fail(why, ERR_CONFLICT, "another leader has renewed the marker");
+    check(sql_do(t,
+                 "INSERT INTO storage_claim (store, subject, alias_created_ms, " COLUMNS ") "
+                 "VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) "
+                 "ON CONFLICT DO UPDATE SET (alias_created_ms, " COLUMNS ") = (?3, ?4, ?5, ?6, ?7, ?8, ?9)",
+                 "siiiiisss", store, subject, created_ms, arg_int(args, "state", 0),
+                 arg_int(args, "epoch", 0), arg_int(args, "takeover", 0), marker,
+                 json_get_text(args, "previous"), json_get_text(args, "rival")) == OK);
+    return json_flag_at(args, "becomes_copy") ? become_copy(t, why) : OK;
+}
+
+struct takeover takeover_get(struct meta_reader *r)
+{
+    json_t *value = setting_get(r, TAKEOVER_SETTING);
+    struct takeover takeover = { .id = arg_int(value, "id", 0),
+                                 .is_copy = json_flag_at(value, "copy"),
+                                 .follows_deletions = json_flag_at(value, "follows_deletions") };
+
+    json_decref(value);
+    return takeover;
+}
+
+json_t *takeover_order(bool is_copy, bool follows_deletions)
+{
+    json_int_t id = (json_int_t)(random_u64() >> 16) + 1; /* The audit log shows it to JavaScript. */
+
+    return json_pack("{s:I, s:b, s:b}", "id", id, "copy", is_copy, "follows_deletions", follows_deletions);
+}
