@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What needs attention: new advisories, failing upstreams, suspended retention rules, and for operators also
-// backups, certificates, disks, members, upgrades and the directory.
+// copies, backups, certificates, disks, members, upgrades and the directory.
 import {get} from '../../api.js';
 import {repositoryUrl, row, rows} from '../../components.js';
 import {h} from '../../dom.js';
@@ -45,6 +45,21 @@ function suspendedRules(all, reader) {
                                                     text: t('attention.retention.why'),
                                                     href: `${repositoryUrl(r.name)}/settings`,
                                                   }));
+}
+
+/** @type {(status: Json) => Problem[]} */
+function ownership({copy, claims}) {
+  const command = 'pantera backup take-over';
+  const disputes = claims.filter((/** @type {Json} */ c) => ['disputed', 'yielded'].includes(c.state))
+                       .map((/** @type {Json} */ c) => ({
+                              tone: 'bad',
+                              icon: 'disk',
+                              title: t(`attention.${c.state}`, {name: c.storage}),
+                              text: t('attention.disputed.why', {command}),
+                            }));
+  if (!copy) return disputes;
+  const text = t('attention.copy.why', {command});
+  return [{tone: 'warn', icon: 'cluster', title: t('attention.copy'), text}, ...disputes];
 }
 
 /** @type {(status: Json) => Problem[]} */
@@ -186,7 +201,7 @@ export async function attention(all, stats, continuous, reader) {
   ]);
   const checks = [failedJobs, failingWork, certificates, disks, ...(stats.artifact_count ? [backups] : [])];
   const problems = [
-    ...(continuous ? continuousBackup(continuous) : []), ...matches, ...directory, ...upstreams(all),
+    ...(continuous ? [...ownership(continuous), ...continuousBackup(continuous)] : []), ...matches, ...directory, ...upstreams(all),
     ...suspendedRules(all, reader), ...(status ? [...members(status), ...waitingUpgrade(status)] : []),
     ...(metrics ? checks.flatMap((check) => check(metrics)) : []), ...unsafeBackups
   ];
