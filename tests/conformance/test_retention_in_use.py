@@ -121,7 +121,7 @@ def test_versions_stay_while_their_tags_cannot_be_read(site):
     site.create("npm", retention=[{"keep_versions": 1}])
     npm_publish(site, "1.0.0", "latest")
     npm_publish(site, "2.0.0", "unreadable-tag")
-    for folder, _, names in os.walk(site.node.data + "/blobs"):
+    for folder, _, names in os.walk(site.node.data + "/blobs/blobs"):
         for path in (os.path.join(folder, name) for name in names):
             with open(path, "rb") as f:
                 if b"unreadable-tag" in f.read():

@@ -73,7 +73,8 @@ def back_up(admin, nodes, storage="backups", state="done", **options):
 
 
 def objects(cluster):
-    return {os.path.join(folder, name) for folder, _, names in os.walk(cluster.blobs) for name in names}
+    found = os.walk(f"{cluster.blobs}/blobs")
+    return {os.path.join(folder, name) for folder, _, names in found for name in names}
 
 
 def check(admin, nodes, **options):

@@ -105,7 +105,7 @@ def test_the_leader_is_killed(make_cluster, tmp_path):
     leader.start()
     wait_until("an empty folder", lambda: not objects(cluster), 60)
     wait_until("the copies that the killed leader left are collected",
-               lambda: sum(len(names) for _, _, names in os.walk(folder)) == len(files), 60)
+               lambda: sum(len(names) for _, _, names in os.walk(folder / "blobs")) == len(files), 60)
 
 
 def test_impossible_orders(make_node):

@@ -39,6 +39,7 @@ def test_readers_miss_nothing_after_each_restore_of_a_backup(make_node, tmp_path
             assert kept_id <= events[0]["data"]["last_kept_id"] < last_id < events[0]["id"] < 2 ** 53
             wait_until("the stream", listener.paths)
             assert listener.events == events
+            site.cli()("backup", "take-over")
             receiver.wait(name)
             assert events[0] in receiver.taken
 

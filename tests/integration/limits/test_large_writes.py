@@ -50,7 +50,7 @@ def put_labelled_files(admin):
 
 
 def object_count(node):
-    return sum(len(names) for folder, _, names in os.walk(node.dir) if "/blobs/" in folder)
+    return sum(len(names) for folder, _, names in os.walk(node.dir) if "/blobs/blobs/" in folder)
 
 
 def test_a_repository_with_many_properties_is_collected(make_node):

@@ -52,7 +52,7 @@ def test_relayed_files_are_stored_once_and_judged_everywhere(cluster, up):
     file.allow()
     assert [d.finish() for d in downloads] == [DATA] * 3 and file.starts == [0]
     assert admin.get("/mirror/x").body == DATA
-    assert sum(p.stat().st_size > MIB for p in pathlib.Path(cluster.blobs).rglob("*")) == 1
+    assert sum(p.stat().st_size > MIB for p in pathlib.Path(cluster.blobs, "blobs").rglob("*")) == 1
 
     file = up.faults["wrong"] = LargeFile(DATA, 2 * MIB, digest=True)
     file.data = b"other" + DATA[5:]

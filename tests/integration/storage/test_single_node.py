@@ -173,7 +173,7 @@ def test_upload_that_breaks_off_leaves_nothing(make_node):
     conn.send(os.urandom(3 * MIB))
     c.close()
     c.get("/r/broken", 404)
-    blobs = os.path.join(node.data, "blobs")
+    blobs = os.path.join(node.data, "blobs", "blobs")
 
     def only_one():
         return sum(len(fs) for _, _, fs in os.walk(blobs)) == 1 if os.path.isdir(blobs) else False
