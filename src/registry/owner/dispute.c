@@ -45,12 +45,11 @@ enum claim_verdict dispute_evaluate(struct storage_claim *claim, const struct ri
         /* An earlier takeover does not settle this dispute: the operator did not know of this cluster. */
         claim->epoch = rivals->epoch;
         claim->state = CLAIM_DISPUTED;
-        return rivals->has_original ? VERDICT_BECOME_COPY : VERDICT_RENEW;
+    } else if (rivals->epoch > claim->epoch) {
+        claim->state = CLAIM_YIELDED;
+        return VERDICT_BECOME_COPY;
     }
-    if (rivals->epoch == claim->epoch)
-        return VERDICT_RENEW;
-    claim->state = CLAIM_YIELDED;
-    return VERDICT_BECOME_COPY;
+    return rivals->has_original ? VERDICT_BECOME_COPY : VERDICT_RENEW;
 }
 
 /* The marker's age shortens the wait. A marker from the future counts as new. */

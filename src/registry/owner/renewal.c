@@ -30,6 +30,7 @@ struct renewal {
     char id[CLAIM_ID_SIZE];
     char *store_name;
     enum claim_subject subject;
+    _Atomic uint64_t asked_ms; /* by owner_check; monotonic */
     /* `lock` guards these two. */
     uint64_t proven_until_ms; /* monotonic */
     struct why problem;       /* of the last round */
@@ -113,7 +114,8 @@ enum err owner_check(const struct worker *w, const char *store, enum claim_subje
     if (e != OK)
         return e;
     pthread_mutex_lock(&lock);
-    const struct renewal *r = renewal_of(w, &claim);
+    struct renewal *r = renewal_of(w, &claim);
+    r->asked_ms = clock_mono_ms();
     bool is_proven = claim.state == CLAIM_OWNED && clock_mono_ms() < r->proven_until_ms;
     if (!is_proven && *r->problem.text)
         e = fail(why, ERR_STORE_DOWN, "%s", r->problem.text);
@@ -228,7 +230,7 @@ static void marker_advance(struct renewal *r, bool is_copy)
 
 static void claim_record(struct renewal *r, bool is_copy, bool becomes_copy)
 {
-    if (becomes_copy && !is_copy)
+    if (becomes_copy)
         log_error(
             "registry",
             "storage '%s' has a newer marker of another cluster with the same origin. This cluster is a "
@@ -249,7 +251,7 @@ static bool original_may_follow(const struct renewal *r)
 {
     struct marker inherited;
 
-    if (*r->written || r->claim.state != CLAIM_OWNED || !marker_read(r->claim.marker, &inherited))
+    if (*r->written || !marker_read(r->claim.marker, &inherited))
         return false;
     unsigned wait_ms = inherited.interval_s * 1000 + RENEWAL_SLACK_MS;
     return r->begun_ms < all.started_ms + wait_ms && clock_wall_ms() < inherited.time_ms + wait_ms;
@@ -264,7 +266,7 @@ static void listing_evaluate(struct renewal *r)
 
     if (r->claim.takeover != takeover.id)
         verdict = takeover_evaluate(&r->claim, &r->rivals, takeover.id, &r->watch);
-    else if (r->rivals.found || !original_may_follow(r))
+    else if (r->rivals.has_original || !original_may_follow(r))
         verdict = dispute_evaluate(&r->claim, &r->rivals);
     pthread_mutex_lock(&lock);
     r->proven_until_ms = is_proof ? r->begun_ms + PROOF_VALID_MS : 0;
@@ -276,7 +278,7 @@ static void listing_evaluate(struct renewal *r)
     }
     bool needs_proof = r->claim.state == CLAIM_OWNED && !is_proof;
     r->due_ms = needs_proof ? 0 : r->begun_ms + interval_s() * 1000ULL;
-    claim_record(r, takeover.is_copy, verdict == VERDICT_BECOME_COPY);
+    claim_record(r, takeover.is_copy, verdict == VERDICT_BECOME_COPY && !takeover.is_copy);
 }
 
 static void on_listed(struct blob_list *page, enum err e, const struct why *why)
@@ -306,7 +308,7 @@ static bool round_begin(struct renewal *r, struct takeover takeover)
 
     (void)storage_claim_get(all.worker->reader, r->store_name, r->subject, &r->claim);
     claim_id(&r->claim, cluster_name(all.worker->cluster), id);
-    if (strcmp(id, r->id) != 0)
+    if (strcmp(id, r->id) != 0 || (r->claim.is_deleted && clock_mono_ms() > r->asked_ms + PROOF_VALID_MS))
         return false;
     bool has_yielded = r->claim.state == CLAIM_YIELDED && r->claim.takeover == takeover.id;
     if (has_yielded || storage_claim_is_dormant(&r->claim, takeover)) {

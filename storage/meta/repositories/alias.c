@@ -13,7 +13,7 @@
 #include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 
-#define COLUMNS "repo, name, config, created_ms, updated_ms"
+#define COLUMNS "repo, name, config, created_ms, updated_ms, deleted_ms"
 
 const char *alias_store(struct arena *a, int64_t repo_id, const char *name)
 {
@@ -37,6 +37,7 @@ static void row_read(struct sql *q, struct arena *a, struct alias_row *ret)
     ret->config = sql_str(q, 2, a);
     ret->created_ms = sql_int(q, 3);
     ret->updated_ms = sql_int(q, 4);
+    ret->is_deleted = !sql_null(q, 5);
 }
 
 enum err alias_get(struct meta_reader *r, struct arena *a, int64_t repo_id, const char *name,

@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/setting.h"
+#include "storage/meta/artifacts/objects.h"
 #include "storage/meta/ops.h"
 #include "storage/meta/sql.h"
 
@@ -48,6 +49,7 @@ bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subj
     if (!exists)
         return false;
     ret->alias_created_ms = alias.created_ms;
+    ret->is_deleted = alias.is_deleted;
 
     struct sql *q = sql_read(r, "SELECT 1 FROM blob WHERE store = ? LIMIT 1");
     sql_bind(q, "s", store);
@@ -69,7 +71,8 @@ unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct stora
     for (unsigned i = 0; i < store_count; i++) {
         for (enum claim_subject subject = CLAIM_ARTIFACTS; subject <= CLAIM_BACKUPS; subject++) {
             struct storage_claim claim;
-            (void)storage_claim_get(r, stores[i], subject, &claim);
+            if (!storage_claim_get(r, stores[i], subject, &claim) || claim.is_deleted)
+                continue;
             if (*claim.marker || (subject == CLAIM_ARTIFACTS && claim.has_artifacts)) {
                 *ret = arena_grow(a, *ret, count, sizeof **ret);
                 (*ret)[count++] = claim;
@@ -95,8 +98,11 @@ json_t *storage_claim_json(const struct storage_claim *claim)
                      "rival", claim->rival);
 }
 
-static enum err become_copy(struct txn *t, struct why *why)
+/* A takeover that was ordered after the verdict gets a verdict of its own. */
+static enum err become_copy(struct txn *t, int64_t takeover, struct why *why)
 {
+    if (arg_int(json_in(txn_arena(t), setting_of(t, TAKEOVER_SETTING)), "id", 0) != takeover)
+        return OK;
     json_t *merge = json_pack("{s:s, s:{s:b, s:b}}", "name", TAKEOVER_SETTING, "patch", "copy", true,
                               "follows_deletions", false);
 
@@ -123,7 +129,7 @@ enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result
                  "siiiiisss", store, subject, created_ms, arg_int(args, "state", 0),
                  arg_int(args, "epoch", 0), arg_int(args, "takeover", 0), marker,
                  json_get_text(args, "previous"), json_get_text(args, "rival")) == OK);
-    return json_flag_at(args, "becomes_copy") ? become_copy(t, why) : OK;
+    return json_flag_at(args, "becomes_copy") ? become_copy(t, arg_int(args, "takeover", 0), why) : OK;
 }
 
 struct takeover takeover_get(struct meta_reader *r)

@@ -16,6 +16,7 @@ struct alias_row {
     const char *repo, *name;
     const char *config; /* JSON, secrets sealed with alias_aad */
     int64_t created_ms, updated_ms;
+    bool is_deleted;
 };
 
 const char *alias_store(struct arena *a, int64_t repo_id, const char *name);

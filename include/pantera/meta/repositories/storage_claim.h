@@ -23,6 +23,7 @@ struct storage_claim {
     enum claim_subject subject;
     int64_t alias_created_ms;
     bool has_artifacts;
+    bool is_deleted; /* The operator may remove the place, so only the collector still needs the claim. */
     /* The other members are zero until the claim is first recorded. */
     enum claim_state state;
     int64_t epoch;    /* grows with each takeover; markers of a lower epoch do not count */
@@ -35,7 +36,7 @@ bool storage_claims_available(struct meta_reader *r); /* false until the upgrade
 /* Borrows `store`. Returns false if there is no such storage. */
 bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subject subject,
                        struct storage_claim *ret);
-/* Lists the recorded claims, and those that storages with artifacts still need. */
+/* Lists the recorded claims, and those that storages with artifacts still need. Leaves out deleted storages. */
 unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct storage_claim **ret);
 json_t *storage_claim_json(const struct storage_claim *claim);
 
