@@ -29,7 +29,7 @@ RANDOM_BITS = 22  # of a batch id, below its time
 ALWAYS_CHANGED = {
     **dict.fromkeys(["node", "excluded_member", "fetch_claim", "job", "download_reporter"], "true"),
     "audit": "action = 'cluster.restore'", "counter": "name = 'job'", "download_gap": "reason = 'unreported'",
-    "setting": "name IN ('deletions_held', 'predecessors')"}
+    "setting": "name IN ('deletions_held', 'predecessors', 'takeover')", "storage_claim": "true"}
 CHANGED_BY_COPYING = ["upload", "garbage", "upload_session", "upload_chunk", "storage_alias"]
 
 
@@ -48,10 +48,20 @@ def snapshot(path):
         yield db
 
 
+def without_credentials(config):
+    """A restore seals the new cluster's credentials, which gives other bytes each time."""
+    storage = json.loads(config)
+    storage.pop("credentials", None)
+    return json.dumps(storage, sort_keys=True)
+
+
 def tables_of(db):
     names = db.execute("SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'local_*'")
-    return {name: set(db.execute(f'SELECT * FROM "{name}" WHERE NOT ({ALWAYS_CHANGED.get(name, "false")})'))
+    rows = {name: set(db.execute(f'SELECT * FROM "{name}" WHERE NOT ({ALWAYS_CHANGED.get(name, "false")})'))
             for name, in names.fetchall()}
+    rows["storage_alias"] = {(repo, name, without_credentials(config), *rest)
+                             for repo, name, config, *rest in rows["storage_alias"]}
+    return rows
 
 
 def last_entry(db):
