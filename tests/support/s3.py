@@ -16,15 +16,18 @@ from pantera import ROOT
 class S3:
     def __init__(self, directory, kind="moto"):
         self.dir, self.kind = str(directory), kind
-        out = self.run("start")
+        self.start()
+
+    def start(self, **variables):
+        out = self.run("start", **variables)
         self.values = dict(re.findall(r"^(\w+)=(.*)$", out, re.M))
         self.endpoint = self.values["S3_ENDPOINT"]
         self.bucket = self.values["S3_BUCKET"]
         self.port = urllib.parse.urlparse(self.endpoint).port
 
-    def run(self, command):
+    def run(self, command, **variables):
         script = os.path.join(ROOT, "scripts/s3-server")
-        return subprocess.run([script, self.kind, command, self.dir], check=True,
+        return subprocess.run([script, self.kind, command, self.dir], check=True, env=os.environ | variables,
                               stdout=subprocess.PIPE).stdout.decode()
 
     def stop(self):
