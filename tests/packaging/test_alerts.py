@@ -30,6 +30,8 @@ HEALTHY = {
     "pantera_sandbox_failures_total": ONCE,
     "pantera_webhooks_failing": ONCE,
     "pantera_cluster_key_file_incomplete": "0x117 1 1 1",
+    "pantera_copy": ONCE,
+    "pantera_storages_disputed": ZERO,
     "pantera_replica_damaged": ZERO,
     "pantera_replica_disputed": ZERO,
     "pantera_replica_replaced_timestamp_seconds": ZERO,
@@ -58,6 +60,8 @@ CASES = {
     "lags": ([HEALTHY, HEALTHY | {"pantera_backup_lag_seconds": "90x120"}], ["BackupLags"]),
     "backup-fails": ([HEALTHY | {FAILING: ONE}], ["BackupFails"]),
     "foreign-log": ([HEALTHY | {FOREIGN: ONE}], ["BackupForeignLog"]),
+    "cloned": ([HEALTHY, HEALTHY | {"pantera_storages_disputed": "0x119 2"}], ["StorageDisputed"]),
+    "copy": ([HEALTHY | {"pantera_copy": ONE}], ["Copy"]),
     "key-file": ([HEALTHY | {"pantera_cluster_key_file_incomplete": ONE}], ["KeyFileIncomplete"]),
     "idle": ([HEALTHY | {"pantera_replica_compared_rows_total": ONE}], ["ReplicasNotCompared"]),
 }

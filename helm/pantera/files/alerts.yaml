@@ -205,6 +205,19 @@ groups:
         annotations:
           summary: "the storage has the continuous backup of another cluster, so this one is not backed up"
           description: "If the volumes were lost, restore before anybody uses this cluster: `pantera backup status` says how."
+      - alert: PanteraStorageDisputed
+        expr: max by (job) (pantera_storages_disputed) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "another cluster claims a storage, so this one deletes nothing there and ships no log"
+          description: "Run `pantera backup take-over` on the cluster that you keep."
+      - alert: PanteraCopy
+        expr: max by (job) (pantera_copy) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "this cluster is a copy, so it sends no webhooks or mail"
+          description: "If it replaces the first cluster, run `pantera backup take-over`."
       - alert: PanteraKeyFileIncomplete
         expr: pantera_cluster_key_file_incomplete == 1
         for: 5m
