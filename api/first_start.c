@@ -2,10 +2,12 @@
 /* At the first start, passes the configuration to auth_found, which creates the first administrator,
  * unless somebody will do that with the bootstrap token. At later starts, warns about configuration that
  * no longer has an effect. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "api/internal.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/accounts/user.h"
 #include "pantera/meta/repositories/alias.h"
 #include "pantera/meta/secret.h"
 
@@ -55,6 +57,44 @@ void auth_bootstrap(struct worker *w,
         .done = founded,
         .arg = s,
     });
+}
+
+static void first_password_warn(const char *name)
+{
+    log_warn(
+        "main",
+        "PANTERA_USER_PASS is ignored: it counts at the cluster's first start only, and is not the password "
+        "of a user '%s'. `panterad --reset-admin` replaces a lost password",
+        name);
+}
+
+static void first_password_compared(struct password_hash *h)
+{
+    if (h->err == OK && !h->matches)
+        first_password_warn(h->arg);
+    free(h);
+}
+
+void first_password_check(struct worker *w)
+{
+    const char *name = w->config->user_name ? w->config->user_name : "admin";
+    struct user user;
+    struct arena a;
+
+    if (!w->config->user_pass)
+        return;
+    arena_init(&a);
+    if (user_get(w->reader, &a, name, &user, NULL) == OK && user.password) {
+        struct password_hash *h = malloc(sizeof *h);
+        check(h != NULL);
+        *h = (struct password_hash){ .verify = true, .done = first_password_compared, .arg = (void *)name };
+        snprintf(h->password, sizeof h->password, "%s", w->config->user_pass);
+        snprintf(h->encoded, sizeof h->encoded, "%s", user.password);
+        password_hash_start(h, &w->loop);
+    } else {
+        first_password_warn(name);
+    }
+    arena_release(&a);
 }
 
 void storage_settings_check(struct worker *w)

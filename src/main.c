@@ -38,6 +38,7 @@
 #include "src/cli/cli.h"
 #include "src/manual.h"
 #include "src/process.h"
+#include "src/reset_admin.h"
 
 enum { MOST_WORKERS = 64, LISTENERS = 3, SIGNALS = 3, METRICS_CONNECTIONS = 64 };
 enum { READY_POLL_MS = 10, REFRESH_MS = 10000, SETTLE_MS = 5000 };
@@ -287,6 +288,7 @@ static void on_look(struct task *task) /* runs on worker 0, because it reads the
     if (done && !look.bootstrapped) {
         api_periodic_start(&l->worker);
         storage_settings_check(&l->worker);
+        first_password_check(&l->worker);
         look.bootstrapped = true;
     }
     look.busy = false;
@@ -497,11 +499,14 @@ static enum err start_cluster(struct program *p, struct why *why)
 
 static int usage(FILE *to)
 {
-    fputs("usage: panterad [-f pantera.yml] [--recover [--replace-keys] | --print-cluster-key]\n"
+    fputs("usage: panterad [-f pantera.yml] [--recover [--replace-keys] | --print-cluster-key |\n"
+          "                                  --reset-admin [NAME]]\n"
           "  Runs one node in the foreground. Without -f: ./pantera.yml, else defaults and PANTERA_*.\n"
           "  --recover: the other members of the cluster are lost for good; the next start goes on with\n"
           "  this one alone (docs/operate/recovery.md). --replace-keys: with a new key for tokens.\n"
           "  --print-cluster-key: prints the file cluster.key, which a restore needs; the node may run.\n"
+          "  --reset-admin: prints a new password for an administrator, and removes that user's second\n"
+          "  factor, sessions and tokens; the node may run.\n"
           "  --new-cluster-key: prints a random key, as a line for meta.secrets.key_file.\n"
           "  --manual PAGE: prints pantera.1, panterad.8 or pantera.yml.5 for man(1). --version, --help\n",
           to);
@@ -664,8 +669,8 @@ static int print_new_cluster_key(void)
 
 int main(int argc, char **argv)
 {
-    const char *config_file = NULL;
-    bool recover = false, replace_keys = false, prints_key = false;
+    const char *config_file = NULL, *admin = NULL;
+    bool recover = false, replace_keys = false, prints_key = false, resets_admin = false;
     if (strcmp(basename(argv[0]), "pantera") == 0)
         return cli_main(argc, argv, panterad_commit);
     if (strcmp(argv[0], SANDBOX_PROGRAM) == 0) {
@@ -689,11 +694,17 @@ int main(int argc, char **argv)
             replace_keys = true;
         else if (strcmp(argv[i], "--print-cluster-key") == 0)
             prints_key = true;
+        else if (strcmp(argv[i], "--reset-admin") == 0)
+            resets_admin = true;
+        else if (resets_admin && !admin && argv[i][0] != '-')
+            admin = argv[i];
         else
             return usage(stderr);
     }
-    if ((replace_keys && !recover) || (prints_key && recover))
+    if ((replace_keys && !recover) || prints_key + recover + resets_admin > 1)
         return usage(stderr);
+    if (resets_admin)
+        return reset_admin(config_file, admin);
     directory_prepare();
     return prints_key ? print_cluster_key(config_file) : run_server(config_file, recover, replace_keys);
 }

@@ -115,6 +115,8 @@ static void panterad_print(void)
          "which continues alone, and exit");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
     item("--print-cluster-key", "print the file cluster.key of this node, which a restore needs, and exit");
+    item("--reset-admin [NAME]", "print a new password for an administrator, remove that user's second "
+                                 "factor, sessions and tokens, and exit; the node may run");
     item("--new-cluster-key", "print a random key, as a line for meta.secrets.key_file, and exit");
     item("--manual PAGE", "print a manual page: pantera.1, panterad.8 or pantera.yml.5");
     item("--version", "print the version and the commit of the source");

@@ -186,3 +186,16 @@ enum err process_claim(const char *home, struct why *why)
         close(lock);
     return e;
 }
+
+bool process_runs_in(const char *home)
+{
+    char path[4096];
+
+    snprintf(path, sizeof path, "%s/lock", home);
+    int lock = open(path, O_RDONLY | O_CLOEXEC);
+    if (lock < 0)
+        return false;
+    bool is_held = flock(lock, LOCK_SH | LOCK_NB) != 0;
+    close(lock);
+    return is_held;
+}

@@ -24,5 +24,6 @@ void process_notify(const char *lines);
  * process ends, because two processes must not run as the same node. BAD_REQUEST: others may read
  * the folder, and it contains other files. */
 enum err process_claim(const char *home, struct why *why);
+bool process_runs_in(const char *home); /* another process has claimed the folder */
 
 #endif

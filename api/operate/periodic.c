@@ -7,6 +7,7 @@
 
 #include "api/internal.h"
 #include "api/webhooks/webhooks.h"
+#include "pantera/auth/admin_reset.h"
 #include "pantera/auth/directory.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"

@@ -83,6 +83,8 @@ void auth_bootstrap(struct worker *w,
                     void (*done)(struct worker *w, enum err e, const char *generated_password));
 /* Warns if meta.storage was changed after the first start: it has no effect then. */
 void storage_settings_check(struct worker *w);
+/* Warns if PANTERA_USER_PASS is set, and is not the user's present password. */
+void first_password_check(struct worker *w);
 
 /* Callbacks of the listeners; main.c installs them. */
 void api_on_request(struct http_request *req);            /* 8086 */

@@ -104,12 +104,13 @@ void role_list(struct meta_reader *r, struct arena *a, const struct role_query *
 /* Two forms of permissions grant everything: {"all_permission": …} and {"*": [… "*" …]}. A service account
  * does not count, because nobody can sign in as it. */
 #define ADMIN_ROLES(and_user, and_admitted)                                                                  \
-    "SELECT 1 FROM role r WHERE r.enabled"                                                                   \
-    " AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"                                         \
-    "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"                 \
+    "SELECT 1 FROM role r WHERE " GRANTS_EVERYTHING                                                          \
     " AND (EXISTS (SELECT 1 FROM user_role x CROSS JOIN user u WHERE x.role = r.name AND u.name = "          \
     "x.user" AND_IS_PERSON and_user ") OR (r.name GLOB 'default/*' AND EXISTS (SELECT 1 FROM user u"         \
     " WHERE r.name = 'default/' || u.provider" AND_IS_PERSON and_user and_admitted ")))"
+#define GRANTS_EVERYTHING                                                                                    \
+    "r.enabled AND (json_type(r.permissions, '$.all_permission') IS NOT NULL"                                \
+    "  OR EXISTS (SELECT 1 FROM json_each(r.permissions, '$.\"*\"') j WHERE j.value = '*'))"
 #define AND_IS_PERSON " AND u.enabled AND u.provider <> '" PROVIDER_SERVICE "'"
 #define AND_NOT_REFUSED " AND NOT EXISTS (" LINK_REFUSING("u.name") ")"
 
@@ -120,6 +121,20 @@ bool admin_remains(struct txn *t)
     bool remains = sql_row(q);
     sql_end(q);
     return remains;
+}
+
+json_t *local_admins(struct meta_reader *r)
+{
+    struct sql *q =
+        sql_read(r, "SELECT name FROM user u WHERE provider = 'local' AND EXISTS (SELECT 1 FROM role r"
+                    " WHERE " GRANTS_EVERYTHING " AND (r.name = 'default/local'"
+                    " OR r.name IN (SELECT role FROM user_role WHERE user = u.name))) ORDER BY name");
+    json_t *names = json_array();
+
+    while (sql_row(q))
+        json_array_append_new(names, json_string(sql_str(q, 0, NULL)));
+    sql_end(q);
+    return names;
 }
 
 #define AND_CAN_SIGN_IN                                                                                      \

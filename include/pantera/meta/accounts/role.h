@@ -34,6 +34,9 @@ bool role_get_anonymous(struct meta_reader *r, struct arena *a, struct role *ret
 void role_list_of_user(struct meta_reader *r, struct arena *a, const char *user, const char *provider,
                        struct role **ret, unsigned *ret_count);
 
+/* The names of the local users, enabled or not, to whom a role grants everything; a new array. */
+json_t *local_admins(struct meta_reader *r);
+
 struct role_query {
     const char *q; /* substring of the name, any case; NULL: all */
     bool by_enabled, descending;

@@ -1,0 +1,69 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The owner of a data folder gets an administrator back."""
+import os
+import pathlib
+import subprocess
+import time
+
+from pantera import PASSWORD, USER, Client, binary, wait_until
+from people import Person, new_token
+from replicas import change_replica
+
+
+def reset(node, *name, code=0):
+    """Returns the password, or the message of a failure."""
+    done = subprocess.run([binary(), "-f", f"{node.dir}/pantera.yml", "--reset-admin", *name],
+                          capture_output=True, text=True, env=node.env, check=False)
+    assert done.returncode == code, done.stderr
+    return done.stderr if code else done.stdout.strip()
+
+
+def signs_in(node, name, password):
+    return Client(node).api("POST", "/auth/token", {"name": name, "pass": password}).status == 200
+
+
+def test_a_follower_resets_the_password_and_the_second_factor(cluster):
+    admin = cluster.leader().admin()
+    follower = next(node for node in cluster.nodes if node is not admin.node)
+    ann = Person(admin, cluster.nodes, "ann")
+    assert USER in reset(follower, "ann", code=1)
+    admin.must("PUT", "/users/ann", {"roles": ["admin"]})
+    token, _ = new_token(ann.session)
+    assert ann.session.api("GET", "/jobs").status == 200
+
+    password = reset(follower, "ann")
+    for node in cluster.nodes:
+        assert signs_in(node, "ann", password) and ann.sign_in(node).status == 401
+        assert Client(node, token=token).api("GET", "/jobs").status == 401
+        assert ann.session.at(node).api("GET", "/jobs").status == 401
+        assert password.encode() not in node.log()
+    rows = admin.must("GET", "/audit?size=100")["items"]
+    actor = f"panterad --reset-admin on node {follower.id}"
+    assert {row["action"] for row in rows if row["actor"] == actor} == {"user.put", "mfa.remove"}
+
+
+def test_a_stopped_node_resets_at_its_start_and_warns_of_the_old_variable(make_node):
+    node = make_node()
+    node.kill()
+    password = reset(node)
+    assert "an earlier reset" in reset(node, code=1)
+    order = pathlib.Path(node.data, "reset-admin")
+    assert password not in order.read_text()
+
+    os.chown(order, 12345, -1)
+    node.start()
+    time.sleep(1.5)  # The node looks once a second, and ignores the file of another user.
+    assert signs_in(node, USER, PASSWORD) and b"PANTERA_USER_PASS" not in node.log()
+    os.chown(order, os.geteuid(), -1)
+    wait_until("the reset", lambda: not order.exists())
+    assert signs_in(node, USER, password) and not signs_in(node, USER, PASSWORD)
+    node.stop()
+    node.start()
+    wait_until("the warning", lambda: b"PANTERA_USER_PASS is ignored" in node.log())
+
+
+def test_a_registry_without_a_local_administrator_gets_one(make_node):
+    node = make_node()
+    change_replica(node, "UPDATE user SET provider = 'okta', password = NULL")
+    assert "a valid name that no user has" in reset(node, USER, code=1)
+    Client(node).login("rescue", reset(node, "rescue")).must("GET", "/jobs")
