@@ -21,16 +21,13 @@ static void deletions_allow(struct http_request *req, json_t *result)
 
 void takeover_post(struct http_request *req)
 {
-    api_propose(req, "setting.put", setting_args(req, TAKEOVER_SETTING, takeover_order(false, false)),
+    api_propose(req, "setting.put", setting_args(req, TAKEOVER_SETTING, takeover_order(false)),
                 deletions_allow);
 }
 
 void restore_hold_delete(struct http_request *req)
 {
-    if (takeover_get(worker_of(req)->reader).follows_deletions)
-        takeover_post(req);
-    else
-        deletions_allow(req, NULL);
+    deletions_allow(req, NULL);
 }
 
 json_t *storage_claims_json(struct meta_reader *r, struct arena *a)

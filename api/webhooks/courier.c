@@ -12,6 +12,7 @@
 #include "api/internal.h"
 #include "api/operate/events.h"
 #include "api/webhooks/webhooks.h"
+#include "pantera/meta/backup.h"
 #include "pantera/registry/owner.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/json.h"
@@ -294,6 +295,15 @@ static enum err courier_problem(const struct courier *c, const struct webhook *h
     return OK;
 }
 
+/* The receivers may be another cluster's. Even a restore at the first cluster's addresses can be a rehearsal on
+ * another machine, until the operator allows deletions. Restores of earlier releases have no takeover. */
+static bool events_must_wait(const struct worker *w)
+{
+    struct takeover takeover = takeover_get(w->reader);
+
+    return takeover.is_copy || (takeover.id && deletions_held(w->reader)) || owner_is_undecided(w);
+}
+
 void webhooks_deliver(struct periodic_run *run)
 {
     struct webhook *hooks = NULL;
@@ -306,8 +316,7 @@ void webhooks_deliver(struct periodic_run *run)
     office.worker = run->worker;
     office.run = run;
     couriers_dismiss(hooks, count);
-    /* The receivers are the first cluster's. The events wait in the audit log. */
-    if (count && (owner_is_undecided(run->worker) || takeover_get(run->worker->reader).is_copy))
+    if (count && events_must_wait(run->worker))
         count = 0;
     for (const struct webhook *hook = hooks; count--; hook++) {
         struct courier *c = courier_of(hook->id);

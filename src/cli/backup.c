@@ -105,6 +105,8 @@ int cli_backup_take_over(struct cli *cli, int argc, char **argv)
         }
         cli_pause(cli, ASK_EVERY_MS);
     }
+    if (code == CLI_OK && !cli->json)
+        puts("this cluster has taken over. If it was a copy, make a new backup: restores pass over a copy's");
     return code;
 }
 
@@ -139,7 +141,8 @@ int cli_backup_status(struct cli *cli, int argc, char **argv)
         cli, json_pack("[O]", status),
         (const char *const[]){ "STATE:state", "STORAGE:storage", "LAG:lag", "EARLIEST:earliest", NULL });
     cli_print_line(problem);
-    ownership_say(status);
+    if (strcmp(json_get_text(status, "state"), "foreign_log") != 0) /* Its problem says the same. */
+        ownership_say(status);
     return code;
 }
 

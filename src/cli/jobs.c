@@ -136,7 +136,7 @@ void cli_pause(struct cli *cli, unsigned ms)
 }
 
 #define RESTORED                                                                                             \
-    "sign in with a user of the backup; nothing is deleted until `pantera backup allow-deletions`"
+    "sign in with a user of the backup; deletions and webhooks wait for `pantera backup allow-deletions`"
 
 /* The end of a restore replaces the users of the cluster, so our session ends with it. `progress` is what the
  * job reported before the restart. */

@@ -14,7 +14,6 @@ struct watched {
     struct storage_place *place;
     const json_t *claims;
     const char *after;
-    bool is_written;                                        /* The restored cluster would write here. */
     char marker[MARKER_NAME_SIZE], piece[MARKER_NAME_SIZE]; /* the newest ones so far */
     uint64_t until_ms;                                      /* monotonic; 0: the watch is over */
 };
@@ -38,14 +37,13 @@ static const char *oldest_recorded_marker(const struct storage_map *m)
     return oldest;
 }
 
-static void watch_add(struct watch *w, struct storage_place *place, const json_t *claims, bool is_written)
+static void watch_add(struct watch *w, struct storage_place *place, const json_t *claims)
 {
     for (unsigned i = 0; i < w->count; i++)
         if (w->places[i].place == place && w->places[i].claims == claims)
             return;
     w->places = arena_grow(&w->map->job->arena, w->places, w->count, sizeof *w->places);
-    w->places[w->count++] =
-        (struct watched){ .place = place, .claims = claims, .after = w->after, .is_written = is_written };
+    w->places[w->count++] = (struct watched){ .place = place, .claims = claims, .after = w->after };
 }
 
 static enum err piece_newest(const struct storage_map *m, struct watched *p, struct why *why)
@@ -85,17 +83,16 @@ static enum err look_first(const struct storage_map *m, struct watched *p, struc
     return e;
 }
 
-static enum err look_again(const struct storage_map *m, struct watched *p, bool *ret_runs, struct why *why)
+static enum err look_again(const struct storage_map *m, struct watched *p, struct why *why)
 {
     struct watched before = *p;
     bool is_last = clock_mono_ms() >= p->until_ms;
     enum err e = look(m, p, why);
     bool has_changed = strcmp(before.marker, p->marker) != 0 || strcmp(before.piece, p->piece) != 0;
 
-    if (is_last || has_changed)
+    if (is_last)
         p->until_ms = 0;
-    *ret_runs |= has_changed;
-    if (e == OK && has_changed && (p->is_written || m->is_in_place))
+    if (e == OK && has_changed)
         return fail(
             why, ERR_CONFLICT,
             "the first cluster, or a copy of it, still writes to storage '%.40s'. Nothing was changed. "
@@ -105,7 +102,7 @@ static enum err look_again(const struct storage_map *m, struct watched *p, bool 
     return e;
 }
 
-enum err first_cluster_watch(const struct storage_map *m, bool *ret_runs, struct why *why)
+enum err first_cluster_watch(const struct storage_map *m, struct why *why)
 {
     const json_t *artifacts = claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_ARTIFACTS);
     struct watch w = { .map = m, .after = oldest_recorded_marker(m) };
@@ -114,10 +111,16 @@ enum err first_cluster_watch(const struct storage_map *m, bool *ret_runs, struct
 
     for (const struct mapped_storage *s = m->storages; s < m->storages + m->count; s++)
         if (s->is_used && !s->destination->is_sealed)
-            watch_add(&w, s->destination, artifacts, true);
-    watch_add(&w, m->of_backup, artifacts, false);
-    watch_add(&w, m->of_backup, claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_BACKUPS), false);
-    *ret_runs = false;
+            watch_add(&w, s->destination, artifacts);
+    /* Such a restore also takes over the log, and equal addresses can mean other places on this machine. */
+    if (m->is_in_place) {
+        watch_add(&w, m->of_backup, artifacts);
+        watch_add(&w, m->of_backup, claim_ids(m->job, m->metadata, m->backup->cluster, CLAIM_BACKUPS));
+    }
+    if (m->is_in_place && !storage_claims_available(m->metadata))
+        job_warn(m->job,
+                 "a cluster older than 0.5.0 cannot be seen while it is idle. Allow deletions only if "
+                 "the first cluster is gone for good, because it would lose files");
     for (unsigned i = 0; e == OK && i < w.count; i++) {
         e = look_first(m, &w.places[i], why);
         goes_on |= w.places[i].until_ms != 0;
@@ -128,7 +131,7 @@ enum err first_cluster_watch(const struct storage_map *m, bool *ret_runs, struct
         goes_on = false;
         for (unsigned i = 0; e == OK && i < w.count; i++) {
             if (w.places[i].until_ms)
-                e = look_again(m, &w.places[i], ret_runs, why);
+                e = look_again(m, &w.places[i], why);
             goes_on |= w.places[i].until_ms != 0;
         }
     }

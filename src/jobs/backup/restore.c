@@ -42,7 +42,6 @@ struct restore {
     int folder_number;
     bool keep_storages, without_secrets, is_dry_run;
     bool is_preview; /* a dry run on a cluster that is not about to be replaced */
-    bool first_cluster_runs;
     int64_t started_ms;
 };
 
@@ -148,9 +147,7 @@ static json_t *predecessors(const struct restore *r)
 /* Only a restore at the first cluster's own addresses has seen that the first cluster is gone. */
 static json_t *takeover_of(const struct restore *r)
 {
-    bool is_copy = !r->map.is_in_place;
-
-    return json_in(&r->job->arena, takeover_order(is_copy, !r->keep_storages && !r->first_cluster_runs));
+    return json_in(&r->job->arena, takeover_order(!r->map.is_in_place));
 }
 
 static enum err prepare(struct restore *r, json_t *storages, struct why *why)
@@ -322,7 +319,7 @@ static enum err restore_storages(struct restore *r, struct why *why)
     close(fd);
     e = e ? e : storage_map_make(&r->map, why);
     if (e == OK && !r->is_preview)
-        e = first_cluster_watch(&r->map, &r->first_cluster_runs, why);
+        e = first_cluster_watch(&r->map, why);
     e = e ? e : copy_objects(r, why);
     meta_reader_close(r->metadata);
     return e;

@@ -217,9 +217,6 @@ static enum err inherited_review(struct storage_map *m, struct why *why)
                         moved->inherited.name, s->inherited.name);
         if (moved)
             s->destination = m->own_default;
-        else
-            job_warn(m->job, "storage '%s' keeps the address and the key that the backup has",
-                     s->inherited.name);
     }
     return OK;
 }
@@ -273,7 +270,12 @@ enum err storage_map_make(struct storage_map *m, struct why *why)
     }
     if (e == OK && with_objects < m->object_stores->count)
         e = fail(why, ERR_NOT_FOUND, "the backup has objects in a storage that it does not define");
-    return e == OK && m->keeps_storages ? inherited_review(m, why) : e;
+    if (e == OK && m->keeps_storages)
+        e = inherited_review(m, why);
+    for (unsigned i = 0; e == OK && i < m->count; i++)
+        if (m->storages[i].destination->is_inherited)
+            job_warn(m->job, "storage '%s' keeps the first cluster's address and key", names[i]);
+    return e;
 }
 
 json_t *storage_map_changes(const struct storage_map *m)

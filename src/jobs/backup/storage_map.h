@@ -57,7 +57,7 @@ enum err storage_place_fail(const struct storage_place *p, enum err e, struct wh
 
 /* --- liveness.c --- */
 /* Watches for signs of the first cluster and its successors, for up to 12 s. Fails with CONFLICT if one runs
- * where the restored cluster would write. *ret_runs: one runs in the storage of the backup. */
-enum err first_cluster_watch(const struct storage_map *m, bool *ret_runs, struct why *why);
+ * where the restored cluster would write. */
+enum err first_cluster_watch(const struct storage_map *m, struct why *why);
 
 #endif

@@ -15,6 +15,7 @@
 #include "pantera/meta/artifacts/blob.h"
 #include "pantera/meta/backup.h"
 #include "pantera/meta/repositories/alias.h"
+#include "pantera/meta/repositories/storage_claim.h"
 #include "pantera/registry.h"
 #include "src/jobs/backup/continuous/log.h"
 
@@ -203,6 +204,24 @@ static bool has_own_backup(const struct job *j, const struct catalog *c)
     return false;
 }
 
+/* Clusters may share a storage, and another one's backup says nothing about this one's. Returns the name of
+ * this cluster's newest plain backup, else that of the newest one that is no copy's, or NULL. */
+static const char *own_newest(const struct job *j, const struct catalog *c)
+{
+    bool is_copy = takeover_get(j->worker.reader).is_copy;
+    const char *own = NULL, *other = NULL;
+
+    for (const struct backup_entry *b = c->entries; b < c->entries + c->count; b++) {
+        if (b->is_base)
+            continue;
+        if (is_this_cluster(j, b->cluster) && b->is_of_copy == is_copy)
+            own = b->name;
+        else if (!b->is_of_copy)
+            other = b->name;
+    }
+    return own ? own : other;
+}
+
 /* Without a name, this reads the newest base with the log, and the newest other backup. */
 static enum err verify_chosen(struct job *j, struct blob_store *s, const struct catalog *c, struct why *why)
 {
@@ -218,7 +237,7 @@ static enum err verify_chosen(struct job *j, struct blob_store *s, const struct 
     enum err e = base ? verify_continuous(j, s, c, base, why) : OK;
     if (e)
         return e;
-    e = catalog_choose(c, name, &backup, why);
+    e = catalog_choose(c, name ? name : own_newest(j, c), &backup, why);
     if ((e == ERR_NOT_FOUND || err_is_archived(e, why)) && base)
         return OK;
     return e ? e : verify(j, s, backup, why);

@@ -79,10 +79,9 @@ enum claim_verdict takeover_evaluate(struct storage_claim *claim, const struct r
         return VERDICT_WAIT;
     claim->takeover = takeover;
     if (is_alive) {
-        if (claim->state == CLAIM_OWNED)
-            claim->state = claim->has_artifacts ? CLAIM_DISPUTED : CLAIM_YIELDED;
-        if (claim->state == CLAIM_DISPUTED)
-            claim->epoch = rival.epoch;
+        /* The original is not disturbed by a cluster that has written no marker, or that it has overruled. */
+        if (claim->state == CLAIM_OWNED || rival.epoch > claim->epoch)
+            claim->state = CLAIM_YIELDED;
         return VERDICT_BECOME_COPY;
     }
     claim->epoch = (rivals->found ? rivals->epoch : claim->epoch) + 1;

@@ -103,8 +103,7 @@ static enum err become_copy(struct txn *t, int64_t takeover, struct why *why)
 {
     if (arg_int(json_in(txn_arena(t), setting_of(t, TAKEOVER_SETTING)), "id", 0) != takeover)
         return OK;
-    json_t *merge = json_pack("{s:s, s:{s:b, s:b}}", "name", TAKEOVER_SETTING, "patch", "copy", true,
-                              "follows_deletions", false);
+    json_t *merge = json_pack("{s:s, s:{s:b}}", "name", TAKEOVER_SETTING, "patch", "copy", true);
 
     return op_setting_merge(t, json_in(txn_arena(t), merge), NULL, why);
 }
@@ -135,17 +134,15 @@ enum err op_storage_claim(struct txn *t, const json_t *args, json_t **ret_result
 struct takeover takeover_get(struct meta_reader *r)
 {
     json_t *value = setting_get(r, TAKEOVER_SETTING);
-    struct takeover takeover = { .id = arg_int(value, "id", 0),
-                                 .is_copy = json_flag_at(value, "copy"),
-                                 .follows_deletions = json_flag_at(value, "follows_deletions") };
+    struct takeover takeover = { .id = arg_int(value, "id", 0), .is_copy = json_flag_at(value, "copy") };
 
     json_decref(value);
     return takeover;
 }
 
-json_t *takeover_order(bool is_copy, bool follows_deletions)
+json_t *takeover_order(bool is_copy)
 {
     json_int_t id = (json_int_t)(random_u64() >> 16) + 1; /* The audit log shows it to JavaScript. */
 
-    return json_pack("{s:I, s:b, s:b}", "id", id, "copy", is_copy, "follows_deletions", follows_deletions);
+    return json_pack("{s:I, s:b}", "id", id, "copy", is_copy);
 }

@@ -8,6 +8,7 @@ from backup_site import objects, spoil
 from backups import put_storage
 from shared_folder import SharedFolder, present, restore
 from shipping import shipping_status, wait_shipped
+from webhook_receiver import Receiver
 
 
 @pytest.fixture(name="place")
@@ -63,8 +64,26 @@ def test_a_dry_run_reads_the_sources_and_stores_nothing(place, tmp_path):
 def test_the_backup_of_a_copy_is_not_preferred(place, tmp_path):
     first, copy, new = (place.site(storage=folder(tmp_path / name), backup={}) for name in "abc")
     first.admin.put("/files/a", b"a")
-    first.back_up()
+    own = first.back_up()
     restore(copy, storage="backups")
+    copy.cli()("backup", "allow-deletions")
     copy.admin.repo("DELETE", "/files/a")
     assert f"not the backup {copy.back_up()} of a copy" in restore(new, storage="backups")
     assert present(new, "a")
+    assert first.verify()["progress"]["backup"] == own
+
+
+def test_webhooks_wait_for_the_operator_also_at_the_same_address(place):
+    place.config["http_client"] = {"allow_upstreams": ["127.0.0.1"]}
+    with Receiver() as receiver:
+        first = place.shipping_site()
+        first.cli()("webhook", "put", "ci", receiver.url)
+        place.write(first, "a")
+        first.node.kill()
+        new = place.site()
+        restore(new, "--keep-storages")
+        for name in "bc":
+            place.write(new, name)
+        assert "b" not in receiver.paths()
+        new.cli()("backup", "allow-deletions")
+        receiver.wait("b", "c")

@@ -43,12 +43,11 @@ json_t *storage_claim_json(const struct storage_claim *claim);
 /* A restore, an operator and storage.claim write this setting. */
 #define TAKEOVER_SETTING "takeover"
 struct takeover {
-    int64_t id;             /* A new id orders the cluster to take all its storages over. */
-    bool is_copy;           /* A copy sends no webhooks or mail, and continues no other cluster's log. */
-    bool follows_deletions; /* Allowing deletions also takes over, as scripts for 0.4.0 expect. */
+    int64_t id;   /* A new id orders the cluster to take all its storages over. */
+    bool is_copy; /* A copy sends no webhooks or mail, and continues no other cluster's log. */
 };
 struct takeover takeover_get(struct meta_reader *r);
-json_t *takeover_order(bool is_copy, bool follows_deletions); /* a value for the setting, with a new id */
+json_t *takeover_order(bool is_copy); /* a value for the setting, with a new id */
 
 /* A copy leaves a storage alone that it has only inherited, such as the one with the first cluster's log. */
 bool storage_claim_is_dormant(const struct storage_claim *claim, struct takeover takeover);
