@@ -89,6 +89,12 @@ static void entered(struct http_request *req)
 {
     enum permission need = ((const struct api_route *)req->route)->permission;
     const char *user = need == PERM_PUBLIC ? NULL : dialect_user(req);
+    if (need == PERM_RESCUE && !auth_bootstrapped(worker_of(req)->reader)) {
+        reply_fail_text(req, ERR_NOT_CURRENT,
+                        "this node has no usable data, so it cannot check credentials. Its log says what it "
+                        "waits for, and which nodes have data: ask one of those");
+        return;
+    }
     settings_apply(worker_of(req));
     if (user)
         auth_as(worker_of(req)->auth, req, user, need, api_guarded, NULL);

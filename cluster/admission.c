@@ -10,7 +10,7 @@
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
 
-enum { WARN_EVERY_S = 60, NO_LEADER_S = 10, LOOK_EVERY_MS = 200, LEAVE_MS = 5000 };
+enum { WARN_EVERY_S = 60, LOOK_EVERY_MS = 200, LEAVE_MS = 5000 };
 
 /* Named in this node's own settings. */
 static bool configured(const struct cluster *c, int id)
@@ -105,20 +105,6 @@ static void shut_out(struct cluster *c)
     }
 }
 
-static void look_for_leader(struct cluster *c)
-{
-    uint64_t now = clock_mono_us();
-    if (node_leader(c))
-        c->leader_seen_us = now;
-    if (now - c->leader_seen_us < NO_LEADER_S * 1000000u || now < c->leader_warned_us)
-        return;
-    c->leader_warned_us = now + WARN_EVERY_S * 1000000u;
-    log_warn("cluster",
-             "no leader for %llu s: too few members are reachable, or this node (%d) was removed "
-             "from the cluster; 'pantera cluster status' on another node tells",
-             (unsigned long long)(now - c->leader_seen_us) / 1000000u, c->options->id);
-}
-
 static void depart_when_due(struct cluster *c);
 
 /* Will this node be removed in a moment? /.ready tells load balancers. */
@@ -134,7 +120,6 @@ static void look_for_removal(struct cluster *c)
 void admission_step(struct cluster *c)
 {
     shut_out(c);
-    look_for_leader(c);
     look_for_removal(c);
     depart_when_due(c);
     if (c->greeted_index != admission_index(c) || c->greeted_leading != c->leader) {

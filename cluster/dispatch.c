@@ -71,6 +71,7 @@ bool frame_received(struct cluster *c, int id, enum frame_type type, const void 
     case FRAME_VERDICT: return verdict_received(c, id, data, size);
     case FRAME_SHIPPED: return outbox_told(c, id, data, size);
     case FRAME_STREAM:
+    case FRAME_PROBE:
     case FRAME_HELLO: break;
     }
     return true; /* an unknown type from a newer version is ignored */

@@ -57,6 +57,7 @@ enum frame_type {
     FRAME_VERDICT, /* leader → member: what to do about its replica (damage.c) */
     FRAME_SHIPPED, /* leader → member: how far the continuous backup has come (outbox.c) */
     FRAME_STREAM,  /* As the first frame, it turns the connection into a stream (peer_stream.c). */
+    FRAME_PROBE,   /* As the first frame, it asks whether the node has data (probe.c). */
 };
 
 struct key_list {
@@ -272,9 +273,12 @@ struct cluster {
     /* admission (admission.c) */
     uint64_t greeted_index; /* index of the configuration in the last HELLO that we sent */
     bool greeted_leading;
-    uint64_t leader_seen_us, leader_warned_us;
     uint64_t removal_looked_us;
     struct errand *departure; /* the removal that waits until load balancers avoid the node, or NULL */
+
+    /* without a majority (waiting.c, recover.c) */
+    uint64_t waiting_since_us, waiting_warn_at_us;
+    uint64_t recover_look_at_us;
 
     /* keys of secrets (keys.c) */
     struct key_list *key_list; /* the one that `keys` points into */
@@ -467,7 +471,8 @@ void members_note_peers(struct cluster *c); /* gives each member of the configur
 bool members_join(struct cluster *c, int from, const void *data, size_t size);
 bool members_join_ready(struct cluster *c, int from, const void *data, size_t size);
 void members_command(struct cluster *c, struct proposal *p);
-void members_seek(struct cluster *c); /* no replica yet: found a cluster or join one */
+void members_seek(struct cluster *c);                /* no replica yet: found a cluster or join one */
+int members_peer_with_data(const struct cluster *c); /* a connected one, or 0 */
 json_t *members_status(struct cluster *c);
 
 /* upgrade.c */
@@ -485,14 +490,24 @@ bool resync_fetch(struct cluster *c, int from, const void *data, size_t size);
 bool resync_data(struct cluster *c, int from, const void *data, size_t size);
 bool resync_end(struct cluster *c, int from, const void *data, size_t size);
 bool resync_refused(struct cluster *c, int from);
-void resync_ask(struct cluster *c); /* asks a member that has a replica */
+void resync_ask(struct cluster *c);            /* asks a member that has a replica */
+bool resync_receives(const struct cluster *c); /* the bytes of a copy are arriving */
 void resync_step(struct cluster *c);
 /* If the socket has taken all pieces of a copy, no event would wake the loop for the next ones. This does. */
 void resync_flushed(struct cluster *c);
 bool resync_marked(struct cluster *c);
 void resync_mark(struct cluster *c, uint64_t index); /* the next start fetches a copy with this entry */
 
+/* waiting.c */
+void waiting_step(struct cluster *c);
+
+/* probe.c. A node that hangs, or has a release before 0.5.0, may have data. */
+enum probe_result { PROBE_ABSENT, PROBE_EMPTY, PROBE_MAY_HAVE_DATA };
+enum probe_result probe_peer(struct tls_context *context, const struct cluster_peer *peer);
+
 /* recover.c */
+void recover_step(struct cluster *c); /* starts the process over if a recovery was ordered */
+void recover_cancel(struct cluster *c, const char *reason); /* if one was ordered */
 void recover_if_asked(struct cluster *c);
 void recover_running(struct cluster *c, struct proposal *command); /* then the process starts over */
 

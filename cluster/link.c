@@ -297,12 +297,21 @@ static bool stream_received(struct link *l, struct cursor frame)
     return true;
 }
 
+static bool probe_received(struct link *l)
+{
+    buf_u8(&l->out, folder_has(l->cluster->options, "node.json") ? PROBE_MAY_HAVE_DATA : PROBE_EMPTY);
+    flush(l);
+    return true;
+}
+
 static bool link_frame(struct link *l, enum frame_type type, const void *data, size_t size)
 {
     if (type == FRAME_HELLO)
         return hello_received(l, data, size);
     if (l->peer)
         return frame_received(l->cluster, l->peer->id, type, data, size);
+    if (type == FRAME_PROBE)
+        return probe_received(l);
     return type == FRAME_STREAM && stream_received(l, cursor_of(data, size));
 }
 

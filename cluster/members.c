@@ -201,16 +201,24 @@ bool members_join_ready(struct cluster *c, int from, const void *data, size_t si
     return true;
 }
 
+int members_peer_with_data(const struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->greeted && *p->hello.cluster_id)
+            return p->id;
+    return 0;
+}
+
 static bool all_peers_are_new(struct cluster *c)
 {
     for (unsigned i = 0; i < c->options->peer_count; i++) {
         struct peer *p = peer_find(c, c->options->peers[i].id);
         if (p->id == c->options->id)
             continue;
-        if (p->id < c->options->id || !p->up || !p->greeted || *p->hello.cluster_id)
+        if (p->id < c->options->id || !p->up || !p->greeted)
             return false;
     }
-    return true;
+    return !members_peer_with_data(c);
 }
 
 void members_seek(struct cluster *c)

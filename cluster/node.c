@@ -353,8 +353,11 @@ static void expire_queue(struct cluster *c)
 static void on_tick(uv_timer_t *timer)
 {
     struct cluster *c = container_of(timer, struct cluster, tick);
-    if (!c->alone)
+    if (!c->alone) {
         link_dial_all(c);
+        waiting_step(c);
+        recover_step(c);
+    }
     expire_queue(c);
     if (!c->running) {
         members_seek(c);
@@ -454,7 +457,6 @@ void node_start_raft(struct cluster *c)
     c->running = true;
     lease_started(c);
     check_loaded(c, damage_load_log(c), "raft_start");
-    c->leader_seen_us = clock_mono_us();
     if (c->alone && raft_last_index(&c->raft) < c->replica.applied)
         history_diverged(c, "the log ends before the replica's last change");
     if (has_others && raft_state(&c->raft) == RAFT_LEADER && history_log_is_behind(c))
@@ -489,6 +491,7 @@ static void setup(struct loop *loop, void *arg)
         node_start_raft(c);
     } else {
         c->seeking = true;
+        recover_cancel(c, "the replica or the log of this node is not usable");
     }
     uv_timer_start(&c->tick, on_tick, STEP_MS, STEP_MS);
     uv_check_start(&c->check, on_check);

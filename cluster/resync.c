@@ -263,6 +263,11 @@ void resync_ask(struct cluster *c)
     buf_free(&b);
 }
 
+bool resync_receives(const struct cluster *c)
+{
+    return c->resync && c->resync->bytes > 0;
+}
+
 /* Asks another member at once or, after a second refusal, after a pause. */
 bool resync_refused(struct cluster *c, int from)
 {

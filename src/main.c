@@ -502,8 +502,8 @@ static int usage(FILE *to)
     fputs("usage: panterad [-f pantera.yml] [--recover [--replace-keys] | --print-cluster-key |\n"
           "                                  --reset-admin [NAME]]\n"
           "  Runs one node in the foreground. Without -f: ./pantera.yml, else defaults and PANTERA_*.\n"
-          "  --recover: the other members of the cluster are lost for good; the next start goes on with\n"
-          "  this one alone (docs/operate/recovery.md). --replace-keys: with a new key for tokens.\n"
+          "  --recover: the other members of the cluster are lost for good; this node, which may run,\n"
+          "  goes on alone (docs/operate/recovery.md). --replace-keys: with a new key for tokens.\n"
           "  --print-cluster-key: prints the file cluster.key, which a restore needs; the node may run.\n"
           "  --reset-admin: prints a new password for an administrator, and removes that user's second\n"
           "  factor, sessions and tokens; the node may run.\n"
@@ -582,8 +582,9 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     }
     if (!config_apply(p.config))
         return 2;
+    bool recovers_running = recover && process_runs_in(p.config->home);
     e = cluster_check_library(&why);
-    if (!e)
+    if (!e && !recovers_running)
         e = process_claim(p.config->home, &why);
     if (e) {
         fprintf(stderr, "panterad: %s\n", why.text);
@@ -613,6 +614,11 @@ static int run_server(const char *config_file, bool recover, bool replace_keys)
     if (e) {
         fprintf(stderr, "panterad: %s\n", why_text(&why, e));
         return 1;
+    }
+    if (recovers_running) {
+        fprintf(stderr,
+                "ordered: the running node starts over and goes on alone, unless it has found a leader\n");
+        return 0;
     }
     if (recover) {
         fprintf(stderr, "prepared: start this node now, then the others with empty data folders\n");

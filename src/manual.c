@@ -112,7 +112,7 @@ static void panterad_print(void)
     item("-f FILE, --config-file FILE", "the configuration; default: ./pantera.yml, if it exists");
     item("--recover",
          "the other members of the cluster are lost for good: prepare the next start of this node, "
-         "which continues alone, and exit");
+         "which continues alone, and exit; a running node starts over");
     item("--replace-keys", "with --recover: replace the key that signs tokens");
     item("--print-cluster-key", "print the file cluster.key of this node, which a restore needs, and exit");
     item("--reset-admin [NAME]", "print a new password for an administrator, remove that user's second "

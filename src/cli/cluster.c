@@ -114,6 +114,8 @@ static void show_view_of_node(struct cli *cli)
         print_status(cli, status);
     } else if (http_status == 401 || http_status == 403) {
         cli_say("to see whom this node reaches, give an administrator's password or API token");
+    } else if (http_status == 503) {
+        cli_say("%s", json_get_text(status, "message"));
     }
     json_decref(status);
 }

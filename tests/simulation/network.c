@@ -421,3 +421,9 @@ void network_process_ended(struct machine *m, enum ending how)
         net.redial_us[i][to] = 0;
     }
 }
+
+/* The simulated operator recovers no cluster. */
+enum probe_result probe_peer(struct tls_context *context, const struct cluster_peer *peer)
+{
+    return PROBE_MAY_HAVE_DATA;
+}

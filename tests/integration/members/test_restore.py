@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 
+from command_line import Cli
 from pantera import PASSWORD, USER, Client, Patient, binary, figure_of, wait_until
 from membership import members
 
@@ -205,6 +206,42 @@ def test_recover_by_command(cluster):
         node.wipe()
         node.start()
     assert {"kept", "alone"} <= roles(lost[0]) & roles(lost[1])
+
+
+@pytest.mark.parametrize("way", ["api", pytest.param("running", marks=pytest.mark.long),
+                                 pytest.param("stopped", marks=pytest.mark.long)])
+def test_recovery_beside_empty_nodes(make_cluster, tmp_path, way):
+    """A supervisor starts the lost members again at once. One of them has the id that founds clusters."""
+    cluster = make_cluster(config={"cluster": {"wait_ms": 500}})
+    *lost, survivor = cluster.nodes
+
+    def command(node, word):
+        process = Cli(tmp_path / "home", f"http://127.0.0.1:{node.api_port}").start(
+            "cluster", word, env={"PANTERA_USER_NAME": USER, "PANTERA_USER_PASS": PASSWORD})
+        return "".join(process.communicate(timeout=120))
+
+    put_roles(cluster.leader(), "kept")
+    assert "kept" in roles(survivor)
+    for node in lost:
+        node.kill()
+    for node in lost:
+        node.wipe()
+        node.start(wait=False)
+    wait_until("both run", lambda: command(survivor, "status").count("needs a copy") == 2)
+    assert "no usable data" in command(lost[0], "status") and "no usable data" in command(lost[0], "recover")
+    assert "holds no member's data" in recover(lost[0]).stderr
+    if way == "api":
+        assert "goes on alone" in command(survivor, "recover")
+    elif way == "running":
+        wait_until("the advice", lambda: "node 2 is empty; node 3 has data" in lost[0].tail(20))
+        assert recover(survivor).returncode == 0
+    else:
+        survivor.stop()
+        assert recover(survivor).returncode == 0
+        survivor.start()
+    for node in cluster.nodes:
+        node.wait_ready()
+        assert "kept" in roles(node)
 
 
 def test_replaced_keys(cluster):

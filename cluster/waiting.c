@@ -1,0 +1,62 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A node that cannot serve keeps saying in its log why, and what the operator can do. */
+#include "cluster/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+
+enum { FIRST_AFTER_US = 10000000, REPEAT_US = 60000000 };
+
+static const char *waiting_reason(struct cluster *c)
+{
+    if (c->log_is_damaged)
+        return "the log of this node is damaged, and only a leader can let the node join again";
+    if (!c->running && resync_marked(c))
+        return "this node needs a copy of the replica, and no member has given one";
+    if (!c->running)
+        return "this node has no data, and waits for a leader that lets it join";
+    return "no leader: too few members are reachable, or this node was removed from the cluster";
+}
+
+static const char *waiting_advice(struct cluster *c)
+{
+    if (c->running)
+        return "Start the other members. If their data is lost for good, run `panterad --recover` here";
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->greeted && p->hello.leads)
+            return "The logs of the other nodes have the reason";
+    if (members_peer_with_data(c) || *c->cluster_id)
+        return "Start the other members. If most are lost for good, run `panterad --recover` on one with "
+               "data";
+    return "Start all configured nodes: they found a cluster if none of them has data";
+}
+
+static const char *peer_condition(const struct peer *p)
+{
+    if (!p->up || !p->greeted)
+        return "is unreachable";
+    if (p->hello.leads)
+        return "leads";
+    if (p->hello.member)
+        return "has data";
+    return *p->hello.cluster_id ? "waits too" : "is empty";
+}
+
+void waiting_step(struct cluster *c)
+{
+    uint64_t now = clock_mono_us();
+    struct buf others;
+
+    if (node_leader(c) || resync_receives(c) || !c->waiting_since_us)
+        c->waiting_since_us = now;
+    if (now - c->waiting_since_us < FIRST_AFTER_US || now < c->waiting_warn_at_us)
+        return;
+    c->waiting_warn_at_us = now + REPEAT_US;
+    buf_init(&others, 1024);
+    buf_printf(&others, "for %llu s", (unsigned long long)(now - c->waiting_since_us) / 1000000);
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->id && p->id != c->options->id && !p->excluded)
+            buf_printf(&others, "; node %d %s", p->id, peer_condition(p));
+    log_warn("cluster", "%s (%.*s). %s; see docs/operate/recovery.md", waiting_reason(c), (int)others.length,
+             others.data, waiting_advice(c));
+    buf_free(&others);
+}
