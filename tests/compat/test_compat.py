@@ -352,6 +352,7 @@ def test_a_webhook_sends_what_the_release_held_back(reopened, issuer):
     for now in reopened.values():
         issuer.log.clear()
         issuer.bodies.clear()
+        now.site.must_run("backup take-over")  # A restored copy is silent until then.
         now.site.must_run("webhook enable ci")
         (headers,) = wait_until("the event", lambda: [sent for _, path, sent in issuer.log if path == "hook"])
         (body,) = issuer.bodies

@@ -115,7 +115,7 @@ def test_leader_killed_among_uploads(make_cluster, request, store):
 
     def objects():
         if store == "s3":
-            return len(s3.keys(prefix))
+            return sum("owners/" not in key for key in s3.keys(prefix))
         return sum(len(fs) for _, _, fs in os.walk(f"{cluster.blobs}/blobs"))
 
     wait_until(f"{len(digests)} objects in the store, now {objects()}",
