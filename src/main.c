@@ -39,6 +39,7 @@
 #include "src/manual.h"
 #include "src/process.h"
 #include "src/reset_admin.h"
+#include "src/scaler.h"
 
 enum { MOST_WORKERS = 64, LISTENERS = 3, SIGNALS = 3, METRICS_CONNECTIONS = 64 };
 enum { READY_POLL_MS = 10, REFRESH_MS = 10000, SETTLE_MS = 5000 };
@@ -56,6 +57,7 @@ struct listeners { /* one worker's */
 struct program {
     struct config *config;
     struct cluster *cluster;
+    struct scaler *scaler; /* or NULL */
     struct tls_context *tls;
     struct listeners *workers[MOST_WORKERS];
     unsigned worker_count;
@@ -353,15 +355,9 @@ static void on_transferred(struct proposal *transfer)
     }
 }
 
-static void on_stop_signal(uv_signal_t *handle, int number)
+static void shutdown_begin(void *program)
 {
-    struct program *p = handle->data;
-    if (p->stopping) { /* the second signal: exits at once */
-        log_flush(100);
-        _exit(130);
-    }
-    p->stopping = true;
-    uv_timer_stop(&p->ready);
+    struct program *p = program;
     process_notify("STOPPING=1\nSTATUS=finishing running requests");
     log_info("main", "stopping: leadership, then connections");
     p->transfer = (struct proposal){ .op = "cluster.transfer",
@@ -375,6 +371,21 @@ static void on_stop_signal(uv_signal_t *handle, int number)
         json_decref(p->transfer.args);
         on_transferred(&p->transfer);
     }
+}
+
+static void on_stop_signal(uv_signal_t *handle, int number)
+{
+    struct program *p = handle->data;
+    if (p->stopping) { /* the second signal: exits at once */
+        log_flush(100);
+        _exit(130);
+    }
+    p->stopping = true;
+    uv_timer_stop(&p->ready);
+    if (p->scaler)
+        scaler_stop(p->scaler, shutdown_begin, p);
+    else
+        shutdown_begin(p);
 }
 
 static void on_reload_signal(uv_signal_t *handle, int number)
@@ -412,6 +423,7 @@ static void on_refresh(uv_timer_t *timer)
 
 static void run_until_stopped(struct program *p)
 {
+    p->scaler = scaler_start(&p->loop, p->cluster, p->config);
     uv_timer_init(&p->loop.uv, &p->ready);
     uv_timer_start(&p->ready, on_ready_poll, 0, READY_POLL_MS);
     uv_timer_init(&p->loop.uv, &p->refresh);

@@ -1,6 +1,8 @@
 # Made by scripts/chart-doc --values from values.schema.json.
 # Number of nodes. A change adds or removes members of the cluster.
 replicas: 3
+# Nodes read the number of pods from Kubernetes and change the members to match, also after `helm rollback` and `kubectl scale`. `false`: the chart makes no Role, and only `helm upgrade` changes members.
+followScale: true
 # Begins the name of every object, instead of the release's name. Set it at the installation: another name means other volumes.
 fullnameOverride: ""
 image:
@@ -160,5 +162,7 @@ env: []
 volumes: []
 # Where they are mounted.
 volumeMounts: []
+# For the `condition` of a parent chart; not used.
+enabled: true
 # Of a parent chart; not used.
 global: {}

@@ -97,8 +97,9 @@ struct config {
     /* first start only */
     const char *maintenance_token; /* or NULL */
     bool upgrade_hold;
-    const char *user_name, *user_pass; /* PANTERA_USER_NAME, PANTERA_USER_PASS, or NULL */
-    const char *bootstrap_token;       /* PANTERA_BOOTSTRAP_TOKEN, or NULL */
+    const char *scale_url, *scale_account, *scale_peer; /* PANTERA_NODE_SCALE_*, or NULL */
+    const char *user_name, *user_pass;                  /* PANTERA_USER_NAME, PANTERA_USER_PASS, or NULL */
+    const char *bootstrap_token;                        /* PANTERA_BOOTSTRAP_TOKEN, or NULL */
 };
 
 /* `file` NULL: pantera.yml in the current folder, or the embedded default if there is none. The

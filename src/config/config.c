@@ -98,6 +98,11 @@ static enum err check_cluster(const struct build *b, struct why *why)
     if (2 * c->lease_renew_ms > c->lease_ms)
         return fail(why, ERR_BAD_REQUEST, "%s: expected at most half of meta.cluster.lease_ms",
                     blame(b, "meta.cluster.lease_renew_ms"));
+    if (c->scale_url &&
+        !(c->cluster_listen && c->scale_account && c->scale_peer && strstr(c->scale_peer, "{id}")))
+        return fail(why, ERR_BAD_REQUEST,
+                    "PANTERA_NODE_SCALE_URL: needs meta.cluster.listen, PANTERA_NODE_SCALE_ACCOUNT, and "
+                    "PANTERA_NODE_SCALE_PEER with {id} in it");
     if (!c->cluster_listen) {
         if (c->peer_count > 1)
             return fail(why, ERR_BAD_REQUEST, "%s: needs meta.cluster.listen too",

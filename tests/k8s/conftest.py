@@ -6,7 +6,7 @@ import os
 
 import pytest
 
-from kubernetes_site import K8S, STATE, Registry, call, run
+from kubernetes_site import K8S, STATE, Registry, call, import_image, run
 from tools import ROOT
 
 
@@ -23,8 +23,7 @@ def values_file():
     if not os.path.exists(f"{STATE}/kubeconfig"):
         call(f"{K8S}/cluster", "up")
     try:
-        call(f"{ROOT}/packaging/image")
-        call(f"{K8S}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
+        import_image()
         # Here, because the pods' network has no way out.
         call(f"{ROOT}/scripts/s3-server", S3_KIND, "install", f"{STATE}/s3")
         s3 = dict(line.split("=", 1) for line in run(

@@ -2,47 +2,24 @@
 """The bucket and the operator's files bring a registry back. The commands are read from the manual."""
 import collections
 import json
-import re
 import subprocess
-import textwrap
 import time
 from pathlib import Path
 
 import yaml
 
-from kubernetes_site import K8S, NAME, STATE, call, kubectl, run, wait_until
-from tools import ROOT
+from kubernetes_site import K8S, NAME, Operator, call, kubectl, manual, run, wait_until
 
 NAMESPACE = "lost"
 MAY_LOSE_SECONDS = 5
 WRITES = 600
 
 
-def manual(heading, language="sh"):
-    """The blocks of code in a section."""
-    text = Path(ROOT, "docs/operate/kubernetes.md").read_text(encoding="utf-8")
-    section = text.split(f"\n### {heading}\n")[1].split("\n#")[0]
-    return [textwrap.dedent(block) for block in re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)]
-
-
 def read_writes(text):
     return [json.loads(line) for line in text.splitlines()]
 
 
-class Operator:
-    """Has a folder outside Kubernetes, and a shell whose kubectl and helm use NAMESPACE."""
-
-    def __init__(self, folder, values):
-        self.folder = folder
-        (folder / "values.yaml").write_text(yaml.safe_dump(values))
-        (folder / "helm").symlink_to(f"{ROOT}/helm")
-        (folder / "kubeconfig").write_bytes(Path(STATE, "kubeconfig").read_bytes())
-        self.shell(f"kubectl config set-context --current --namespace {NAMESPACE}")
-
-    def shell(self, *blocks, check=True):
-        return run("env", "-C", str(self.folder), "KUBECONFIG=kubeconfig", "bash", "-eo", "pipefail", "-c",
-                   "\n".join(blocks), check=check)
-
+class BackupOperator(Operator):
     def wait_for_state(self, state):
         command = f"kubectl exec {NAME}-1 -- pantera backup status --json"
         wait_until(state, lambda: json.loads(self.shell(command, check=False) or "{}").get("state") == state)
@@ -83,7 +60,8 @@ def test_the_manual_brings_everything_back(values_file, tmp_path):
     values = json.loads(Path(values_file).read_text(encoding="utf-8"))
     values["storage"]["prefix"] = f"lost-{time.time_ns()}"
     values["configuration"] = {"document": {"repositories": {"builds": {"type": "file"}}}}
-    operator = Operator(tmp_path, values | yaml.safe_load(manual("Continuous backup", "yaml")[0]))
+    values |= yaml.safe_load(manual("Continuous backup", "yaml")[0])
+    operator = BackupOperator(tmp_path, NAMESPACE, values)
     install, *restore = manual("After losing all volumes")
     change_secret, rotate = manual("Rotating the key")
     kubectl("create", "namespace", NAMESPACE)
@@ -107,4 +85,5 @@ def test_the_manual_brings_everything_back(values_file, tmp_path):
     operator.wait_for_state("foreign_log")
     print(operator.shell(*restore))
     operator.assert_writes_are_back(lost_at)
+    operator.wait_for_state("shipping")
     kubectl("delete", "namespace", NAMESPACE)

@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What operators do to a registry on Kubernetes while builds use it. Each test leaves three healthy nodes."""
 import json
-import os
-import shutil
 
-from kubernetes_site import CHART, K8S, NAME, STATE, Load, Registry, call, kubectl, run, wait_until
-from tools import ROOT, TOOLS
+from compat_releases import RELEASES
+from kubernetes_site import (CHART, K8S, NAME, STATE, Load, Registry, call, chart_of, import_image, kubectl,
+                             run, wait_until)
+from tools import ROOT
 from upgrades import PREVIOUS
 
-FIRST = "b8826bf"  # version 0.1.0, with schema 11
 OLD_CHART = "69b88bb"  # its jobs sign in as the first administrator
 
 
@@ -72,23 +71,9 @@ def test_renewed_certificate(registry):
     assert kubectl("get", "pods", "-o", "jsonpath={.items[*].metadata.uid}") == before[1]
 
 
-def first_version():
-    """An image of the first version, whose binary stays in PANTERA_TOOLS."""
-    binary = f"{TOOLS}/{FIRST}/panterad"
-    if not os.path.exists(binary):
-        source = f"{STATE}/first"
-        call("git", "clone", "-q", "-n", ROOT, source)
-        call("git", "-C", source, "checkout", "-q", FIRST)
-        call(f"{source}/scripts/build")
-        os.makedirs(os.path.dirname(binary), exist_ok=True)
-        shutil.move(f"{source}/build/release/panterad", binary)
-    call(f"{ROOT}/packaging/image", "localhost/pantera:first", PANTERA_TEST_BINARY=binary)
-    call(f"{K8S}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
-
-
 def test_upgrade_from_the_first_version(registry):
     """No request fails while the nodes are replaced, and the schema moves when the last one is new."""
-    first_version()
+    import_image("localhost/pantera:first", PANTERA_TEST_BINARY=RELEASES[0].program)
     call(f"{ROOT}/scripts/certs", f"{STATE}/first-certs", "3")  # it wants its own certificate for each node
     kubectl("create", "secret", "generic", "first-nodes", f"--from-file={STATE}/first-certs")
     with open(registry.values, encoding="utf-8") as f:
@@ -165,12 +150,6 @@ def test_any_user_id_and_the_jobs_credential(registry):
     other.uninstall()
 
 
-def chart_of(commit):
-    call("git", "-C", ROOT, "archive", f"--prefix={commit}/", "-o", f"{STATE}/chart.tar", commit, "helm")
-    call("tar", "-xf", f"{STATE}/chart.tar", "-C", STATE)
-    return f"{STATE}/{commit}/helm/pantera"
-
-
 def test_upgrade_from_an_older_chart(registry):
     """With --reuse-values, and although the password has changed: the pods keep their user, and the jobs get
     their token."""
@@ -187,8 +166,7 @@ def test_upgrade_from_an_older_chart(registry):
 
 def test_hold_rollback_and_finalize(registry):
     """From the chart and the image of the last release, with --reuse-values. No request fails."""
-    call(f"{ROOT}/packaging/image", PANTERA_TEST_BINARY=PREVIOUS.program)
-    call(f"{K8S}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
+    import_image(PANTERA_TEST_BINARY=PREVIOUS.program)
     with open(registry.values, encoding="utf-8") as f:
         values = json.load(f)
     values["storage"]["prefix"] = "held"

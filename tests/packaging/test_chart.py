@@ -93,6 +93,34 @@ def test_members(render, replicas):
     assert template == render("replicas=3", *S3)["StatefulSet/r-pantera"]["spec"]["template"]
 
 
+def test_only_a_cluster_takes_further_pods(render):
+    assert "advertise" not in settings(render("replicas=1", *S3))["cluster"]
+    assert settings(render(*S3))["cluster"]["advertise"].startswith("r-pantera-${PANTERA_CLUSTER_ID}.")
+
+
+def test_nodes_may_only_read_their_number(render):
+    objects = render(*S3, "serviceAccount.name=mine", "enabled=true")
+    assert objects["Role/r-pantera-scale"]["rules"] == [{
+        "apiGroups": ["apps"], "resources": ["statefulsets/scale"], "resourceNames": ["r-pantera"],
+        "verbs": ["get"]}]
+    assert [subject["name"] for subject in objects["RoleBinding/r-pantera-scale"]["subjects"]] == ["mine"]
+    assert not re.search("-scale|_SCALE_|serviceAccountToken", json.dumps(render(*S3, "followScale=false")))
+
+
+def test_nothing_random_can_be_replaced(render):
+    first, second = render(*S3), render(*S3)
+    changed = {name for name in first if first[name] != second[name]}
+    assert changed == {name for name in first if first[name].get("immutable")}
+    for name in changed - {"Secret/r-pantera-nodes"}:
+        assert first[name]["metadata"]["annotations"] == {"helm.sh/resource-policy": "keep"}
+
+
+def test_the_command_in_a_pod_asks_its_own_node(render):
+    urls = [v["value"] for pod in pods(render(*BACKUP)) for v in pod["containers"][0]["env"]
+            if v["name"] == "PANTERA_URL"]
+    assert urls == ["http://127.0.0.1:8086", *["http://r-pantera.default.svc:8086"] * 2]
+
+
 def test_every_option(render):
     """All optional objects at once; existing secrets replace all generated ones."""
     objects = render(
@@ -184,7 +212,7 @@ def test_values_of_an_older_chart(render):
     """--reuse-values leaves the newer values out. The pods must keep their user, or lose their files."""
     newer = ["fullnameOverride", "affinity", "podSecurityContext", "securityContext", "jobs", "test",
              "image.digest", "httpRoute.timeouts", "httpRoute.backendAuthority", "clusterKey",
-             "backup.period", "backup.continuousStorage"]
+             "backup.period", "backup.continuousStorage", "followScale"]
     old, new = pods(render(*BACKUP, *(f"{key}=null" for key in newer))), pods(render(*BACKUP))
     assert old[0] == new[0] and secrets_in(old[1]) == secrets_in(new[1])
 

@@ -2,10 +2,14 @@
 """Commands, load and installations of the chart on the Kubernetes of tests/k8s."""
 import json
 import os
+import re
 import subprocess
+import textwrap
 import time
+from pathlib import Path
 
 import pytest
+import yaml
 
 from tools import ROOT
 
@@ -35,8 +39,45 @@ def wait_until(what, condition, seconds=120):
     end = time.monotonic() + seconds
     while not condition():
         if time.monotonic() > end:
-            pytest.fail(f"not after {seconds} s: {what}\n{kubectl('get', 'pods', '-o', 'wide')}")
+            pytest.fail(f"not after {seconds} s: {what}\n{kubectl('get', 'pods', '-A', '-o', 'wide')}")
         time.sleep(0.3)
+
+
+def manual(heading, language="sh"):
+    """The blocks of code in a section."""
+    text = Path(ROOT, "docs/operate/kubernetes.md").read_text(encoding="utf-8")
+    section = text.split(f"## {heading}\n")[1].split("\n#")[0]
+    return [textwrap.dedent(block) for block in re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)]
+
+
+def chart_of(commit):
+    call("git", "-C", ROOT, "archive", f"--prefix={commit}/", "-o", f"{STATE}/chart.tar", commit, "helm")
+    call("tar", "-xf", f"{STATE}/chart.tar", "-C", STATE)
+    return f"{STATE}/{commit}/helm/pantera"
+
+
+def import_image(*name, **env):
+    call(f"{ROOT}/packaging/image", *name, **env)
+    call(f"{K8S}/cluster", "import", f"{ROOT}/build/packages/pantera-image.tar")
+
+
+class Operator:
+    """Has a folder outside Kubernetes, and a shell whose kubectl and helm use one namespace."""
+
+    def __init__(self, folder, namespace, values):
+        self.folder, self.namespace, self.values = folder, namespace, {}
+        self.add_values(values)
+        (folder / "helm").symlink_to(f"{ROOT}/helm")
+        (folder / "kubeconfig").write_bytes(Path(STATE, "kubeconfig").read_bytes())
+        self.shell(f"kubectl config set-context --current --namespace {namespace}")
+
+    def add_values(self, values):
+        self.values |= values
+        (self.folder / "values.yaml").write_text(yaml.safe_dump(self.values))
+
+    def shell(self, *blocks, check=True):
+        return run("env", "-C", str(self.folder), "KUBECONFIG=kubeconfig", "bash", "-eo", "pipefail", "-c",
+                   "\n".join(blocks), check=check)
 
 
 class Load:

@@ -32,6 +32,20 @@ by a tool that cannot look the old token up, and that would make a new one each 
 {{- end }}
 {{- end -}}
 
+{{- /* For a secret with random content. A tool that only renders the chart cannot look the old content up, and would
+replace it each time, so Kubernetes must refuse that. Every namespace has this ConfigMap; the second lookup is for
+--create-namespace. */ -}}
+{{- define "pantera.immutableIfRendered" -}}
+{{- if not (lookup "v1" "ConfigMap" .Release.Namespace "kube-root-ca.crt") }}
+{{- if not (lookup "v1" "ConfigMap" "default" "kube-root-ca.crt") }}immutable: true{{ end }}
+{{- end }}
+{{- end -}}
+
+{{- /* Not empty if nodes read the number of pods from Kubernetes. --reuse-values leaves the value out. */ -}}
+{{- define "pantera.followsScale" -}}
+{{ if ne (toString .Values.followScale) "false" }}true{{ end }}
+{{- end -}}
+
 {{- define "pantera.certificateSecret" -}}
 {{- if eq .Values.certificates.source "existing" }}{{ required "certificates.existingSecret: name the secret, because certificates.source is 'existing'" .Values.certificates.existingSecret }}{{ else }}{{ include "pantera.name" . }}-nodes{{ end }}
 {{- end -}}
@@ -105,7 +119,6 @@ path: /var/lib/pantera/artifacts
 
 {{- /* What `pantera`, the command line, needs to sign in. */ -}}
 {{- define "pantera.account" -}}
-- {name: PANTERA_URL, value: {{ include "pantera.url" . }}}
 - {name: PANTERA_USER_NAME, valueFrom: {secretKeyRef: {name: {{ include "pantera.adminSecret" . }}, key: username}}}
 - {name: PANTERA_USER_PASS, valueFrom: {secretKeyRef: {name: {{ include "pantera.adminSecret" . }}, key: password}}}
 {{- end -}}
@@ -118,8 +131,9 @@ the secret with the token, or "" for the first administrator's password. */ -}}
 {{- $env := include "pantera.account" $ | fromYamlArray -}}
 {{- with index . 2 -}}
 {{- $token := dict "name" "PANTERA_TOKEN" "valueFrom" (dict "secretKeyRef" (dict "name" . "key" "token")) -}}
-{{- $env = list (dict "name" "PANTERA_URL" "value" (include "pantera.url" $)) $token -}}
+{{- $env = list $token -}}
 {{- end -}}
+{{- $env = prepend $env (dict "name" "PANTERA_URL" "value" (include "pantera.url" $)) -}}
 {{- $tls := $.Values.tls.existingSecret -}}
 {{- $containers := list -}}
 {{- range $i, $words := index . 1 -}}

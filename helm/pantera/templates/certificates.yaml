@@ -16,6 +16,8 @@ type: kubernetes.io/tls
 metadata:
   name: {{ $name }}-authority
   labels: {{- include "pantera.labels" . | nindent 4 }}
+  annotations: {helm.sh/resource-policy: keep}
+{{ include "pantera.immutableIfRendered" . }}
 data:
   tls.crt: {{ $ca.Cert | b64enc }}
   tls.key: {{ $ca.Key | b64enc }}
@@ -26,6 +28,7 @@ type: kubernetes.io/tls
 metadata:
   name: {{ $name }}-nodes
   labels: {{- include "pantera.labels" . | nindent 4 }}
+{{ include "pantera.immutableIfRendered" . }}
 data:
   tls.crt: {{ $certificate.Cert | b64enc }}
   tls.key: {{ $certificate.Key | b64enc }}

@@ -1,3 +1,4 @@
+{{- /* Generated secrets outlive `helm uninstall`, as the volumes do. */}}
 {{- $name := include "pantera.name" . }}
 {{- if not .Values.admin.existingSecret }}
 {{- $old := lookup "v1" "Secret" .Release.Namespace (printf "%s-admin" $name) }}
@@ -7,6 +8,10 @@ type: kubernetes.io/basic-auth
 metadata:
   name: {{ $name }}-admin
   labels: {{- include "pantera.labels" . | nindent 4 }}
+  annotations: {helm.sh/resource-policy: keep}
+{{- if not .Values.admin.password }}
+{{ include "pantera.immutableIfRendered" . }}
+{{- end }}
 data:
   username: {{ .Values.admin.username | b64enc }}
   password: {{ .Values.admin.password | default (dig "data" "password" "" $old | b64dec) | default (randAlphaNum 24) | b64enc }}
@@ -19,6 +24,8 @@ kind: Secret
 metadata:
   name: {{ $name }}-jobs
   labels: {{- include "pantera.labels" . | nindent 4 }}
+  annotations: {helm.sh/resource-policy: keep}
+{{ include "pantera.immutableIfRendered" . }}
 data:
   token: {{ dig "data" "token" "" $old | default (randAlphaNum 48 | b64enc) }}
 {{- end }}

@@ -29,7 +29,11 @@ spec:
       automountServiceAccountToken: false
       # Variables for services would begin with PANTERA_ too, and panterad would refuse them.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: 100 # up to 40 of them while the cluster shrinks
+      {{- if .Values.tls.existingSecret }}
+      # For PANTERA_URL: the certificate is only valid for the name of the service.
+      hostAliases: [{ip: 127.0.0.1, hostnames: [{{ $name }}.{{ .Release.Namespace }}.svc]}]
+      {{- end }}
       securityContext: {{ include "pantera.podSecurity" . }}
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: [{{ range . }}{name: {{ . }}}, {{ end }}]
@@ -64,6 +68,15 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
             # The first start creates this administrator; `kubectl exec POD -- pantera ...` signs in as it.
             {{- include "pantera.account" . | nindent 12 }}
+            # The command asks this pod's node, because the service leads nowhere while no pod is ready.
+            - name: PANTERA_URL
+              value: {{ empty .Values.tls.existingSecret | ternary "http://127.0.0.1:8086" (include "pantera.url" .) }}
+            {{- if include "pantera.followsScale" . }}
+            - name: PANTERA_NODE_SCALE_URL
+              value: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ $name }}/scale
+            - {name: PANTERA_NODE_SCALE_ACCOUNT, value: /etc/pantera/kubernetes}
+            - {name: PANTERA_NODE_SCALE_PEER, value: {{ include "pantera.peer" . | quote }}}
+            {{- end }}
             {{- with include "pantera.jobSecret" . }}
             - name: PANTERA_NODE_MAINTENANCE_TOKEN
               valueFrom: {secretKeyRef: {name: {{ . }}, key: token}}
@@ -114,6 +127,9 @@ spec:
             - {name: configuration, mountPath: /etc/pantera/pantera.yml, subPath: pantera.yml}
             - {name: nodes, mountPath: /etc/pantera/nodes}
             - {name: tmp, mountPath: /tmp}
+            {{- if include "pantera.followsScale" . }}
+            - {name: scale-account, mountPath: /etc/pantera/kubernetes}
+            {{- end }}
             {{- if $clusterKey }}
             - {name: cluster-key, mountPath: /etc/pantera/keys} # without subPath, so that a new key arrives
             {{- end }}
@@ -131,6 +147,11 @@ spec:
           secret: {secretName: {{ include "pantera.certificateSecret" . }}, defaultMode: {{ include "pantera.secretMode" $ }}}
         - name: tmp
           emptyDir: {}
+        {{- if include "pantera.followsScale" . }}
+        - name: scale-account
+          projected:
+            sources: [{serviceAccountToken: {path: token}}, {configMap: {name: kube-root-ca.crt}}]
+        {{- end }}
         {{- with $clusterKey }}
         - name: cluster-key
           secret:

@@ -1,0 +1,280 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Every node repeats a round: it reads its token, asks Kubernetes for the number of pods, and compares that
+ * with the members. The leader then makes one change. Kubernetes ends surplus pods at once, so nodes delay
+ * their stop until those members are removed (docs/adr/0029-members-follow-the-statefulset.md). */
+#include "src/scaler.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "pantera/base/buf.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/json.h"
+#include "pantera/base/log.h"
+#include "pantera/client.h"
+
+enum {
+    MOST_NODES = 5, /* the chart's certificate names no more */
+    TOKEN_BYTES = 8192,
+    ANSWER_BYTES = 65536,
+    ROUND_MS = 2000,
+    REQUEST_MS = 3000,
+    WARN_EVERY_MS = 60000,
+    MANUAL_CHANGE_MS = 120000, /* `pantera cluster resize` may be this far ahead of the StatefulSet */
+    STOP_DELAY_MS = 40000,     /* four removals take five seconds each */
+    LEASE_GAP_MS = 5000,       /* a node without a lease for longer is removed, or has no majority */
+};
+
+struct scaler {
+    struct loop *loop;
+    struct cluster *cluster;
+    const struct config *config;
+    struct client *client;
+    uv_timer_t timer;
+    int replicas;              /* Kubernetes' last answer; 0 changes no member */
+    uint64_t patient_until_ms; /* members that differ before this time are an operator's change */
+    uint64_t current_ms;       /* when this node last had a lease */
+    uint64_t warn_at_ms, stop_by_ms;
+    void (*on_stopped)(void *arg); /* NULL until scaler_stop */
+    void *arg;
+
+    /* the present round */
+    struct arena arena;
+    struct work work;
+    char token[TOKEN_BYTES];
+    const char *headers[2];
+    struct client_request request;
+    struct buf answer;
+    struct proposal proposal;
+    bool is_answered;
+};
+
+/* How the members differ from the pods: one id of each kind, or 0. */
+struct difference {
+    int surplus, missing;
+    int successor; /* stays, and can lead */
+};
+
+static void round_begin(uv_timer_t *timer);
+
+static void warn_rarely(struct scaler *s, const char *subject, const char *reason)
+{
+    if (clock_mono_ms() < s->warn_at_ms)
+        return;
+    s->warn_at_ms = clock_mono_ms() + WARN_EVERY_MS;
+    log_warn("scaler", "the members cannot follow the number of pods: %s: %s", subject, reason);
+}
+
+static void propose(struct scaler *s, const char *op, json_t *args, void (*on_done)(struct proposal *))
+{
+    s->proposal = (struct proposal){ .op = op, .args = args, .home = s->loop, .on_done = on_done };
+    cluster_propose(s->cluster, &s->proposal);
+}
+
+/* --- the members --- */
+
+static const char *pod_address(struct scaler *s, int id)
+{
+    const char *pattern = s->config->scale_peer, *mark = strstr(pattern, "{id}");
+    return arena_printf(&s->arena, "%.*s%d%s", (int)(mark - pattern), pattern, id, mark + strlen("{id}"));
+}
+
+static struct difference difference_find(struct scaler *s, const json_t *members)
+{
+    struct difference found = { 0 };
+    bool is_member[MOST_NODES + 1] = { false };
+    const json_t *member;
+    size_t i;
+
+    if (s->replicas == 0)
+        return found;
+    json_array_foreach (members, i, member) {
+        int id = (int)json_integer_value(json_object_get(member, "id"));
+        bool is_reachable = json_is_true(json_object_get(member, "reachable"));
+        bool is_pod = strcmp(json_get_text(member, "address"), pod_address(s, id)) == 0;
+        if (id <= s->replicas) {
+            is_member[id] = true;
+            if (is_reachable && strcmp(json_get_text(member, "role"), "voter") == 0)
+                found.successor = id;
+        } else if (is_pod && (!found.surplus || !is_reachable)) {
+            found.surplus = id; /* unreachable members go first, while the others can outvote them */
+        }
+    }
+    for (int id = s->replicas; id >= 1; id--)
+        if (!is_member[id])
+            found.missing = id;
+    return found;
+}
+
+static void on_changed(struct proposal *p)
+{
+    struct scaler *s = container_of(p, struct scaler, proposal);
+
+    json_decref(p->result);
+    if (p->err)
+        log_info("scaler", "%s will be tried again: %s", p->op, why_text(&p->why, p->err));
+    uv_timer_start(&s->timer, round_begin, p->err ? ROUND_MS : 0, 0);
+}
+
+/* False: no change is possible now. */
+static bool change_begin(struct scaler *s, struct difference d)
+{
+    if (d.missing) {
+        json_t *member = json_pack("{s:i, s:s}", "id", d.missing, "address", pod_address(s, d.missing));
+        propose(s, "cluster.add", member, on_changed);
+    } else if (cluster_node_id(s->cluster) <= s->replicas) {
+        propose(s, "cluster.remove", json_pack("{s:i}", "id", d.surplus), on_changed);
+    } else if (d.successor) {
+        propose(s, "cluster.transfer", json_pack("{s:i}", "id", d.successor), on_changed);
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    struct scaler *s = container_of(timer, struct scaler, timer);
+
+    client_free(s->client);
+    arena_release(&s->arena);
+    buf_free(&s->answer);
+    s->on_stopped(s->arg);
+    free(s);
+}
+
+static void on_status(struct proposal *p)
+{
+    struct scaler *s = container_of(p, struct scaler, proposal);
+    const json_t *status = json_in(&s->arena, p->result);
+    struct difference d = difference_find(s, json_object_get(status, "members"));
+    uint64_t now = clock_mono_ms();
+
+    if (cluster_current(s->cluster))
+        s->current_ms = now;
+    if (!d.surplus && !d.missing)
+        s->patient_until_ms = now + MANUAL_CHANGE_MS;
+    bool is_due = status && now >= s->patient_until_ms;
+    bool takes_part = now < s->current_ms + LEASE_GAP_MS;
+    bool is_needed = is_due && d.surplus && takes_part;
+    if (s->on_stopped && (!is_needed || now >= s->stop_by_ms)) {
+        uv_close((uv_handle_t *)&s->timer, on_closed);
+        return;
+    }
+    if (d.surplus && !takes_part && cluster_node_id(s->cluster) <= s->replicas)
+        warn_rarely(s, "no majority", "scale the StatefulSet back to the former number of pods");
+    if (is_due && s->is_answered && cluster_is_leader(s->cluster) && change_begin(s, d))
+        return;
+    uv_timer_start(&s->timer, round_begin, ROUND_MS, 0);
+}
+
+/* --- the number of pods --- */
+
+static enum err replicas_read(struct scaler *s, struct why *why)
+{
+    if (s->request.status != 200 || s->answer.length == 0)
+        return fail(why, ERR_UPSTREAM, "Kubernetes answered %d", s->request.status);
+    const json_t *scale = json_in(&s->arena, json_loadb(s->answer.data, s->answer.length, 0, NULL));
+    const json_t *spec = json_object_get(scale, "spec");
+    json_int_t replicas = json_integer_value(json_object_get(spec, "replicas")); /* 0 is left out */
+    if (!spec || replicas < 0 || replicas > MOST_NODES)
+        return fail(why, ERR_UPSTREAM, "expected 0 to %d replicas", MOST_NODES);
+    if (replicas != s->replicas) {
+        log_info("scaler", "the StatefulSet has %d replicas", (int)replicas);
+        s->replicas = (int)replicas;
+        s->patient_until_ms = 0;
+    }
+    return OK;
+}
+
+static bool on_data(struct client_request *r, const void *data, size_t size)
+{
+    buf_add(&container_of(r, struct scaler, request)->answer, data, size);
+    return true;
+}
+
+static void on_answered(struct client_request *r)
+{
+    struct scaler *s = container_of(r, struct scaler, request);
+    enum err e = r->err;
+
+    if (e == OK)
+        e = replicas_read(s, &r->why);
+    if (e != OK)
+        warn_rarely(s, r->url, why_text(&r->why, e));
+    s->is_answered = e == OK;
+    propose(s, "cluster.status", json_object(), on_status);
+}
+
+static void on_token_read(struct work *work)
+{
+    struct scaler *s = container_of(work, struct scaler, work);
+    struct client_request *r = &s->request;
+
+    s->headers[0] = arena_printf(&s->arena, "Authorization: Bearer %s", s->token);
+    *r = (struct client_request){ .method = "GET",
+                                  .url = s->config->scale_url,
+                                  .headers = s->headers,
+                                  .ca_file = arena_printf(&s->arena, "%s/ca.crt", s->config->scale_account),
+                                  .direct = true,
+                                  .total_timeout_ms = REQUEST_MS,
+                                  .on_data = on_data,
+                                  .on_done = on_answered };
+    if (*s->token)
+        r->err = client_submit(s->client, r, &r->why);
+    else
+        r->err = fail(&r->why, ERR_IO, "cannot read %s/token", s->config->scale_account);
+    if (r->err)
+        on_answered(r);
+}
+
+/* In every round, because Kubernetes replaces the token before it expires. */
+static void token_read(struct work *work)
+{
+    struct scaler *s = container_of(work, struct scaler, work);
+    FILE *file = fopen(arena_printf(&s->arena, "%s/token", s->config->scale_account), "re");
+
+    if (!file || !fgets(s->token, sizeof s->token, file))
+        *s->token = '\0';
+    s->token[strcspn(s->token, "\r\n")] = '\0';
+    if (file)
+        fclose(file);
+}
+
+static void round_begin(uv_timer_t *timer)
+{
+    struct scaler *s = container_of(timer, struct scaler, timer);
+
+    arena_release(&s->arena);
+    arena_init(&s->arena);
+    buf_clear(&s->answer);
+    work_submit(&s->work, s->loop, token_read, on_token_read);
+}
+
+struct scaler *scaler_start(struct loop *loop, struct cluster *cluster, const struct config *config)
+{
+    if (!config->scale_url)
+        return NULL;
+    struct scaler *s = calloc(1, sizeof *s);
+    check(s != NULL);
+    s->loop = loop;
+    s->cluster = cluster;
+    s->config = config;
+    s->client = client_new(loop);
+    s->current_ms = clock_mono_ms();
+    arena_init(&s->arena);
+    buf_init(&s->answer, ANSWER_BYTES);
+    uv_timer_init(&loop->uv, &s->timer);
+    uv_timer_start(&s->timer, round_begin, 0, 0);
+    return s;
+}
+
+void scaler_stop(struct scaler *s, void (*on_stopped)(void *arg), void *arg)
+{
+    s->on_stopped = on_stopped;
+    s->arg = arg;
+    s->stop_by_ms = clock_mono_ms() + STOP_DELAY_MS;
+    if (uv_is_active((uv_handle_t *)&s->timer))
+        uv_timer_start(&s->timer, round_begin, 0, 0);
+}
