@@ -5,7 +5,9 @@
  *
  *   a majority has the leader's chain  → the write is acknowledged; members with another chain join again
  *   a majority has one other chain     → the leader joins again; its write was never acknowledged
- *   neither                            → writes wait, and nothing is discarded */
+ *   neither                            → writes wait, and nothing is discarded
+ *
+ * A node joins again only if that majority consists of independent witnesses (witness.c). */
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
 #include "pantera/base/log.h"
@@ -105,13 +107,45 @@ int agreement_opponent(struct cluster *c)
     return 0;
 }
 
-static bool majority_has_chain(struct cluster *c, uint64_t chain)
+static struct witnesses chain_witnesses(struct cluster *c, uint64_t chain)
 {
-    unsigned count = 0;
+    struct witnesses witnesses = { 0 };
 
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
-        count += p->chain.forked_at && p->chain.chain == chain && peer_is_voter(c, p);
-    return 2 * count > voters_count(c);
+        if (p->chain.forked_at && p->chain.chain == chain && peer_is_voter(c, p))
+            witnesses_add(&witnesses, c, p);
+    return witnesses;
+}
+
+int agreement_better_leader(struct cluster *c)
+{
+    if (agreement_confirms_leader(c))
+        return 0;
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->chain.forked_at && voter_answers(c, p->id) &&
+            2 * chain_witnesses(c, p->chain.chain).members > voters_count(c))
+            return p->id;
+    return 0;
+}
+
+static bool fork_is_outvoted(struct cluster *c, const struct peer *forked)
+{
+    struct witnesses witnesses = { 0 };
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->id == c->options->id || (p->chain.matched >= forked->chain.forked_at && peer_is_voter(c, p)))
+            witnesses_add(&witnesses, c, p);
+    if (!peer_is_voter(c, forked)) /* it is no witness itself */
+        return agreement_reaches(c, forked->chain.forked_at);
+    return witnesses_outvote(&witnesses, c, forked->id);
+}
+
+int agreement_dissenter(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; c->leader && p < c->peers + MOST_MEMBERS; p++)
+        if (p->chain.forked_at && voter_answers(c, p->id) && !fork_is_outvoted(c, p))
+            return p->id;
+    return 0;
 }
 
 void agreement_step(struct cluster *c)
@@ -119,10 +153,10 @@ void agreement_step(struct cluster *c)
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
         if (!p->chain.forked_at || !lease_leader_valid(c))
             continue;
-        if (majority_has_chain(c, p->chain.chain))
+        struct witnesses opponents = chain_witnesses(c, p->chain.chain);
+        if (witnesses_outvote(&opponents, c, c->options->id))
             history_diverged(c, "the majority agrees on another replica than that of this leader");
-        if (p->up && agreement_reaches(c, p->chain.forked_at) &&
-            clock_mono_us() >= c->agreement.judge_at_us &&
+        if (p->up && fork_is_outvoted(c, p) && clock_mono_us() >= c->agreement.judge_at_us &&
             2 * voters_answering_but(c, p->id) > voters_count(c)) {
             c->agreement.judge_at_us = clock_mono_us() + (uint64_t)JUDGE_EVERY_MS * 1000;
             verdict_give(c, p->id, VERDICT_REJOIN);

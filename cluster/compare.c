@@ -7,7 +7,7 @@
  * Frames keep their order and a leader applies each entry first, so a member is never past that entry when it
  * is asked. Two rounds take turns: one over the urgent tables, and one over all. A member that a majority
  * outvotes stands aside at once. It fetches a copy after a whole round in a hurry, which proves the others'
- * replicas. */
+ * replicas. Another such round confirms a new copy, which is no witness until then (witness.c). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,6 +39,7 @@ struct ballot { /* of the member in the same place of cluster.peers */
     enum { NOT_ASKED, ASKED, ANSWERED } state;
     uint64_t digest;
     bool took_part;         /* when the leader last looked */
+    bool is_confirmed;      /* by every question since the whole round began */
     bool skipped, differed; /* since the last hurry began; since the last command */
 };
 
@@ -190,6 +191,8 @@ static void question_send(struct cluster *c, struct round *round)
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
         struct ballot *ballot = ballot_of(c, p);
         ballot->state = NOT_ASKED;
+        if (round == &cmp->whole && round->table == 0)
+            ballot->is_confirmed = true;
         if (p->id == c->options->id) {
             ballot->state = ANSWERED;
             ballot->digest = cmp->own.digest;
@@ -266,10 +269,33 @@ static const struct ballot *majority_ballot(const struct cluster *c)
     return NULL;
 }
 
+static struct witnesses ballot_witnesses(struct cluster *c, const struct ballot *ballot)
+{
+    struct witnesses witnesses = { 0 };
+
+    for (const struct peer *p = c->peers; ballot && p < c->peers + MOST_MEMBERS; p++)
+        if (ballot_of(c, p)->state == ANSWERED && ballot_of(c, p)->digest == ballot->digest)
+            witnesses_add(&witnesses, c, p);
+    return witnesses;
+}
+
+/* Rows are right if most witnesses have them, or all voters: in a new cluster, all have one origin. */
+static void ballots_confirm(struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        struct ballot *ballot = ballot_of(c, p);
+        struct witnesses same = ballot_witnesses(c, ballot);
+        if (ballot->state != ANSWERED ||
+            (2 * same.count <= voters_count(c) && same.members < voters_count(c)))
+            ballot->is_confirmed = false;
+    }
+}
+
 static void ballots_judge(struct cluster *c, struct round *round)
 {
     struct comparison *cmp = c->comparison;
     const struct ballot *majority = majority_ballot(c);
+    struct witnesses witnesses = ballot_witnesses(c, majority);
     const char *table = round_table(cmp, round);
 
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
@@ -280,6 +306,11 @@ static void ballots_judge(struct cluster *c, struct round *round)
             snprintf(round->dispute, DISPUTE_BYTES,
                      "the replicas of nodes %d and %d differ in the table '%s', and no majority agrees",
                      c->options->id, p->id, table);
+        else if (majority && ballot->digest != majority->digest && !witnesses_outvote(&witnesses, c, p->id))
+            snprintf(round->dispute, DISPUTE_BYTES,
+                     "the replica of node %d differs from the others in the table '%s', but they are copies "
+                     "of each other",
+                     p->id, table);
         else if (majority && ballot->digest != majority->digest && !outvote(c, p, table))
             snprintf(round->dispute, DISPUTE_BYTES,
                      "the replica of node %d is wrong in the table '%s', and no other one is sound", p->id,
@@ -306,6 +337,25 @@ static int repairable_member(struct cluster *c)
     return found;
 }
 
+static bool has_unconfirmed_copy(struct cluster *c, const struct peer *p)
+{
+    return p->id && witness_origin(c, p) && voter_answers(c, p->id);
+}
+
+static void copies_confirm(struct cluster *c)
+{
+    bool all_answer = voters_answering_but(c, 0) == voters_count(c);
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        if (!has_unconfirmed_copy(c, p))
+            continue;
+        if (ballot_of(c, p)->is_confirmed)
+            verdict_give(c, p->id, VERDICT_CONFIRMED);
+        else if (all_answer && !*compare_dispute(c)) /* an answer was late */
+            round_wake(&c->comparison->whole);
+    }
+}
+
 static void round_end(struct cluster *c, struct round *round)
 {
     struct comparison *cmp = c->comparison;
@@ -319,6 +369,7 @@ static void round_end(struct cluster *c, struct round *round)
     if (round == &cmp->urgent)
         return;
     atomic_store(&c->f_compared_ms, clock_wall_ms());
+    copies_confirm(c);
     int id = cmp->hurries ? repairable_member(c) : 0;
     cmp->hurries = false;
     if (id) {
@@ -335,6 +386,8 @@ static void question_end(struct cluster *c)
 
     cmp->waiting = NULL;
     ballots_judge(c, round);
+    if (round == &cmp->whole)
+        ballots_confirm(c);
     cmp->next_us = clock_mono_us();
     if (cmp->hurries)
         cmp->hurried_rows += cmp->own.rows;
@@ -388,19 +441,23 @@ static unsigned members_review(struct cluster *c)
 {
     struct comparison *cmp = c->comparison;
     unsigned count = 0;
+    bool any_is_back = false, any_is_copy = false;
 
     for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
         struct ballot *ballot = ballot_of(c, p);
-        bool is_back = takes_part(c, p) && !ballot->took_part;
-        if (is_back) {
-            round_wake(&cmp->urgent);
-            round_wake(&cmp->whole);
-        }
+        any_is_back = any_is_back || (takes_part(c, p) && !ballot->took_part);
+        any_is_copy = any_is_copy || has_unconfirmed_copy(c, p);
         ballot->took_part = takes_part(c, p);
         count += ballot->took_part;
         if (p->id && voter_answers(c, p->id) && health_of(c, p->id)->inspection == INSPECTION_FLAWED)
             outvote(c, p, "pages or indexes");
     }
+    if (any_is_back) {
+        round_wake(&cmp->urgent);
+        round_wake(&cmp->whole);
+    }
+    if (any_is_back && any_is_copy)
+        hurry(cmp);
     return count;
 }
 

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What a node does about damage in its own data folder.
  *
- *   a page cannot be read     → it starts over, sets the replica aside and fetches a copy; log and vote stay
+ *   a page cannot be read     → it starts over and suspects the replica (suspect.c); log and vote stay
  *   the log cannot be read    → it starts over without raft, and asks to join again. Its files stay until a
- *                               leader has taken its vote away, so a new start tries the log once more
+ *                               leader has taken its vote away, and without a leader it tries the log again
  *   an inspection finds flaws → it tells the leader, which knows whether a better replica exists
  *   the leader sends a verdict → it obeys */
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "cluster/internal.h"
@@ -17,12 +14,12 @@
 #include "pantera/base/work.h"
 #include "pantera/meta/scrub.h"
 
-#define REPLICA_MARKER "damaged-replica"
 #define LOG_MARKER "damaged-log"
 
 #define HOUR_US (3600ULL * 1000 * 1000)
 /* Reading a larger replica right after the start would compete with clients for cold caches. */
 enum { INSPECTED_AT_START_BYTES = 128 << 20 };
+enum { RETRY_US = 15000000, FLAWED_PAUSE_IN_INSPECTIONS = 100 };
 
 /* --- starting over --- */
 
@@ -31,26 +28,21 @@ static bool has_peers(const struct cluster *c)
     return !c->alone && c->options->peer_count > 1;
 }
 
-__attribute__((noreturn)) static void restart_with_marker(const char *dir, const char *marker)
-{
-    if (!folder_mark(&(struct cluster_options){ .data_dir = dir }, marker))
-        log_fatal("cluster", "cannot write '%s/%s': %s", dir, marker, strerror(errno));
-    node_restart("to fetch a copy from the cluster");
-}
-
-/* Any thread. */
-static void replace_replica(const char *dir)
-{
-    restart_with_marker(dir, REPLICA_MARKER);
-}
-
 void damage_in_log(struct cluster *c, const char *reason)
 {
     if (!has_peers(c) || folder_has(c->options, "founding"))
         log_fatal("cluster", "cannot read the log in '%s/raft': %s; see docs/operate/recovery.md",
                   c->options->data_dir, reason);
     log_error("cluster", "cannot read the log in '%s/raft': %s", c->options->data_dir, reason);
-    restart_with_marker(c->options->data_dir, LOG_MARKER);
+    folder_must_mark(c->options, LOG_MARKER);
+    node_restart("to fetch a copy from the cluster");
+}
+
+void damage_retry_log(struct cluster *c)
+{
+    if (c->log_is_damaged && !c->stopping && !members_peer_leads(c) &&
+        clock_mono_us() - c->started_us > RETRY_US)
+        node_restart("to try the log again");
 }
 
 /* libraft crashes on some damaged files, such as an open segment that ends within an entry. */
@@ -77,24 +69,18 @@ void damage_begin(struct cluster *c)
 {
     struct stat file;
 
-    if (folder_has(c->options, REPLICA_MARKER)) {
-        /* The log continues any copy that is not older than the last one. */
-        if (identity_load(c))
-            resync_mark(c, c->copied.index ? c->copied.index : 1);
-        history_put_aside(c);
-        folder_drop(c->options, REPLICA_MARKER);
-        folder_sync(c->options);
-    }
+    suspect_begin(c);
+    witness_begin(c);
     c->log_is_damaged = has_peers(c) && folder_has(c->options, LOG_MARKER);
     folder_drop(c->options, LOG_MARKER);
     if (c->log_is_damaged)
         log_warn("cluster",
                  "the log of this node is damaged; the node joins again when the others have a leader");
     if (has_peers(c))
-        meta_on_damage(replace_replica);
+        meta_on_damage(suspect_on_failure);
     if (folder_stat(c, ASIDE_FILE, &file))
         c->set_aside_ms = (int64_t)file.st_ctime * 1000;
-    atomic_store(&c->f_damaged, c->log_is_damaged || (c->set_aside_ms && resync_marked(c)));
+    atomic_store(&c->f_damaged, c->log_is_damaged || c->suspect.is_kept);
     if (!folder_stat(c, META_FILE, &file) || file.st_size > INSPECTED_AT_START_BYTES)
         c->inspection.due_us = clock_mono_us() + HOUR_US;
 }
@@ -118,13 +104,19 @@ static void inspection_run(struct work *work)
 static void inspection_done(struct work *work)
 {
     struct cluster *c = container_of(work, struct cluster, inspection.work);
+    uint64_t now = clock_mono_us();
+    bool was_flawed = c->health.inspection == INSPECTION_FLAWED;
 
-    c->inspection.due_us = clock_mono_us() + 24 * HOUR_US;
+    c->inspection.runs = false;
     if (c->inspection.err == OK) {
         c->health.inspection = INSPECTION_PASSED;
-    } else if (c->inspection.err == ERR_DIGEST_MISMATCH) {
+        c->inspection.due_us = now + 24 * HOUR_US;
+    } else if (c->inspection.err == ERR_DIGEST_MISMATCH || was_flawed) {
+        /* SQLite reports a read error as damage, and the error may pass. */
         c->health.inspection = INSPECTION_FLAWED;
-        log_error("cluster", "%s; see docs/operate/recovery.md", c->inspection.why.text);
+        c->inspection.due_us = now + RETRY_US + FLAWED_PAUSE_IN_INSPECTIONS * (now - c->inspection.began_us);
+        if (!was_flawed)
+            log_error("cluster", "%s; see docs/operate/recovery.md", c->inspection.why.text);
     } else {
         c->health.inspection = INSPECTION_UNFINISHED;
         c->inspection.due_us = clock_mono_us() + HOUR_US;
@@ -132,12 +124,20 @@ static void inspection_done(struct work *work)
     }
 }
 
+void inspection_submit(struct cluster *c, void (*run)(struct work *), void (*done)(struct work *))
+{
+    c->inspection.runs = true;
+    c->inspection.began_us = clock_mono_us();
+    work_submit_to(WORK_UPKEEP, &c->inspection.work, &c->loop, run, done);
+}
+
 static void inspection_begin(struct cluster *c)
 {
-    if (c->stopping || c->health.inspection == INSPECTION_RUNS || c->health.inspection == INSPECTION_FLAWED)
+    if (c->stopping || c->inspection.runs)
         return;
-    c->health.inspection = INSPECTION_RUNS;
-    work_submit_to(WORK_UPKEEP, &c->inspection.work, &c->loop, inspection_run, inspection_done);
+    if (c->health.inspection != INSPECTION_FLAWED)
+        c->health.inspection = INSPECTION_RUNS;
+    inspection_submit(c, inspection_run, inspection_done);
 }
 
 void damage_step(struct cluster *c)
@@ -155,13 +155,15 @@ static void verdict_obey(struct cluster *c, unsigned verdict, uint64_t chain)
 
     if (verdict == VERDICT_INSPECT) {
         inspection_begin(c);
+    } else if (verdict == VERDICT_CONFIRMED) {
+        witness_confirmed(c);
     } else if (verdict == VERDICT_OUTVOTED && !c->health.outvoted) {
         log_error("cluster",
                   "the replica of this node is wrong; it serves no requests until it has a new copy");
         c->health.outvoted = true;
         atomic_store(&c->current_until_us, 0);
     } else if (verdict == VERDICT_FETCH_COPY && c->health.outvoted) {
-        replace_replica(c->options->data_dir);
+        suspect_outvoted(c);
     } else if (verdict == VERDICT_FETCH_COPY) {
         link_greet_all(c); /* VERDICT_OUTVOTED was lost; a HELLO makes the leader judge again */
     } else if (verdict == VERDICT_REJOIN && !c->diverged && chain == own.chain) {

@@ -181,6 +181,8 @@ static const char *unfitness_reason(struct cluster *c)
         return "a write to the replica of this node does not end";
     if (c->health.outvoted)
         return "the replica of this node is wrong";
+    if (agreement_better_leader(c))
+        return "most members have taken other changes than this node";
     return member_stands_aside(c, c->options->id) ? "the disk of this node is nearly full" : NULL;
 }
 
@@ -190,7 +192,9 @@ static void hand_over_if_unfit(struct cluster *c)
 
     if (!reason || c->change_busy || clock_mono_us() < c->hand_over_at_us)
         return;
-    int successor = successor_choose(c);
+    int successor = agreement_better_leader(c);
+    if (!successor)
+        successor = successor_choose(c);
     if (!successor)
         return;
     log_warn("cluster", "node %d shall lead, because %s", successor, reason);
@@ -209,13 +213,18 @@ static void hand_over_if_unfit(struct cluster *c)
 static void dispute_note(struct cluster *c)
 {
     char text[DISPUTE_BYTES] = "";
-    int opponent = agreement_opponent(c);
+    int opponent = agreement_opponent(c), dissenter = agreement_dissenter(c);
 
     if (opponent)
         snprintf(text, sizeof text,
                  "the replicas of nodes %d and %d have taken different changes; writes wait for a majority "
                  "that agrees",
                  c->options->id, opponent);
+    else if (dissenter)
+        snprintf(text, sizeof text,
+                 "the replicas of nodes %d and %d have taken different changes, and an unconfirmed copy "
+                 "cannot decide",
+                 c->options->id, dissenter);
     else if (c->leader)
         snprintf(text, sizeof text, "%s", compare_dispute(c));
     if (*text && strcmp(text, c->health.dispute) != 0)

@@ -11,6 +11,7 @@
 #include "pantera/base/loop.h"
 
 struct cluster;
+struct cluster_options;
 struct peer;
 struct proposal;
 
@@ -65,6 +66,9 @@ void agreement_report_read(struct cluster *c, struct peer *p, struct cursor *at)
 bool agreement_reaches(struct cluster *c, uint64_t index);
 bool agreement_confirms_leader(struct cluster *c); /* its replica has every acknowledged write */
 int agreement_opponent(struct cluster *c);         /* a voter that differs and is not outvoted yet; or 0 */
+int agreement_dissenter(struct cluster *c); /* a voter that differs, and too few witnesses oppose it; or 0 */
+/* If this leader cannot serve because most voters share another chain: one of them. Otherwise 0. */
+int agreement_better_leader(struct cluster *c);
 void agreement_step(struct cluster *c);
 
 /* --- compare.c: rounds over all rows --- */
@@ -80,19 +84,34 @@ const char *compare_dispute(const struct cluster *c); /* or "" */
 void compare_command(struct cluster *c, struct proposal *command);
 
 /* --- damage.c: what a node does about its own files --- */
-enum verdict { VERDICT_INSPECT = 1, VERDICT_OUTVOTED, VERDICT_FETCH_COPY, VERDICT_REJOIN };
+enum verdict { VERDICT_INSPECT = 1, VERDICT_OUTVOTED, VERDICT_FETCH_COPY, VERDICT_REJOIN, VERDICT_CONFIRMED };
 struct inspection {
     struct work work;
-    uint64_t due_us;
+    uint64_t due_us, began_us;
+    bool runs;
     atomic_bool canceled;
     enum err err;
     struct why why;
 };
 void damage_begin(struct cluster *c); /* before the replica is opened */
 void damage_step(struct cluster *c);
+void damage_retry_log(struct cluster *c); /* each tick without raft */
+void inspection_submit(struct cluster *c, void (*run)(struct work *), void (*done)(struct work *));
 int damage_load_log(struct cluster *c); /* raft_start */
 void damage_in_log(struct cluster *c, const char *reason) __attribute__((noreturn));
 void verdict_give(struct cluster *c, int id, enum verdict verdict); /* leader; also to itself */
 bool verdict_received(struct cluster *c, int from, const void *data, size_t size);
+
+/* --- suspect.c: a replica that has failed, and has no replacement yet --- */
+struct suspect {
+    bool is_kept, is_outvoted, has_failed_again, copy_is_allowed;
+    uint64_t returns, inspect_at_us;
+};
+void suspect_on_failure(const char *dir) __attribute__((noreturn)); /* any thread */
+void suspect_outvoted(struct cluster *c) __attribute__((noreturn));
+void suspect_begin(struct cluster *c); /* before the replica is opened */
+void suspect_step(struct cluster *c);
+/* Can a node that waits for a copy go on with a replica of its own? Blocks. */
+enum err suspect_check_for_recovery(const struct cluster_options *o, struct why *why);
 
 #endif

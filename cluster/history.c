@@ -34,12 +34,6 @@
 
 enum { VOTE_WARN_EVERY_S = 10 };
 
-static void mark(const struct cluster *c, const char *name)
-{
-    if (!folder_mark(c->options, name))
-        log_fatal("cluster", "cannot write '%s/%s': %s", c->options->data_dir, name, strerror(errno));
-}
-
 /* --- rule 4 --- */
 
 void history_diverged(struct cluster *c, const char *reason)
@@ -48,14 +42,14 @@ void history_diverged(struct cluster *c, const char *reason)
     if (c->alone)
         log_fatal("cluster", "'%s' holds a replica and a log of different times; restore one backup whole",
                   c->options->data_dir);
-    mark(c, META_DIVERGED);
+    folder_must_mark(c->options, META_DIVERGED);
     node_restart("to fetch a copy from the cluster");
 }
 
 /* Starts over as a new node: the leader has removed this one, or does so when it asks to join. */
 void history_leave(struct cluster *c)
 {
-    mark(c, "rejoin");
+    folder_must_mark(c->options, "rejoin");
     node_restart("with an empty folder");
 }
 
@@ -73,30 +67,13 @@ void history_drop_log(const struct cluster *c)
         closedir(dir);
 }
 
-void history_put_aside(const struct cluster *c)
-{
-    static const char *const parts[] = { "", "-wal", "-shm" };
-    char from[4096], to[4096], name[64];
-    if (!folder_has(c->options, META_FILE))
-        return;
-    for (unsigned i = 0; i < 3; i++) {
-        snprintf(name, sizeof name, META_FILE "%s", parts[i]);
-        folder_path(c->options, name, from);
-        snprintf(name, sizeof name, ASIDE_FILE "%s", parts[i]);
-        folder_path(c->options, name, to);
-        unlink(to);
-        if (rename(from, to) && errno != ENOENT)
-            log_fatal("cluster", "cannot rename '%s': %s", from, strerror(errno));
-    }
-}
-
 /* Runs before the replica is opened. After a crash all steps are repeated, so the
  * marker is removed last. */
 void history_begin(struct cluster *c)
 {
     if (folder_has(c->options, "rejoin")) {
         folder_drop(c->options, "node.json");
-        history_put_aside(c);
+        folder_move_replica(c->options, META_FILE, ASIDE_FILE);
         history_drop_log(c);
         folder_drop(c->options, "resync");
         folder_drop(c->options, META_DIVERGED);

@@ -122,7 +122,7 @@ bool identity_load(struct cluster *c)
 {
     char path[4096];
     snprintf(path, sizeof path, "%s/node.json", c->options->data_dir);
-    if (access(path, F_OK))
+    if (!folder_has(c->options, "node.json"))
         return false;
     json_t *node = json_load_file(path, 0, NULL);
     const char *cluster_id = json_string_value(json_object_get(node, "cluster_id"));

@@ -93,6 +93,7 @@ struct hello {
     bool upgrade_hold; /* it was started with a hold */
     char version[24];  /* of its program; "" before 0.4.0 */
     struct health health;
+    int origin; /* as in cluster.copied */
 };
 
 struct link; /* link.c */
@@ -195,6 +196,7 @@ struct cluster {
     unsigned recoveries; /* how often the cluster was recovered with one member (recover.c) */
     struct {
         uint64_t index, term; /* 0: not known */
+        int origin;           /* the node whose rows it repeats, until it is confirmed (witness.c); or 0 */
     } copied;                 /* the last entry of the copy that this node has fetched (resync.c) */
     bool alone, running, raft_closed, stopping, seeking;
     bool diverged; /* replica does not match: store the log, apply and serve nothing */
@@ -263,6 +265,7 @@ struct cluster {
     struct agreement agreement;
     struct comparison *comparison;
     struct inspection inspection;
+    struct suspect suspect;
     uint64_t hand_over_at_us;
     bool log_is_damaged;
     bool skipped_last_entry;
@@ -429,8 +432,7 @@ void admission_record(struct cluster *c, bool add, int id, const char *address, 
 /* history.c: does this node's data belong to the cluster's history? */
 #define ASIDE_FILE "replica.diverged.db"
 void history_begin(struct cluster *c);
-void history_put_aside(const struct cluster *c); /* renames the replica, if there is one */
-void history_drop_log(const struct cluster *c);  /* deletes raft's files */
+void history_drop_log(const struct cluster *c); /* deletes raft's files */
 void history_diverged(struct cluster *c, const char *reason) __attribute__((noreturn));
 void history_greeted(struct cluster *c, const struct hello *h); /* before any other frame of the peer */
 bool history_log_is_behind(struct cluster *c);                  /* it ends before the replica's last entry */
@@ -473,6 +475,7 @@ bool members_join_ready(struct cluster *c, int from, const void *data, size_t si
 void members_command(struct cluster *c, struct proposal *p);
 void members_seek(struct cluster *c);                /* no replica yet: found a cluster or join one */
 int members_peer_with_data(const struct cluster *c); /* a connected one, or 0 */
+bool members_peer_leads(const struct cluster *c);
 json_t *members_status(struct cluster *c);
 
 /* upgrade.c */
@@ -498,6 +501,19 @@ void resync_flushed(struct cluster *c);
 bool resync_marked(struct cluster *c);
 void resync_mark(struct cluster *c, uint64_t index); /* the next start fetches a copy with this entry */
 
+/* witness.c */
+struct witnesses {           /* voters that agree */
+    unsigned members, count; /* all of them; the independent ones */
+    int ids[MOST_MEMBERS];
+};
+void witness_begin(struct cluster *c);
+int witness_origin(const struct cluster *c, const struct peer *p); /* `p` may be this node */
+void witness_copied(struct cluster *c, const struct peer *giver);  /* before the copy is put in place */
+void witness_confirmed(struct cluster *c);
+void witnesses_add(struct witnesses *w, const struct cluster *c, const struct peer *p);
+/* Copies count only against a member that is outvoted already. */
+bool witnesses_outvote(const struct witnesses *w, struct cluster *c, int id);
+
 /* waiting.c */
 void waiting_step(struct cluster *c);
 
@@ -517,6 +533,13 @@ bool folder_has(const struct cluster_options *o, const char *name);
 void folder_sync(const struct cluster_options *o);
 bool folder_mark(const struct cluster_options *o, const char *name); /* an empty file; false: errno */
 void folder_drop(const struct cluster_options *o, const char *name); /* may be missing */
+void folder_must_mark(const struct cluster_options *o, const char *name);
+void folder_write_number(const struct cluster_options *o, const char *name, uint64_t number);
+uint64_t folder_number(const struct cluster_options *o, const char *name); /* 0 if the file is missing */
+/* These include the WAL. The replica must not be open, and may be missing. */
+bool folder_replica_is_blank(const struct cluster_options *o, const char *name);
+void folder_drop_replica(const struct cluster_options *o, const char *name);
+void folder_move_replica(const struct cluster_options *o, const char *from, const char *to);
 
 /* identity.c: the files that this node keeps beside its replica, node.json and cluster.key */
 bool identity_load(struct cluster *c); /* false: this node has none yet */

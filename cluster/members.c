@@ -209,6 +209,14 @@ int members_peer_with_data(const struct cluster *c)
     return 0;
 }
 
+bool members_peer_leads(const struct cluster *c)
+{
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
+        if (p->greeted && p->hello.leads)
+            return true;
+    return false;
+}
+
 static bool all_peers_are_new(struct cluster *c)
 {
     for (unsigned i = 0; i < c->options->peer_count; i++) {

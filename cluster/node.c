@@ -357,10 +357,12 @@ static void on_tick(uv_timer_t *timer)
         link_dial_all(c);
         waiting_step(c);
         recover_step(c);
+        suspect_step(c);
     }
     expire_queue(c);
     if (!c->running) {
         members_seek(c);
+        damage_retry_log(c);
     } else {
         lease_step(c);
         members_step(c);
@@ -491,7 +493,8 @@ static void setup(struct loop *loop, void *arg)
         node_start_raft(c);
     } else {
         c->seeking = true;
-        recover_cancel(c, "the replica or the log of this node is not usable");
+        if (!c->suspect.is_kept)
+            recover_cancel(c, "the replica or the log of this node is not usable");
     }
     uv_timer_start(&c->tick, on_tick, STEP_MS, STEP_MS);
     uv_check_start(&c->check, on_check);
@@ -617,7 +620,7 @@ static void on_transferred(struct raft_transfer *req)
 void node_stop_step(struct cluster *c)
 {
     bool late = clock_mono_us() > c->stop_deadline_us;
-    bool busy = batch_is_under_way(c) || c->health.inspection == INSPECTION_RUNS;
+    bool busy = batch_is_under_way(c) || c->inspection.runs;
     if (c->stop_posted || (busy && !late))
         return;
     if (c->running && c->leader && others_can_lead(c) && !late) {

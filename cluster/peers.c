@@ -80,6 +80,7 @@ void hello_write(struct cluster *c, struct buf *b)
     buf_blob(b, PANTERA_VERSION, strlen(PANTERA_VERSION));
     health_write(&c->health, b);
     buf_u32(b, (uint32_t)meta_schema_known());
+    buf_u32(b, (uint32_t)c->copied.origin);
 }
 
 /* Reads the fields that older versions do not send. */
@@ -128,6 +129,8 @@ bool hello_read(const void *data, size_t size, struct hello *ret)
     health_read(&at, &ret->health);
     if (cursor_left(&at)) /* the first number may be lower, for the sake of a hold */
         ret->schema_known = (int)cursor_u32(&at);
+    if (cursor_left(&at))
+        ret->origin = (int)cursor_u32(&at);
     if (at.bad || id_size >= sizeof ret->cluster_id || address_size >= sizeof ret->address)
         return false;
     memcpy(ret->cluster_id, cluster_id, id_size);

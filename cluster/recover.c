@@ -42,13 +42,16 @@ enum err cluster_recover(const struct cluster_options *o, bool replace_keys, str
 {
     if (!o->listen)
         return fail(why, ERR_BAD_REQUEST, "--recover is for members of a cluster (meta.cluster.listen)");
-    if (!folder_has(o, "node.json") || !folder_has(o, META_FILE) || !folder_has(o, "raft"))
+    if (!folder_has(o, "node.json") || (!folder_has(o, META_FILE) && !folder_has(o, "resync")) ||
+        !folder_has(o, "raft"))
         return fail(why, ERR_NOT_FOUND,
                     "'%s' holds no member's data: recover on a node that has kept its folder", o->data_dir);
-    if (folder_has(o, "resync") || folder_has(o, "rejoin") || folder_has(o, META_DIVERGED))
+    if (folder_has(o, "rejoin") || folder_has(o, META_DIVERGED))
         return fail(why, ERR_CONFLICT, "the replica in '%s' is incomplete: this node was fetching another",
                     o->data_dir);
     enum err e = others_are_lost(o, why);
+    if (e == OK && folder_has(o, "resync"))
+        e = suspect_check_for_recovery(o, why);
     if (e)
         return e;
     if ((replace_keys && !folder_mark(o, "replace-keys")) || !folder_mark(o, "recover")) {
@@ -102,7 +105,7 @@ void recover_step(struct cluster *c)
     /* The command has asked only the nodes that the settings name. */
     if (node_leader(c) && members_peer_with_data(c))
         recover_cancel(c, "the cluster has a leader");
-    else
+    else if (!c->suspect.is_kept) /* otherwise suspect.c does that after an inspection */
         node_restart("to go on without the lost members");
 }
 

@@ -49,24 +49,7 @@ bool resync_marked(struct cluster *c)
 
 void resync_mark(struct cluster *c, uint64_t index)
 {
-    char path[4096];
-    folder_path(c->options, "resync", path);
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0 || dprintf(fd, "%llu\n", (unsigned long long)index) < 0 || fsync(fd) || close(fd))
-        log_fatal("cluster", "cannot write '%s': %s", path, strerror(errno));
-    folder_sync(c->options);
-}
-
-/* The entry that a copy must have, so that our log continues it. 0: not known, as for a new node. */
-static uint64_t needed_index(struct cluster *c)
-{
-    char path[4096], text[32];
-    folder_path(c->options, "resync", path);
-    FILE *f = fopen(path, "re");
-    uint64_t index = f && fgets(text, sizeof text, f) ? strtoull(text, NULL, 10) : 0;
-    if (f)
-        fclose(f);
-    return index;
+    folder_write_number(c->options, "resync", index);
 }
 
 /* --- giving --- */
@@ -244,7 +227,7 @@ static int best_giver(struct cluster *c)
 void resync_ask(struct cluster *c)
 {
     int from = best_giver(c);
-    if (!from)
+    if (!from || (c->suspect.is_kept && !c->suspect.copy_is_allowed))
         return;
     char path[4096];
     struct resync *r = calloc(1, sizeof *r);
@@ -258,7 +241,7 @@ void resync_ask(struct cluster *c)
     c->resync = r;
     struct buf b;
     buf_init(&b, 64);
-    buf_u64(&b, needed_index(c));
+    buf_u64(&b, folder_number(c->options, "resync")); /* our log continues a copy with this entry */
     peer_send(c, from, FRAME_FETCH, b.data, b.length);
     buf_free(&b);
 }
@@ -323,6 +306,8 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
         log_fatal("cluster", "cannot sync the replica's copy: %s", strerror(errno));
     c->copied.index = applied;
     c->copied.term = term;
+    recover_cancel(c, "another member has given a copy");
+    witness_copied(c, peer_find(c, from));
     identity_save(c);
     folder_drop(c->options, META_FILE "-wal");
     folder_drop(c->options, META_FILE "-shm");

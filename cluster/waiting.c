@@ -10,6 +10,12 @@ static const char *waiting_reason(struct cluster *c)
 {
     if (c->log_is_damaged)
         return "the log of this node is damaged, and only a leader can let the node join again";
+    if (c->suspect.is_outvoted)
+        return "the replica of this node was outvoted, and no member has given a copy";
+    if (c->suspect.has_failed_again)
+        return "the replica of this node still fails its inspections, and no member has given a copy";
+    if (c->suspect.is_kept)
+        return "this node inspects its replica after an error";
     if (!c->running && resync_marked(c))
         return "this node needs a copy of the replica, and no member has given one";
     if (!c->running)
@@ -21,9 +27,12 @@ static const char *waiting_advice(struct cluster *c)
 {
     if (c->running)
         return "Start the other members. If their data is lost for good, run `panterad --recover` here";
-    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++)
-        if (p->greeted && p->hello.leads)
-            return "The logs of the other nodes have the reason";
+    if (c->suspect.has_failed_again)
+        return "Repair the volume, or start a member with a good replica. If there is none, restore a backup";
+    if (c->suspect.is_kept && !c->suspect.is_outvoted)
+        return "Wait for the result";
+    if (members_peer_leads(c))
+        return "The logs of the other nodes have the reason";
     if (members_peer_with_data(c) || *c->cluster_id)
         return "Start the other members. If most are lost for good, run `panterad --recover` on one with "
                "data";

@@ -59,7 +59,7 @@ bool connection_is_damaged(sqlite3 *db)
     int code = sqlite3_extended_errcode(db), primary = code & 0xff;
 
     if (primary == SQLITE_CORRUPT || primary == SQLITE_NOTADB || code == SQLITE_IOERR_READ ||
-        code == SQLITE_IOERR_SHORT_READ)
+        code == SQLITE_IOERR_SHORT_READ || code == SQLITE_IOERR_CORRUPTFS)
         return true;
     return expects_fit && primary == SQLITE_ERROR;
 }

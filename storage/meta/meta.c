@@ -31,7 +31,8 @@ static int64_t read_state(sqlite3 *db, const char *name)
     sqlite3_bind_text(stmt, 1, name, -1, SQLITE_STATIC);
     if (sqlite3_step(stmt) == SQLITE_ROW)
         value = sqlite3_column_int64(stmt, 0);
-    sqlite3_finalize(stmt);
+    if (sqlite3_finalize(stmt) != SQLITE_OK)
+        connection_die(db, "local_state");
     return value;
 }
 

@@ -30,7 +30,7 @@ static void damage_file(const char *path)
     close(fd);
 }
 
-static void damage_rows(const char *path)
+void bad_disk_changes_rows(struct machine *m)
 {
     static const char *const changes[] = {
         "UPDATE setting SET updated_ms = updated_ms + 1", /* the next write of such a row notices */
@@ -39,6 +39,8 @@ static void damage_rows(const char *path)
         "INSERT INTO counter (name, value) VALUES (hex(randomblob(4)), 1)",
     };
     const char *change = changes[chance(sizeof changes / sizeof *changes)];
+    char path[512];
+    snprintf(path, sizeof path, "%s/" META_FILE, m->dir);
     trace("%s", change);
     replica_execute(path, change);
 }
@@ -55,8 +57,8 @@ void bad_disk_strikes(void)
 {
     char path[512];
     struct machine *m = scenario_any();
-    if (!operator_all_have_all() || meta_schema(m->cluster->writer.meta) < V0_4 ||
-        !replicas_are_equal(m->group))
+    if (!operator_all_have_all() || !operator_copies_are_confirmed() ||
+        meta_schema(m->cluster->writer.meta) < V0_4 || !replicas_are_equal(m->group))
         return;
     trace("the disk of node %d is bad", m->id);
     if (m->cluster->leader && chance(3)) {
@@ -68,7 +70,19 @@ void bad_disk_strikes(void)
     switch (chance(4)) {
     case 0: log_disk_damage(m); break;
     case 1: damage_file(path); break;
-    default: damage_rows(path);
+    default: bad_disk_changes_rows(m);
     }
     machine_start(m);
+}
+
+void bad_disk_fails_reads(uint64_t most_us)
+{
+    bool hits_all = chance(2);
+    for (struct machine *m = world.machines; m < world.machines + GROUP_NODES; m++) {
+        if (!m->wanted || (!hits_all && chance(2)))
+            continue;
+        uint64_t us = between(MS, most_us);
+        trace("node %d cannot read its replica for %llu ms", m->id, (unsigned long long)us / MS);
+        m->reads_fail_until_us = world.now_us + us;
+    }
 }

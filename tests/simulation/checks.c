@@ -133,7 +133,7 @@ static uint64_t digest_of(sqlite3 *db, const char *table)
             row = mixed(row, value, (size_t)sqlite3_column_bytes(rows, i));
             row = mixed(row, "", 1);
         }
-        sum += row; /* the order of rows does not matter */
+        sum += digest_mix(row); /* in any order; without mixing, changes of two rows can cancel out */
     }
     sqlite3_finalize(rows);
     return sum;
@@ -150,7 +150,7 @@ static bool is_whole(sqlite3 *db)
 }
 
 /* All tables but those that each node keeps for itself: local_state and the full-text index. */
-bool replicas_are_equal(int group)
+static bool replicas_are_equal_but(int group, const struct machine *left_out)
 {
     static const char tables[] =
         "SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT LIKE 'local_%' "
@@ -163,7 +163,7 @@ bool replicas_are_equal(int group)
         sqlite3 *db;
         sqlite3_stmt *names;
         size_t size = 0;
-        if (m->group != group || !m->runs)
+        if (m->group != group || !m->runs || m == left_out)
             continue;
         snprintf(path, sizeof path, "%s/" META_FILE, m->dir);
         check(sqlite3_open_v2(path, &db, SQLITE_OPEN_READONLY, NULL) == SQLITE_OK);
@@ -195,4 +195,19 @@ bool replicas_are_equal(int group)
         }
     }
     return true;
+}
+
+bool replicas_are_equal(int group)
+{
+    return replicas_are_equal_but(group, NULL);
+}
+
+struct machine *replicas_odd_one(void)
+{
+    if (replicas_are_equal(0))
+        return NULL;
+    for (struct machine *m = world.machines; m < world.machines + FOUNDERS; m++)
+        if (replicas_are_equal_but(0, m))
+            return m;
+    return NULL;
 }

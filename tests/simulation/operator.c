@@ -164,6 +164,35 @@ void operator_upgrades(struct machine *m)
     m->schema = meta_schema_newest();
 }
 
+/* --- disputes --- */
+
+bool operator_copies_are_confirmed(void)
+{
+    for (const struct machine *m = world.machines; m < world.machines + GROUP_NODES; m++)
+        if (m->wanted && (!m->cluster || m->cluster->copied.origin))
+            return false;
+    return true;
+}
+
+bool operator_sees_dispute(void)
+{
+    return leader() && *leader()->cluster->health.dispute;
+}
+
+/* The operator sides with the two equal replicas, because they have all acknowledged writes. */
+bool operator_ends_dispute(void)
+{
+    if (!operator_sees_dispute() || !operator_all_have_all() || operator_copies_are_confirmed())
+        return false;
+    struct machine *m = replicas_odd_one();
+    if (!m)
+        return false;
+    machine_end(m, KILLED);
+    machine_wipe(m);
+    machine_start(m);
+    return true;
+}
+
 /* --- a hold, and going back --- */
 
 /* From the acknowledged hold until the operator begins to finalize: the schema that must stay. Else 0. */

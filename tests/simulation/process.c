@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pantera/base/log.h"
 #include "pantera/meta/setting.h"
 #include "tests/simulation/sim.h"
 
@@ -30,12 +31,21 @@ bool machine_listens(const struct machine *m)
     return m->runs && m->cluster && m->paused_until_us <= world.now_us;
 }
 
+bool machine_serves(struct machine *m)
+{
+    world.at = m; /* its clock counts */
+    bool is_current = m->cluster && cluster_current(m->cluster);
+    world.at = NULL;
+    return is_current;
+}
+
 int machine_read(struct machine *m, const char *setting, int missing)
 {
     struct why why;
     if (!m->reader)
         m->reader = meta_reader_open(m->dir, &why);
-    check(m->reader != NULL);
+    if (!m->reader)
+        log_fatal("simulation", "%s", why.text);
     json_t *value = setting_get(m->reader, setting);
     int number = value ? (int)json_integer_value(value) : missing;
     json_decref(value);

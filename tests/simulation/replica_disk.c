@@ -12,7 +12,7 @@
 #include "storage/meta/internal.h"
 #include "tests/simulation/sim.h"
 
-enum { SECTOR = 512, CHECKPOINT_EVERY = 250 * MS };
+enum { SECTOR = 512, CHECKPOINT_EVERY = 250 * MS, BLANK_REPLICA_BYTES = 16384 };
 
 struct change { /* to a file, not synced yet */
     struct change *older, *newer;
@@ -164,6 +164,10 @@ static int file_close(sqlite3_file *base)
 
 static int file_read(sqlite3_file *f, void *ret, int size, sqlite3_int64 offset)
 {
+    const struct machine *m = file_of(f)->machine;
+    /* In half of the seeds, a node can still read a blank replica, so it waits instead of ending. */
+    if (m && m->reads_fail_until_us > world.now_us && (world.seed % 2 || offset >= BLANK_REPLICA_BYTES))
+        return chance(2) ? SQLITE_IOERR_READ : SQLITE_IOERR_CORRUPTFS;
     return file_of(f)->real->pMethods->xRead(file_of(f)->real, ret, size, offset);
 }
 

@@ -162,6 +162,11 @@ static void hold_upgrade(void)
     operator_holds(true);
 }
 
+static void fail_reads(void)
+{
+    bad_disk_fails_reads(chance(4) ? 3 * SECOND : 8 * SECOND);
+}
+
 static void some_fault(void *arg)
 {
     static void (*const faults[])(void) = { crash,
@@ -178,6 +183,7 @@ static void some_fault(void *arg)
                                             operator_replaces_a_disk,
                                             jump_clock,
                                             hold_upgrade,
+                                            fail_reads,
                                             writer_stalls,
                                             writer_stalls };
     if (world.now_us > FAULTS_FOR)
@@ -259,6 +265,7 @@ static void heal(void)
     for (unsigned i = 0; i < SIM_NODES; i++) {
         world.machines[i].paused_until_us = 0;
         world.machines[i].writer_stall_us = 0;
+        world.machines[i].reads_fail_until_us = 0;
         if (world.machines[i].log)
             log_disk_delay(&world.machines[i], 600);
         if (world.machines[i].wanted)
@@ -310,20 +317,27 @@ bool scenario_run(uint64_t seed, const char *dir)
     run_until(FAULTS_FOR + 5 * SECOND);
     heal();
     clients_look();
-    while (!*world.violation && !healed() && world.now_us < FAULTS_FOR + HEALS_WITHIN)
+    while (!*world.violation && !healed() && world.now_us < FAULTS_FOR + HEALS_WITHIN) {
+        if (scenario.bad_disks)
+            operator_ends_dispute();
         run_until(world.now_us + 100 * MS);
+    }
     if (!healed() && !*world.violation)
         describe();
     if (!healed())
         violated("the cluster does not work, %d s after the last fault", HEALS_WITHIN / SECOND);
     world.quiet = true;
     while (scenario.bad_disks && !*world.violation && !repaired() &&
-           world.now_us < FAULTS_FOR + REPAIRED_WITHIN)
+           world.now_us < FAULTS_FOR + REPAIRED_WITHIN) {
+        operator_ends_dispute();
         run_until(world.now_us + SECOND);
+    }
     if (!*world.violation)
         clients_check_speed();
     if (!*world.violation && !scenario.bad_disks && !scenario.groups && chance(2))
         writer_check_stalls();
+    if (!*world.violation && scenario.bad_disks)
+        disasters_strike();
     run_until(world.now_us + QUIET);
     for (int group = 0; group < SIM_GROUPS && !*world.violation; group++)
         if (!replicas_are_equal(group))

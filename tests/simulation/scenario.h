@@ -27,6 +27,9 @@ struct machine *scenario_any(void); /* one that is wanted as a member */
 void operator_begins(void);
 bool operator_satisfied(void); /* the members are those that are wanted */
 bool operator_all_have_all(void);
+bool operator_copies_are_confirmed(void);
+bool operator_sees_dispute(void);
+bool operator_ends_dispute(void); /* false: there is none that needs the operator */
 void operator_hands_over(void);
 void operator_resizes(void);
 void operator_replaces_a_disk(void);
@@ -39,6 +42,11 @@ int meta_schema_newest(void); /* of this build; nodes may have older versions */
 
 /* bad_disk.c */
 void bad_disk_strikes(void);
+void bad_disk_changes_rows(struct machine *m); /* while it does not run */
+void bad_disk_fails_reads(uint64_t most_us);   /* on any set of machines */
+
+/* disasters.c */
+void disasters_strike(void);
 
 /* groups.c */
 void groups_keep_moving(void *arg);

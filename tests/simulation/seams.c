@@ -254,7 +254,8 @@ void log_fatal(const char *logger, const char *fmt, ...)
         fprintf(stderr, "%s: %s\n", logger, text);
         abort();
     }
-    violated("node %d ends: %s: %s", world.at->id, logger, text);
+    if (world.at->reads_fail_until_us <= world.now_us)
+        violated("node %d ends: %s: %s", world.at->id, logger, text);
     process_ends(text);
 }
 

@@ -41,9 +41,10 @@ struct machine {
     struct meta_reader *reader;
     uv_check_t *check;
     uv_prepare_t *prepare;
-    uint64_t paused_until_us; /* SIGSTOP */
-    uint64_t writer_stall_us; /* for the next job of its writer */
-    uint64_t led_term;        /* the last term in which it became the leader */
+    uint64_t paused_until_us;     /* SIGSTOP */
+    uint64_t writer_stall_us;     /* for the next job of its writer */
+    uint64_t reads_fail_until_us; /* those of SQLite */
+    uint64_t led_term;            /* the last term in which it became the leader */
     uint64_t starts, ends;
 };
 
@@ -87,6 +88,7 @@ bool in_process(struct machine *m, void (*run)(void *arg), void *arg, bool turn)
 uint64_t machine_mono_us(const struct machine *m);
 struct machine *machine_of(int id);
 bool machine_listens(const struct machine *m);
+bool machine_serves(struct machine *m);
 int machine_read(struct machine *m, const char *setting, int missing); /* a number from its replica */
 /* Copies the data folder of a machine whose process has ended, and puts the last copy back. */
 void machine_back_up(struct machine *m);
@@ -127,7 +129,8 @@ void clients_check_speed(void);
 const bool *clients_write(struct machine *m); /* one write; the flag is set when it is acknowledged */
 bool clients_satisfied(void); /* a write and a read have succeeded on each running node since then */
 void check_note_vote(const struct machine *m, raft_term term, raft_id candidate);
-void check_turn(struct machine *m); /* after each turn of a node */
-bool replicas_are_equal(int group); /* and whole, with the same history and members */
+void check_turn(struct machine *m);     /* after each turn of a node */
+bool replicas_are_equal(int group);     /* and whole, with the same history and members */
+struct machine *replicas_odd_one(void); /* the founder that differs from two equal ones, or NULL */
 
 #endif

@@ -4,7 +4,8 @@
 #include "storage/meta/internal.h"
 #include "tests/simulation/scenario.h"
 
-enum { WAKE_UP_MAX = 150, SLOW_WRITE = 3 * SECOND, HANGING_WRITE = 14 * SECOND, HANDED_OVER = 9 * SECOND };
+enum { WAKE_UP_MAX = 150, SLOW_WRITE = 3 * SECOND, HANGING_WRITE = 14 * SECOND };
+enum { HANDED_OVER = 10 * SECOND };  /* the successor can lose its first election */
 enum { DEBT_FORGIVEN = 6 * SECOND }; /* a member that was slow under the last fault has a lease again */
 
 /* --- the thread --- */
@@ -44,7 +45,11 @@ void __wrap_wal_begin(struct connection *c)
 {
     if (!world.is_in_writer)
         violated("node %d writes to its replica on the loop", world.at->id);
+    /* A process must not end in here, because all simulated processes share the mutex. */
+    uint64_t reads_fail_until_us = world.at->reads_fail_until_us;
+    world.at->reads_fail_until_us = 0;
     __real_wal_begin(c);
+    world.at->reads_fail_until_us = reads_fail_until_us;
 }
 
 /* --- a fault --- */
@@ -58,18 +63,10 @@ void writer_stalls(void)
 
 /* --- checks of a healthy cluster --- */
 
-static bool serves_reads(struct machine *m)
-{
-    world.at = m; /* its clock counts */
-    bool is_current = cluster_current(m->cluster);
-    world.at = NULL;
-    return is_current;
-}
-
 static struct machine *member_find(bool leads)
 {
     for (struct machine *m = world.machines; m < world.machines + GROUP_NODES; m++)
-        if (m->wanted && m->cluster && m->cluster->leader == leads && serves_reads(m))
+        if (m->wanted && m->cluster && m->cluster->leader == leads && machine_serves(m))
             return m;
     return NULL;
 }
@@ -84,7 +81,7 @@ static void check_slow_write(struct machine *leader)
     while (world.now_us < end_us && !*world.violation) {
         run_until(world.now_us + (uint64_t)10 * MS);
         for (struct machine *m = world.machines; m < world.machines + GROUP_NODES; m++)
-            if (m->wanted && (!serves_reads(m) || m->cluster->raft.current_term != term))
+            if (m->wanted && (!machine_serves(m) || m->cluster->raft.current_term != term))
                 violated("node %d loses its lease or its leader during a slow write", m->id);
     }
     if (!*is_acknowledged)
@@ -104,7 +101,7 @@ static void check_hanging_write(struct machine *leader)
     if (leader->cluster->leader || !*is_acknowledged)
         violated("writes wait for node %d, whose writer hangs", leader->id);
     run_until(end_us);
-    if (!serves_reads(leader))
+    if (!machine_serves(leader))
         violated("node %d does not return after its writer has hung", leader->id);
 }
 

@@ -6,6 +6,8 @@ import os
 import sqlite3
 import time
 
+from pantera import wait_until
+
 
 def rows(node):
     """{table: digest of its rows} of a node's replica. What is each node's own is left out."""
@@ -60,3 +62,9 @@ def change_root_page(node, name, change):
 
 def was_replaced(node):
     return os.path.exists(f"{node.data}/replica.diverged.db")
+
+
+def wait_for_witnesses(cluster):
+    """A copy can outvote a damaged replica only after a comparison has confirmed it."""
+    wait_until("confirmed copies",
+               lambda: not any(os.path.exists(f"{node.data}/copied-from") for node in cluster.nodes), 90)

@@ -8,7 +8,7 @@ import pytest
 from command_line import FAILED, Cli
 from pantera import Client, Patient, figure_of, wait_until
 from register import ask
-from replicas import change_replica, change_root_page, check_replicas, was_replaced
+from replicas import change_replica, change_root_page, check_replicas, wait_for_witnesses, was_replaced
 
 LONG = pytest.mark.long
 
@@ -25,6 +25,7 @@ def fixture_admin(cluster):
     for name in ("kept", "other", "blocked"):
         admin.put(f"/files/{name}", name.encode())
     admin.must("POST", "/blocks", {"digest": hashlib.sha256(b"blocked").hexdigest(), "reason": "malware"})
+    wait_for_witnesses(cluster)
     return admin
 
 

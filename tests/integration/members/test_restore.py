@@ -9,7 +9,7 @@ import pytest
 
 from command_line import Cli
 from pantera import PASSWORD, USER, Client, Patient, binary, figure_of, wait_until
-from membership import members
+from membership import members, recover
 
 
 def stop_all(nodes):
@@ -149,12 +149,6 @@ def test_a_copy_needs_no_leader(cluster):
     assert {"before", "after"} <= roles(behind) & roles(other)
 
 
-def recover(node, *options):
-    path = os.path.join(node.dir, "pantera.yml")
-    return subprocess.run([binary(), "-f", path, "--recover", *options], capture_output=True, text=True,
-                          check=False, timeout=60)
-
-
 def test_two_of_three_lost(cluster):
     """The last member goes on alone with all that was acknowledged. A lost one may return with an empty
     folder, or with its old one: it does not serve what it had."""
@@ -208,8 +202,8 @@ def test_recover_by_command(cluster):
     assert {"kept", "alone"} <= roles(lost[0]) & roles(lost[1])
 
 
-@pytest.mark.parametrize("way", ["api", pytest.param("running", marks=pytest.mark.long),
-                                 pytest.param("stopped", marks=pytest.mark.long)])
+@pytest.mark.parametrize("way", ["stopped", pytest.param("running", marks=pytest.mark.long),
+                                 pytest.param("api", marks=pytest.mark.long)])
 def test_recovery_beside_empty_nodes(make_cluster, tmp_path, way):
     """A supervisor starts the lost members again at once. One of them has the id that founds clusters."""
     cluster = make_cluster(config={"cluster": {"wait_ms": 500}})

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Keeps a replica that has failed until its replacement has arrived. The files wait in the folder "suspect",
+ * and the node runs without raft on a blank replica. It leaves that state in one of two ways:
+ *
+ *   the suspect passes an inspection → the error has passed, and the node starts over on its own replica
+ *   a copy arrives (resync.c)        → the suspect becomes ASIDE_FILE
+ *
+ * The node prefers its own replica, because that is one more witness (witness.c). Only an operator's recovery
+ * brings an outvoted replica back. Files move only at a start, and a crash may interrupt each move. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/internal.h"
+#include "pantera/base/clock.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/scrub.h"
+
+#define SUSPECT_FOLDER "suspect"
+#define SUSPECT_FILE SUSPECT_FOLDER "/" META_FILE
+#define FAILED_MARKER "damaged-replica"
+#define OUTVOTED_MARKER "outvoted-replica"
+#define PASSED_MARKER "readable-replica"
+#define RETURNS_FILE "replica-returns" /* how often the node has gone back to this replica */
+
+#define FORGET_RETURNS_US (24ULL * 3600 * 1000 * 1000)
+enum {
+    HEAD_START_US = 5000000, /* of the preferred way */
+    PAUSE_LEAST_US = 1000000,
+    PAUSE_IN_INSPECTIONS = 10,
+    RETURNS_UNTIL_DISTRUST = 3, /* inspections miss some damage, such as a lost column */
+};
+
+/* --- the order --- */
+
+void suspect_on_failure(const char *dir)
+{
+    const struct cluster_options o = { .data_dir = dir };
+
+    if (folder_has(&o, SUSPECT_FILE))
+        log_fatal("cluster",
+                  "even new files in '%s' cannot be read: repair the volume. The replica is kept, and the "
+                  "next start tries it again",
+                  dir);
+    folder_must_mark(&o, FAILED_MARKER);
+    node_restart("to inspect the replica, or to fetch a copy");
+}
+
+void suspect_outvoted(struct cluster *c)
+{
+    folder_must_mark(c->options, OUTVOTED_MARKER);
+    suspect_on_failure(c->options->data_dir);
+}
+
+/* --- at the start --- */
+
+/* The log continues any copy that is not older than the last one. */
+static uint64_t oldest_useful_index(const struct cluster *c)
+{
+    return c->copied.index ? c->copied.index : 1;
+}
+
+/* Release 0.4.0 renamed a replica to ASIDE_FILE before it had a copy. */
+static bool was_set_aside_early(const struct cluster_options *o)
+{
+    return folder_has(o, "resync") && !folder_has(o, SUSPECT_FILE) && folder_replica_is_blank(o, META_FILE) &&
+           folder_has(o, ASIDE_FILE);
+}
+
+static void suspect_move_in(struct cluster *c, const char *name)
+{
+    char path[4096];
+
+    folder_path(c->options, SUSPECT_FOLDER, path);
+    if (mkdir(path, 0700) != 0 && errno != EEXIST)
+        log_fatal("cluster", "cannot make '%s': %s", path, strerror(errno));
+    if (!folder_has(c->options, SUSPECT_FILE))
+        folder_move_replica(c->options, name, SUSPECT_FILE);
+}
+
+static void suspect_move_out(struct cluster *c, const char *name)
+{
+    char path[4096];
+
+    folder_move_replica(c->options, SUSPECT_FILE, name);
+    folder_path(c->options, SUSPECT_FOLDER, path);
+    (void)rmdir(path); /* a folder without the replica means nothing */
+}
+
+static void failed_replica_remove(struct cluster *c)
+{
+    if (identity_load(c) && !resync_marked(c)) {
+        suspect_move_in(c, META_FILE);
+        resync_mark(c, oldest_useful_index(c));
+    } else if (folder_replica_is_blank(c->options, META_FILE)) {
+        folder_drop_replica(c->options, META_FILE);
+    } else { /* no log continues it */
+        folder_move_replica(c->options, META_FILE, ASIDE_FILE);
+    }
+    folder_drop(c->options, FAILED_MARKER);
+    folder_sync(c->options);
+}
+
+static void wait_begin(struct cluster *c)
+{
+    struct suspect *s = &c->suspect;
+
+    folder_drop_replica(c->options, META_FILE);
+    s->is_kept = true;
+    s->is_outvoted = folder_has(c->options, OUTVOTED_MARKER);
+    s->copy_is_allowed = s->is_outvoted || s->returns >= RETURNS_UNTIL_DISTRUST;
+    if (s->copy_is_allowed)
+        s->inspect_at_us = clock_mono_us() + HEAD_START_US;
+    log_warn("cluster",
+             "the replica is kept in '%s/" SUSPECT_FOLDER "' until it is usable or a copy has arrived",
+             c->options->data_dir);
+}
+
+void suspect_begin(struct cluster *c)
+{
+    const struct cluster_options *o = c->options;
+
+    if (was_set_aside_early(o) && identity_load(c) && folder_number(o, "resync") == oldest_useful_index(c)) {
+        folder_write_number(o, RETURNS_FILE, RETURNS_UNTIL_DISTRUST); /* it may have been outvoted */
+        suspect_move_in(c, ASIDE_FILE);
+    }
+    if (folder_has(o, FAILED_MARKER))
+        failed_replica_remove(c);
+    if (c->alone && folder_has(o, SUSPECT_FILE) && resync_marked(c)) /* no copy can come */
+        folder_must_mark(o, PASSED_MARKER);
+    if (folder_has(o, PASSED_MARKER)) {
+        suspect_move_out(c, META_FILE);
+        folder_drop(o, "resync");
+        folder_drop(o, PASSED_MARKER);
+        folder_sync(o);
+    } else if (folder_has(o, SUSPECT_FILE) && !resync_marked(c)) {
+        folder_drop(o, RETURNS_FILE);
+        suspect_move_out(c, ASIDE_FILE);
+    }
+    c->suspect.returns = folder_number(o, RETURNS_FILE);
+    if (folder_has(o, SUSPECT_FILE))
+        wait_begin(c);
+    else
+        folder_drop(o, OUTVOTED_MARKER);
+}
+
+/* --- trying it again --- */
+
+static bool inspection_goes_on(void *canceled)
+{
+    return !atomic_load((atomic_bool *)canceled);
+}
+
+static enum err suspect_inspect(const struct cluster_options *o, atomic_bool *canceled, struct why *why)
+{
+    char dir[4096];
+
+    folder_path(o, SUSPECT_FOLDER, dir);
+    return meta_inspect_replica(dir, inspection_goes_on, canceled, why);
+}
+
+enum err suspect_check_for_recovery(const struct cluster_options *o, struct why *why)
+{
+    atomic_bool canceled = false;
+
+    if (folder_has(o, SUSPECT_FILE))
+        return suspect_inspect(o, &canceled, why);
+    if (was_set_aside_early(o)) /* the next start inspects it */
+        return OK;
+    return fail(why, ERR_CONFLICT, "the replica in '%s' is incomplete: this node was fetching another",
+                o->data_dir);
+}
+
+static void inspection_run(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, inspection.work);
+
+    c->inspection.err = suspect_inspect(c->options, &c->inspection.canceled, &c->inspection.why);
+}
+
+static void inspection_done(struct work *work)
+{
+    struct cluster *c = container_of(work, struct cluster, inspection.work);
+    struct suspect *s = &c->suspect;
+    uint64_t now = clock_mono_us();
+
+    c->inspection.runs = false;
+    if (c->stopping)
+        return;
+    if (c->inspection.err == OK) {
+        folder_write_number(c->options, RETURNS_FILE, s->returns + 1);
+        folder_must_mark(c->options, PASSED_MARKER);
+        node_restart("on the node's own replica, which has passed an inspection");
+    }
+    recover_cancel(c, c->inspection.why.text);
+    s->inspect_at_us = now + PAUSE_LEAST_US + PAUSE_IN_INSPECTIONS * (now - c->inspection.began_us);
+    s->has_failed_again = true;
+}
+
+void suspect_step(struct cluster *c)
+{
+    struct suspect *s = &c->suspect;
+    uint64_t now = clock_mono_us();
+
+    if (c->running && s->returns && now - c->started_us > FORGET_RETURNS_US) {
+        folder_drop(c->options, RETURNS_FILE);
+        s->returns = 0;
+    }
+    if (s->has_failed_again && now - c->started_us > HEAD_START_US)
+        s->copy_is_allowed = true;
+    if (!s->is_kept || c->stopping || c->inspection.runs || resync_receives(c) || now < s->inspect_at_us)
+        return;
+    if (!s->is_outvoted || folder_has(c->options, "recover"))
+        inspection_submit(c, inspection_run, inspection_done);
+}

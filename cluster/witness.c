@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Counts independent replicas. A copy has every wrong row of its origin, so the two are one witness against a
+ * third member. The copy becomes a witness of its own after a whole round of comparing has confirmed it
+ * (compare.c). Until then, the node keeps its origin in a file, and tells it in HELLO. */
+#include "cluster/internal.h"
+#include "pantera/base/log.h"
+
+#define ORIGIN_FILE "copied-from"
+
+void witness_begin(struct cluster *c)
+{
+    c->copied.origin = (int)folder_number(c->options, ORIGIN_FILE);
+}
+
+int witness_origin(const struct cluster *c, const struct peer *p)
+{
+    return p->id == c->options->id ? c->copied.origin : p->hello.origin;
+}
+
+static int witness_of(const struct cluster *c, const struct peer *p)
+{
+    return witness_origin(c, p) ? witness_origin(c, p) : p->id;
+}
+
+void witness_copied(struct cluster *c, const struct peer *giver)
+{
+    folder_write_number(c->options, ORIGIN_FILE, (uint64_t)witness_of(c, giver));
+}
+
+void witness_confirmed(struct cluster *c)
+{
+    if (!c->copied.origin)
+        return;
+    log_info("cluster", "a comparison has confirmed this node's copy of the replica");
+    folder_drop(c->options, ORIGIN_FILE);
+    c->copied.origin = 0;
+    link_greet_all(c);
+}
+
+void witnesses_add(struct witnesses *w, const struct cluster *c, const struct peer *p)
+{
+    int id = witness_of(c, p);
+
+    w->members++;
+    for (unsigned i = 0; i < w->count; i++)
+        if (w->ids[i] == id)
+            return;
+    w->ids[w->count++] = id;
+}
+
+bool witnesses_outvote(const struct witnesses *w, struct cluster *c, int id)
+{
+    unsigned votes = health_of(c, id)->outvoted ? w->members : w->count;
+
+    return 2 * votes > voters_count(c);
+}
