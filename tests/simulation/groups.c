@@ -47,7 +47,8 @@ enum err __wrap_op_setting_put(struct txn *t, const json_t *args, json_t **ret_r
 static bool ask(struct machine *m, const char *name, int missing, int *ret)
 {
     world.at = m; /* its clock counts */
-    bool current = machine_listens(m) && cluster_current(m->cluster);
+    bool can_read = m->reads_fail_until_us <= world.now_us; /* the process cannot end in this function */
+    bool current = can_read && machine_listens(m) && cluster_current(m->cluster);
     if (current)
         *ret = machine_read(m, name, missing);
     world.at = NULL;
