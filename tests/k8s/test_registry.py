@@ -38,8 +38,8 @@ def test_lost_volume(registry):
     with Load(registry):
         kubectl("delete", "pvc", claim, "--wait=false")
         kubectl("delete", "pod", f"{NAME}-2")
-        kubectl("wait", "--for=jsonpath={.status.phase}=Bound", f"pvc/{claim}", "--timeout=60s")
-        kubectl("rollout", "status", f"statefulset/{NAME}", "--timeout=180s")
+        kubectl("wait", "--for=create", f"pod/{NAME}-2", "--timeout=60s")
+        kubectl("wait", "--for=condition=Ready", f"pod/{NAME}-2", "--timeout=180s")
         wait_until("three voters", lambda: registry.voters() == [1, 2, 3])
 
 

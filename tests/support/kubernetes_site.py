@@ -135,4 +135,9 @@ class Registry:
         return json.loads(self.pantera("cluster", "status", "--json", pod=pod))
 
     def voters(self, pod=1):
-        return sorted(m["id"] for m in self.status(pod)["members"] if m["role"] == "voter" and m["reachable"])
+        """Empty while the pod's node does not serve."""
+        text = kubectl("exec", f"{self.name}-{pod}", "--", "pantera", "cluster", "status", "--json",
+                       check=False)
+        status = json.loads(text or "{}")
+        members = status["members"] if status.get("current") else []
+        return sorted(m["id"] for m in members if m["role"] == "voter" and m["reachable"])
