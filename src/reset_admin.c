@@ -28,6 +28,7 @@ struct reset_order {
     struct stat replica;
     const char *name;
     bool creates;
+    int64_t version; /* of the user's password */
     char password[2 * PASSWORD_BYTES + 1];
     int fd;
     size_t size;
@@ -43,8 +44,10 @@ static enum err admin_choose(struct reset_order *o, struct meta_reader *reader, 
         o->name = json_string_value(json_array_get(admins, 0));
     if (!o->name)
         o->name = o->config->user_name ? o->config->user_name : "admin";
-    if (json_has_text(admins, o->name))
+    if (json_has_text(admins, o->name) && user_get(reader, &o->arena, o->name, &user, NULL) == OK) {
+        o->version = user.version;
         return OK;
+    }
     if (json_array_size(admins))
         return fail(why, ERR_NOT_FOUND, "'%.60s' is not a local administrator; name one of %s", o->name,
                     json_text(&o->arena, json_incref(admins)));
@@ -86,7 +89,9 @@ static enum err order_write(struct reset_order *o, struct why *why)
     random_hex(o->password, PASSWORD_BYTES);
     if (password_hash_now(o->password, hash) != OK)
         return fail(why, ERR_UNAVAILABLE, "there is not enough memory to hash a password");
-    json_t *order = json_pack("{s:s, s:s, s:b}", "name", o->name, "password", hash, "creates", o->creates);
+    json_t *order =
+        json_pack("{s:s, s:s, s:b, s:I, s:I}", "name", o->name, "password", hash, "creates", o->creates,
+                  "version", (json_int_t)o->version, "ordered_ms", (json_int_t)clock_wall_ms());
     const char *line = arena_printf(&o->arena, "%s\n", json_text(&o->arena, order));
     o->size = strlen(line);
     o->fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

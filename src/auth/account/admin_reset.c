@@ -16,6 +16,7 @@
 
 #include "pantera/base/json.h"
 #include "pantera/base/log.h"
+#include "pantera/meta/accounts/user.h"
 
 #define CREATED_ROLE "recovered-admin"
 
@@ -141,6 +142,20 @@ static void on_role_created(struct periodic_run *run)
         password_set(run);
 }
 
+/* An order can wait for weeks on a stopped node, and must not undo a password that was set meanwhile. The
+ * version alone does not tell, because the command may have read an old replica. */
+static bool order_is_outdated(const struct admin_reset *r)
+{
+    struct user user;
+
+    if (user_get(r->run->worker->reader, &r->run->arena, json_get_text(r->order, "name"), &user, NULL) != OK)
+        return false;
+    if (user.password && strcmp(user.password, json_get_text(r->order, "password")) == 0)
+        return false; /* this order was interrupted */
+    return user.version != json_integer_value(json_object_get(r->order, "version")) &&
+           user.epoch_ms > json_integer_value(json_object_get(r->order, "ordered_ms"));
+}
+
 static void on_order_read(struct work *work)
 {
     struct admin_reset *r = container_of(work, struct admin_reset, work);
@@ -148,6 +163,11 @@ static void on_order_read(struct work *work)
     json_in(&r->run->arena, r->order);
     if (!json_string_at(r->order, "password"))
         periodic_done(r->run);
+    else if (!cluster_current(r->run->worker->cluster))
+        periodic_skip(r->run);
+    else if (order_is_outdated(r))
+        reset_end(r->run, fail(&r->run->proposal.why, ERR_CONFLICT,
+                               "ignored, because the user has a newer password"));
     else if (json_flag_at(r->order, "creates")) /* The role `admin` may be gone, or may grant less. */
         step_propose(r->run, "role.put",
                      json_pack("{s:s, s:{s:[s]}, s:b, s:b, s:b}", "name", CREATED_ROLE, "permissions", "*",

@@ -5,6 +5,8 @@ import pathlib
 import subprocess
 import time
 
+import pytest
+
 from pantera import PASSWORD, USER, Client, binary, wait_until
 from people import Person, new_token
 from replicas import change_replica
@@ -67,3 +69,15 @@ def test_a_registry_without_a_local_administrator_gets_one(make_node):
     change_replica(node, "UPDATE user SET provider = 'okta', password = NULL")
     assert "a valid name that no user has" in reset(node, USER, code=1)
     Client(node).login("rescue", reset(node, "rescue")).must("GET", "/jobs")
+
+
+@pytest.mark.long
+def test_a_waiting_order_replaces_only_older_passwords(cluster):
+    leader = cluster.leader()
+    away = cluster.others(leader)[0]
+    for first, second in ((leader, away), (away, leader)):
+        away.stop()
+        older, newer = reset(first), reset(second)
+        away.start()
+        wait_until("the answer", lambda: not pathlib.Path(away.data, "reset-admin").exists())
+        assert signs_in(leader, USER, newer) and not signs_in(leader, USER, older)
