@@ -57,6 +57,16 @@ void folder_drop(const struct cluster_options *o, const char *name)
         log_fatal("cluster", "cannot remove '%s': %s", path, strerror(errno));
 }
 
+void folder_rename(const struct cluster_options *o, const char *from, const char *to)
+{
+    char source[4096], target[4096];
+    folder_path(o, from, source);
+    folder_path(o, to, target);
+    if (rename(source, target) && errno != ENOENT)
+        log_fatal("cluster", "cannot rename '%s': %s", source, strerror(errno));
+    folder_sync(o);
+}
+
 void folder_must_mark(const struct cluster_options *o, const char *name)
 {
     if (!folder_mark(o, name))

@@ -30,6 +30,7 @@
 
 #include "cluster/internal.h"
 #include "pantera/base/clock.h"
+#include "pantera/base/json.h"
 #include "pantera/base/log.h"
 
 enum { VOTE_WARN_EVERY_S = 10 };
@@ -67,12 +68,29 @@ void history_drop_log(const struct cluster *c)
         closedir(dir);
 }
 
+bool history_has_left(const struct cluster_options *o)
+{
+    if (!folder_has(o, LEFT_FILE) || folder_has(o, "node.json"))
+        return false;
+    return folder_has(o, ASIDE_FILE) || !folder_replica_is_blank(o, META_FILE); /* new_log.c moves it back */
+}
+
+/* HELLO tells this name, so that empty nodes found no new cluster beside the last replica of the old one. */
+static void former_cluster_recall(struct cluster *c)
+{
+    char path[4096];
+    folder_path(c->options, LEFT_FILE, path);
+    json_t *node = json_load_file(path, 0, NULL);
+    snprintf(c->cluster_id, sizeof c->cluster_id, "%s", json_get_text(node, "cluster_id"));
+    json_decref(node);
+}
+
 /* Runs before the replica is opened. After a crash all steps are repeated, so the
  * marker is removed last. */
 void history_begin(struct cluster *c)
 {
     if (folder_has(c->options, "rejoin")) {
-        folder_drop(c->options, "node.json");
+        folder_rename(c->options, "node.json", LEFT_FILE);
         folder_move_replica(c->options, META_FILE, ASIDE_FILE);
         history_drop_log(c);
         folder_drop(c->options, "resync");
@@ -83,6 +101,10 @@ void history_begin(struct cluster *c)
                  "cluster does not have; delete it when nobody misses any",
                  c->options->data_dir);
     }
+    if (history_has_left(c->options))
+        former_cluster_recall(c);
+    else if (folder_has(c->options, "node.json"))
+        folder_drop(c->options, LEFT_FILE);
     c->diverged = !c->alone && folder_has(c->options, META_DIVERGED);
 }
 

@@ -431,8 +431,10 @@ void admission_record(struct cluster *c, bool add, int id, const char *address, 
 
 /* history.c: does this node's data belong to the cluster's history? */
 #define ASIDE_FILE "replica.diverged.db"
+#define LEFT_FILE "node.left.json" /* the former node.json, until a copy has replaced ASIDE_FILE */
 void history_begin(struct cluster *c);
-void history_drop_log(const struct cluster *c); /* deletes raft's files */
+bool history_has_left(const struct cluster_options *o); /* to join again, and has no copy yet */
+void history_drop_log(const struct cluster *c);         /* deletes raft's files */
 void history_diverged(struct cluster *c, const char *reason) __attribute__((noreturn));
 void history_greeted(struct cluster *c, const struct hello *h); /* before any other frame of the peer */
 bool history_log_is_behind(struct cluster *c);                  /* it ends before the replica's last entry */
@@ -513,6 +515,8 @@ void witness_confirmed(struct cluster *c);
 void witnesses_add(struct witnesses *w, const struct cluster *c, const struct peer *p);
 /* Copies count only against a member that is outvoted already. */
 bool witnesses_outvote(const struct witnesses *w, struct cluster *c, int id);
+/* Do two other members run with independent replicas, and without a dispute? */
+bool witnesses_vouch_for_copy(const struct cluster *c);
 
 /* waiting.c */
 void waiting_step(struct cluster *c);
@@ -532,7 +536,8 @@ void folder_path(const struct cluster_options *o, const char *name, char ret[409
 bool folder_has(const struct cluster_options *o, const char *name);
 void folder_sync(const struct cluster_options *o);
 bool folder_mark(const struct cluster_options *o, const char *name); /* an empty file; false: errno */
-void folder_drop(const struct cluster_options *o, const char *name); /* may be missing */
+void folder_rename(const struct cluster_options *o, const char *from, const char *to); /* if it exists */
+void folder_drop(const struct cluster_options *o, const char *name);                   /* may be missing */
 void folder_must_mark(const struct cluster_options *o, const char *name);
 void folder_write_number(const struct cluster_options *o, const char *name, uint64_t number);
 uint64_t folder_number(const struct cluster_options *o, const char *name); /* 0 if the file is missing */
@@ -548,6 +553,10 @@ void identity_new(struct cluster *c);   /* of a new cluster, which this node fou
 void identity_found(struct cluster *c); /* this node founds the log of its cluster again */
 void identity_read_keys(struct cluster *c, const char *name);
 void identity_write(struct cluster *c, const char *name, const char *text); /* durable and at once */
+
+/* new_log.c */
+bool new_log_is_needed(const struct cluster_options *o); /* for a recovery on this folder */
+void new_log_if_asked(struct cluster *c);                /* before the replica is opened */
 
 /* outbox.c */
 struct entry;

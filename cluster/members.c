@@ -241,7 +241,8 @@ void members_seek(struct cluster *c)
         resync_ask(c);
     } else if (member) {
         ask_to_join(c, true);
-    } else if (!resync_marked(c) && !c->log_is_damaged && all_peers_are_new(c)) {
+    } else if (!resync_marked(c) && !c->log_is_damaged && all_peers_are_new(c) &&
+               !history_has_left(c->options)) {
         identity_new(c);
         c->seeking = false;
         c->joined = true;

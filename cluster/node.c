@@ -473,6 +473,7 @@ static void setup(struct loop *loop, void *arg)
     restore_if_asked(c);
     history_begin(c);
     damage_begin(c);
+    new_log_if_asked(c);
     compare_open(c);
     writer_open(c);
     c->reader = meta_reader_open(c->options->data_dir, &c->start_why);
@@ -494,7 +495,8 @@ static void setup(struct loop *loop, void *arg)
     } else {
         c->seeking = true;
         if (!c->suspect.is_kept)
-            recover_cancel(c, "the replica or the log of this node is not usable");
+            recover_cancel(c,
+                           "the replica or the log of this node is not usable; see docs/operate/recovery.md");
     }
     uv_timer_start(&c->tick, on_tick, STEP_MS, STEP_MS);
     uv_check_start(&c->check, on_check);

@@ -42,15 +42,13 @@ enum err cluster_recover(const struct cluster_options *o, bool replace_keys, str
 {
     if (!o->listen)
         return fail(why, ERR_BAD_REQUEST, "--recover is for members of a cluster (meta.cluster.listen)");
-    if (!folder_has(o, "node.json") || (!folder_has(o, META_FILE) && !folder_has(o, "resync")) ||
-        !folder_has(o, "raft"))
+    bool has_log = folder_has(o, "node.json") && folder_has(o, "raft") &&
+                   (folder_has(o, META_FILE) || folder_has(o, "resync"));
+    if (!has_log && !new_log_is_needed(o))
         return fail(why, ERR_NOT_FOUND,
                     "'%s' holds no member's data: recover on a node that has kept its folder", o->data_dir);
-    if (folder_has(o, "rejoin") || folder_has(o, META_DIVERGED))
-        return fail(why, ERR_CONFLICT, "the replica in '%s' is incomplete: this node was fetching another",
-                    o->data_dir);
     enum err e = others_are_lost(o, why);
-    if (e == OK && folder_has(o, "resync"))
+    if (e == OK && folder_has(o, "resync") && !new_log_is_needed(o))
         e = suspect_check_for_recovery(o, why);
     if (e)
         return e;

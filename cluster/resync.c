@@ -23,6 +23,7 @@ enum {
     WRITEBACK = 8 << 20,
     ASK_AGAIN_MS = 5000,
     REFUSED_MS = 500,
+    GREETINGS_MS = 2000,             /* after a start, until all running members have connected */
     ROOM_TO_GIVE = 2 * DISK_RESERVE, /* the WAL grows while a copy is read */
 };
 
@@ -224,10 +225,18 @@ static int best_giver(struct cluster *c)
     return best;
 }
 
+/* A member that has only fallen behind the log may hold the last good rows. */
+static bool old_replica_is_needed(const struct cluster *c)
+{
+    return !witnesses_vouch_for_copy(c) && !folder_replica_is_blank(c->options, META_FILE);
+}
+
 void resync_ask(struct cluster *c)
 {
     int from = best_giver(c);
     if (!from || (c->suspect.is_kept && !c->suspect.copy_is_allowed))
+        return;
+    if (clock_mono_us() - c->started_us < GREETINGS_MS * 1000 && old_replica_is_needed(c))
         return;
     char path[4096];
     struct resync *r = calloc(1, sizeof *r);
@@ -287,6 +296,15 @@ bool resync_data(struct cluster *c, int from, const void *data, size_t size)
     return true;
 }
 
+static void old_replica_keep(struct cluster *c)
+{
+    folder_move_replica(c->options, META_FILE, ASIDE_FILE);
+    log_warn("cluster",
+             "no second member confirms the copy, so the old replica is kept as '%s/" ASIDE_FILE
+             "'; see docs/operate/recovery.md",
+             c->options->data_dir);
+}
+
 bool resync_end(struct cluster *c, int from, const void *data, size_t size)
 {
     struct resync *r = c->resync;
@@ -309,6 +327,8 @@ bool resync_end(struct cluster *c, int from, const void *data, size_t size)
     recover_cancel(c, "another member has given a copy");
     witness_copied(c, peer_find(c, from));
     identity_save(c);
+    if (old_replica_is_needed(c))
+        old_replica_keep(c);
     folder_drop(c->options, META_FILE "-wal");
     folder_drop(c->options, META_FILE "-shm");
     folder_path(c->options, META_FILE ".new", fresh);

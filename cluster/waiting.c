@@ -16,7 +16,7 @@ static const char *waiting_reason(struct cluster *c)
         return "the replica of this node still fails its inspections, and no member has given a copy";
     if (c->suspect.is_kept)
         return "this node inspects its replica after an error";
-    if (!c->running && resync_marked(c))
+    if (!c->running && (resync_marked(c) || history_has_left(c->options)))
         return "this node needs a copy of the replica, and no member has given one";
     if (!c->running)
         return "this node has no data, and waits for a leader that lets it join";
@@ -33,6 +33,8 @@ static const char *waiting_advice(struct cluster *c)
         return "Wait for the result";
     if (members_peer_leads(c))
         return "The logs of the other nodes have the reason";
+    if (c->log_is_damaged)
+        return "Start the other members. If none has a usable log, recover without the log";
     if (members_peer_with_data(c) || *c->cluster_id)
         return "Start the other members. If most are lost for good, run `panterad --recover` on one with "
                "data";

@@ -54,3 +54,17 @@ bool witnesses_outvote(const struct witnesses *w, struct cluster *c, int id)
 
     return 2 * votes > voters_count(c);
 }
+
+bool witnesses_vouch_for_copy(const struct cluster *c)
+{
+    struct witnesses witnesses = { 0 };
+
+    for (const struct peer *p = c->peers; p < c->peers + MOST_MEMBERS; p++) {
+        if (!p->greeted || !p->hello.member || p->hello.diverged || p->hello.health.outvoted)
+            continue;
+        if (*p->hello.health.dispute)
+            return false;
+        witnesses_add(&witnesses, c, p);
+    }
+    return witnesses.count >= 2;
+}

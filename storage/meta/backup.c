@@ -161,6 +161,15 @@ static void begin_history(struct txn *t)
     check(!sql_do(t, "INSERT OR REPLACE INTO local_state (name, value) VALUES ('history', ?)", "s", text));
 }
 
+void meta_begin_history(const char *dir)
+{
+    struct meta *m = meta_open(dir);
+
+    connection_exec(m->connection.db, "PRAGMA synchronous = FULL");
+    begin_history(&(struct txn){ .connection = &m->connection });
+    meta_close(m);
+}
+
 /* Readers of events continue after their last id, so ids must not be given out again. A copy that has applied
  * no entry has been here before. Nodes before 0.4.0 would take the gap for damage. */
 static void skip_event_ids(struct txn *t, const struct restore_order *order)

@@ -75,4 +75,7 @@ enum err meta_restore(const char *path, const struct restore_order *order, struc
 /* CONFLICT: the cluster is in use, because it has artifacts, or other repositories than at its start. */
 enum err meta_unused(struct meta_reader *r, struct why *why);
 
+/* Prepares the replica in `dir`, which nobody has open, for a log that begins anew. Blocks. */
+void meta_begin_history(const char *dir);
+
 #endif

@@ -157,6 +157,7 @@ static enum err copy_metadata(struct backup *b, int list_fd, struct why *why)
     if (e)
         return e;
     json_object_set_new(b->manifest, "applied", json_integer((json_int_t)copy.applied));
+    json_object_set_new(b->manifest, "recoveries", json_integer(cluster_recoveries(cluster)));
     /* Taken after the copy, so a file cluster.key with this key also has every key that the copy needs. */
     json_object_set_new(b->manifest, "key", json_string(cluster_seal_key(cluster)->id));
     struct meta_reader *frozen = NULL;

@@ -9,6 +9,8 @@ import pytest
 
 from backup_site import objects, spoil
 from backups import put_storage
+from command_line import Cli
+from membership import recover
 from npm_clients import Home
 from pantera import PASSWORD, Client, figure_of, wait_until
 from shared_folder import SharedFolder, present, restore
@@ -259,3 +261,24 @@ def test_a_restore_says_that_shipping_was_turned_off(place):
     site.admin.must("PUT", "/settings/backup", {"period": 0})
     wait_state(site.admin, "off")
     assert "was turned off" in restore(site, "--dry-run", code=1)
+
+
+@pytest.mark.long
+def test_a_backup_from_before_a_new_log_is_not_the_newest(place, make_cluster):
+    cluster = make_cluster(place.storage, place.config)
+    last = cluster.leader()
+    wait_shipped(last.admin())
+    cli = Cli(place.folder / "home", f"http://127.0.0.1:{last.api_port}").login()
+    cli("backup", "create", "default", "--metadata-only")
+    for node in cluster.nodes:
+        node.kill()
+    shutil.rmtree(f"{last.data}/raft")
+    assert recover(last).returncode == 0
+    admin = last.start().admin()
+    wait_until("a new base", lambda: len(place.bases()) == 2)
+    admin.put("/files/later", b"later")
+    wait_shipped(admin)
+    last.kill()
+    new = place.site()
+    restore(new, "--keep-storages")
+    assert present(new, "later")

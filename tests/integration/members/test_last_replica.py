@@ -2,6 +2,7 @@
 """A replica is given up only when its replacement has arrived, and a copy is no second witness."""
 import json
 import pathlib
+import shutil
 import subprocess
 
 import pytest
@@ -132,3 +133,60 @@ def test_a_copy_is_no_second_witness(cluster):
     wrong.start()
     lost.start()
     check_serves(admin, cluster.nodes)
+
+
+def order_at_start(node, marker):
+    """`resync` is what a member leaves that has fallen behind the log."""
+    pathlib.Path(node.data, marker).write_text("1\n", encoding="ascii")
+
+
+@LONG
+@pytest.mark.parametrize("marker, number", [("resync", 3), ("diverged", 3), ("rejoin", 1), ("rejoin", 3)])
+def test_the_others_are_lost_before_the_copy_arrives(cluster, marker, number):
+    admin, last = filled(cluster), cluster.node(number)
+    for node in cluster.nodes:
+        node.kill()
+    order_at_start(last, marker)
+    for node in cluster.others(last):
+        node.wipe()
+    for node in cluster.nodes:
+        node.start(wait=False)
+    wait_until("the advice", lambda: "panterad --recover" in last.tail(5) or last.announced(), 60)
+    assert not last.announced(), "an empty cluster was founded"
+    assert "ordered" in recover(last).stderr
+    check_serves(admin, cluster.nodes)
+    check_replicas(cluster)
+
+
+@LONG
+def test_a_member_that_falls_behind_keeps_the_last_good_rows(cluster):
+    admin, wrong = filled(cluster), cluster.leader()
+    good, copy = cluster.others(wrong)
+    good.stop()
+    order_at_start(good, "resync")
+    good.start()
+    assert not was_replaced(good)  # two witnesses have agreed
+    wait_for_witnesses(cluster)
+
+    good.stop()
+    copy.stop()
+    change_replica(wrong, "UPDATE artifact SET path = 'kelp' WHERE path = 'kept'")
+    for node in (copy, good):
+        order_at_start(node, "resync")
+        node.start()
+    admin.at(good).get("/files/kept", 404)
+    assert was_replaced(good)
+
+    for node in cluster.nodes:
+        node.kill()
+    data = pathlib.Path(good.data)
+    shutil.rmtree(data / "raft")
+    for path in data.glob("replica.db*"):
+        path.unlink()
+    for path in data.glob("replica.diverged.db*"):
+        path.rename(data / path.name.replace(".diverged", ""))
+    assert recover(good).returncode == 0
+    for node in (good, wrong, copy):
+        node.start()
+    check_serves(admin, cluster.nodes)
+    check_replicas(cluster)

@@ -71,6 +71,14 @@ static enum err choose_by_time(struct rewind *r, struct why *why)
         clock_rfc3339_ms(batch_id_time(first->history.batch_id), time), json_get_text(r->job->args, "time"));
 }
 
+/* A recovery may number the entries anew. Backups of release 0.4.0 do not count recoveries. */
+static bool have_same_log(const struct backup_entry *a, const struct backup_entry *b)
+{
+    return strcmp(a->cluster, b->cluster) == 0 &&
+           json_integer_value(json_object_get(a->manifest, "recoveries")) ==
+               json_integer_value(json_object_get(b->manifest, "recoveries"));
+}
+
 /* A plain backup can be newer than the whole log, for example because shipping was turned off. */
 static enum err log_ends_before(const struct rewind *r, const struct backup_entry *base,
                                 const struct backup_entry *plain, bool *ret, struct why *why)
@@ -84,7 +92,7 @@ static enum err log_ends_before(const struct rewind *r, const struct backup_entr
     if (pieces.count)
         piece_name_read(pieces.entries[pieces.count - 1].name, &end);
     blob_list_free(&pieces);
-    if (strcmp(plain->cluster, base->cluster) == 0)
+    if (have_same_log(plain, base))
         *ret = (uint64_t)json_integer_value(json_object_get(plain->manifest, "applied")) > end.last;
     else
         *ret = json_integer_value(json_object_get(plain->manifest, "named_ms")) > end.first_ms;

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Recovery on a node whose replica no log continues: it was about to take a copy when the others were lost,
+ * or the operator has removed a damaged log. The node founds a new log on that replica, as after a restore.
+ * recover.c then does the rest. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cluster/internal.h"
+#include "pantera/base/log.h"
+#include "pantera/meta/backup.h"
+
+bool new_log_is_needed(const struct cluster_options *o)
+{
+    if (history_has_left(o))
+        return true;
+    if (!folder_has(o, "node.json") || folder_replica_is_blank(o, META_FILE))
+        return false;
+    return !folder_has(o, "raft") || folder_has(o, "resync") || folder_has(o, META_DIVERGED);
+}
+
+static void old_log_remove(struct cluster *c)
+{
+    char path[4096];
+
+    history_drop_log(c);
+    folder_path(c->options, "raft", path);
+    if (rmdir(path) != 0 && errno != ENOENT && errno != ENOTEMPTY && errno != EBUSY)
+        log_fatal("cluster", "cannot remove '%s': %s", path, strerror(errno));
+    folder_sync(c->options);
+}
+
+/* The folder of the log goes first, so that all steps are repeated after a crash. */
+void new_log_if_asked(struct cluster *c)
+{
+    const struct cluster_options *o = c->options;
+
+    if (c->alone || !folder_has(o, "recover") || !new_log_is_needed(o))
+        return;
+    old_log_remove(c);
+    if (history_has_left(o)) {
+        folder_move_replica(o, ASIDE_FILE, META_FILE);
+        folder_rename(o, LEFT_FILE, "node.json");
+    }
+    meta_begin_history(o->data_dir);
+    folder_drop(o, "resync");
+    folder_drop(o, META_DIVERGED);
+    c->diverged = c->log_is_damaged = false;
+    identity_load(c);
+    c->recoveries++; /* once more than recover.c, because this node may have missed a recovery */
+    identity_found(c);
+    log_warn("cluster", "a new log begins on the replica of this node; changes that it lacks are lost");
+}
