@@ -35,6 +35,7 @@ struct upstream_remote {
     const char *auth_host;
     bool refuses_unknown; /* it answers 401 or 403 for unknown names, also to good credentials */
     bool aws;             /* ECR or CodeArtifact: signs in with the node's AWS credentials */
+    bool is_offline;      /* upstream_submit fails with UNAVAILABLE */
     int priority;         /* the highest is asked first; equal ones in configured order */
 };
 enum { UPSTREAM_REMOTES = 16 }; /* largest number in a repository */

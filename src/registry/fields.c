@@ -64,6 +64,8 @@ static const struct repo_field common[] = {
       .help = "Refuse a version only if a higher one has the fix" },
     { "advisories.only_unused", FIELD_SWITCH, IN_PROXY, .since = V0_4, .standard = "false",
       .help = "Refuse only versions that nobody has downloaded from this proxy yet" },
+    { "offline", FIELD_SWITCH, IN_PROXY, .since = V0_5, .standard = "false",
+      .help = "Ask no upstream, and serve only what is stored" },
     { "cache.metadata.ttl", FIELD_DURATION, IN_PROXY, .since = V0_1, .standard = "10m",
       .help = "How long an index is served before upstream is asked again" },
     { "cache.metadata.grace", FIELD_DURATION, IN_PROXY, .since = V0_3,

@@ -140,6 +140,8 @@ static void put_places(struct buf *b)
         { FIGURE_EVICTED_BYTES, "pantera_proxy_evicted_bytes_total", "Bytes of evicted files." },
         { FIGURE_KEPT, "pantera_proxy_vanished_total",
           "Evictions left out because upstream lacks the file." },
+        { FIGURE_STALE_ANSWERS, "pantera_proxy_stale_answers_total",
+          "Answers that upstream could not confirm." },
         { FIGURE_REQUESTS, "pantera_repository_requests_total", "Requests by repository." },
         { FIGURE_RECEIVED, "pantera_repository_received_bytes_total", "Bytes of request bodies." },
         { FIGURE_SENT, "pantera_repository_sent_bytes_total", "Bytes of responses." },
@@ -208,6 +210,12 @@ void usage_upstream_done(const struct repo *repo, const struct upstream_request 
 
     if (repo && done->err != ERR_CANCELED)
         atomic_store(answered ? &place_of(repo)->good_ms : &place_of(repo)->bad_ms, clock_wall_ms());
+}
+
+void usage_upstream_failed(const struct repo *repo)
+{
+    if (repo)
+        atomic_store(&place_of(repo)->bad_ms, clock_wall_ms());
 }
 
 static json_int_t take(struct place *p, enum figure figure)

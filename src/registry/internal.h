@@ -22,8 +22,11 @@ struct repo_rules {
     /* proxies */
     struct upstream_remote *remotes; /* in the order of requests */
     unsigned remote_count;
+    int64_t remotes_hash;      /* of their URLs; it is stored */
+    bool is_offline;           /* no remote is asked */
+    bool remembers_absences;   /* cache.negative.enabled */
     int64_t document_ttl_ms;   /* how long a cached index is fresh */
-    int64_t missing_ttl_ms;    /* how long a 404 is remembered; 0: not at all */
+    int64_t missing_ttl_ms;    /* how long a 404 counts without asking again */
     int64_t document_grace_ms; /* how long an expired index is served while it is refreshed */
     bool keeps_vanished;       /* cache.keep_vanished */
     bool has_quota;            /* its own, or that of all proxies */

@@ -8,6 +8,7 @@
 #include "pantera/base/json.h"
 #include "pantera/base/limits.h"
 #include "pantera/base/log.h"
+#include "pantera/base/text.h"
 #include "pantera/base/typed.h"
 #include "pantera/meta/policy/cooldown.h"
 #include "pantera/meta/repositories/repository.h"
@@ -54,15 +55,20 @@ static void proxy_load(struct registry *r, struct repo_entry *e, const json_t *r
     rules->expiring = json_object_get(repo, "expiring_paths");
     rules->has_quota = json_object_get(repo, "quota") || r->worker->config->proxies_quota;
     (void)ttl_read(json_object_get(negative, "ttl"), &rules->missing_ttl_ms);
-    if (json_is_false(json_object_get(negative, "enabled")))
+    rules->is_offline = json_flag_at(repo, "offline");
+    rules->remembers_absences = !json_is_false(json_object_get(negative, "enabled"));
+    if (!rules->remembers_absences)
         rules->missing_ttl_ms = 0;
     if (upstream_remotes(&e->arena, e->config, cluster_seal_key(cluster),
                          repository_aad(&e->arena, e->pub.id), &rules->remotes, &rules->remote_count, &why)) {
         log_error("registry", "the remotes of repository '%s' are unreadable: %s", e->pub.name, why.text);
         rules->remote_count = 0;
     }
-    for (unsigned i = 0; i < rules->remote_count; i++)
+    for (unsigned i = 0; i < rules->remote_count; i++) {
         rules->remotes[i].bare_token = type_has_bare_tokens(e->pub.type);
+        rules->remotes[i].is_offline = rules->is_offline;
+        rules->remotes_hash += (int64_t)(hash_text(rules->remotes[i].url) / 2 / UPSTREAM_REMOTES);
+    }
 }
 
 static void group_load(struct registry *r, struct repo_entry *e, const json_t *repo)

@@ -571,6 +571,8 @@ enum err upstream_submit(struct upstream *u, struct upstream_request *r, struct 
 {
     if (u->closed)
         return fail(why, ERR_CANCELED, "this worker ends");
+    if (r->remote->is_offline)
+        return fail(why, ERR_UNAVAILABLE, "the proxy is offline, and serves only what it has stored");
     struct upstream_private *p = calloc(1, sizeof *p);
     if (!p)
         return fail(why, ERR_UNAVAILABLE, "out of memory for a request");

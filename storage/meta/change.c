@@ -72,7 +72,7 @@ static const struct watched {
     UNCACHED("upload"), UNCACHED("upload_chunk"), UNCACHED("upload_session"), UNCACHED("user_link"),
     UNCACHED("user_mfa_code"), UNCACHED("trust_rule"), UNCACHED("object_mark"), UNCACHED("made_folder"),
     UNCACHED("comparison_failure"), UNCACHED("property_orphan"), UNCACHED("index_queue_cursor"),
-    UNCACHED("storage_claim"),
+    UNCACHED("storage_claim"), UNCACHED("absence"), UNCACHED("absence_summary"),
     UNCACHED("webhook"), UNCACHED("webhook_delivery"), UNCACHED("rewrite"), UNCACHED("periodic_work"),
     UNCACHED("store_usage"),
     /* clang-format on */

@@ -15,7 +15,8 @@ class Request(NamedTuple):
 # No request reaches these rows in an older cluster. tests/unit/api/test_change_needs.c asks the gate itself.
 WITHOUT_REQUEST = {
     "a node proposes it in the background": [
-        "periodic.report", "storage.claim", "provider.report", "download.record", "download.sweep",
+        "periodic.report", "storage.claim", "absence.note",
+        "provider.report", "download.record", "download.sweep",
         "token.connect", "token.use", "garbage.hold", "blob.replace", "cache.evict", "time.settle",
         "download.note", "deleted.sweep", "webhook.report", "indexed", "queue_all", "rewrite", "base"],
     "only a job or a sweep proposes it": [
@@ -41,7 +42,7 @@ REPOSITORY_VALUES = {
     "architectures": ["amd64"], "index_html": True, "repository": "acme", "upstream_signature": True,
     "accept_files": {"a/b/1/b-1.jar": "0" * 64}, "depth": 1, "host": "modules.example", "upload_to": "files",
     "advisories.refuse_from": "high", "advisories.refuse_unknown": True, "advisories.only_fixed": True,
-    "advisories.only_unused": True,
+    "advisories.only_unused": True, "offline": True,
     "deny_upstream": ["corp-*"], "cache.metadata.grace": "1m", "cache.keep_vanished": True, "quota": 10**9,
     "retention": [{"keep_versions": 5}], "keep_deleted": "14d", "write_policy": "once",
     "write_policy_except": ["latest"], "expiring_paths": ["APKINDEX.tar.gz"],

@@ -15,6 +15,9 @@ periodic_fn garbage_grace_measure, garbage_collect;
 /* --- owner/renewal.c --- */
 periodic_fn markers_renew;
 
+/* --- proxy/absences.c --- */
+periodic_fn absences_store;
+
 /* --- proxy/evict.c --- */
 periodic_fn caches_evict;
 

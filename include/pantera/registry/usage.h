@@ -15,6 +15,7 @@ struct repo;
 void usage_blocked(const struct http_request *req, const struct repo *repo);
 /* Notes whether an upstream of the proxy has answered. */
 void usage_upstream_done(const struct repo *repo, const struct upstream_request *done);
+void usage_upstream_failed(const struct repo *repo); /* also by silence, or with a firewall's page */
 /* Gives what was counted since the last call, as the member `repositories` of dashboard.flush. */
 json_t *usage_take(void);
 

@@ -238,11 +238,18 @@ static const struct document_kind latest_kind = {
     .source = go_rows,
     .compose = latest_compose,
 };
+
+static const char *info_listed_in(const struct document *d, struct arena *a)
+{
+    return arena_printf(a, "%s/@v/list", go_escape(a, d->package));
+}
+
 static const struct document_kind info_kind = {
     .name = "go-info",
     .limit = GO_INFO_LIMIT,
     .hosted = info_hosted,
     .compose = info_compose,
+    .listed_in = info_listed_in,
 };
 
 /* --- URLs for upstream need no escapes, because go_path_judge has checked the paths --- */

@@ -127,10 +127,19 @@ static enum err checksum_compose(const struct document_request *q, const struct 
     return fail(why, ERR_UPSTREAM, "upstream's '%.200s' is no checksum", q->path);
 }
 
+static const char *checksum_listed_in(const struct document *d, struct arena *a)
+{
+    struct maven_path p;
+
+    maven_path_parse(a, d->path, &p);
+    return p.home ? arena_printf(a, "%s/maven-metadata.xml", p.snapshot ? p.folder : p.home) : NULL;
+}
+
 const struct document_kind maven_checksum_kind = {
     .name = "maven-checksum",
     .limit = KIB(16),
     .may_be_html = true, /* some servers send a page instead of 404; the file is then not verified */
     .source = checksum_source,
     .compose = checksum_compose,
+    .listed_in = checksum_listed_in,
 };

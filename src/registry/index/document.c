@@ -461,6 +461,9 @@ static void gather_opened(struct gather *g)
     }
     for (unsigned i = 0; g->req->explanation && i < g->count; i++)
         source_explain(g->req, g->sources[i], g->may_conceal);
+    for (unsigned i = 0; i < g->count; i++)
+        if (g->sources[i]->stale)
+            stale_answer_mark(g->req, repo_ref_get(g->worker->registry, &g->sources[i]->repo));
     e = gather_sift(g, &g->left_out, &why);
     if (e) {
         gather_fail(g, e, &why);

@@ -388,6 +388,7 @@ static void on_wake(struct follower *f)
     } else if (v.err == ERR_NOT_FOUND && (open_vanished(s, repo) || vanished_forget(s, &v.why))) {
         /* the copy is served, or deleted */
     } else if (v.err == ERR_NOT_FOUND || !is_cached(s)) {
+        s->stale = v.is_stale;
         /* A 401 for an index of many packages says that the remote needs credentials. */
         s->concealed = v.concealed == CONCEALED_BY_403 || (v.concealed && s->document->package);
         open_instead(s, repo, v.err, &v.why);
@@ -423,6 +424,7 @@ static void ask_document(struct source *s, const struct repo *repo)
     check(s->chase != NULL);
     s->chase->source = s;
     s->chase->follower.wake = on_wake;
+    s->chase->follower.is_patient = s->is_patient;
     flight_join(s->worker, repo, &o, &s->chase->follower);
 }
 
@@ -477,7 +479,7 @@ static void link_next(struct source *s)
     bool found = false;
 
     if (rules && urls->count < rules->remote_count) {
-        (void)source_open_at(s->worker, repo, s->document->link->root, rules->remotes[urls->count].url,
+        (void)source_open_at(s->worker, repo, s->document->link->root, rules->remotes[urls->count].url, false,
                              on_root_opened, s);
         return;
     }
@@ -526,6 +528,12 @@ static void source_unreachable(struct source *s, const struct why *why)
 static bool is_younger(struct source *s, int64_t ttl)
 {
     return is_cached(s) && (s->document->forever || copy_is_younger(s->worker, s->repo.id, s->path, ttl));
+}
+
+static bool is_known_missing(struct source *s, const struct repo *repo)
+{
+    absence_doubt_if_listed(s->worker, &s->arena, repo, s->document, s->path);
+    return missing_known(repo->id, s->path);
 }
 
 static struct source *source_new(struct worker *w, const struct repo *repo, const struct document *d,
@@ -592,10 +600,12 @@ static void open_proxy(struct source *s, const struct repo *repo)
     s->path = s->only_remote ? arena_printf(&s->arena, ".remotes/%016llx/%s",
                                             (unsigned long long)hash_text(s->only_remote), s->document->path)
                              : s->document->path;
-    if (is_younger(s, rules->document_ttl_ms)) {
+    if (s->is_patient && stale_known(repo->id, s->path) && flight_is_running(repo->id, s->path)) {
+        ask_upstream(s, repo); /* Another request has stopped waiting for this flight. */
+    } else if (is_younger(s, rules->document_ttl_ms)) {
         figure_add(repo, FIGURE_HIT, !s->background && !s->is_unjudged);
         open_cached(s, repo);
-    } else if (missing_known(repo->id, s->path)) {
+    } else if (is_known_missing(s, repo)) {
         figure_add(repo, FIGURE_NEGATIVE, !s->background);
         if (!open_vanished(s, repo))
             open_instead(s, repo, ERR_NOT_FOUND, NULL);
@@ -638,11 +648,12 @@ struct source *source_open(struct worker *w, const struct repo *repo, const stru
 }
 
 struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
-                              const char *remote, source_cb *done, void *arg)
+                              const char *remote, bool is_patient, source_cb *done, void *arg)
 {
     struct source *s = source_new(w, repo, d, done, arg);
 
     s->is_unjudged = true;
+    s->is_patient = is_patient;
     if (remote && repo_entry_of(repo)->rules.remote_count > 1)
         s->only_remote = arena_strdup(&s->arena, remote);
     return source_begin(s, repo);

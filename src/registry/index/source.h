@@ -37,6 +37,7 @@ struct source {
     struct remote_urls *urls;    /* NULL: each remote has the document at its url_path */
     bool is_unjudged;            /* no client gets it, so it needs no view of the policy */
     bool takes_expired;          /* a copy within its grace period will do */
+    bool is_patient;             /* as in struct follower */
     bool background;             /* it only refreshes the copy */
     bool reading;                /* source_read_stored has been called */
     bool unreachable;            /* the store of the copy has failed, as `why` says */
@@ -53,9 +54,9 @@ struct source *source_open(struct worker *w, const struct repo *repo, const stru
                            source_cb *done, void *arg);
 /* The same for a document that describes one remote of a proxy: asks only the remote with that URL (NULL:
  * all), and keeps a copy for each. It never opens an expired copy while upstream answers, because a file that
- * an old index lacks may exist. */
+ * an old index lacks may exist. `is_patient`: it also waits for a silent upstream. */
 struct source *source_open_at(struct worker *w, const struct repo *repo, const struct document *d,
-                              const char *remote, source_cb *done, void *arg);
+                              const char *remote, bool is_patient, source_cb *done, void *arg);
 /* Loads the bytes of an open source, or opens their file. For a document that is `composed`, these are the
  * result of its `compose`. `done` runs once, maybe inside the call. */
 void source_read(struct source *s, source_cb *done, void *arg);

@@ -50,6 +50,7 @@ static bool is_accepted(enum ask_state ask)
 void flight_ask_resume(struct flight *f)
 {
     ask_enter(f, ASK_BODY);
+    flight_heard(f);
     upstream_resume(&f->request);
 }
 
@@ -70,6 +71,11 @@ static bool on_data(struct upstream_request *r, const void *data, size_t size)
         ask_cancel(f, ASK_WEB_PAGE);
         return true;
     }
+    if (f->ask == ASK_ACCEPTED) {
+        f->absence = ABSENCE_NONE;
+        absence_streak_note(f->repo.id, false);
+    }
+    flight_heard(f);
     if (f->ask != ASK_BODY)
         ask_enter(f, ASK_BODY);
     if (!intake_has_room(f)) {
@@ -415,6 +421,21 @@ static void ask_failed(struct flight *f)
     flight_again(f, e, &why);
 }
 
+/* Notes what the end of a request says about the remote. */
+static void remote_assess(struct flight *f, enum ask_state was)
+{
+    struct upstream_request *r = &f->request;
+
+    if (r->concealed && flight_meets_firewall(f))
+        r->concealed = false;
+    if (r->status && r->err != ERR_UPSTREAM_TIMEOUT)
+        remote_silence_note(f->repo.id, f->remote_url, false);
+    if (was == ASK_WEB_PAGE)
+        usage_upstream_failed(flight_repo(f));
+    else
+        usage_upstream_done(flight_repo(f), r);
+}
+
 static void on_done(struct upstream_request *r)
 {
     struct flight *f = r->arg;
@@ -433,7 +454,7 @@ static void on_done(struct upstream_request *r)
         r->err = OK;
     }
     figure_add(flight_repo(f), FIGURE_OUTCOMES + (unsigned)r->outcome, 1);
-    usage_upstream_done(flight_repo(f), r);
+    remote_assess(f, was);
     if (was == ASK_REFUSED) {
         flight_end(f, f->worst, &f->worst_why);
     } else if (was == ASK_WEB_PAGE) {
@@ -502,12 +523,13 @@ static void flight_none(struct flight *f)
     if (f->reconnect.active)
         note_worst(f, fail(&why, ERR_UPSTREAM, "the remote was removed during the download"), &why);
     if (f->some_failed) {
+        if (f->concealed)
+            flight_remember_absence(f, f->concealed == CONCEALED_BY_401 ? ABSENCE_BY_401 : ABSENCE_BY_403);
         flight_changed(f, change_concealed, NULL);
         flight_end(f, f->worst, &f->worst_why);
         return;
     }
-    if ((!f->order.peek || f->order.sizes) && !f->order.unreachable)
-        missing_note(f->repo.id, f->order.path, f->ttl_ms, f->missing_stamp);
+    flight_remember_absence(f, ABSENCE_BY_404);
     flight_end(f, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path), &why);
 }
 
@@ -596,6 +618,7 @@ void flight_next(struct flight *f)
         return;
     }
     flight_ref(f);
+    flight_asked(f);
 }
 
 void flight_fetch(struct flight *f)

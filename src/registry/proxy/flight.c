@@ -157,8 +157,11 @@ void flight_changed(struct flight *f, void (*change)(struct flight *f, void *arg
 
 void flight_look(struct follower *f, struct flight_view *ret)
 {
+    const struct flight *flight = f->flight;
+
     uv_mutex_lock(&lock);
-    *ret = f->flight->view;
+    bool is_overdue = flight->overdue.over && !flight->view.over && !flight->begun;
+    *ret = is_overdue && (flight->overdue.is_stale || !f->is_patient) ? flight->overdue : flight->view;
     uv_mutex_unlock(&lock);
 }
 
@@ -226,10 +229,7 @@ static void change_over(struct flight *f, void *arg)
         at = &(*at)->next;
     *at = f->next;
     flying--;
-    f->view.over = true;
-    f->view.err = end->err;
-    if (end->why)
-        f->view.why = *end->why;
+    flight_view_end(f, &f->view, end->err, end->why);
 }
 
 static void release_claim(struct flight *f)
@@ -379,6 +379,8 @@ static void flight_tick(struct flight *f, uint64_t now)
     /* Bytes may wait in memory, or for room on the volume. */
     if (f->full_since_ms || (pulses && (f->state == FLIGHT_FETCH || flight_is_waiting(f))))
         flight_pump(f);
+    if (f->state == FLIGHT_FETCH)
+        flight_silence_check(f, now);
     if (f->state == FLIGHT_BROKEN)
         reconnect_tick(f, now);
     if (f->state == FLIGHT_WAIT)
@@ -448,6 +450,7 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     f->relay.progress_ms = clock_mono_ms();
     f->pulse_ms = f->relay.progress_ms + SLOW_MS;
     f->missing_stamp = missing_stamp(f->repo.id);
+    f->purge_stamp = gen_get(GEN_PURGE, (uint64_t)f->repo.id);
     random_hex(f->token, 16);
     figure_add(repo, FIGURE_MISS, !o->background);
     f->mine_next = r->flights;
@@ -458,19 +461,33 @@ static struct flight *flight_new(struct worker *w, const struct repo *repo, cons
     return f;
 }
 
+/* A claim costs two writes. That is more than a conditional request for a cached document, and is wasted if
+ * nothing will be stored. */
+static bool needs_claim(struct flight *f)
+{
+    const struct repo *proxy = flight_repo(f);
+
+    if (cluster_alone(f->worker->cluster) || f->known || f->order.peek)
+        return false;
+    if (proxy && repo_entry_of(proxy)->rules.is_offline)
+        return false;
+    return f->absence == ABSENCE_NONE && !absence_streak_is_long(f->repo.id);
+}
+
 static void on_begin(struct task *task)
 {
     struct flight *f = container_of(task, struct flight, begin);
+    struct why why;
 
-    /* A single node needs no claim. Neither does a cached document: the conditional request is
-     * cheaper than a claim. And a peek stores nothing. */
     if (f->state != FLIGHT_OVER) {
         struct upstream_row origin;
         bool ignores_row =
             f->order.unreachable || unstored_origin(&f->arena, f->repo.id, f->order.path, &origin);
         f->skips_store = f->order.unreachable;
         f->known = (f->order.document || f->order.refresh) && !ignores_row && is_there(f);
-        if (cluster_alone(f->worker->cluster) || f->known || f->order.peek || ignores_row)
+        if (!ignores_row && flight_recall_absence(f))
+            flight_end(f, fail(&why, ERR_NOT_FOUND, "'%.200s' not found", f->order.path), &why);
+        else if (ignores_row || !needs_claim(f))
             flight_locate(f);
         else
             claim_ask(f);

@@ -64,6 +64,7 @@ struct flight_view {
     struct why why;
     /* Of an error: each remote lacks the path or may be concealing that (upstream_request.concealed). */
     enum concealment { NOT_CONCEALED, CONCEALED_BY_401, CONCEALED_BY_403 } concealed;
+    bool is_stale;    /* of an error: upstream fails, and gave this answer earlier */
     int64_t until_ms; /* of an error: when a retry may help; 0: not known */
     uint64_t judged;  /* stamp of the policy that judged it; 0: not judged yet */
     /* the scratch file; fd -1: there is none (yet) */
@@ -89,7 +90,8 @@ struct follower {
     struct flight *flight;
     struct loop *home;
     struct task task;
-    bool late; /* it came after the policy had judged the digests, so it waits for the stored file */
+    bool late;       /* it came after the policy had judged the digests, so it waits for the stored file */
+    bool is_patient; /* It waits for a silent upstream although the path has a copy. */
     bool posted, gone;
     void (*wake)(struct follower *f);
 };
@@ -129,7 +131,7 @@ void wrong_bytes_forbid_range(struct http_request *req, int64_t repo_id, const c
 bool missing_known(int64_t repo_id, const char *path);
 /* `stamp`: what missing_stamp gave before the request to upstream. */
 uint64_t missing_stamp(int64_t repo_id);
-void missing_note(int64_t repo_id, const char *path, int64_t ttl_ms, uint64_t stamp);
+void missing_note(int64_t repo_id, const char *path, int64_t asked_ms, int64_t ttl_ms, uint64_t stamp);
 
 /* The same for a file that the proxy's index lacks. The note holds while the index has this generation. */
 bool unlisted_known(int64_t repo_id, const char *path, uint64_t index_stamp);
@@ -145,6 +147,28 @@ bool copy_is_younger(struct worker *w, int64_t repo_id, const char *path, int64_
 void stale_note(const struct repo *proxy, const char *path);
 bool stale_known(int64_t repo_id, const char *path);
 
+/* --- doubts: missing.c; shared by the process --- */
+/* Applies document_kind.listed_in to `path`, which is that of `d` or of the file that `d` describes. */
+void absence_doubt_if_listed(struct worker *w, struct arena *a, const struct repo *proxy,
+                             const struct document *d, const char *path);
+/* True if what upstream said at that time no longer saves asking it again. */
+bool answer_is_doubted(int64_t repo_id, const char *path, int64_t asked_ms);
+/* Doubts an index for a request that began at that time, at most once in some seconds. False: not now. */
+bool index_recheck(int64_t repo_id, const char *path, int64_t request_ms);
+
+/* --- how an upstream behaves at present: missing.c; shared by the process --- */
+enum { SILENCE_MS = 2000 };
+void remote_silence_note(int64_t repo_id, const char *url, bool is_silent);
+bool remote_is_silent(int64_t repo_id, const char *url);
+/* Counts the paths in a row that upstream has lacked. */
+void absence_streak_note(int64_t repo_id, bool is_absent);
+bool absence_streak_is_long(int64_t repo_id);
+
+/* --- outage.c --- */
+bool err_is_outage(enum err e);
+/* Says in a header and a metric that the proxy's upstream could not confirm the answer. NULL is fine. */
+void stale_answer_mark(struct http_request *req, const struct repo *proxy);
+
 /* --- figures: figures.c; shared by the process --- */
 enum figure {
     FIGURE_HIT,
@@ -157,6 +181,7 @@ enum figure {
     FIGURE_EVICTED,
     FIGURE_EVICTED_BYTES,
     FIGURE_KEPT,
+    FIGURE_STALE_ANSWERS,
     FIGURE_REQUESTS,
     FIGURE_RECEIVED,
     FIGURE_SENT,

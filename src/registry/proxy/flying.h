@@ -3,6 +3,7 @@
 #ifndef REGISTRY_FLYING_H
 #define REGISTRY_FLYING_H
 
+#include "src/registry/proxy/absences.h"
 #include "src/registry/proxy/flight.h"
 #include "src/registry/proxy/unstored.h"
 #include "src/registry/write/staging.h"
@@ -100,6 +101,7 @@ struct flight {
     struct follower *followers;
     bool begun; /* a client has got bytes */
     struct flight_view view;
+    struct flight_view overdue; /* While it is `over`, upstream is silent, and followers see this view. */
 
     /* --- only for the worker that runs the flight --- */
     struct flight *mine_next, **mine_prev; /* registry->flights */
@@ -117,14 +119,16 @@ struct flight {
     /* the claim */
     enum claim_state claim_state;
     char token[33];
-    uint64_t artifact_stamp, claim_stamp, missing_stamp;
+    uint64_t artifact_stamp, claim_stamp, missing_stamp, purge_stamp;
     struct task begin;
     struct proposal claim, end;
     /* the request to upstream */
     struct file_facts facts;
-    unsigned remote;       /* index of the current one */
-    unsigned page;         /* number of the current page, if the document is paged */
-    const char *next_page; /* absolute URL; NULL: this is the last page */
+    unsigned remote;             /* index of the current one */
+    unsigned page;               /* number of the current page, if the document is paged */
+    const char *next_page;       /* absolute URL; NULL: this is the last page */
+    enum absence_status absence; /* what upstream said earlier, until it says something else */
+    uint64_t silent_at_ms;       /* Upstream counts as silent if nothing arrives until then. */
     bool some_failed;
     enum concealment concealed; /* of all failures so far */
     enum err worst;
@@ -233,6 +237,16 @@ void flight_land(struct flight *f); /* the stage and the scratch file are comple
 void flight_release_early(struct flight *f);
 void flight_unchanged(struct flight *f); /* upstream answered 304 */
 void flight_dated(struct flight *f);     /* upstream answered a question for a date */
+/* outage.c */
+bool flight_recall_absence(struct flight *f); /* True: it is so recent that upstream need not be asked. */
+void flight_remember_absence(struct flight *f, enum absence_status status);
+/* Is the refusal a web page, from a remote that does not otherwise refuse unknown names? */
+bool flight_meets_firewall(struct flight *f);
+/* Writes the end into a view. An outage becomes the absence that is known. */
+void flight_view_end(const struct flight *f, struct flight_view *v, enum err e, const struct why *why);
+void flight_asked(struct flight *f); /* A request has been submitted. */
+void flight_heard(struct flight *f); /* Bytes have arrived. */
+void flight_silence_check(struct flight *f, uint64_t now_ms);
 /* pending.c */
 /* False: `if_room` is set, and too many files or bytes are pending already. */
 bool pending_add(struct pending *p, int64_t size_bytes, bool if_room);

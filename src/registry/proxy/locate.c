@@ -88,6 +88,8 @@ struct locating {
     bool concealed;     /* source->concealed */
     bool stale;         /* upstream does not answer and may have a newer index */
     bool stale_lacks;
+    bool index_lacks; /* a current index was read, and does not name the file */
+    bool is_patient;  /* nothing but upstream can answer for the file */
     struct file_facts facts;
     enum err err, failure; /* of this document; of the search, if no other document names the file */
     struct why why, failure_why;
@@ -111,6 +113,8 @@ static void locating_end(struct locating *l, enum err e, const struct why *why)
         if (l->want.index_optional && !l->want.named_by_index)
             e = OK;
     }
+    if (repo && e == ERR_NOT_FOUND && l->index_lacks && !l->want.named_by_index && !l->index.forever)
+        absence_remember(l->worker, repo, l->want.path, ABSENCE_UNLISTED);
     l->done(&(struct located){ .err = e,
                                .why = why,
                                .concealed = e && l->concealed && l->trail.count == 1,
@@ -134,6 +138,7 @@ static void locate_run(struct work *work)
                       "the index that is here knows no '%.150s', and upstream can't "
                       "be asked for a newer one",
                       l->want.path);
+    l->index_lacks |= l->err == ERR_NOT_FOUND;
     l->facts.remote = l->remote;
     if (!l->err && l->facts.url)
         l->facts.url = url_resolve(&l->arena, l->source->pub.url ? l->source->pub.url : "", l->facts.url);
@@ -159,7 +164,7 @@ static void locate_next(struct locating *l)
     l->index.forever = l->index.forever || l->levels[0].list->forever;
     l->facts = level->facts;
     (void)source_open_at(l->worker, repo, &l->index, l->index.per_remote ? l->facts.remote : NULL,
-                         on_index_opened, l);
+                         l->is_patient, on_index_opened, l);
 }
 
 /* This document does not lead to the file. An index that cannot be read outweighs one without the file. */
@@ -261,6 +266,7 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
     struct locating *l = calloc(1, sizeof *l);
     struct arena *a = &l->arena;
     unsigned count = want->indexes ? LOCATE_INDEXES : 1;
+    struct registry_stat copy;
 
     check(l != NULL);
     arena_init(a);
@@ -275,6 +281,8 @@ void index_locate(struct worker *w, const struct repo *repo, const struct file_w
     l->want.url_path = want->url_path ? arena_strdup(a, want->url_path) : percent_encode(a, want->path, true);
     l->want.accept = l->want.content_type = NULL; /* they do not outlive the request */
     l->want.index = &l->index;
+    l->is_patient = !want->index_optional && registry_stat(w->registry, a, repo, want->path, &copy) != OK &&
+                    absence_recall(w, repo, want->path).status == ABSENCE_NONE;
     struct document *list = arena_alloc(a, count * sizeof *list);
     if (want->indexes)
         count = want->indexes(w->registry, a, repo, &l->want, list, count);
@@ -290,6 +298,8 @@ static void fetch_located(struct flight *f)
     struct why why = { "" };
     enum err e = f->facts.released_ms ? flight_judge(f, f->facts.released_ms, &why) : OK;
 
+    if (f->absence == ABSENCE_UNLISTED) /* The index has the file now. */
+        f->absence = ABSENCE_NONE;
     if (e)
         flight_end(f, e, &why);
     else

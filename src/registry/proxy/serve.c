@@ -21,7 +21,7 @@
 #include "src/registry/proxy/flying.h"
 #include "src/registry/proxy/serve.h"
 
-enum { PATIENCE_MS = 3000 }; /* with a silent upstream, if a later member has stored the file */
+enum { LOOK_UP_MS = 250 }; /* for reading a stored index, whose digest a later member must match */
 
 /* --- errors --- */
 
@@ -247,14 +247,17 @@ static void on_patience_over(uv_timer_t *timer)
     serve_next(s, ERR_UPSTREAM_TIMEOUT, &why, 0);
 }
 
-static void patience_begin(struct serve *s)
+static void patience_begin(struct serve *s, const struct repo *proxy)
 {
+    const struct repo_rules *rules = &repo_entry_of(proxy)->rules;
+    bool is_silent = rules->remote_count && remote_is_silent(proxy->id, rules->remotes[0].url);
+
     if (!s->patience) {
         s->patience = calloc(1, sizeof *s->patience);
         check(s->patience && uv_timer_init(&s->worker->loop.uv, s->patience) == 0);
         s->patience->data = s;
     }
-    check(uv_timer_start(s->patience, on_patience_over, PATIENCE_MS, 0) == 0);
+    check(uv_timer_start(s->patience, on_patience_over, is_silent ? LOOK_UP_MS : SILENCE_MS, 0) == 0);
 }
 
 static void on_patience_closed(uv_handle_t *timer)
@@ -323,7 +326,7 @@ static bool serve_blocked(struct serve *s, const struct repo *repo)
 
 /* Without the index, a file is not fetched: an outage must not turn a blocked package into an unknown one.
  * Only a flight can tell whether a refusal conceals an unknown name. */
-static bool index_failed(struct serve *s)
+static bool index_failed(struct serve *s, const struct repo *proxy)
 {
     const struct candidate *c = &s->candidates[s->at];
     enum err goes_on = s->want.named_by_index ? ERR_NOT_FOUND : ERR_UPSTREAM_REFUSED;
@@ -331,7 +334,10 @@ static bool index_failed(struct serve *s)
 
     if (!c->err || c->err == goes_on)
         return false;
-    serve_note(s, fail(&why, c->err, "%s", c->why), &why, 0);
+    if (err_is_outage(c->err) && absence_recall(s->worker, proxy, s->want.path).status != ABSENCE_NONE)
+        stale_answer_mark(s->req, proxy);
+    else
+        serve_note(s, fail(&why, c->err, "%s", c->why), &why, 0);
     explain(s->req, "index", s->members.list[s->at].name,
             c->err == ERR_NOT_FOUND ? EXPLAIN_SKIPPED : EXPLAIN_REFUSED, "%s", c->why);
     return true;
@@ -343,6 +349,8 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
     const struct candidate *c = &s->candidates[s->at];
     const struct file_want *want = &s->want;
 
+    if (want->index)
+        absence_doubt_if_listed(s->worker, &s->req->arena, proxy, want->index, want->path);
     if (missing_known(proxy->id, want->path)) {
         figure_add(proxy, FIGURE_NEGATIVE, 1);
         explain(s->req, "negative cache", proxy->name, EXPLAIN_SKIPPED,
@@ -354,12 +362,12 @@ static bool serve_upstream(struct serve *s, const struct repo *proxy)
         return false;
     if (want->named_by_index && c->asked && !serve_identify(s))
         return false;
-    if (index_failed(s) || ((c->asked || !want->named_by_index) && serve_blocked(s, proxy)))
+    if (index_failed(s, proxy) || ((c->asked || !want->named_by_index) && serve_blocked(s, proxy)))
         return false;
     if (serve_twin(s, proxy))
         return true;
     if (has_later_members(s))
-        patience_begin(s);
+        patience_begin(s, proxy);
     /* A flight would read the index too, but in a cluster it begins with a write. */
     bool reads_index = want->named_by_index || (has_rivals(s) && want->locate && !want->index_optional);
     s->index_stamp = index_stamp(s);
@@ -398,13 +406,36 @@ static void round_next(struct serve *s)
     }
 }
 
+/* A lock file can name a version that is newer than a stored index. So before a 404, the proxies ask for
+ * their indexes again. Returns true if the last round is to be repeated for some of them. */
+static bool indexes_recheck(struct serve *s)
+{
+    const struct file_want *want = &s->want;
+    bool needs_index = want->index && want->locate && !want->index_optional && !want->named_by_index;
+    bool repeats = false;
+
+    if (s->has_rechecked || !needs_index || want->facts || (s->err && s->err != ERR_NOT_FOUND))
+        return false;
+    s->has_rechecked = true;
+    s->at = 0;
+    for (unsigned i = 0; i < s->members.count; i++) {
+        const struct group_member *m = &s->members.list[i];
+        bool asks = m->proxy && index_recheck(m->id, want->index->path, s->begun_ms);
+        s->candidates[i] = (struct candidate){ .looked = true, .withheld = !asks };
+        repeats |= asks;
+    }
+    return repeats;
+}
+
 void serve_members(struct serve *s)
 {
-    for (;; round_next(s)) {
+    for (;;) {
         for (; s->at < s->members.count; s->at++)
             if (member_answers(s))
                 return;
-        if (s->round == ROUND_DEFERRED)
+        if (s->round != ROUND_DEFERRED)
+            round_next(s);
+        else if (!indexes_recheck(s))
             break;
     }
     serve_fail(s);
@@ -430,6 +461,7 @@ static struct serve *serve_new(struct http_request *req, const struct repo *repo
 
     *s = (struct serve){ .req = req, .worker = worker_of(req), .want = *want, .failed = failed };
     s->repo = repo_ref_of(repo);
+    s->begun_ms = clock_wall_ms();
     s->want.path = arena_strdup(a, want->path);
     if (want->package)
         s->want.package = arena_strdup(a, want->package);

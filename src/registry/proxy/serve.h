@@ -51,6 +51,8 @@ struct serve { /* the request's memory */
     struct question *question;
     uint64_t index_stamp; /* of the current member's index, from before the question */
     uv_timer_t *patience; /* or NULL */
+    int64_t begun_ms;     /* wall clock */
+    bool has_rechecked;   /* the indexes, before a 404 */
     bool lost_once;       /* a copy without object is fetched again only once */
     bool tried_copy;      /* try_copy has run */
     bool unreachable;     /* the current member has the file, but its store fails */

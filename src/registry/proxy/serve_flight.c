@@ -200,6 +200,8 @@ static void serve_failed(struct serve *s, const struct flight_view *v)
     const struct repo *repo = serve_member(s), *asked = repo_ref_get(s->worker->registry, &s->repo);
     struct why why;
 
+    if (v->is_stale)
+        stale_answer_mark(s->req, repo);
     if (s->refreshing && repo && (v->err != ERR_NOT_FOUND || repo_entry_of(repo)->rules.keeps_vanished)) {
         chase_end(s);
         stale_note(repo, s->want.path);

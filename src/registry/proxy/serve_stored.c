@@ -246,6 +246,8 @@ static enum stored stored_check(struct serve *s, const struct repo *member, stru
             return state;
         if (try_copy(s, member, entry))
             return STORED_WAITS;
+        if (!entry->never_expires && !s->want.named_by_index && stale_known(member->id, s->want.path))
+            stale_answer_mark(s->req, member);
     } else if (s->want.named_by_index && !reach_has_stored(s->req->reach, s->worker, member, s->want.path)) {
         return STORED_NONE;
     }

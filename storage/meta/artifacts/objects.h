@@ -44,6 +44,9 @@ int64_t counter_next(struct txn *t, const char *name);
  * difference (repository_stats; dashboard.c). */
 void stats_add(struct txn *t, int64_t repo_id, int64_t artifacts, int64_t bytes);
 void stats_drop(struct txn *t, int64_t repo_id);
+/* absence.c. absences_purge deletes the paths from `first` to before `end`; true: more may be left. */
+void absence_delete(struct txn *t, int64_t repo_id, const char *path);
+bool absences_purge(struct txn *t, int64_t repo_id, const char *first, const char *end);
 /* store_usage.c: call these with 1 after inserting a row of `artifact` or `deleted_artifact`, and with -1
  * before deleting one. A change of the row's blob needs both calls. */
 void store_count_file(struct txn *t, int64_t repo_id, const char *path, int64_t change);

@@ -66,6 +66,7 @@ static enum err row_put(struct txn *t, const json_t *args, struct why *why)
 
     if (!remote || !path)
         return fail(why, ERR_BAD_REQUEST, "upstream: bad arguments");
+    absence_delete(t, arg_int(args, "repo_id", 0), path);
     check(!sql_do(t,
                   "INSERT INTO upstream (repo_id, path, remote, url, etag, last_modified, released_ms, "
                   "checked_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT (repo_id, path) DO UPDATE SET "
@@ -171,6 +172,8 @@ void claims_drop(struct txn *t, int64_t node, const char *incarnation)
 /* Deletes the rows from `first` to before `end`. True: more may be left. */
 static bool rows_purge(struct txn *t, int64_t repo_id, const char *first, const char *end)
 {
+    if (absences_purge(t, repo_id, first, end))
+        return true;
     return sql_repeat(t,
                       "DELETE FROM upstream WHERE repo_id = ?1 AND path = "
                       "(SELECT path FROM upstream WHERE repo_id = ?1 AND path >= ?2 AND path < ?3)",

@@ -1,0 +1,117 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A proxy keeps "not there" for outages, does not wait for a silent upstream, and hides nothing that exists."""
+import contextlib
+import json
+import sqlite3
+import threading
+
+import pytest
+
+from format_bench import bench_fixture, shared_node
+from pantera import figure_of, wait_until
+from upstream import Upstream
+
+__all__ = ["bench_fixture", "shared_node"]
+
+EXPIRED = {"metadata": {"ttl": "0s"}, "negative": {"ttl": "0s"}}
+FIREWALL = Upstream.status(403, {"Content-Type": "text/html"})
+
+
+def publish(up, name, *versions):
+    entries = {v: {"name": name, "version": v, "dist": {"tarball": f"{up.url}/{name}/-/{name}-{v}.tgz"}}
+               for v in versions}
+    up.files[name] = json.dumps({"name": name, "versions": entries}).encode()
+    up.files.update({f"{name}/-/{name}-{v}.tgz": b"\x1f\x8b" + v.encode() for v in versions})
+
+
+def wait_stored(node, repo, path):
+    query = "SELECT 1 FROM absence JOIN repository ON id = repo_id WHERE name = ? AND instr(path, ?)"
+    with contextlib.closing(sqlite3.connect(f"file:{node.data}/replica.db?mode=ro", uri=True)) as db:
+        wait_until("the absence", lambda: db.execute(query, (repo, path)).fetchall())
+
+
+def proxy(bench, kind, up=None, **keys):
+    return bench.repository(f"{kind}-proxy", remotes=[{"url": (up or bench.up).url}], **keys)
+
+
+@pytest.mark.parametrize("unknown, outage", [
+    (404, Upstream.status(503)), (404, FIREWALL), (401, Upstream.status(429))], ids=["503", "firewall", "401"])
+def test_a_failing_member_is_passed_over_only_for_names_that_it_lacked(bench, unknown, outage):
+    with contextlib.closing(Upstream()) as vendor:
+        for name in ("left", "new"):
+            publish(bench.up, name, "1.0.0")
+        member = proxy(bench, "npm", vendor, cache=EXPIRED)
+        group = bench.repository("npm-group", members=[member, proxy(bench, "npm")])
+        vendor.every = vendor.status(unknown)
+        assert "x-pantera-stale" not in bench.admin.get(f"/{group}/left").headers
+        wait_stored(bench.node, member, "left")
+        vendor.every = outage
+        assert bench.admin.get(f"/{group}/left").headers["x-pantera-stale"] == member
+        assert figure_of(bench.admin, f'pantera_proxy_stale_answers_total{{repo="{member}"}}') == 1
+        assert bench.admin.repo("GET", f"/{group}/new").status in (403, 503)
+
+
+def test_an_absence_outlasts_a_restart_but_not_a_purge_or_another_remote(make_node):
+    node = make_node()
+    with contextlib.closing(Upstream()) as up:
+        def save(url):
+            repo = {"type": "file-proxy", "storage": "default", "remotes": [{"url": url}]}
+            node.admin().must("PUT", "/repositories/p", {"repo": repo})
+        save(up.url)
+        for name in "ab":
+            node.admin().get(f"/p/{name}", 404)
+        wait_stored(node, "p", "b")
+        node.kill()
+        admin = node.start().admin()
+        up.every = up.status(503)
+        admin.get("/p/a", 404)
+        assert up.count("a") == 1
+        admin.must("DELETE", "/repositories/p/cache?path=a")
+        admin.get("/p/a", 503)
+        admin.get("/p/b", 404)
+        save(f"{up.url}/other")
+        admin.get("/p/b", 503)
+
+
+def test_earlier_answers_do_not_wait_for_a_silent_upstream(bench):
+    publish(bench.up, "left", "1.0.0")
+    repo = proxy(bench, "npm", cache=EXPIRED)
+    answers = {"left": 200, "none": 404, "left/-/left-9.0.0.tgz": 404}
+    for path, status in answers.items():
+        bench.admin.get(f"/{repo}/{path}", status)
+    wait_stored(bench.node, repo, "9.0.0")
+    bench.up.gate = threading.Event()
+    for path, status in answers.items():
+        assert repo in bench.admin.get(f"/{repo}/{path}", status).headers["x-pantera-stale"]
+    bench.up.gate.set()
+    publish(bench.up, "none", "1.0.0")
+    wait_until("the new package", lambda: bench.admin.repo("GET", f"/{repo}/none").status == 200)
+
+
+def test_a_lock_file_may_be_newer_than_the_index_but_cannot_flood_upstream(bench):
+    publish(bench.up, "left", "1.0.0")
+    repo = proxy(bench, "npm")
+    bench.admin.get(f"/{repo}/right", 404)
+    bench.admin.get(f"/{repo}/left")
+    bench.admin.get(f"/{repo}/left/-/left-1.0.0.tgz")
+    for name in ("left", "right"):
+        publish(bench.up, name, "1.0.0", "1.0.1")
+        bench.admin.get(f"/{repo}/{name}/-/{name}-1.0.1.tgz")
+    for number in range(30):
+        bench.admin.get(f"/{repo}/left/-/left-2.0.{number}.tgz", 404)
+    assert bench.up.count("left") < 10
+
+
+@pytest.mark.parametrize("kind, index, listing, path, data", [
+    ("maven", "org/x/lib/maven-metadata.xml",
+     b"<metadata><versioning><versions><version>2</version></versions></versioning></metadata>",
+     "org/x/lib/2/lib-2.jar", b"PK\3\4"),
+    ("go", "x.example/!lib/@v/list", b"v1.0.0\n", "x.example/!lib/@v/v1.0.0.info", b'{"Version": "v1.0.0"}'),
+], ids=["maven", "go"])
+def test_a_listed_version_is_not_hidden_by_an_older_404(bench, kind, index, listing, path, data):
+    repo = proxy(bench, kind)
+    bench.admin.get(f"/{repo}/{path}", 404)
+    bench.up.files.update({index: listing, path: data})
+    bench.admin.get(f"/{repo}/{path}", 404)
+    bench.admin.get(f"/{repo}/{index}")
+    bench.admin.get(f"/{repo}/{path}")
