@@ -295,8 +295,8 @@ static enum err courier_problem(const struct courier *c, const struct webhook *h
     return OK;
 }
 
-/* The receivers may be another cluster's. Even a restore at the first cluster's addresses can be a rehearsal on
- * another machine, until the operator allows deletions. Restores of earlier releases have no takeover. */
+/* The receivers may be another cluster's. Even a restore at the first cluster's addresses can be a rehearsal
+ * on another machine, until the operator allows deletions. Restores of earlier releases have no takeover. */
 static bool events_must_wait(const struct worker *w)
 {
     struct takeover takeover = takeover_get(w->reader);

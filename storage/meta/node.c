@@ -24,8 +24,8 @@ static bool reserved_keys_drop(struct txn *t, int64_t node, const char *incarnat
     return is_spent;
 }
 
-/* This replica may be a snapshot whose original still runs, and has stored files under the reserved keys. Only
- * markers would show that, and another version may write none. The objects of such keys are left to
+/* This replica may be a snapshot whose original still runs, and has stored files under the reserved keys.
+ * Only markers would show that, and another version may write none. The objects of such keys are left to
  * `check --delete-surplus`. True: more may be left. */
 static bool doubtful_keys_forget(struct txn *t, int64_t node, const char *incarnation, const char *version)
 {

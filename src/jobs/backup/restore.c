@@ -4,8 +4,8 @@
  *   build the metadata → find its storages → make sure that the first cluster does not run there
  *   → give them the objects that they lack → replace the metadata of all nodes
  *
- * The new cluster keeps its own identity. It gets copies of the objects, or keeps the storages that have them;
- * the objects that were deleted there since the backup, such as replaced indexes, are then copied back.
+ * The new cluster keeps its own identity. It gets copies of the objects, or keeps the storages that have
+ * them; the objects that were deleted there since the backup, such as replaced indexes, are then copied back.
  * A dry run takes the same steps, but stores no object and ends before the last step. */
 #include <stdio.h>
 #include <stdlib.h>

@@ -36,7 +36,7 @@ bool storage_claims_available(struct meta_reader *r); /* false until the upgrade
 /* Borrows `store`. Returns false if there is no such storage. */
 bool storage_claim_get(struct meta_reader *r, const char *store, enum claim_subject subject,
                        struct storage_claim *ret);
-/* Lists the recorded claims, and those that storages with artifacts still need. Leaves out deleted storages. */
+/* Lists the recorded claims, and those that storages with artifacts still need. Omits deleted storages. */
 unsigned storage_claim_list(struct meta_reader *r, struct arena *a, struct storage_claim **ret);
 json_t *storage_claim_json(const struct storage_claim *claim);
 
