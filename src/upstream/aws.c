@@ -50,16 +50,14 @@ struct aws_login {
 
 static const char *const *allowed_urls;
 
-/* Reads ACCOUNT.dkr.ecr.REGION.* and DOMAIN-ACCOUNT.d.codeartifact.REGION.*. */
+/* Reads ACCOUNT.dkr.ecr.REGION.* and DOMAIN-ACCOUNT.d.codeartifact.REGION.*, also with FIPS or dual stack. */
 static bool registry_parse(struct arena *a, const char *text, struct aws_registry *ret)
 {
     static const struct {
         const char *labels;
         bool has_domain;
-    } services[] = { { ".dkr.ecr.", false },
-                     { ".dkr.ecr-fips.", false },
-                     { ".dkr-ecr.", false },
-                     { ".d.codeartifact.", true } };
+    } services[] = { { ".dkr.ecr.", false },      { ".dkr.ecr-fips.", false },  { ".dkr-ecr.", false },
+                     { ".dkr-ecr-fips.", false }, { ".d.codeartifact.", true }, { ".codeartifact.", true } };
     struct client_url url;
 
     if (client_url(a, NULL, text, &url, NULL) != OK ||

@@ -160,3 +160,9 @@ def test_a_wrong_list_stops_the_start(make_node, url):
     node = make_node({"http_client": {"aws_upstreams": [url]}}, start=False).start(wait=False)
     assert node.process.wait(30) != 0 and "without a path" in Path(node.log_path).read_text("utf-8")
     node.process = None
+
+
+def test_the_list_takes_dual_stack_hosts(make_node):
+    hosts = ("123456789012.dkr-ecr-fips", "corp-123456789012.codeartifact")
+    urls = [f"https://{host}.us-east-1.localhost" for host in hosts]
+    assert make_node({"http_client": {"aws_upstreams": urls}}).is_ready()
