@@ -41,8 +41,6 @@ static const char *restriction_of(const json_t *old, enum entry_kind kind)
         return "this edition or user cannot read its members";
     if (json_is_true(json_object_get(old, "blackedOut")))
         return "it is blacked out, so Artifactory does not serve its files";
-    if (json_is_true(json_object_get(old, "offline")))
-        return "Artifactory may not ask its upstream, but a proxy here would";
     if (kind != ENTRY_HOSTED && has_patterns(old))
         return "without its include and exclude patterns it would serve more names; create it by hand, in a "
                "group "
@@ -113,6 +111,8 @@ static void repository_plan(struct migration *m, const json_t *listed)
     if (kind == ENTRY_PROXY && (json_is_false(json_object_get(old, "handleReleases")) ||
                                 json_is_false(json_object_get(old, "handleSnapshots"))))
         plan_leave(m, "version policy of repository", from, "the proxy here fetches releases and snapshots");
+    if (kind == ENTRY_PROXY && json_is_true(json_object_get(old, "offline")))
+        plan_offline(m, from);
     if (kind == ENTRY_HOSTED)
         hosted_plan(m, from, old, config);
     else if (kind == ENTRY_PROXY)

@@ -117,6 +117,7 @@ json_t *plan_repository(struct migration *m, const char *from, const char *forei
 /* `has_password`: the old server signs in there. The times are in seconds; 0 or less: our default. */
 void plan_upstream(struct migration *m, const char *from, const char *url, bool has_password, int64_t index_s,
                    int64_t missing_s);
+void plan_offline(struct migration *m, const char *from); /* The proxy may not ask its upstream. */
 /* Old servers keep the address of a PyPI without the folder of its index. */
 const char *pypi_index_url(struct arena *a, const char *url, const char *folder);
 /* Renames the groups' members and drops what no group here can have. Call it after the last

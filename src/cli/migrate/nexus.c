@@ -113,6 +113,8 @@ static void proxy_plan(struct migration *m, const json_t *old)
     plan_upstream(m, from, url, json_is_object(json_object_get(client, "authentication")),
                   60 * json_integer_value(json_object_get(proxy, "metadataMaxAge")),
                   60 * json_integer_value(json_object_get(negative, "timeToLive")));
+    if (json_is_true(json_object_get(client, "blocked")))
+        plan_offline(m, from);
     if (json_is_false(json_object_get(negative, "enabled")))
         json_object_update_recursive(
             json_object_get(plan_entry(m, from), "repo"),
@@ -124,8 +126,6 @@ static const char *restriction_of(const json_t *old)
 {
     if (json_is_false(json_object_get(old, "online")))
         return "it is offline, so Nexus does not serve its files; set it online and plan again";
-    if (json_is_true(json_object_get(json_object_get(old, "httpClient"), "blocked")))
-        return "Nexus may not ask its upstream, but a proxy here would";
     if (*json_get_text(old, "routingRuleName"))
         return "without its routing rule it would ask upstream for more names; create it by hand, in a group "
                "with deny_upstream";

@@ -244,6 +244,14 @@ void plan_upstream(struct migration *m, const char *from, const char *url, bool 
                    "it cannot be read; add username and password to the remote");
 }
 
+void plan_offline(struct migration *m, const char *from)
+{
+    json_object_set_new(json_object_get(plan_entry(m, from), "repo"), "offline", json_true());
+    plan_leave(
+        m, "cache of repository", from,
+        "the proxy is offline here too, and has nothing stored, so its groups fail for upstream's names");
+}
+
 static const char *entry_family(const json_t *entry)
 {
     const struct format *format = entry_format(entry);

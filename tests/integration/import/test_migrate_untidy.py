@@ -337,3 +337,17 @@ def test_an_export_has_more_images_than_a_page_shows(node, pantera, tmp_path):
     pantera("export", "many", "out")
     index = json.loads((tmp_path / "out/app/index.json").read_text())
     assert {manifest["digest"] for manifest in index["manifests"]} == pushed
+
+
+@pytest.mark.parametrize("kind", ["nexus", "artifactory"])
+def test_a_proxy_that_may_not_ask_its_upstream_stays_offline(kind, node, pantera, request):
+    old, names = request.getfixturevalue(kind), {f"{kind}-quiet": True, f"{kind}-asking": False}
+    for name, is_offline in names.items():
+        if kind == "nexus":
+            settings = {"proxy": {"remoteUrl": old.url}, "httpClient": {"blocked": is_offline}}
+            old.repository(name, "proxy", "raw", **settings)
+        else:
+            old.repository(name, "remote", "Generic", url=old.url, offline=is_offline)
+    assert pantera.move(old, kind).count("offline here too") == 1
+    for name, is_offline in names.items():
+        assert node.admin().must("GET", f"/repositories/{name}")["repo"].get("offline", False) == is_offline
